@@ -100,6 +100,25 @@ pub trait Order:
         false
     }
 
+    /// Delivers a slot during recovery, if it is the next one and the records so far show that it
+    /// is committed. The inner `None` is a no-op. The slot is not delivered again after the start.
+    fn replay(&mut self, slot: u64) -> Option<Option<Self::Command>> {
+        let _ = slot;
+        None
+    }
+
+    /// Returns the voters, unless they are changing now or can never change.
+    fn settled_voters(&self) -> Option<NodeSet> {
+        None
+    }
+
+    /// Returns whether a message only announces a commit. No other node waits for its receiver, so
+    /// a driver may send it together with the next message.
+    fn is_commit_notice(message: &Self::Message) -> bool {
+        let _ = message;
+        false
+    }
+
     /// Everything that a node needs to continue after a slot without the commands before it.
     type Base: Value;
 

@@ -62,18 +62,15 @@ n0 sends n1 Commit term=1 commit=1
 n1 sets election 500ms
 n1 sends n0 HeartbeatReply term=1 round=1
 n1 outputs n0 leads term 1
+n0 sends n1 ReadIndexReply term=1 [1099511627777] slot=1
 n1 sets election 500ms
+n1 outputs #14 Read rev=1 count=0 []
 n0 sends n1 Append term=1 base=1@1 [2@1=n1.1.1:Put a=12] commit=1
-n0 sends n1 Heartbeat term=1 round=2
 n0 saves Entries [2@1=n1.1.1:Put a=12]
 n0 waits to send n0 AppendReply term=1 matched=2
 n1 sets election 500ms
 n1 saves Entries [2@1=n1.1.1:Put a=12]
 n1 waits to send n0 AppendReply term=1 matched=2
-n1 sets election 500ms
-n1 sends n0 HeartbeatReply term=1 round=2
-n0 sends n1 ReadIndexReply term=1 [1099511627777] slot=1
-n1 outputs #14 Read rev=1 count=0 []
 n1 sends n0 AppendReply term=1 matched=2
 n0 sends n1 Commit term=1 commit=2
 n1 sets election 500ms

@@ -1,7 +1,7 @@
 //! The execution of delivered commands and of reads.
 //!
-//! The order can deliver commands faster than the machine executes them: after a restart it
-//! delivers the whole log at once, and one transaction may read a million keys. Delivered commands
+//! The order can deliver commands faster than the machine executes them: a node that catches up
+//! gets thousands at once, and one transaction may read a million keys. Delivered commands
 //! therefore wait in a queue. A replica executes a limited number of them, then lets its driver
 //! handle messages and timers before it goes on, so long work never delays a heartbeat.
 //!
@@ -177,6 +177,17 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     /// Returns the last slot that the order has delivered.
     pub(super) fn delivered(&self) -> u64 {
         self.state.slot + self.execution.commands.len() as u64
+    }
+
+    /// Executes committed commands while the log is read, so that a long log is never in memory as
+    /// a whole. The node then starts as if from a later checkpoint.
+    pub(super) fn replay(&mut self) {
+        while let Some(command) = self.order.replay(self.state.slot + 1) {
+            let weight = weight_of::<M>(command.as_ref());
+            self.state.execute(command); // Its client is gone.
+            self.discard_old_commands(weight);
+            self.drop_late_state();
+        }
     }
 
     /// Executes delivered commands, unless the replica waits for other events first.

@@ -248,6 +248,11 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         (self.term, self.leader)
     }
 
+    /// Returns the number of requests of this node's clients that wait for the order.
+    pub fn requests_in_flight(&self) -> usize {
+        self.updates.len() + self.batches.values().map(|batch| batch.reads.len()).sum::<usize>()
+    }
+
     /// Runs a handler of the order and processes its indications.
     fn with_order(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut O, &mut Out<O>)) {
         let lift = (Message::Order, Timer::Order, Record::Order);
@@ -477,7 +482,10 @@ where
 
     fn recover(&mut self, record: Self::Record) {
         match record {
-            Record::Order(record) => self.order.recover(record),
+            Record::Order(record) => {
+                self.order.recover(record);
+                self.replay();
+            }
             Record::Incarnation(incarnation) => self.incarnation = incarnation,
             Record::Introductions(introductions) => self.introductions = introductions,
             Record::State(part) => self.add_part(part),

@@ -242,6 +242,16 @@ impl Block {
         View { bytes, len, starts: size.saturating_sub(width * (2 * len + 2)), width }
     }
 
+    /// Returns the entries for a search among the first `heads` bytes. It reads these ahead: the
+    /// processor then waits for memory once, instead of at every step of the search.
+    #[inline]
+    pub fn view_for_search(&self, heads: usize) -> View<'_> {
+        const CACHE_LINE: usize = 64;
+        let lines = self.0[..heads.min(self.0.len())].iter().step_by(CACHE_LINE);
+        core::hint::black_box(lines.fold(0, |all, byte| all | byte));
+        self.view()
+    }
+
     /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.view().len
@@ -328,7 +338,7 @@ impl<'a> View<'a> {
         let mut rest = &self.bytes[self.start(index)..];
         let name_len = take_number(&mut rest) as usize;
         let (name, mut rest) = rest.split_at(name_len);
-        match name.cmp(position.name) {
+        match compare_names(name, position.name) {
             Ordering::Equal => position.revision.cmp(&take_number(&mut rest)),
             different => different,
         }
@@ -392,6 +402,21 @@ impl<'a> View<'a> {
     fn start(&self, index: usize) -> usize {
         read_fixed(self.bytes, self.starts + self.width * index, self.width)
     }
+}
+
+/// Compares two names, eight bytes at a time. For usual names, this is faster than a call of
+/// `memcmp`.
+#[inline(always)]
+fn compare_names(mut one: &[u8], mut other: &[u8]) -> Ordering {
+    while let Some((first, rest)) = one.split_first_chunk()
+        && let Some((other_first, other_rest)) = other.split_first_chunk()
+    {
+        if first != other_first {
+            return u64::from_be_bytes(*first).cmp(&u64::from_be_bytes(*other_first));
+        }
+        (one, other) = (rest, other_rest);
+    }
+    one.iter().cmp(other)
 }
 
 /// Returns the first index below `len` for which a condition no longer holds, or `len`.

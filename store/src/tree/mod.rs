@@ -155,7 +155,7 @@ impl<'a, const SIZE: usize> Iterator for Entries<'a, SIZE> {
                     (self.leaf.block, self.leaf.siblings) = (next.view(), siblings);
                     self.index = 0;
                 }
-                _ => self.seek(self.leaf.parent_bound?.next()),
+                _ => self.seek(self.leaf.parent_bound()?.next()),
             }
         }
     }

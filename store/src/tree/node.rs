@@ -40,8 +40,16 @@ pub struct Leaf<'a, const SIZE: usize> {
     pub block: View<'a>,
     /// The leaves on its right with the same parent.
     pub siblings: &'a [Node<SIZE>],
-    /// The last position that belongs to the parent, unless it has none on its right.
-    pub parent_bound: Option<Position<'a>>,
+    /// The block and the index of the bound after the parent.
+    parent_bound: Option<(&'a Block, usize)>,
+}
+
+impl<'a, const SIZE: usize> Leaf<'a, SIZE> {
+    /// Returns the last position that belongs to the parent, unless it has none on its right.
+    pub fn parent_bound(&self) -> Option<Position<'a>> {
+        let (bounds, index) = self.parent_bound?;
+        Some(bounds.view().get(index)?.position())
+    }
 }
 
 /// A node that a split has created, with the bound on its left.
@@ -57,13 +65,15 @@ impl<const SIZE: usize> Node<SIZE> {
         let (mut node, mut siblings, mut parent_bound, mut bound) = (self, &[][..], None, None);
         loop {
             match node {
-                Self::Leaf(block) => return Leaf { block: block.view(), siblings, parent_bound },
+                Self::Leaf(block) => {
+                    return Leaf { block: block.view_for_search(SIZE / 8), siblings, parent_bound };
+                }
                 Self::Inner(inner) => {
-                    let bounds = inner.bounds.view();
+                    let bounds = inner.bounds.view_for_search(SIZE / 2);
                     let index = bounds.count_before(position);
                     (node, siblings) = (&inner.nodes[index], &inner.nodes[index + 1..]);
                     parent_bound = bound;
-                    bound = bounds.get(index).map(|entry| entry.position()).or(bound);
+                    bound = (index < bounds.len).then_some((&inner.bounds, index)).or(bound);
                 }
             }
         }

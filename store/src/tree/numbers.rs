@@ -30,11 +30,11 @@ impl<const N: usize> From<[i64; N]> for Numbers {
 impl Numbers {
     fn push(&mut self, number: u64) {
         let size = number_size(number);
-        let bytes = &mut self.bytes[self.len..][..size];
-        let be = number.to_be_bytes();
+        // A copy of fixed size is one instruction. It leaves zeros after the number.
+        let bytes = &mut self.bytes[self.len..][..MAX_SIZE];
         match size {
-            MAX_SIZE => bytes[1..].copy_from_slice(&be),
-            _ => bytes.copy_from_slice(&be[be.len() - size..]),
+            MAX_SIZE => bytes[1..].copy_from_slice(&number.to_be_bytes()),
+            _ => bytes[..8].copy_from_slice(&(number << (64 - 8 * size)).to_be_bytes()),
         }
         bytes[0] |= !(0xff_u16 >> (size - 1)) as u8;
         self.len += size;

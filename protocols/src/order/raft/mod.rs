@@ -45,6 +45,7 @@ mod members;
 mod membership;
 mod message;
 mod mutant;
+mod order;
 mod reads;
 mod replication;
 mod rules;
@@ -360,60 +361,6 @@ impl<V: Value> Process for Raft<V> {
 
     fn sends_early(&self, to: NodeId, message: &Message<V>) -> bool {
         self.setup.mutant.is_some_and(|mutant| mutant.sends_early(to == self.me(), message))
-    }
-}
-
-impl<V: Value> Order for Raft<V> {
-    type Command = V;
-
-    fn term(&self) -> u64 {
-        self.term
-    }
-
-    fn last_slot(&self) -> u64 {
-        self.log.last().index
-    }
-
-    type Base = Base;
-
-    fn base_at(&self, slot: u64) -> Option<Base> {
-        self.log.base_at(slot).filter(|_| slot <= self.commit)
-    }
-
-    fn records_after(&self, slot: u64) -> Vec<Record<V>> {
-        let term = Record::Term { term: self.term, vote: self.vote };
-        let mut saved = &self.log.entries_after(slot)[..(self.log.saved() - slot) as usize];
-        // One record with all entries could be too large for a frame of the log.
-        let (mut after, mut batches) = (slot, Vec::new());
-        while batches.is_empty() || !saved.is_empty() {
-            let entries = replication::batch_of_weight(saved, &self.setup, APPEND_WEIGHT);
-            let count = entries.len();
-            batches.push(Record::Entries { after, entries });
-            (after, saved) = (after + count as u64, &saved[count..]);
-        }
-        let base = self.log.base_at(slot).filter(|_| slot > 0).map(Record::Base);
-        let commit = self.setup.saves_commit.then_some(Record::Commit(self.commit));
-        base.into_iter().chain([term]).chain(batches).chain(commit).collect()
-    }
-
-    fn remembers_commits(&self) -> bool {
-        self.saved_commit > 0
-    }
-
-    fn discard_up_to(&mut self, slot: u64) {
-        self.log.discard_up_to(slot.min(self.commit));
-    }
-
-    fn restore(&mut self, base: Base, out: &mut Out<Self>) {
-        if base.position.index > self.commit {
-            self.change_log(out, |log| log.restore(base));
-            self.commit = base.position.index;
-            out.save(Record::Base(base));
-        }
-        // The leader may have missed an earlier reply. It has all committed entries, too.
-        if let Role::Follower { leader: Some(leader) } = self.role {
-            self.reply_to_append(leader, AppendResult::Matched(self.commit), out);
-        }
     }
 }
 

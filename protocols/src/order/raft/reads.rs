@@ -4,6 +4,9 @@
 //! index once a majority has replied. The replies show that it was still the leader when the reads
 //! arrived, so no entry beyond the index had been committed by then. Reads that arrive during a
 //! round share the next one. A leader with a lease needs no round (see `leases.rs`).
+//!
+//! The request of a follower is itself a confirmation: the follower was still in the leader's term
+//! after its read had arrived. If both form a majority, as among three nodes, no round is needed.
 
 use alloc::vec::Vec;
 use core::mem;
@@ -62,9 +65,14 @@ impl<V: Value> Raft<V> {
         }
     }
 
-    /// Queues reads for the next round.
+    /// Queues reads for the next round, unless the follower that requests them completes a
+    /// majority. That majority shares a node with every majority that could have elected a later
+    /// leader.
     pub(super) fn queue_reads(&mut self, node: NodeId, reads: Vec<u64>, out: &mut Out<Self>) {
-        if self.is_mutant(Mutant::UnconfirmedRead) && self.is_leader() {
+        let is_confirmed = node != self.me()
+            && self.members().has_quorum([node, self.me()].into_iter().collect())
+            && self.is_commit_current();
+        if (is_confirmed || self.is_mutant(Mutant::UnconfirmedRead)) && self.is_leader() {
             let reads = reads.iter().map(|&read| (node, read));
             return self.permit_reads(self.commit, reads, out);
         }
@@ -73,12 +81,16 @@ impl<V: Value> Raft<V> {
         }
     }
 
+    /// Returns whether an entry of this term is committed. Before that, the commit index of a new
+    /// leader can be lower than that of an earlier one, so reads wait.
+    fn is_commit_current(&self) -> bool {
+        self.log.term_at(self.commit) == Some(self.term) || self.is_mutant(Mutant::ReadBeforeNoOp)
+    }
+
     /// Permits the queued reads if this leader has a lease. Otherwise starts a round for them,
-    /// unless one is running. A new leader first waits until an entry of its own term is committed:
-    /// before that, its commit index can be lower than that of an earlier leader.
+    /// unless one is running.
     pub(super) fn start_round(&mut self, out: &mut Out<Self>) {
-        let is_current = self.log.term_at(self.commit) == Some(self.term)
-            || self.is_mutant(Mutant::ReadBeforeNoOp);
+        let is_current = self.is_commit_current();
         let has_lease = is_current && self.has_lease(out.now());
         let Role::Leader(leader) = &mut self.role else {
             return;
