@@ -29,10 +29,10 @@ def peers(options):
 class Cluster:
     """A new cluster with default settings. Both programs take the same flags."""
 
-    def __init__(self, options, peer, nodes=3):
+    def __init__(self, options, peer, nodes=3, first_port=FIRST_PORT):
         self.loadgen, self.folder = options.loadgen, tempfile.mkdtemp()
         self.program = [options.synod, "serve"] if peer == "synod" else [options.etcd]
-        self.ports = [FIRST_PORT + 10 * node for node in range(nodes)]
+        self.ports = [first_port + 10 * node for node in range(nodes)]
         self.endpoints = ",".join(f"127.0.0.1:{port}" for port in self.ports)
         self.nodes = {}
 

@@ -16,7 +16,7 @@ USUAL = {"nodes": 3, "clients": 64, "value-size": 256, "keys": 10_000}
 ROWS = [{}, {"nodes": 1}, {"nodes": 5}, {"nodes": 7},
         {"clients": 1}, {"clients": 8}, {"clients": 256}, {"clients": 1000},
         {"value-size": 16}, {"value-size": 4096}, {"value-size": 65536},
-        {"keys": 100}, {"keys": 1_000_000}]
+        {"keys": 100}, {"keys": 1_000_000}, {"keys": 5_000_000}]
 BASE = 24790
 
 
@@ -30,8 +30,6 @@ def measure(options, case):
     endpoints = ",".join(f"127.0.0.1:{BASE + 10 * node}" for node in range(case["nodes"]))
     flags = [f"--{name}={case[name]}" for name in ("clients", "value-size", "keys")]
     bench = [options.synod, "bench", "--json", "--endpoints", endpoints, *flags]
-    if case["keys"] > 100_000:  # The store gets most of its keys first.
-        subprocess.run([*bench, "put", "--clients=256", "--seconds=30"], check=True, capture_output=True)
     command = [*bench, "put", "get", f"--seconds={options.seconds}"]
     done = subprocess.run(command, check=True, capture_output=True, text=True)
     results = [json.loads(line) for line in done.stdout.splitlines()]

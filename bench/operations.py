@@ -5,7 +5,9 @@ Prints one line for each figure. Values have 256 bytes.
 """
 
 import glob
+import re
 import statistics
+import subprocess
 import time
 
 from clusters import Cluster, arguments, peers
@@ -71,8 +73,17 @@ def elections(cluster):
     yield f"elections without a failure: {int(cluster.wait(0)['raft_term']) - first} in 2 minutes"
 
 
+def check_perf(cluster):
+    """Runs `etcdctl check perf` with each load, for a minute each."""
+    for load in ("s", "m", "l", "xl"):
+        command = ["etcdctl", f"--endpoints={cluster.endpoints}", "check", "perf", f"--load={load}", f"--prefix=/{load}/"]
+        output = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
+        yield f"{load}: " + "; ".join(re.findall(r"(?:Throughput|Slowest|Stddev|Error|FAIL: too).*", output))
+        cluster.call("kv/compaction", {"revision": cluster.wait(0)["revision"]})
+
+
 def main():
-    cases = {case.__name__: case for case in (million, checkpoint, overwrites, failover, elections)}
+    cases = {case.__name__: case for case in (million, checkpoint, overwrites, failover, elections, check_perf)}
     parser = arguments(__doc__ + "".join(f"\n{name:12}{case.__doc__}" for name, case in cases.items()))
     parser.add_argument("cases", nargs="+", choices=cases)
     options = parser.parse_args()

@@ -1,15 +1,17 @@
 #!/usr/bin/env python3
-"""Compares the rates of synod and etcd on this machine. Both take turns, each time with a new three-node cluster.
+"""Compares the rates of synod and etcd on this machine. Each round has new three-node clusters.
+They take turns at every point, because the speed of a shared machine changes within seconds.
 
 The load generator is any program that takes the flags of clusters.py and prints one line of JSON per run.
 Prints a Markdown table of medians, spreads and ratios.
 """
 
+import contextlib
 import re
 import statistics
 import sys
 
-from clusters import Cluster, arguments, peers
+from clusters import FIRST_PORT, Cluster, arguments, peers
 
 # Ranges come first, so that both stores have one version of each key.
 POINTS = {
@@ -25,14 +27,19 @@ POINTS = {
 }
 
 
-def measure(options, peer, runs):
-    with Cluster(options, peer) as cluster:
-        cluster.load("load", clients=64)
-        # A single client uses the first endpoint. It is the leader for both programs.
-        endpoints, leader = cluster.endpoints.split(","), cluster.leader()
-        endpoints = ",".join(endpoints[leader:] + endpoints[:leader])
+def measure(options, runs):
+    with contextlib.ExitStack() as stack:
+        clusters = {peer: stack.enter_context(Cluster(options, peer, first_port=FIRST_PORT + 100 * index))
+                    for index, peer in enumerate(peers(options))}
+        for cluster in clusters.values():
+            cluster.load("load", clients=64)
         for point, (op, flags) in POINTS.items():
-            if re.search(options.points, point):
+            if not re.search(options.points, point):
+                continue
+            for peer, cluster in clusters.items():
+                # A single client uses the first endpoint. It is the leader for both programs.
+                endpoints, leader = cluster.endpoints.split(","), cluster.leader()
+                endpoints = ",".join(endpoints[leader:] + endpoints[:leader])
                 run = cluster.load(op, endpoints=endpoints, seconds=options.seconds, warmup=1, **flags)
                 runs.setdefault(point, {}).setdefault(peer, []).append(run)
                 print(f"{peer:6} {point}: {run['ops_per_s']:.0f}/s, {run['errors']} errors", file=sys.stderr)
@@ -66,8 +73,7 @@ def main():
     options = parser.parse_args()
     runs = {}
     for _ in range(options.rounds):
-        for peer in peers(options):
-            measure(options, peer, runs)
+        measure(options, runs)
     print_table(peers(options), runs)
 
 
