@@ -162,7 +162,9 @@ fn our_protocols_serve_maelstroms_workloads() {
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         let report: Value = serde_json::from_str(&text).unwrap_or_default();
         assert_eq!(output.status.code(), Some(0), "{workload} of {protocol}: {text}");
-        assert!(report["ok"].as_u64() > Some(20), "{workload} of {protocol}: {text}");
+        // After a late election, most reads and comparisons fail because their keys do not exist.
+        let [ok, failed] = ["ok", "failed"].map(|kind| report[kind].as_u64().unwrap_or(0));
+        assert!(ok > 0 && ok + failed > 20, "{workload} of {protocol}: {text}");
     }
 }
 

@@ -92,3 +92,29 @@ async fn many_huge_ranges_at_once_need_bounded_memory() {
     let peak: u64 = peak.unwrap().parse().unwrap();
     assert!(peak < 512 << 10, "The node has used {peak} KiB.");
 }
+
+/// Four such clients once held all memory for responses as long as they were connected.
+#[tokio::test]
+async fn clients_that_do_not_read_make_room_for_others() {
+    /// A message of gRPC that asks for the keys from `k` to `l`.
+    const RANGE: &[u8] = b"\0\0\0\0\x06\x0a\x01k\x12\x01l";
+    let cluster = Cluster::new(1);
+    let mut client = cluster.client(0).await;
+    fill(&mut client, 60).await;
+    let mut unread = Vec::new();
+    for _ in 0..4 {
+        let stream = tokio::net::TcpStream::connect(cluster.endpoint(0)).await.unwrap();
+        let (mut sender, connection) = h2::client::handshake(stream).await.unwrap();
+        tokio::spawn(connection);
+        // 17 responses of 3.75 MiB fill the 64 MiB of a connection.
+        for _ in 0..17 {
+            let request = http::Request::post("http://synod/etcdserverpb.KV/Range").body(());
+            sender = sender.ready().await.unwrap();
+            let (response, mut body) = sender.send_request(request.unwrap(), false).unwrap();
+            body.send_data(RANGE.into(), true).unwrap();
+            unread.push(response.await.unwrap());
+        }
+    }
+    let get = async || client.get("key", Some(GetOptions::new().with_prefix())).await.ok();
+    assert_eq!(eventually("a large read", get).await.kvs().len(), 60);
+}

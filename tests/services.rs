@@ -175,3 +175,35 @@ async fn users_do_only_what_their_roles_permit() {
     let invalid = alice.get("public/a", None).await.unwrap_err();
     assert_eq!(message(invalid), "etcdserver: invalid auth token");
 }
+
+#[tokio::test]
+async fn a_member_that_the_quorum_needs_is_not_removed() {
+    let mut cluster = Cluster::new(3);
+    let lost = cluster.client(2).await.status().await.unwrap().header().unwrap().member_id();
+    cluster.kill(2);
+    let mut client = cluster.client(0).await;
+    let own = client.put("key", "value", None).await.unwrap().header().unwrap().member_id();
+    let error = client.member_remove(own).await.unwrap_err();
+    assert!(error.to_string().contains("unhealthy cluster"), "{error}");
+    client.member_remove(lost).await.unwrap();
+}
+
+/// A node that has just restarted still has the old permissions when the request arrives.
+#[tokio::test]
+async fn a_node_that_lags_serves_no_stranger() {
+    let mut cluster = Cluster::new(3);
+    let mut client = cluster.client(0).await;
+    client.user_add("root", "secret", None).await.unwrap();
+    client.role_add("root").await.unwrap();
+    client.user_grant_role("root", "root").await.unwrap();
+    cluster.kill(2);
+    client.put("key", "private", None).await.unwrap();
+    client.auth_enable().await.unwrap();
+    (0..2).for_each(|node| cluster.kill(node));
+    (1..3).for_each(|node| cluster.restart(node).unwrap_or_else(|exit| panic!("{exit}")));
+    let mut reader = cluster.client(2).await;
+    let mut writer = reader.clone();
+    let (read, write) = tokio::join!(reader.get("key", None), writer.put("key", "changed", None));
+    assert!(read.is_err() && write.is_err(), "{read:?} {write:?}");
+    assert!(read.unwrap_err().to_string().contains("user name is empty"));
+}

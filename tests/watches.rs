@@ -233,7 +233,11 @@ fn probes_and_metrics_are_served() {
     assert_eq!((get("/livez"), get("/readyz")), ((200, "ok\n".into()), (200, "ok\n".into())));
     assert!(get("/version").1.contains("etcdserver"));
     assert_eq!(get("/nothing").0, 404);
+    let put = async { cluster.client(0).await.put("key", "value", None).await.unwrap() };
+    tokio::runtime::Runtime::new().unwrap().block_on(put);
     let metrics = get("/metrics").1;
+    let labels = r#"grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary""#;
+    assert!(metrics.contains(&format!(r#"_total{{grpc_code="OK",{labels}}} 1"#)), "{metrics}");
     assert!(metrics.contains("\netcd_server_has_leader 1\n"), "{metrics}");
     assert!(metrics.contains("etcd_disk_wal_fsync_duration_seconds_count"), "{metrics}");
 }

@@ -14,7 +14,7 @@ unsafe extern "C" {
 }
 
 /// Turns huge pages off for this process. The kernel would otherwise fill the gaps between the
-/// blocks in use, and an idle node would grow.
+/// blocks in use, and an idle node would grow. Until the store is loaded, they save page faults.
 pub fn use_small_pages() {
     _ = rustix::thread::disable_transparent_huge_pages(true); // A failure only costs memory.
 }

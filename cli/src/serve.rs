@@ -11,8 +11,8 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use model::NodeId;
 use server::{
-    Address, Addresses, Config, DEFAULT_QUOTA, JoinVia, JwtKeys, Limits, NodeEvent, OrderProtocol,
-    Retention, Tls, parse_duration,
+    Address, Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, JoinVia, JwtKeys, Limits,
+    NodeEvent, OrderProtocol, Retention, Tls, parse_duration,
 };
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
@@ -75,6 +75,11 @@ pub struct Serve {
     /// and compactions go on
     #[arg(long, default_value_t = DEFAULT_QUOTA)]
     quota_backend_bytes: u64,
+    /// The number of bytes that the log grows before a checkpoint is written to shorten restarts. A
+    /// large store waits longer, and a compaction can cause one earlier
+    #[arg(long, default_value_t = DEFAULT_CHECKPOINT_BYTES,
+        value_parser = clap::value_parser!(u64).range(4096..))]
+    checkpoint_bytes: u64,
     /// The maximum size of a write in bytes, at most 10 MiB
     #[arg(long, env = "ETCD_MAX_REQUEST_BYTES",
         default_value_t = Limits::USUAL.request_bytes as u64,
@@ -153,7 +158,6 @@ impl Serve {
             print_line(format!("In these messages, {}.", names.collect::<Vec<_>>().join(", ")));
         }
         let log = Log::start(me, level, json);
-        memory::use_small_pages();
         let reporter = thread::spawn(move || report(&events));
         let stop = watch_for_stop(with_parent)?;
         let served = server::serve(config, sender, async {
@@ -245,6 +249,7 @@ impl Serve {
         Ok(Config {
             order,
             quota,
+            checkpoint_bytes: self.checkpoint_bytes,
             limits,
             retention,
             watch_progress_interval,
@@ -366,7 +371,12 @@ fn user(text: &str) -> Result<(String, String), &'static str> {
 fn report(events: &mpsc::Receiver<NodeEvent>) {
     loop {
         match events.recv_timeout(memory::RELEASE_INTERVAL) {
-            Ok(event) => event.log(),
+            Ok(event) => {
+                if let NodeEvent::Recovered(_) = event {
+                    memory::use_small_pages();
+                }
+                event.log();
+            }
             Err(mpsc::RecvTimeoutError::Timeout) => memory::release(),
             Err(mpsc::RecvTimeoutError::Disconnected) => return,
         }

@@ -20,6 +20,10 @@ use crate::tls::Tls;
 /// The usual quota in bytes, as in etcd: 2 GiB.
 pub const DEFAULT_QUOTA: u64 = 2 << 30;
 
+/// The usual growth of the log before a checkpoint: 200,000 puts of 256 bytes, which a restart
+/// replays in less than a second.
+pub const DEFAULT_CHECKPOINT_BYTES: u64 = 64 << 20;
+
 /// The usual interval at which idle watchers that want it hear of the revision, as in etcd.
 pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(600);
 
@@ -53,6 +57,9 @@ pub struct Config {
     /// The size of the store in bytes above which this node refuses to write keys. Reads, deletes
     /// and compactions go on, so that clients can make room.
     pub quota: u64,
+    /// The number of bytes that the log grows, at least, before a checkpoint is written only to
+    /// shorten a restart.
+    pub checkpoint_bytes: u64,
     /// What this node accepts from its clients.
     pub limits: Limits,
     /// How much of the history remains readable.
@@ -115,6 +122,7 @@ impl Config {
             listen: Listen::default(),
             has_joined: false,
             quota,
+            checkpoint_bytes: DEFAULT_CHECKPOINT_BYTES,
             limits: Limits::USUAL,
             retention: Retention::Everything,
             watch_progress_interval: WATCH_PROGRESS_INTERVAL,

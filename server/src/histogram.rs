@@ -34,6 +34,15 @@ impl Histogram {
     /// Writes the histogram in the format of Prometheus.
     pub fn write(&self, name: &str, text: &mut String) {
         _ = writeln!(text, "# TYPE {name} histogram");
+        self.write_series(name, "", text);
+    }
+
+    /// Writes it as one of several histograms with the same name, which differ in their labels.
+    pub fn write_series(&self, name: &str, labels: &str, text: &mut String) {
+        let (first, all) = match labels {
+            "" => (String::new(), String::new()),
+            _ => (format!("{labels},"), format!("{{{labels}}}")),
+        };
         let mut count = 0;
         for (index, element) in self.counts.iter().enumerate() {
             count += element.load(Ordering::Relaxed);
@@ -41,9 +50,9 @@ impl Histogram {
                 LIMITS => "+Inf".into(),
                 _ => ((1 << index) as f64 / 1000.0).to_string(),
             };
-            _ = writeln!(text, "{name}_bucket{{le=\"{limit}\"}} {count}");
+            _ = writeln!(text, "{name}_bucket{{{first}le=\"{limit}\"}} {count}");
         }
         let sum = self.sum.load(Ordering::Relaxed) as f64 / 1e6;
-        _ = writeln!(text, "{name}_sum {sum}\n{name}_count {count}");
+        _ = writeln!(text, "{name}_sum{all} {sum}\n{name}_count{all} {count}");
     }
 }

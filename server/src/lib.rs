@@ -14,6 +14,7 @@ pub mod event_loop;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod gate;
+mod guarded;
 mod histogram;
 mod join;
 pub mod log;
@@ -32,7 +33,9 @@ pub use address::Address;
 pub use api::etcd::Limits;
 pub use backup::fetch_backup;
 pub use clients::{JwtKeys, Retention};
-pub use config::{Addresses, Config, DEFAULT_QUOTA, Listen, parse_duration};
+pub use config::{
+    Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, Listen, parse_duration,
+};
 pub use error::Error;
 pub use event::NodeEvent;
 pub use gate::{DiskState, Gate};

@@ -29,6 +29,13 @@ const TIMEOUT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// allows for two elections with a retry in between. etcd waits for seven seconds, too.
 const TIMEOUT_CHECKS: usize = 15;
 
+/// The number of requests in flight from which new ones wait for a batch. With fewer, batches are
+/// too small to make up for the delay.
+const MIN_BUSY: usize = 4;
+
+/// The time that a request waits for a batch at most: the resolution of the event loop's timers.
+const MAX_BATCH_DELAY: Duration = Duration::from_millis(1);
+
 /// The reason why a request failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RequestError {
@@ -63,9 +70,7 @@ type Respond<R> = Box<dyn FnOnce(Result<R, RequestError>) + Send>;
 
 /// The queue of operations `O` and of their responses `R`.
 pub struct RequestQueue<O, R> {
-    requests: Mutex<Vec<(u64, O)>>,
-    /// When the first of these requests was submitted.
-    submitted: Mutex<Instant>,
+    queued: Mutex<Queued<O>>,
     responses: Mutex<Vec<Response<R>>>,
     has_requests: Notify,
     has_responses: Notify,
@@ -77,6 +82,15 @@ pub struct RequestQueue<O, R> {
     is_stopping: AtomicBool,
     /// The number of requests that got no response in time.
     failed: AtomicU64,
+}
+
+/// The requests that the event loop has not taken yet.
+struct Queued<O> {
+    requests: Vec<(u64, O)>,
+    /// When the first of them was submitted.
+    since: Instant,
+    /// The number of requests at which the event loop is woken, or `None` if it is awake.
+    wake_at: Option<usize>,
 }
 
 type Requests<R> = VecDeque<Option<PendingRequest<R>>>;
@@ -104,8 +118,11 @@ impl<O, R> RequestQueue<O, R> {
     pub fn new(waker: mio::Waker) -> RequestQueue<O, R> {
         let (requests, checks) = (VecDeque::new(), VecDeque::new());
         RequestQueue {
-            requests: Mutex::new(Vec::new()),
-            submitted: Mutex::new(Instant::now()),
+            queued: Mutex::new(Queued {
+                requests: Vec::new(),
+                since: Instant::now(),
+                wake_at: None,
+            }),
             responses: Mutex::new(Vec::new()),
             has_requests: Notify::new(),
             has_responses: Notify::new(),
@@ -137,17 +154,17 @@ impl<O, R> RequestQueue<O, R> {
             return respond(Err(RequestError::Overloaded));
         }
         let number = pending.push(PendingRequest { respond: Box::new(respond), bytes });
-        let is_first = {
+        let must_wake = {
             // The other lock is still held, so the numbers in the queue ascend.
-            let mut requests = lock(&self.requests);
-            requests.push((number, operation));
-            if requests.len() == 1 {
-                *lock(&self.submitted) = Instant::now();
+            let mut queued = lock(&self.queued);
+            queued.requests.push((number, operation));
+            if queued.requests.len() == 1 {
+                queued.since = Instant::now();
             }
-            requests.len() == 1
+            queued.wake_at == Some(queued.requests.len())
         };
         drop(pending);
-        if is_first {
+        if must_wake {
             self.has_requests.notify_one();
         }
     }
@@ -214,9 +231,24 @@ impl<O, R> RequestQueue<O, R> {
     /// Moves all queued requests into `requests`, which must be empty. Returns when the first of
     /// them was submitted. The event loop calls this.
     pub fn take_requests(&self, requests: &mut Vec<(u64, O)>) -> Instant {
-        let mut queued = lock(&self.requests);
-        std::mem::swap(&mut *queued, requests);
-        *lock(&self.submitted)
+        let mut queued = lock(&self.queued);
+        std::mem::swap(&mut queued.requests, requests);
+        queued.wake_at = None;
+        queued.since
+    }
+
+    /// Returns how long the event loop may sleep at most. It must call this before it does.
+    ///
+    /// While many requests are `in_flight`, their messages wake the event loop soon anyway. New
+    /// requests then wait for that, as in Nagle's algorithm, unless they are twice as many.
+    pub fn prepare_to_sleep(&self, in_flight: usize) -> Option<Duration> {
+        let batch = if in_flight < MIN_BUSY { 1 } else { 2 * in_flight };
+        let mut queued = lock(&self.queued);
+        queued.wake_at = Some(batch);
+        match queued.requests.len() >= batch {
+            true => Some(Duration::ZERO),
+            false => (batch > 1).then_some(MAX_BATCH_DELAY),
+        }
     }
 
     /// Queues responses for delivery, and empties the vector. The event loop calls this.
@@ -339,6 +371,6 @@ fn fail<R>(requests: Requests<R>, error: RequestError) {
 
 /// Locks a value even if another thread panicked while it held the lock: none of them is ever left
 /// in an inconsistent state.
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }

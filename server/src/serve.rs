@@ -138,7 +138,8 @@ where
 
     let status = Arc::new(Status::default());
     let runtime = start_runtime()?;
-    let checkpoints = Checkpoints::start(host.process().machine().size()).map_err(Error::System)?;
+    let checkpoints = Checkpoints::start(host.process().machine().size(), config.checkpoint_bytes)
+        .map_err(Error::System)?;
     let watches = Arc::new(start_watches(&config, status.clone())?);
     let states = Arc::new(States::default());
     let observe = observe(watches.clone(), status.clone(), states.clone());

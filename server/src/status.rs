@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
-use model::NodeId;
+use model::{NodeId, NodeSet};
 use store::Directory;
 use store::etcd::Auth;
 
@@ -27,6 +27,10 @@ pub struct Status {
     successor: AtomicU64,
     /// The members that this node knows.
     directory: Mutex<Arc<Directory>>,
+    /// This node and the peers to which it is connected.
+    connected: Mutex<NodeSet>,
+    /// The voters after the last complete change, if the order can change them.
+    voters: Mutex<Option<NodeSet>>,
     /// The users and roles that this node knows, and whether it checks them.
     auth: Mutex<Arc<Auth>>,
     auth_revision: AtomicU64,
@@ -85,6 +89,33 @@ impl Status {
         if self.leader.swap(leader, Ordering::Relaxed) != leader && leader != 0 {
             self.leader_changes.fetch_add(1, Ordering::Relaxed);
         }
+    }
+
+    /// Sets the nodes that this node reaches, including itself.
+    pub fn set_connected(&self, nodes: NodeSet) {
+        *self.connected.lock().unwrap_or_else(PoisonError::into_inner) = nodes;
+    }
+
+    /// Returns whether the other voters would lack a connected majority without this node.
+    pub fn is_needed_for_quorum(&self, node: NodeId) -> bool {
+        let connected = *self.connected.lock().unwrap_or_else(PoisonError::into_inner);
+        let directory = self.directory();
+        let remains = |other: &NodeId| *other != node && !directory.unstarted().contains(*other);
+        let others: NodeSet = directory.voters().iter().filter(remains).collect();
+        connected.contains(node) && !others.is_empty() && !others.has_majority(connected)
+    }
+
+    /// Sets the voters after a complete change.
+    pub fn set_voters(&self, voters: NodeSet) {
+        *self.voters.lock().unwrap_or_else(PoisonError::into_inner) = Some(voters);
+    }
+
+    /// Returns the members that have started and are meant to vote, but do not vote yet.
+    pub fn future_voters(&self) -> NodeSet {
+        let voters = *self.voters.lock().unwrap_or_else(PoisonError::into_inner);
+        let directory = self.directory();
+        let others = voters.unwrap_or(directory.voters()).union(directory.unstarted());
+        directory.voters().iter().filter(|node| !others.contains(*node)).collect()
     }
 
     /// Returns the last changes of the leader, oldest first.
@@ -201,12 +232,17 @@ impl Status {
 
     /// Sets the users and roles, if they have changed.
     pub fn set_auth(&self, auth: &Auth) {
-        let has_changed =
-            self.auth_revision.swap(auth.revision, Ordering::Relaxed) != auth.revision;
+        let has_changed = self.auth_revision.load(Ordering::Relaxed) != auth.revision;
         if has_changed || self.is_auth_enabled.load(Ordering::Relaxed) != auth.is_enabled {
             *self.auth.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(auth.clone());
+            self.auth_revision.store(auth.revision, Ordering::Release);
             self.is_auth_enabled.store(auth.is_enabled, Ordering::Release);
         }
+    }
+
+    /// Returns a value that changes after every change of the users and roles.
+    pub fn auth_version(&self) -> (bool, u64) {
+        (self.is_auth_enabled(), self.auth_revision.load(Ordering::Acquire))
     }
 
     /// Returns the users and roles that this node knows.

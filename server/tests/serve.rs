@@ -135,7 +135,8 @@ fn a_checkpoint_replaces_the_beginning_of_the_log() {
     };
     let large = "x".repeat(1 << 20);
 
-    let nodes = vec![start(&members, 0, data.path())];
+    let usual = Config::founder(NodeId(0), 7, members.clone(), data.path().join("n0"));
+    let nodes = vec![start_with(Config { checkpoint_bytes: 16 << 20, ..usual })];
     runtime.block_on(async {
         put(&members[0], "first", "1").await;
         // The node begins a checkpoint after 16 MiB, and removes segments when it is complete.

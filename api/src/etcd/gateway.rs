@@ -89,6 +89,25 @@ impl Route {
         service.methods().find(|known| known.name() == *method).map(Route)
     }
 
+    /// Returns all methods of all services.
+    pub fn all() -> impl Iterator<Item = Route> {
+        descriptors()
+            .services()
+            .flat_map(|service| service.methods().map(Route).collect::<Vec<_>>())
+    }
+
+    /// Returns the labels of the method in metrics.
+    pub fn labels(&self) -> String {
+        let (method, service) = (self.0.name(), self.0.parent_service());
+        let kind = match (self.0.is_client_streaming(), self.is_streaming()) {
+            (false, false) => "unary",
+            (false, true) => "server_stream",
+            (true, _) => "bidi_stream",
+        };
+        let service = service.full_name();
+        format!(r#"grpc_method="{method}",grpc_service="{service}",grpc_type="{kind}""#)
+    }
+
     /// Returns the path of the method in gRPC.
     pub fn grpc_path(&self) -> String {
         format!("/{}/{}", self.0.parent_service().full_name(), self.0.name())

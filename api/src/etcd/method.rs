@@ -1,6 +1,6 @@
 //! The methods of the KV service, from the bytes of a request to those of its response.
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{BufMut, Bytes};
 use prost::Message;
 use store::etcd::{Command, Query, Reply};
 use tonic::Status;
@@ -97,10 +97,17 @@ fn decode<M: Message + Default>(message: Bytes) -> Result<M, Status> {
 }
 
 fn encode(message: &impl Message) -> Bytes {
-    let length = message.encoded_len();
-    let mut bytes = BytesMut::with_capacity(MESSAGE_HEADER + length);
+    encode_start(message, &[], 0)
+}
+
+/// Encodes a message with its header and with further `fields` that are encoded already. The header
+/// also counts the `following` bytes, which the caller sends afterwards.
+pub(super) fn encode_start(message: &impl Message, fields: &[u8], following: usize) -> Bytes {
+    let length = message.encoded_len() + fields.len();
+    let mut bytes = Vec::with_capacity(MESSAGE_HEADER + length);
     bytes.put_u8(0); // Not compressed.
-    bytes.put_u32(length as u32);
+    bytes.put_u32((length + following) as u32);
     message.encode(&mut bytes).expect("The buffer has room for the message.");
-    bytes.freeze()
+    bytes.extend_from_slice(fields);
+    bytes.into()
 }

@@ -1,11 +1,10 @@
 //! Watches: converts requests, and encodes events once for all watchers that receive them.
 
-use bytes::{BufMut, Bytes};
+use bytes::Bytes;
 use prost::Message;
 use store::etcd::{KeyValue, Keys};
-use tonic::Status;
-use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
+use super::method::encode_start;
 use super::response::kv_of;
 use super::{Header, etcdserverpb as pb, mvccpb};
 use pb::watch_create_request::FilterType;
@@ -78,23 +77,38 @@ pub struct Event {
     pub previous: Option<KeyValue>,
 }
 
-/// An encoded response. Watchers of the same keys share the encoded events.
+/// A response as a message of gRPC. Clones share its bytes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct WatchResponse {
-    head: Vec<u8>,
-    events: Bytes,
+    /// The message with its header. Large events follow separately, so that watchers with different
+    /// ids share them, too.
+    chunks: [Bytes; 2],
+    has_events: bool,
     is_canceled: bool,
 }
+
+/// The size in bytes up to which copying events costs less than a frame of their own.
+const MAX_COPIED: usize = 2 << 10;
 
 impl WatchResponse {
     /// Returns a response with events from [`encode_events`]. `head` must have none.
     pub fn new(head: &pb::WatchResponse, events: Bytes) -> WatchResponse {
-        WatchResponse { head: head.encode_to_vec(), events, is_canceled: head.canceled }
+        let has_events = !events.is_empty();
+        let chunks = match events.len() <= MAX_COPIED {
+            true => [encode_start(head, &events, 0), Bytes::new()],
+            false => [encode_start(head, &[], events.len()), events],
+        };
+        WatchResponse { chunks, has_events, is_canceled: head.canceled }
+    }
+
+    /// Returns the message in one or two pieces.
+    pub fn into_chunks(self) -> impl DoubleEndedIterator<Item = Bytes> {
+        self.chunks.into_iter().filter(|chunk| !chunk.is_empty())
     }
 
     /// Returns whether there are events.
     pub fn has_events(&self) -> bool {
-        !self.events.is_empty()
+        self.has_events
     }
 
     /// Returns whether the watcher has ended.
@@ -104,7 +118,7 @@ impl WatchResponse {
 
     /// Returns the size in bytes.
     pub fn size(&self) -> usize {
-        self.head.len() + self.events.len()
+        self.chunks.iter().map(Bytes::len).sum()
     }
 }
 
@@ -125,58 +139,4 @@ pub fn encode_events(events: impl Iterator<Item = Event>) -> Bytes {
     });
     let response = pb::WatchResponse { events: events.collect(), ..pb::WatchResponse::default() };
     response.encode_to_vec().into()
-}
-
-/// The initial size of the two buffers of a stream, in bytes, and the size at which responses
-/// leave. A node can have tens of thousands of streams, and most of them wait. With tonic's usual
-/// buffers, they would take 16 KiB each.
-const BUFFERS: (usize, usize) = (256, 32 << 10);
-
-/// Decodes the requests of a watch stream, and writes encoded responses.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct WatchCodec;
-
-impl Codec for WatchCodec {
-    type Encode = WatchResponse;
-    type Decode = pb::WatchRequest;
-    type Encoder = WatchCodec;
-    type Decoder = WatchCodec;
-
-    fn encoder(&mut self) -> WatchCodec {
-        WatchCodec
-    }
-
-    fn decoder(&mut self) -> WatchCodec {
-        WatchCodec
-    }
-}
-
-impl Encoder for WatchCodec {
-    type Item = WatchResponse;
-    type Error = Status;
-
-    fn encode(&mut self, item: WatchResponse, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        buffer.reserve(item.size());
-        buffer.put_slice(&item.head);
-        buffer.put_slice(&item.events);
-        Ok(())
-    }
-
-    fn buffer_settings(&self) -> BufferSettings {
-        BufferSettings::new(BUFFERS.0, BUFFERS.1)
-    }
-}
-
-impl Decoder for WatchCodec {
-    type Item = pb::WatchRequest;
-    type Error = Status;
-
-    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<pb::WatchRequest>, Status> {
-        let request = pb::WatchRequest::decode(buffer);
-        request.map(Some).map_err(|error| Status::internal(error.to_string()))
-    }
-
-    fn buffer_settings(&self) -> BufferSettings {
-        BufferSettings::new(BUFFERS.0, BUFFERS.1)
-    }
 }

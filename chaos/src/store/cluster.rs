@@ -248,6 +248,10 @@ impl Target for Cluster {
         }
         arguments.extend(self.membership(node));
         let program = &self.programs[self.processes.incarnation(node).min(1) as usize];
+        // Short runs must reach checkpoints, too. An older program may not know this flag.
+        if *program == self.programs[1] {
+            arguments.push(format!("--checkpoint-bytes={}", 16 << 20));
+        }
         self.processes.start(node, program, &arguments)
     }
 

@@ -56,7 +56,13 @@ impl EtcdService {
         operation: ClientOperation<Etcd>,
     ) -> Result<ClientOperation<Etcd>, Error> {
         if !self.status.is_auth_enabled() {
-            return Ok(operation);
+            // This node may lag. The store refuses revision 0 if it checks users by then.
+            return Ok(match operation {
+                Operation::Update(command) => {
+                    Operation::Update(Command::Authorized { revision: 0, command: command.into() })
+                }
+                read => read,
+            });
         }
         let auth = self.status.auth();
         let user = caller.name()?;
@@ -168,6 +174,7 @@ impl EtcdService {
         request: &Request<T>,
         change: AuthChange,
     ) -> Result<Option<ResponseHeader>, Status> {
+        self.revision().await?; // A node that lags would check with old users.
         self.check_root(request)?;
         match self.update(Command::Auth(change)).await? {
             Reply::Auth(revision) => Ok(Some(self.header().at(revision))),
@@ -176,9 +183,11 @@ impl EtcdService {
         }
     }
 
+    /// Returns a header once this node knows every earlier change of the users and roles.
     async fn auth_header(&self) -> Result<Option<ResponseHeader>, Status> {
+        let revision = self.revision().await?;
         let header: Header = self.header();
-        Ok(Some(header.at(self.local_revision())))
+        Ok(Some(header.at(revision)))
     }
 }
 
@@ -285,6 +294,7 @@ impl AuthService for EtcdService {
         &self,
         request: Request<AuthUserAddRequest>,
     ) -> Result<Response<AuthUserAddResponse>, Status> {
+        self.check_root(&request)?; // A stranger must not cause an expensive hash.
         let AuthUserAddRequest { name, password, options, .. } = request.get_ref().clone();
         let has_password = !options.is_some_and(|options| options.no_password);
         let password = match has_password {
@@ -299,6 +309,7 @@ impl AuthService for EtcdService {
         &self,
         request: Request<AuthUserChangePasswordRequest>,
     ) -> Result<Response<AuthUserChangePasswordResponse>, Status> {
+        self.check_root(&request)?;
         let AuthUserChangePasswordRequest { name, password, .. } = request.get_ref().clone();
         let password = tokens::hash(password).await.map_err(refused)?;
         let change = AuthChange::ChangePassword { name, password };

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
-use std::time::Instant;
 
 use api::etcd::{MESSAGE_HEADER, Method};
 use bytes::{Buf, Bytes};
@@ -13,6 +12,7 @@ use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue, Response};
 use tonic::{Code, Status};
 
 use super::EtcdService;
+use super::call_metrics::CountedCall;
 use super::kv::KvRequest;
 
 const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
@@ -25,10 +25,8 @@ pub struct Call {
 
 /// The stream on which the response of a call is sent.
 struct Responder {
-    method: Method,
     response: SendResponse<Bytes>,
-    service: Arc<EtcdService>,
-    begun: Instant,
+    counted: CountedCall,
 }
 
 impl Call {
@@ -37,12 +35,12 @@ impl Call {
         method: Method,
         headers: &HeaderMap,
         response: SendResponse<Bytes>,
+        counted: CountedCall,
         service: Arc<EtcdService>,
     ) -> Call {
-        let begun = Instant::now();
         service.handled.add_client(headers);
-        let request = KvRequest::new(service.clone(), method, headers);
-        Call { request, responder: Responder { method, response, service, begun } }
+        let request = KvRequest::new(service, method, headers);
+        Call { request, responder: Responder { response, counted } }
     }
 
     /// Executes the request, and responds as soon as its result is known.
@@ -58,7 +56,7 @@ impl Responder {
     /// Sends the response. The client may have disconnected or given up, so errors are ignored.
     fn respond(mut self, message: Result<Bytes, Status>) {
         let code = message.as_ref().err().map_or(Code::Ok, Status::code);
-        self.service.handled.add(self.method, code, self.begun.elapsed());
+        self.counted.finish(code);
         let message = match message {
             Ok(message) => message,
             Err(status) => {
@@ -66,13 +64,18 @@ impl Responder {
                 return;
             }
         };
-        let mut head = Response::new(());
-        head.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-        let Ok(mut body) = self.response.send_response(head, false) else { return };
+        let Ok(mut body) = self.response.send_response(grpc_head(), false) else { return };
         let mut trailers = HeaderMap::with_capacity(1);
         trailers.insert(GRPC_STATUS, HeaderValue::from_static("0"));
         _ = body.send_data(message, false).and_then(|()| body.send_trailers(trailers));
     }
+}
+
+/// Returns the head of a response whose status follows in the trailers.
+pub fn grpc_head() -> Response<()> {
+    let mut head = Response::new(());
+    head.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+    head
 }
 
 /// The message of a request while it arrives.

@@ -1,5 +1,7 @@
 //! etcd's Cluster service, which lists and changes the members.
 
+use std::time::{Duration, Instant};
+
 use api::etcd::Error;
 use api::etcd::etcdserverpb::cluster_server::Cluster;
 use api::etcd::etcdserverpb::{
@@ -14,6 +16,11 @@ use tonic::{Request, Response, Status};
 
 use super::service::EtcdService;
 use crate::address::Address;
+
+/// The time that a request waits for a new voter or a connection, and the interval at which it
+/// checks. A member that has caught up votes after two commits.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(1);
+const SETTLE_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 #[tonic::async_trait]
 impl Cluster for EtcdService {
@@ -38,6 +45,9 @@ impl Cluster for EtcdService {
     ) -> Result<Response<MemberRemoveResponse>, Status> {
         self.check_root(&request)?;
         let node = self.node(request.into_inner().id)?;
+        if !settles(|| !self.status.is_needed_for_quorum(node)).await {
+            return Err(Error::Unhealthy.into());
+        }
         self.change_members(MemberChange::Remove(node)).await?;
         let (header, members) = self.members().await?;
         Ok(Response::new(MemberRemoveResponse { header, members }))
@@ -111,16 +121,18 @@ impl EtcdService {
         }
     }
 
-    /// Returns a header and the members that this node knows.
+    /// Returns a header and the members that this node knows. A member counts as a learner until
+    /// it really votes, because operators decide by this list whether they can stop another one.
     async fn members(&self) -> Result<(Option<ResponseHeader>, Vec<Member>), Status> {
+        settles(|| self.status.future_voters().is_empty()).await;
         let revision = self.local_revision();
-        let directory = self.status.directory();
+        let (directory, future_voters) = (self.status.directory(), self.status.future_voters());
         let members = directory.members().map(|(node, member)| Member {
             id: self.config.member_id(node),
             name: member.name.clone(),
             peer_ur_ls: member.peers.clone(),
             client_ur_ls: member.clients.clone(),
-            is_learner: member.is_learner,
+            is_learner: member.is_learner || future_voters.contains(node),
         });
         Ok((Some(self.header().at(revision)), members.collect()))
     }
@@ -137,4 +149,13 @@ fn check_urls(urls: &[String]) -> Result<(), Status> {
         true => Ok(()),
         false => Err(Error::InvalidMemberUrls.into()),
     }
+}
+
+/// Waits a short time for a condition, and returns whether it holds.
+async fn settles(holds: impl Fn() -> bool) -> bool {
+    let deadline = Instant::now() + SETTLE_TIMEOUT;
+    while !holds() && Instant::now() < deadline {
+        tokio::time::sleep(SETTLE_CHECK_INTERVAL).await;
+    }
+    holds()
 }

@@ -25,12 +25,13 @@ use store::etcd::{
     Range, Relation, Reply, SortOrder, SortTarget, Txn,
 };
 use tokio::sync::mpsc;
+use tonic::codegen::tokio_stream::Stream;
 use tonic::codegen::tokio_stream::wrappers::ReceiverStream;
-use tonic::codegen::tokio_stream::{Stream, StreamExt};
 use tonic::{Request, Response, Status};
 
 use super::auth::Caller;
 use super::service::EtcdService;
+use crate::watches::Delivery;
 
 /// The time of the lease for a lock or a leadership without one of its own, in seconds, as in etcd.
 const DEFAULT_TTL: i64 = 60;
@@ -54,7 +55,7 @@ impl EtcdService {
     ) -> Result<(Candidate, i64), Status> {
         let lease = match lease {
             0 => {
-                let id = super::leases::random_id();
+                let id = super::leases::next_lease_id();
                 self.lease(caller, LeaseCommand::Grant { id, ttl: DEFAULT_TTL }).await?.id
             }
             lease => lease,
@@ -155,8 +156,7 @@ impl EtcdService {
         let (stream, mut responses) = self.watches.open();
         self.queue.wake();
         stream.create(watch);
-        while let Some(response) = responses.next().await {
-            let response = response?;
+        while let Some(Delivery { response, .. }) = responses.recv().await {
             if response.has_events() || response.is_canceled() {
                 return Ok(());
             }
@@ -307,12 +307,8 @@ impl EtcdService {
         self.queue.wake();
         stream.create(Watch::new(candidates(name), 0));
         // The first response says that the watcher exists, so no later change is missed.
-        while let Some(change) = changes.next().await {
-            let leader = match change {
-                Ok(_) => self.leader_of(caller, name).await,
-                Err(error) => return error,
-            };
-            match leader {
+        while changes.recv().await.is_some() {
+            match self.leader_of(caller, name).await {
                 Ok((Some(kv), revision)) if last != Some(kv.mod_revision) => {
                     last = Some(kv.mod_revision);
                     _ = responses.send(Ok(self.leader_response(kv, revision))).await;

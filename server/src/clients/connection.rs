@@ -98,11 +98,12 @@ async fn begin(
     response: SendResponse<Bytes>,
     service: &Arc<EtcdService>,
 ) {
+    let counted = service.handled.calls.start(request.uri().path());
     let Some(method) = Method::from_path(request.uri().path()) else {
-        tokio::spawn(other_services::execute(request, response, service.clone()));
+        tokio::spawn(other_services::execute(request, response, counted, service.clone()));
         return;
     };
-    let call = Call::new(method, request.headers(), response, service.clone());
+    let call = Call::new(method, request.headers(), response, counted, service.clone());
     let mut message =
         IncomingMessage::new(request.into_body(), service.config.limits.message_bytes());
     match poll_fn(|context| Poll::Ready(message.poll(context))).await {

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use api::etcd::gateway::{Route, take_message};
-use api::etcd::query;
+use api::etcd::{MESSAGE_HEADER, query};
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt, Full, Limited, StreamBody};
 use hyper::body::{Frame, Incoming};
@@ -24,6 +24,7 @@ use super::console::PAGE;
 use super::kv::IDEMPOTENCY_KEY;
 use super::maintenance::VERSION;
 use super::{EtcdService, other_services};
+use crate::guarded::guarded;
 
 /// The number of responses of a stream that may wait for a slow client.
 const MAX_WAITING: usize = 16;
@@ -61,7 +62,7 @@ where
     let (path, options) = (request.uri().path(), request.uri().query().unwrap_or_default());
     let has = |option: &str| options.split('&').any(|other| other == option);
     match (request.method(), path) {
-        (&Method::GET, "/") => text(StatusCode::OK, "text/html; charset=utf-8", PAGE.into()),
+        (&Method::GET, "/") => text(StatusCode::OK, "text/html; charset=utf-8", PAGE),
         (&Method::GET, "/console") => json(StatusCode::OK, &service.console().await),
         (&Method::GET, "/console/watchers") => {
             let token = request.headers().get("authorization");
@@ -90,7 +91,7 @@ where
         }
         (method, path) => match Route::find(path) {
             Some(route) if method == Method::POST => call(&route, request, service).await,
-            Some(_) => text(StatusCode::METHOD_NOT_ALLOWED, PLAIN, "use POST\n".into()),
+            Some(_) => text(StatusCode::METHOD_NOT_ALLOWED, PLAIN, "use POST\n"),
             None => not_found(),
         },
     }
@@ -114,7 +115,7 @@ impl EtcdService {
 }
 
 fn not_found() -> Response<Body> {
-    text(StatusCode::NOT_FOUND, PLAIN, "404 page not found\n".into())
+    text(StatusCode::NOT_FOUND, PLAIN, "404 page not found\n")
 }
 
 fn status_of(is_healthy: bool) -> StatusCode {
@@ -126,8 +127,8 @@ fn probe(problem: Option<String>) -> Response<Body> {
     text(status, PLAIN, problem.map_or("ok\n".into(), |problem| format!("{problem}\n")))
 }
 
-fn text(status: StatusCode, kind: &'static str, text: String) -> Response<Body> {
-    let mut response = Response::new(Body::new(Full::new(Bytes::from(text))));
+fn text(status: StatusCode, kind: &'static str, text: impl Into<Bytes>) -> Response<Body> {
+    let mut response = Response::new(Body::new(Full::new(text.into())));
     *response.status_mut() = status;
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(kind));
     response
@@ -152,7 +153,7 @@ where
         Ok(messages) => messages,
         Err(error) => return failure(&Status::invalid_argument(error)),
     };
-    let mut request = Request::new(Full::new(messages));
+    let mut request = Request::new(Body::new(Full::new(messages)));
     *request.method_mut() = Method::POST;
     *request.uri_mut() = route.grpc_path().parse().expect("The path is valid.");
     let headers = request.headers_mut();
@@ -180,10 +181,10 @@ async fn single(route: &Route, body: Body) -> Response<Body> {
     if let Some(status) = trailers.filter(is_error) {
         return failure(&status);
     }
-    let mut bytes = BytesMut::from(&body.to_bytes()[..]);
-    let message = take_message(&mut bytes).unwrap_or_default();
-    match route.response(&message) {
-        Ok(json) => text(StatusCode::OK, "application/json", json),
+    let message = body.to_bytes();
+    match route.response(message.get(MESSAGE_HEADER..).unwrap_or_default()) {
+        // The message holds the reservation of memory for this response.
+        Ok(json) => text(StatusCode::OK, "application/json", guarded(json.into(), message)),
         Err(error) => failure(&Status::internal(error)),
     }
 }

@@ -13,13 +13,14 @@ use store::Operation;
 use store::etcd::{Command, Error as StoreError, Etcd, Reply};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
-use tonic::Status;
 use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
+use tonic::{Code, Status};
 
 use super::EtcdService;
 use super::auth::Caller;
 use super::response_memory::Reservation;
 use crate::event_loop::ClientOperation;
+use crate::guarded::guarded;
 
 /// The header with which a client can repeat a write safely.
 pub static IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -36,6 +37,9 @@ const MAX_RESPONSE: usize = i32::MAX as usize;
 
 /// The time that a response may wait for memory. At 1 Gbit/s, 3 GiB of others leave meanwhile.
 const MEMORY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The time that a node tries to catch up before it denies a request: enough for an election.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A request to the KV service without its message.
 pub struct KvRequest {
@@ -58,23 +62,52 @@ impl KvRequest {
         message: Bytes,
         respond: impl FnOnce(Result<Bytes, Status>) + Send + 'static,
     ) {
-        let operation = match self.operation(&message) {
-            Ok(operation) => operation,
-            Err(status) => return respond(Err(status)),
-        };
+        let auth = self.service.status.auth_version();
+        match self.operation(&message) {
+            Ok(operation) => self.submit(operation, auth, message, respond),
+            // The permission may have been granted a moment ago, through another node.
+            Err(status) if status.code() == Code::PermissionDenied => {
+                tokio::spawn(async move {
+                    _ = timeout(CATCH_UP_TIMEOUT, self.service.revision()).await;
+                    match self.operation(&message) {
+                        Ok(operation) => self.submit(operation, auth, message, respond),
+                        Err(status) => respond(Err(status)),
+                    }
+                });
+            }
+            Err(status) => respond(Err(status)),
+        }
+    }
+
+    /// Executes an operation that was authorized with this version of the users, or a later one.
+    fn submit(
+        self,
+        operation: ClientOperation<Etcd>,
+        auth: (bool, u64),
+        message: Bytes,
+        respond: impl FnOnce(Result<Bytes, Status>) + Send + 'static,
+    ) {
         let is_update = matches!(operation, Operation::Update(_));
         self.service.clone().submit(operation, move |reply| {
             let reply = match reply {
                 Ok(reply) => reply,
                 Err(error) => return respond(Err(error.into())),
             };
+            // A node that lagged may have learned only now that the permission was revoked. The
+            // store refuses such an update itself, but does not know the exact reason.
+            if (!is_update || matches!(reply, Reply::Refused(_)))
+                && auth != self.service.status.auth_version()
+                && let Err(status) = self.operation(&message)
+            {
+                return respond(Err(status));
+            }
             let bytes = reply.weight();
             if bytes <= SMALL {
                 return respond(self.encode(reply));
             }
             match self.service.memory.try_reserve(bytes) {
                 Some(reserved) if bytes < LARGE => {
-                    respond(self.encode(reply).map(|response| reserved.attach(response)));
+                    respond(self.encode(reply).map(|response| guarded(response, reserved)));
                 }
                 reserved => {
                     let reply = (is_update || reserved.is_some()).then_some(reply);
@@ -128,7 +161,7 @@ impl KvRequest {
             true => self.encode(reply),
             false => Err(Error::Refused(StoreError::ReplyTooLarge).into()),
         });
-        Ok(reserved.attach(encoded.await.map_err(|_| Error::Stopped)??))
+        Ok(guarded(encoded.await.map_err(|_| Error::Stopped)??, reserved))
     }
 
     fn encode(&self, reply: Reply) -> Result<Bytes, Status> {

@@ -1,7 +1,8 @@
 //! etcd's Lease service.
 
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, LazyLock};
 
 use api::etcd::Error;
 use api::etcd::etcdserverpb::lease_server::Lease;
@@ -36,7 +37,7 @@ impl Lease for EtcdService {
     ) -> Result<Response<LeaseGrantResponse>, Status> {
         let caller = self.caller(request.metadata().as_ref())?;
         let LeaseGrantRequest { ttl, id } = request.into_inner();
-        let id = if id == 0 { random_id() } else { id };
+        let id = if id == 0 { next_lease_id() } else { id };
         let reply = self.lease(&caller, LeaseCommand::Grant { id, ttl }).await?;
         let header = Some(self.header().at(reply.revision));
         let (id, ttl, error) = (reply.id, reply.ttl, String::new());
@@ -92,7 +93,11 @@ impl Lease for EtcdService {
                         let header = Some(service.header().at(reply.revision));
                         LeaseKeepAliveResponse { header, id: reply.id, ttl: reply.ttl }
                     });
-                    _ = responses.send(response.map_err(Status::from));
+                    let explain = |error| match (error, service.status.leader()) {
+                        (Error::TimedOut, None) => Error::NoLeader.into(),
+                        _ => Status::from(error),
+                    };
+                    _ = responses.send(response.map_err(explain));
                 });
             }
         });
@@ -147,7 +152,10 @@ fn lease_reply(reply: Reply) -> Result<LeaseReply, Error> {
     }
 }
 
-/// Returns a random positive number.
-pub(super) fn random_id() -> i64 {
-    (super::random()[0] >> 1).max(1) as i64
+/// Returns a positive id for a new lease. As in etcd, ids count up, here from a random start:
+/// recent leases are then neighbours in the store.
+pub(super) fn next_lease_id() -> i64 {
+    static NEXT: LazyLock<AtomicI64> =
+        LazyLock::new(|| AtomicI64::new((super::random()[0] >> 2) as i64 + 1));
+    NEXT.fetch_add(1, Ordering::Relaxed)
 }

@@ -3,25 +3,17 @@
 use std::fmt::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock};
-use std::time::Duration;
 
-use api::etcd::Method;
-use tonic::Code;
 use tonic::codegen::http::HeaderMap;
 
 use super::EtcdService;
+use super::call_metrics::CallMetrics;
 use super::maintenance::VERSION;
-use crate::histogram::Histogram;
 
-/// The number of codes that a method of gRPC can return.
-const CODES: usize = 17;
-
-/// The number of requests to the KV service, by method and code.
+/// The counts of requests.
 #[derive(Debug, Default)]
 pub struct Handled {
-    counts: [[AtomicU64; CODES]; Method::ALL.len()],
-    /// How long they took.
-    pub latencies: Histogram,
+    pub calls: CallMetrics,
     /// The number of answers to `/health`: that the node is healthy, and that it is not.
     health: [AtomicU64; 2],
     /// The number of requests by the version of the API that the client's library names.
@@ -32,12 +24,6 @@ pub struct Handled {
 const MAX_VERSIONS: usize = 32;
 
 impl Handled {
-    /// Counts a request that took this long.
-    pub fn add(&self, method: Method, code: Code, latency: Duration) {
-        self.latencies.add(latency);
-        self.counts[method as usize][code as usize].fetch_add(1, Ordering::Relaxed);
-    }
-
     /// Counts an answer to `/health`.
     pub fn add_health(&self, is_healthy: bool) {
         self.health[usize::from(!is_healthy)].fetch_add(1, Ordering::Relaxed);
@@ -67,24 +53,6 @@ impl Handled {
         {
             let count = count.load(Ordering::Relaxed);
             _ = writeln!(text, "{NAME}{{client_api_version=\"{version}\",type=\"unary\"}} {count}");
-        }
-    }
-
-    fn write(&self, text: &mut String) {
-        const NAME: &str = "grpc_server_handled_total";
-        _ = writeln!(text, "# TYPE {NAME} counter");
-        for method in Method::ALL {
-            for (code, count) in self.counts[method as usize].iter().enumerate() {
-                let count = count.load(Ordering::Relaxed);
-                if count > 0 {
-                    let code = Code::from_i32(code as i32);
-                    _ = writeln!(
-                        text,
-                        "{NAME}{{grpc_code=\"{code:?}\",grpc_method=\"{method:?}\",\
-                         grpc_service=\"etcdserverpb.KV\",grpc_type=\"unary\"}} {count}"
-                    );
-                }
-            }
         }
     }
 }
@@ -128,9 +96,8 @@ impl EtcdService {
         _ = writeln!(text, "# TYPE etcd_server_version gauge");
         _ = writeln!(text, "etcd_server_version{{server_version=\"{VERSION}\"}} 1");
         status.syncs.write("etcd_disk_wal_fsync_duration_seconds", &mut text);
-        self.handled.write(&mut text);
+        self.handled.calls.write(&mut text);
         self.handled.write_versions(&mut text);
-        self.handled.latencies.write("grpc_server_handling_seconds", &mut text);
         write_process(&mut text);
         text
     }

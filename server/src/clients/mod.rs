@@ -7,6 +7,7 @@ mod auth;
 mod authority;
 mod auto_compaction;
 mod call;
+mod call_metrics;
 mod checksum;
 mod cluster;
 mod concurrency;
@@ -44,7 +45,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
-use tracing::debug;
+use tracing::{debug, warn};
 
 use crate::error::Error;
 use crate::ports::Ports;
@@ -126,8 +127,16 @@ async fn serve_connection(stream: ClientConnection, service: Arc<EtcdService>) {
     let opening = timeout(PROTOCOL_TIMEOUT, Connection::open(stream)).await;
     let Ok(Ok((stream, is_http2))) = opening else { return };
     let service = Arc::new(service.for_connection(user));
-    match is_http2 {
-        true => connection::serve(stream, service).await,
-        false => http::serve(stream, service, false).await,
+    let memory = service.memory.clone();
+    let mut served = match is_http2 {
+        true => tokio::spawn(connection::serve(stream, service)),
+        false => tokio::spawn(http::serve(stream, service, false)),
+    };
+    tokio::select! {
+        _ = &mut served => {}
+        () = memory.wait_for_stall() => {
+            warn!(event = "slow-client", "disconnected a client that does not read its responses");
+            served.abort();
+        }
     }
 }

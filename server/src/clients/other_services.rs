@@ -21,10 +21,11 @@ use http_body::{Body, Frame};
 use http_body_util::{BodyExt, Full};
 use tokio::sync::oneshot;
 use tonic::Status;
+use tonic::codegen::Service;
 use tonic::codegen::http::{Request, Response};
-use tonic::codegen::{Service, StdError};
 use tonic::server::NamedService;
 
+use super::call_metrics::CountedCall;
 use super::kv::KvRequest;
 use super::{EtcdService, http, range_stream, watch};
 
@@ -33,15 +34,19 @@ use super::{EtcdService, http, range_stream, watch};
 pub async fn execute(
     request: Request<RecvStream>,
     mut send: SendResponse<Bytes>,
+    counted: CountedCall,
     service: Arc<EtcdService>,
 ) {
     let kind = request.headers().get("content-type");
     let is_grpc = kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"));
-    let request = request.map(RequestBody);
+    let request = request.map(|body| tonic::body::Body::new(RequestBody(body)));
+    if is_grpc && request.uri().path() == watch::PATH {
+        return watch::serve(service, request, send, counted);
+    }
     let respond = async {
         match is_grpc {
             true => call(request, service).await,
-            false => http::respond(request, service).await,
+            false => Box::pin(http::respond(request, service)).await,
         }
     };
     let response = tokio::select! {
@@ -49,26 +54,26 @@ pub async fn execute(
         _ = poll_fn(|context| send.poll_reset(context)) => return,
     };
     let (head, body) = response.into_parts();
-    let is_empty = body.is_end_stream();
-    let Ok(stream) = send.send_response(Response::from_parts(head, ()), is_empty) else { return };
-    if !is_empty {
-        // The error says only that the client is gone.
-        _ = send_body(body, stream).await;
+    let head = Response::from_parts(head, ());
+    if body.is_end_stream() {
+        counted.finish_with(head.headers());
+        _ = send.send_response(head, true);
+    } else if let Ok(stream) = send.send_response(head, false) {
+        _ = send_body(body, stream, counted).await;
     }
 }
 
 /// Executes a request and returns its response, both in the form of gRPC.
-pub async fn call<B>(request: Request<B>, service: Arc<EtcdService>) -> Response<tonic::body::Body>
-where
-    B: Body + Send + 'static,
-    B::Error: Into<StdError> + Send,
-{
+pub async fn call(
+    request: Request<tonic::body::Body>,
+    service: Arc<EtcdService>,
+) -> Response<tonic::body::Body> {
     if let Some(method) = Method::from_path(request.uri().path()) {
         return call_kv(method, request, service).await;
     }
     match request.uri().path() {
-        watch::PATH => return watch::serve(service, request).await,
-        range_stream::PATH => return range_stream::serve(service, request).await,
+        watch::PATH => return watch::respond(service, request),
+        range_stream::PATH => return Box::pin(range_stream::serve(service, request)).await,
         _ => {}
     }
     let name = request.uri().path().split('/').nth(1).unwrap_or_default();
@@ -137,6 +142,7 @@ async fn call_kv<B: Body>(
 async fn send_body(
     body: tonic::body::Body,
     mut stream: SendStream<Bytes>,
+    counted: CountedCall,
 ) -> Result<(), h2::Error> {
     let mut body = pin!(body);
     loop {
@@ -164,7 +170,9 @@ async fn send_body(
                 stream.send_data(data, false)?;
             }
             Err(frame) => {
-                return stream.send_trailers(frame.into_trailers().unwrap_or_default());
+                let trailers = frame.into_trailers().unwrap_or_default();
+                counted.finish_with(&trailers);
+                return stream.send_trailers(trailers);
             }
         }
     }

@@ -76,10 +76,10 @@ impl EtcdService {
         if range.has_revision_filter() {
             return Err(Status::unimplemented("RangeStream does not support revision filters"));
         }
-        self.check_keys(&caller, &range.keys, false)?;
         if !range.serializable {
             self.revision().await?;
         }
+        self.check_keys(&caller, &range.keys, false)?;
         let (state, header) = (self.state().await?, self.header());
         let header = header.at(state.revision());
         let (responses, stream) = mpsc::channel(1);

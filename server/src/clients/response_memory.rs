@@ -1,8 +1,9 @@
 //! Limits the memory of responses that their clients have not read yet.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
-use bytes::Bytes;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The size in bytes of the unread responses of one connection: half a second at 1 Gbit/s. A larger
@@ -12,25 +13,37 @@ const PER_CONNECTION: usize = 64 << 20;
 /// The same for all connections. Three clients that do not read leave room for the others.
 const PER_NODE: usize = 4 * PER_CONNECTION;
 
+/// The time in which a client must read one of its responses while others wait for memory. The
+/// largest one that counts takes that long at about 100 Mbit/s.
+const MAX_STALL: Duration = Duration::from_secs(5);
+
 /// The memory that is left for the responses of a connection.
 #[derive(Clone, Debug)]
 pub struct ResponseMemory {
     connection: Arc<Semaphore>,
     node: Arc<Semaphore>,
+    counts: Arc<Counts>,
+}
+
+/// The number of reservations of a connection that were made, and that have ended.
+#[derive(Debug, Default)]
+struct Counts {
+    made: AtomicU64,
+    ended: AtomicU64,
 }
 
 /// Memory for one response. Dropping it makes room for others.
 #[derive(Debug)]
 pub struct Reservation {
     _permits: [OwnedSemaphorePermit; 2],
-    message: Bytes,
+    counts: Arc<Counts>,
 }
 
 impl ResponseMemory {
     /// Returns the memory of a node.
     pub fn new() -> ResponseMemory {
         let [connection, node] = [PER_CONNECTION, PER_NODE].map(Semaphore::new).map(Arc::new);
-        ResponseMemory { connection, node }
+        ResponseMemory { connection, node, counts: Arc::default() }
     }
 
     /// Returns the memory of another connection to the same node.
@@ -42,7 +55,7 @@ impl ResponseMemory {
     pub fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
         let take = |from: &Arc<Semaphore>| from.clone().try_acquire_many_owned(counted(bytes)).ok();
         let permits = [take(&self.connection)?, take(&self.node)?];
-        Some(Reservation { _permits: permits, message: Bytes::new() })
+        Some(self.reservation(permits))
     }
 
     /// Waits until this many bytes are free, and reserves them. Callers are served in order.
@@ -50,20 +63,33 @@ impl ResponseMemory {
         let take = |from: &Arc<Semaphore>| from.clone().acquire_many_owned(counted(bytes));
         let permits = [take(&self.connection).await, take(&self.node).await];
         let permits = permits.map(|permit| permit.expect("The semaphores are never closed."));
-        Reservation { _permits: permits, message: Bytes::new() }
+        self.reservation(permits)
+    }
+
+    fn reservation(&self, permits: [OwnedSemaphorePermit; 2]) -> Reservation {
+        self.counts.made.fetch_add(1, Ordering::Relaxed);
+        Reservation { _permits: permits, counts: self.counts.clone() }
+    }
+
+    /// Returns when the client has stopped reading while the node has no memory left.
+    pub async fn wait_for_stall(&self) {
+        let Counts { made, ended } = &*self.counts;
+        loop {
+            let before = ended.load(Ordering::Relaxed);
+            let has_unread = made.load(Ordering::Relaxed) > before;
+            tokio::time::sleep(MAX_STALL).await;
+            // A waiting response takes all permits that are free.
+            let is_exhausted = self.node.available_permits() == 0;
+            if has_unread && is_exhausted && ended.load(Ordering::Relaxed) == before {
+                return;
+            }
+        }
     }
 }
 
-impl Reservation {
-    /// Returns the same message, which holds the reservation until its last byte is sent.
-    pub fn attach(self, message: Bytes) -> Bytes {
-        Bytes::from_owner(Reservation { message, ..self })
-    }
-}
-
-impl AsRef<[u8]> for Reservation {
-    fn as_ref(&self) -> &[u8] {
-        &self.message
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.counts.ended.fetch_add(1, Ordering::Relaxed);
     }
 }
 

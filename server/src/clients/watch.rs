@@ -1,20 +1,34 @@
 //! etcd's Watch service.
+//!
+//! An event goes straight into the stream of HTTP/2, so a thousand watchers do not wake a thousand
+//! tasks. The task of a stream only reads requests and waits for the end.
 
-use std::sync::Arc;
+use std::future::{pending, poll_fn};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use api::etcd::Error;
 use api::etcd::etcdserverpb::WatchRequest;
 use api::etcd::etcdserverpb::watch_request::RequestUnion;
-use api::etcd::watch::{Watch, WatchCodec, WatchResponse};
-use tonic::codegen::http;
-use tonic::codegen::{Body, StdError};
-use tonic::server::{Grpc, StreamingService};
-use tonic::{Request, Response, Status, Streaming};
+use api::etcd::watch::Watch;
+use bytes::Bytes;
+use h2::server::SendResponse;
+use http_body::Frame;
+use http_body_util::StreamBody;
+use tokio::sync::mpsc;
+use tonic::body::Body;
+use tonic::codec::BufferSettings;
+use tonic::codegen::http::{HeaderMap, Request, Response};
+use tonic::codegen::tokio_stream::wrappers::UnboundedReceiverStream;
+use tonic::{Status, Streaming};
+use tonic_prost::ProstDecoder;
 
 use super::EtcdService;
 use super::auth::{Caller, requires_leader};
-use crate::watches::{Responses, Stream};
+use super::call::grpc_head;
+use super::call_metrics::CountedCall;
+use crate::request_queue::lock;
+use crate::watches::Stream;
 
 /// The path of the service's only method.
 pub const PATH: &str = "/etcdserverpb.Watch/Watch";
@@ -26,52 +40,90 @@ const MAX_TIME_WITHOUT_LEADER: Duration = Duration::from_secs(3);
 /// The interval at which the leader is checked for them.
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Serves a stream of watchers.
-pub async fn serve<B>(
+/// The initial size of the buffer for requests in bytes. A node can have tens of thousands of
+/// streams, and most of them wait.
+const BUFFER: usize = 256;
+
+/// Serves a stream of watchers over HTTP/2. The client may be gone at any time, so errors of the
+/// connection are ignored.
+pub fn serve(
     service: Arc<EtcdService>,
-    request: http::Request<B>,
-) -> http::Response<tonic::body::Body>
-where
-    B: Body + Send + 'static,
-    B::Error: Into<StdError> + Send,
-{
-    Grpc::new(WatchCodec).streaming(WatchMethod(service), request).await
+    request: Request<Body>,
+    mut send: SendResponse<Bytes>,
+    counted: CountedCall,
+) {
+    let session = match Session::new(service, request) {
+        Ok(session) => session,
+        Err(error) => {
+            _ = send.send_response(Status::from(error).into_http(), true);
+            return counted.finish(error.code());
+        }
+    };
+    let Ok(body) = send.send_response(grpc_head(), false) else { return };
+    let body = Arc::new(Mutex::new(body));
+    let events = body.clone();
+    tokio::spawn(async move {
+        tokio::select! {
+            trailers = session.run(move |chunk| _ = lock(&events).send_data(chunk, false)) => {
+                counted.finish_with(&trailers);
+                _ = lock(&body).send_trailers(trailers);
+            }
+            _ = poll_fn(|context| lock(&body).poll_reset(context)) => {}
+        }
+    });
 }
 
-struct WatchMethod(Arc<EtcdService>);
-
-impl StreamingService<WatchRequest> for WatchMethod {
-    type Response = WatchResponse;
-    type ResponseStream = Responses;
-    type Future = std::future::Ready<Result<Response<Responses>, Status>>;
-
-    fn call(&mut self, request: Request<Streaming<WatchRequest>>) -> Self::Future {
-        let service = self.0.clone();
-        let caller = match service.caller(request.metadata().as_ref()) {
-            Ok(caller) => caller,
-            Err(error) => return std::future::ready(Err(error.into())),
-        };
-        let requires_leader = requires_leader(request.metadata().as_ref());
-        let (stream, responses) = service.watches.open();
-        service.queue.wake(); // The event loop publishes its state.
-        let abort = responses.abort();
-        if requires_leader {
-            let (abort, service) = (abort.clone(), service.clone());
-            tokio::spawn(async move {
-                if let Some(error) = lose_leader(&service, || abort.is_open()).await {
-                    abort.end(error);
-                }
-            });
-        }
-        // As in etcd, watchers go on when their client makes no further requests.
-        tokio::spawn(async move {
-            if let Err(error) =
-                process_requests(request.into_inner(), &stream, &service, &caller).await
-            {
-                abort.end(error);
+/// Serves a stream of watchers for the JSON gateway.
+pub fn respond(service: Arc<EtcdService>, request: Request<Body>) -> Response<Body> {
+    let session = match Session::new(service, request) {
+        Ok(session) => session,
+        Err(error) => return Status::from(error).into_http(),
+    };
+    let (frames, body) = mpsc::unbounded_channel::<Result<_, Status>>();
+    let events = frames.clone();
+    tokio::spawn(async move {
+        tokio::select! {
+            trailers = session.run(move |chunk| _ = events.send(Ok(Frame::data(chunk)))) => {
+                _ = frames.send(Ok(Frame::trailers(trailers)));
             }
-        });
-        std::future::ready(Ok(Response::new(responses)))
+            () = frames.closed() => {}
+        }
+    });
+    Response::new(Body::new(StreamBody::new(UnboundedReceiverStream::new(body))))
+}
+
+/// A call of the method.
+struct Session {
+    service: Arc<EtcdService>,
+    caller: Caller,
+    requires_leader: bool,
+    requests: Body,
+}
+
+impl Session {
+    fn new(service: Arc<EtcdService>, request: Request<Body>) -> Result<Session, Error> {
+        let caller = service.caller(request.headers())?;
+        let requires_leader = requires_leader(request.headers());
+        Ok(Session { service, caller, requires_leader, requests: request.into_body() })
+    }
+
+    /// Passes the bytes of responses to `send`. Returns the trailers if an error ends the stream.
+    async fn run(self, send: impl Fn(Bytes) + Send + Sync + 'static) -> HeaderMap {
+        let Session { service, caller, requires_leader, requests } = self;
+        let stream =
+            service.watches.open_with(move |delivery| delivery.into_chunks().for_each(&send));
+        service.queue.wake(); // The event loop publishes its state.
+        let decoder = ProstDecoder::new(BufferSettings::new(BUFFER, BUFFER));
+        let requests = Streaming::new_request(decoder, requests, None, None);
+        let error = tokio::select! {
+            Err(error) = process_requests(requests, &stream, &service, &caller) => error,
+            Some(error) = lose_leader(&service, || true), if requires_leader => error,
+            // As in etcd, watchers go on when their client makes no further requests.
+            else => pending().await,
+        };
+        let mut trailers = HeaderMap::new();
+        _ = error.add_header(&mut trailers); // Only the text can fail, after the code was added.
+        trailers
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread::{self, JoinHandle};
+use std::time::Instant;
 use std::{io, mem};
 
 use serde::Serialize;
@@ -9,10 +10,17 @@ use serde::Serialize;
 use super::encode;
 use crate::log::{LogError, PendingCheckpoint};
 
-/// The number of bytes that the log grows before a checkpoint replaces them, at least. With the
-/// checkpoint, the segment in use and the one that is prepared, the folder of a small store stays
-/// below 64 MiB.
-const MIN_GROWTH: u64 = 16 << 20;
+/// The number of bytes that a checkpoint must free, at least. With the checkpoint, the segment in
+/// use and the one that is prepared, the folder of a small store stays below 64 MiB.
+const MIN_FREED: u64 = 16 << 20;
+
+/// The log may be replaced once it has a quarter of the checkpoint's size, because a restart reads
+/// a checkpoint several times as fast as it replays a log.
+const EARLY_DIVISOR: u64 = 4;
+
+/// The pause before such an early checkpoint, as a multiple of the duration of the last one. Early
+/// checkpoints thus occupy the disk for at most a third of the time.
+const EARLY_PAUSE: u32 = 2;
 
 /// The niceness of the thread. On a busy core, it gets a tenth of the time of another thread.
 const NICENESS: i32 = 10;
@@ -26,11 +34,15 @@ pub struct Checkpoints {
     tasks: Option<Sender<WriteCheckpoint>>,
     results: Receiver<Result<(), LogError>>,
     thread: Option<JoinHandle<()>>,
-    is_writing: bool,
+    writing_since: Option<Instant>,
+    /// The time from which an early checkpoint is allowed.
+    rested_at: Instant,
     /// The size of the log when the last checkpoint began.
     begun_at: u64,
     /// The size of the state in the last checkpoint.
     size: u64,
+    /// See [`crate::Config::checkpoint_bytes`].
+    min_growth: u64,
 }
 
 impl Checkpoints {
@@ -38,7 +50,7 @@ impl Checkpoints {
     ///
     /// # Errors
     /// Fails if the operating system does.
-    pub fn start(size: u64) -> io::Result<Checkpoints> {
+    pub fn start(size: u64, min_growth: u64) -> io::Result<Checkpoints> {
         let (tasks, queue) = mpsc::channel::<WriteCheckpoint>();
         let (sender, results) = mpsc::channel();
         let work = move || {
@@ -49,22 +61,33 @@ impl Checkpoints {
         };
         let thread = thread::Builder::new().name("checkpoints".into()).spawn(work)?;
         let (tasks, thread) = (Some(tasks), Some(thread));
-        Ok(Checkpoints { tasks, results, thread, is_writing: false, begun_at: 0, size })
+        let (writing_since, rested_at) = (None, Instant::now());
+        Ok(Checkpoints {
+            tasks,
+            results,
+            thread,
+            writing_since,
+            rested_at,
+            begun_at: 0,
+            size,
+            min_growth,
+        })
     }
 
     /// Returns whether a checkpoint is due. That is so when the log has grown by the size of the
-    /// last one, which bounds the time of a restart, or when the state has shrunk so much that a
+    /// last one (or a part of it, after a pause), or when the state has shrunk so much that a
     /// checkpoint frees more than half of the folder.
-    pub fn is_due(&self, log_size: u64, state_size: u64) -> bool {
+    pub fn is_due(&self, log_size: u64, state_size: u64, now: Instant) -> bool {
         let growth = log_size - self.begun_at;
-        let has_shrunk = self.size + growth >= 2 * state_size + MIN_GROWTH;
-        !self.is_writing && (growth >= self.size.max(MIN_GROWTH) || has_shrunk)
+        let has_shrunk = self.size + growth >= 2 * state_size + MIN_FREED;
+        let limit = if now >= self.rested_at { self.size / EARLY_DIVISOR } else { self.size };
+        self.writing_since.is_none() && (growth >= limit.max(self.min_growth) || has_shrunk)
     }
 
     /// Begins to write a checkpoint.
     pub fn begin(&mut self, log_size: u64, state_size: u64, write: WriteCheckpoint) {
         let tasks = self.tasks.as_ref().expect("The thread runs until the node stops.");
-        self.is_writing = tasks.send(write).is_ok();
+        self.writing_since = tasks.send(write).ok().map(|()| Instant::now());
         (self.begun_at, self.size) = (log_size, state_size);
     }
 
@@ -74,7 +97,8 @@ impl Checkpoints {
     /// Fails if the disk failed while it was written.
     pub fn poll(&mut self) -> Result<(), LogError> {
         let Ok(result) = self.results.try_recv() else { return Ok(()) };
-        self.is_writing = false;
+        let took = self.writing_since.take().map(|since| since.elapsed()).unwrap_or_default();
+        self.rested_at = Instant::now() + EARLY_PAUSE * took;
         result
     }
 }

@@ -7,6 +7,7 @@ use model::{Driver, NodeId, Process, Random};
 use postcard::ser_flavors::Flavor;
 use serde::Serialize;
 
+use super::commit_notices::CommitNotices;
 use super::disk::Disk;
 use super::timers::Timers;
 use crate::log::LogError;
@@ -17,6 +18,7 @@ use crate::peers::Peers;
 pub struct Environment<P: Process> {
     pub disk: Disk,
     pub peers: Peers,
+    pub notices: CommitNotices<P::Message>,
     pub timers: Timers<P::Timer>,
     /// Picks the durations of timers.
     pub random: Random,
@@ -28,9 +30,21 @@ pub struct Environment<P: Process> {
     pub log_error: Option<LogError>,
 }
 
+impl<P: Process> Environment<P> {
+    /// Writes the queued messages, and the notices that are due.
+    pub fn flush_peers(&mut self) {
+        for (to, notice) in self.notices.take_due(self.now) {
+            self.peers.send(to, |buffer| encode(&notice, buffer));
+        }
+        self.peers.flush();
+    }
+}
+
 impl<P: Process> Driver<P> for Environment<P> {
     fn send(&mut self, to: NodeId, message: P::Message) {
-        self.peers.send(to, |buffer| encode(&message, buffer));
+        for message in self.notices.pass(to, message, self.now).iter().flatten() {
+            self.peers.send(to, |buffer| encode(message, buffer));
+        }
     }
 
     fn save(&mut self, records: &mut Vec<P::Record>) {

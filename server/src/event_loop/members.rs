@@ -123,6 +123,7 @@ where
     Replica<O, M>: Process<
             Request = Request<M::Command, M::Query>,
             Indication = store::Indication<M::Reply>,
+            Message = store::Message<O::Message, M::Command, O::Base, M::Part>,
             Timer = store::Timer<O::Timer>,
         >,
 {

@@ -7,6 +7,7 @@
 //! disk, iterations go on during the sync: see `disk.rs`.
 
 mod checkpoints;
+mod commit_notices;
 mod disk;
 mod environment;
 mod members;
@@ -32,6 +33,7 @@ use crate::peers::Peers;
 use crate::request_queue::{RequestError, RequestQueue, Response};
 use crate::status::Status;
 pub use checkpoints::{Checkpoints, write_records};
+use commit_notices::CommitNotices;
 use disk::Disk;
 use environment::Environment;
 pub use environment::encode;
@@ -93,6 +95,7 @@ where
     Replica<O, M>: Process<
             Request = Request<M::Command, M::Query>,
             Indication = Indication<M::Reply>,
+            Message = store::Message<O::Message, M::Command, O::Base, M::Part>,
             Timer = store::Timer<O::Timer>,
         >,
 {
@@ -122,8 +125,11 @@ where
         let (waker, gate) = (queue.clone(), log.gate());
         let wake = move || waker.wake();
         let disk = Disk::start(log, status.clone(), wake.clone()).map_err(Error::System)?;
+        let notices = CommitNotices::new(
+            |message| matches!(message, store::Message::Order(own) if O::is_commit_notice(own)),
+        );
         let environment =
-            Environment { disk, peers, timers, random, indications, now, log_error: None };
+            Environment { disk, peers, notices, timers, random, indications, now, log_error: None };
         let workers = Workers::start(wake).map_err(Error::System)?;
         Ok(EventLoop {
             me,
@@ -172,6 +178,9 @@ where
             // the process before the election timeout that it should have reset.
             for (from, message) in messages.drain(..) {
                 self.status.contacts.note(from, self.environment.now);
+                if let Ok(store::Message::Forward(_)) = message {
+                    self.environment.notices.note_forward(from, self.environment.now);
+                }
                 match message {
                     Ok(message) => self.step(Event::Message(from, message)),
                     Err(_) => self.report(NodeEvent::UnreadableMessage(from)),
@@ -232,13 +241,15 @@ where
     fn wait(&mut self, poll_events: &mut Events) -> Result<(), Error> {
         let now = Instant::now();
         let next_tick = self.environment.peers.tick(now);
-        let deadlines = [next_tick, self.environment.timers.next_expiry()];
-        let timeout = match self.unprocessed.is_empty() {
-            true => {
-                deadlines.into_iter().flatten().min().map(|at| at.saturating_duration_since(now))
-            }
+        let deadlines =
+            [next_tick, self.environment.timers.next_expiry(), self.environment.notices.next_due()];
+        let for_requests = match self.unprocessed.is_empty() {
+            true => self.queue.prepare_to_sleep(self.host.process().requests_in_flight()),
             false => Some(Duration::ZERO),
         };
+        let timeouts = deadlines.into_iter().flatten().map(|at| at.saturating_duration_since(now));
+        let timeout = timeouts.chain(for_requests).min();
+        self.status.set_connected(self.environment.peers.connected().chain([self.me]).collect());
         for event in self.environment.peers.take_events() {
             // The receiver may be gone; ignore the error.
             let _ = self.events.send(NodeEvent::Peers(event));
@@ -302,7 +313,7 @@ where
             if let Some(error) = self.environment.log_error.take() {
                 return Err(Error::Log(error));
             }
-            self.environment.peers.flush();
+            self.environment.flush_peers();
             self.process_indications();
             if let Some(by) = self.refused_by {
                 return Err(Error::LostData { by });
@@ -323,7 +334,8 @@ where
     fn advance_checkpoint(&mut self) -> Result<(), Error> {
         self.checkpoints.poll().map_err(Error::Log)?;
         let size = self.status.size();
-        let is_due = self.checkpoints.is_due(self.environment.disk.size(), size);
+        let is_due =
+            self.checkpoints.is_due(self.environment.disk.size(), size, self.environment.now);
         if !is_due || !self.host.process().is_ready_for_checkpoint() {
             return Ok(());
         }
@@ -343,6 +355,9 @@ where
         let replica = self.host.process();
         let (applied, last) = (replica.applied(), replica.order().last_slot());
         self.status.set_log(applied, last, replica.machine().size());
+        if let Some(voters) = replica.order().settled_voters() {
+            self.status.set_voters(voters);
+        }
         if self.environment.indications.is_empty() {
             return;
         }

@@ -4,19 +4,16 @@
 //! empty, so a file without one is incomplete. It is written under another name and renamed once it
 //! is durable.
 
-use std::fs::{self, File};
-use std::io::{Read, Write};
+use std::fs::{self, OpenOptions};
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use super::error::LogError;
 use super::format::{
     FRAME_HEADER, FrameCodec, Identity, MAX_FRAME, SEGMENT_HEADER, SegmentHeader, frame_size,
 };
+use super::pages::{self, PageReader, PageWriter};
 use super::{new_header, recover, segment};
-
-/// The number of bytes written between two syncs. Without these syncs, a sync of the log on the
-/// same disk could wait for the whole checkpoint.
-const BYTES_PER_SYNC: usize = 1 << 20;
 
 /// The suffix of a checkpoint, whose name is the number of the first frame that it does not
 /// include.
@@ -88,7 +85,9 @@ pub fn write_checkpoint(
     let header = new_header(identity, 0, next, 0);
     let codec = FrameCodec::new(&header);
     let mut write = || {
-        let mut file = File::create(&incomplete)?;
+        let mut options = OpenOptions::new();
+        let file = pages::open(options.write(true).create(true).truncate(true), &incomplete)?;
+        let mut file = PageWriter::new(file, 0)?;
         let (mut buffer, mut written) = (header.encode().to_vec(), 0);
         let (mut sequence, mut has_more) = (1, true);
         while has_more {
@@ -103,14 +102,15 @@ pub fn write_checkpoint(
             buffer.resize(start + frame_size(length), 0);
             codec.encode(&mut buffer[start..], length as u32, sequence, 0);
             sequence += 1;
-            if buffer.len() >= BYTES_PER_SYNC || !has_more {
-                file.write_all(&buffer)?;
-                file.sync_data()?;
+            // A part of the state has about the size of one step, and must not wait for the next.
+            if buffer.len() >= segment::BYTES_PER_SYNC / 2 || !has_more {
+                file.write(&buffer)?;
+                file.sync()?;
                 written += buffer.len() as u64;
                 buffer.clear();
             }
         }
-        file.sync_all()?;
+        file.finish()?;
         fs::rename(&incomplete, path(dir, next))?;
         Ok(written)
     };
@@ -133,8 +133,7 @@ pub(super) fn read(
         found: found.to_string(),
         expected: expected.to_string(),
     };
-    let file = File::open(&path).map_err(LogError::io("open", &path))?;
-    let mut file = std::io::BufReader::with_capacity(BYTES_PER_SYNC, file);
+    let mut file = PageReader::open(&path).map_err(LogError::io("open", &path))?;
     let mut bytes = [0; SEGMENT_HEADER];
     let read = file.read_exact(&mut bytes);
     read.map_err(|_| damaged(0, "the end of the file", "a header"))?;

@@ -175,10 +175,8 @@ impl FrameCodec {
     pub fn apply_mask(&self, body: &mut [u8]) {
         assert!(body.len().is_multiple_of(FRAME_HEADER), "A body is padded.");
         for sector in body.chunks_mut(SECTOR) {
-            for (word, mask) in sector.chunks_exact_mut(8).zip(self.mask) {
-                for (byte, mask) in word.iter_mut().zip(mask.to_le_bytes()) {
-                    *byte ^= mask;
-                }
+            for (word, mask) in sector.as_chunks_mut().0.iter_mut().zip(&self.mask) {
+                *word = (u64::from_le_bytes(*word) ^ mask).to_le_bytes();
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Writes past the page cache of the operating system.
+//! Writes and reads past the page cache of the operating system.
 //!
 //! The log writes every byte once and does not read it while it is open. In the page cache, that
 //! byte would be copied, its page marked, and searched for by the next sync. Without it, a sync
@@ -7,6 +7,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
@@ -49,7 +50,7 @@ pub(super) fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     }
 }
 
-/// Appends to a file of fixed size, whose bytes after the end are zeros.
+/// Appends to a file whose bytes after the end are zeros.
 #[derive(Debug)]
 pub(super) struct PageWriter {
     file: File,
@@ -91,6 +92,44 @@ impl PageWriter {
     /// Makes everything durable that was written.
     pub fn sync(&self) -> io::Result<()> {
         self.file.sync_data()
+    }
+
+    /// Removes the zeros after the end, and makes the file durable.
+    pub fn finish(self) -> io::Result<()> {
+        self.file.set_len(self.end)?;
+        self.file.sync_all()
+    }
+}
+
+/// Reads a file once. The page cache would allocate memory for all of it.
+#[derive(Debug)]
+pub(super) struct PageReader {
+    file: File,
+    /// The number of bytes that were not fetched from the file yet.
+    remaining: u64,
+    pages: Pages,
+    unread: Range<usize>,
+}
+
+impl PageReader {
+    pub fn open(path: &Path) -> io::Result<PageReader> {
+        let file = open(OpenOptions::new().read(true), path)?;
+        let remaining = file.metadata()?.len();
+        let pages = Pages::new(remaining.min(WRITTEN_AT_ONCE as u64) as usize);
+        Ok(PageReader { file, remaining, pages, unread: 0..0 })
+    }
+}
+
+impl io::Read for PageReader {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.unread.is_empty() && self.remaining > 0 {
+            let wanted = self.remaining.min(WRITTEN_AT_ONCE as u64) as usize;
+            self.unread = 0..self.file.read(self.pages.first(wanted.next_multiple_of(PAGE)))?;
+            self.remaining = self.remaining.saturating_sub(self.unread.end as u64);
+        }
+        let count = (&self.pages.first(self.unread.end)[self.unread.start..]).read(buffer)?;
+        self.unread.start += count;
+        Ok(count)
     }
 }
 

@@ -16,9 +16,9 @@ use super::error::LogError;
 use super::format::{PAGE, SegmentHeader};
 use super::pages::{self, Pages};
 
-/// The number of zeros written between two syncs. Without these syncs, a sync of the log on the
-/// same disk could wait for the zeros of a whole segment.
-const ZEROS_PER_SYNC: usize = 1 << 20;
+/// The number of bytes that work in the background writes between two syncs. A sync of the log can
+/// wait for them: about a millisecond on a disk that writes 300 MiB/s.
+pub(super) const BYTES_PER_SYNC: usize = 256 << 10;
 
 /// Returns the path of segment `number`.
 pub(super) fn log_path(dir: &Path, number: u64) -> PathBuf {
@@ -53,7 +53,7 @@ pub(super) fn sync_dir(dir: &Path) -> Result<(), LogError> {
 /// Removes a file in steps. A sync of the log could otherwise wait until the file system has freed
 /// all of its blocks.
 pub(super) fn remove_gradually(path: &Path) -> Result<(), LogError> {
-    const STEP: u64 = 4 << 20;
+    const STEP: u64 = 1 << 20;
     let remove = || {
         let file = OpenOptions::new().write(true).open(path)?;
         fs::remove_file(path)?;
@@ -71,13 +71,13 @@ pub(super) fn remove_gradually(path: &Path) -> Result<(), LogError> {
 /// mark it as unwritten, and the first write to each block would change metadata, which the next
 /// sync would have to commit. docs/wal.md has measurements of files that grow.
 pub(super) fn write_zeros(file: &File, from: u64, to: u64) -> io::Result<()> {
-    let mut zeros = Pages::new(ZEROS_PER_SYNC);
+    let mut zeros = Pages::new(BYTES_PER_SYNC);
     let mut at = from;
     while at < to {
         if at > from {
             file.sync_data()?;
         }
-        let count = (to - at).min(ZEROS_PER_SYNC as u64);
+        let count = (to - at).min(BYTES_PER_SYNC as u64);
         file.write_all_at(zeros.first(count as usize), at)?;
         at += count;
     }

@@ -367,6 +367,11 @@ impl Peers {
         self.outbound.iter().any(|c| c.peer == peer && c.is_connected())
     }
 
+    /// Returns the peers to which there is a connection.
+    pub fn connected(&self) -> impl Iterator<Item = NodeId> {
+        self.outbound.iter().filter(|c| c.is_connected()).map(|c| c.peer)
+    }
+
     /// Returns the number of bytes that are queued for `to` and not yet written.
     pub fn queued(&self, to: NodeId) -> usize {
         self.outbound.iter().filter(|c| c.peer == to).map(OutboundConnection::queued).sum()

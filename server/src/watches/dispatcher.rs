@@ -44,7 +44,7 @@ pub struct Dispatcher {
     state: Option<Etcd>,
     /// The revision up to which current watchers have received all events.
     revision: i64,
-    streams: HashMap<StreamId, ClientStream>,
+    streams: BTreeMap<StreamId, ClientStream>,
     /// The current watchers, by their keys.
     current: Interest<WatcherId>,
     /// The lagging watchers, by the first revision that they lack.
@@ -88,7 +88,7 @@ impl Dispatcher {
             header: Box::new(header),
             state: None,
             revision: 0,
-            streams: HashMap::new(),
+            streams: BTreeMap::new(),
             current: Interest::new(),
             lagging: BTreeMap::new(),
             early: Vec::new(),
@@ -308,13 +308,18 @@ impl Dispatcher {
 
     /// Sends events to their watchers, which then have everything up to `revision`. A watcher whose
     /// client reads slowly is blocked instead.
-    fn deliver(&mut self, batch: Batch, revision: i64) {
+    fn deliver(&mut self, mut batch: Batch, revision: i64) {
         let Some(state) = &self.state else { return };
         let header = (self.header)();
+        batch.receivers.sort();
+        let all: Vec<u32> = batch.receivers.iter().map(|(_, index)| *index).collect();
+        let mut rest = &all[..];
         // Watchers of the same keys share the encoded events.
-        let mut shared: HashMap<(&[u32], bool), Vec<Part>> = HashMap::new();
+        let mut shared: BTreeMap<(&[u32], bool), Vec<Part>> = BTreeMap::new();
         let mut blocked = Vec::new();
-        for (&id, indices) in &batch.watchers {
+        for group in batch.receivers.chunk_by(|one, next| one.0 == next.0) {
+            let id = group[0].0;
+            let indices = rest.split_off(..group.len()).expect("Every receiver has an index.");
             let Some(stream) = self.streams.get_mut(&id.0) else { continue };
             let Some(watcher) = stream.watchers.get_mut(&id.1) else { continue };
             let first = batch.events[indices[0] as usize].mod_revision;
@@ -324,7 +329,7 @@ impl Dispatcher {
             }
             watcher.is_informed = true;
             let Watch { start, puts, deletes, prev_kv, fragment, .. } = watcher.watch;
-            let own;
+            let mut own;
             let parts = if puts && deletes && !fragment && start <= first {
                 let encode = || batch.encode(indices, state, prev_kv, false);
                 shared.entry((indices, prev_kv)).or_insert_with(encode)
@@ -335,12 +340,10 @@ impl Dispatcher {
                 };
                 let wanted: Vec<u32> = indices.iter().copied().filter(is_wanted).collect();
                 own = batch.encode(&wanted, state, prev_kv, fragment);
-                &own
+                &mut own
             };
             for part in parts {
-                let head = head(header, part.revision.unwrap_or(revision), id.1);
-                let head = pb::WatchResponse { fragment: part.is_fragment, ..head };
-                stream.outbox.send(WatchResponse::new(&head, part.events.clone()));
+                stream.outbox.send(part.response(header, revision, id.1));
             }
         }
         for (id, next) in blocked {
@@ -428,8 +431,8 @@ impl Dispatcher {
 #[derive(Default)]
 struct Batch {
     events: Vec<KeyValue>,
-    /// The indices of the events of each watcher.
-    watchers: BTreeMap<WatcherId, Vec<u32>>,
+    /// Each pair is a watcher and the index of one of its events.
+    receivers: Vec<(WatcherId, u32)>,
 }
 
 /// The content of a response.
@@ -437,8 +440,23 @@ struct Part {
     events: Bytes,
     /// The revision of the last event, if more responses follow.
     revision: Option<i64>,
-    /// Whether the next response has further events of the same revision.
+    /// Whether the client joins it with the next response.
     is_fragment: bool,
+    /// The last response with this content, and the id of its watcher.
+    last: Option<(i64, WatchResponse)>,
+}
+
+impl Part {
+    /// Returns the response to a watcher. Ids count within a stream, so many watchers share one.
+    fn response(&mut self, header: Header, revision: i64, id: i64) -> WatchResponse {
+        self.last.take_if(|(last, _)| *last != id);
+        let encode = || {
+            let head = head(header, self.revision.unwrap_or(revision), id);
+            let head = pb::WatchResponse { fragment: self.is_fragment, ..head };
+            (id, WatchResponse::new(&head, self.events.clone()))
+        };
+        self.last.get_or_insert_with(encode).1.clone()
+    }
 }
 
 impl Batch {
@@ -448,7 +466,7 @@ impl Batch {
             return;
         }
         let index = self.events.len() as u32;
-        watchers.into_iter().for_each(|id| self.watchers.entry(id).or_default().push(index));
+        self.receivers.extend(watchers.into_iter().map(|id| (id, index)));
         self.events.push(kv);
     }
 
@@ -462,7 +480,8 @@ impl Batch {
                 parts.push(Part {
                     events: encode_events(events.drain(..)),
                     revision: Some(last),
-                    is_fragment: is_same_revision,
+                    is_fragment: fragment,
+                    last: None,
                 });
                 size = 0;
             }
@@ -474,7 +493,7 @@ impl Batch {
         }
         if !events.is_empty() {
             let events = encode_events(events.into_iter());
-            parts.push(Part { events, revision: None, is_fragment: false });
+            parts.push(Part { events, revision: None, is_fragment: false, last: None });
         }
         parts
     }

@@ -17,11 +17,11 @@ use std::time::{Duration, Instant};
 use api::etcd::Header;
 use api::etcd::watch::Watch;
 use store::etcd::{Etcd, Keys};
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
 use dispatcher::Dispatcher;
-pub use responses::Responses;
-use responses::{Deliveries, Outbox, outbox};
+pub use responses::Delivery;
+use responses::{Deliveries, Outbox};
 
 /// The watches of a node.
 #[derive(Debug)]
@@ -143,16 +143,24 @@ impl Watches {
         (count(&self.inbox.streams), count(&self.inbox.watchers))
     }
 
-    /// Opens a stream. The caller must then wake the event loop, so that it publishes its state.
-    pub fn open(&self) -> (Stream, Responses) {
+    /// Opens a stream whose responses arrive in a channel. The caller must then wake the event
+    /// loop, so that it publishes its state.
+    pub fn open(&self) -> (Stream, mpsc::UnboundedReceiver<Delivery>) {
+        let (sender, responses) = mpsc::unbounded_channel();
+        // The receiver may be gone; ignore the error.
+        (self.open_with(move |delivery| _ = sender.send(delivery)), responses)
+    }
+
+    /// Opens a stream in the same way, but calls `deliver` with each response.
+    pub fn open_with(&self, deliver: impl Fn(Delivery) + Send + Sync + 'static) -> Stream {
         let id = self.next_stream.fetch_add(1, Ordering::Relaxed);
         let stream = Stream { id, inbox: self.inbox.clone() };
-        let (outbox, responses) = outbox(stream.clone(), self.deliveries.clone());
+        let outbox = Outbox::new(&stream, self.deliveries.clone(), deliver);
         if self.inbox.streams.fetch_add(1, Ordering::AcqRel) == 0 {
             self.inbox.published.0.store(0, Ordering::Release);
         }
         self.inbox.send(Request::Open(id, outbox));
-        (stream, responses)
+        stream
     }
 }
 
@@ -166,8 +174,8 @@ impl Drop for Watches {
     }
 }
 
-/// A stream of a client, through which it creates and cancels watchers.
-#[derive(Clone, Debug)]
+/// A stream of a client, through which it creates and cancels watchers. Dropping it ends them.
+#[derive(Debug)]
 pub struct Stream {
     id: StreamId,
     inbox: Arc<Inbox>,
@@ -193,15 +201,11 @@ impl Stream {
     pub fn request_progress(&self) {
         self.inbox.send(Request::Progress(self.id));
     }
+}
 
-    /// Ends the stream.
-    pub fn close(&self) {
+impl Drop for Stream {
+    fn drop(&mut self) {
         self.inbox.send(Request::Close(self.id));
-    }
-
-    /// Continues with the watchers that waited for the client to read.
-    fn resume(&self) {
-        self.inbox.send(Request::Continue(self.id));
     }
 }
 

@@ -4,33 +4,41 @@
 //! them, and then all streams of a connection have something to write at the same time. If the
 //! thread of the watches woke each stream itself, every response would be a write of its own.
 
-use std::mem;
-use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Poll, ready};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::{fmt, mem};
 
 use api::etcd::watch::WatchResponse;
+use bytes::Bytes;
 use tokio::sync::Notify;
-use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender, WeakUnboundedSender};
-use tonic::Status;
-use tonic::codegen::tokio_stream;
 
-use super::Stream;
+use super::{Inbox, Request, Stream, StreamId};
+use crate::guarded::guarded;
 
 /// The size in bytes at which the responses that a client has not read count as too many. Its
 /// watchers then wait, and later read what they have missed from the state. A gigabit link
 /// transfers that much in 8 ms.
 const MAX_UNREAD_BYTES: usize = 1 << 20;
 
+/// The approximate memory in bytes that a connection needs for a response, without its content.
+const OVERHEAD: usize = 384;
+
 /// The responses that were sent, but not distributed to their streams.
 #[derive(Debug, Default)]
 pub struct Deliveries {
-    waiting: Mutex<Vec<(Sender, WatchResponse)>>,
+    waiting: Mutex<Vec<(Sink, Delivery)>>,
     has_waiting: Notify,
 }
 
-type Sender = UnboundedSender<Result<WatchResponse, Status>>;
+/// Passes the responses of a stream to its client.
+#[derive(Clone)]
+struct Sink(Arc<dyn Fn(Delivery) + Send + Sync>);
+
+impl fmt::Debug for Sink {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Sink")
+    }
+}
 
 impl Deliveries {
     /// Wakes the task that distributes what was sent.
@@ -46,53 +54,57 @@ impl Deliveries {
         loop {
             self.has_waiting.notified().await;
             mem::swap(&mut *self.lock(), &mut responses);
-            for (sender, response) in responses.drain(..) {
-                _ = sender.send(Ok(response)); // The client may be gone.
-            }
+            responses.drain(..).for_each(|(sink, delivery)| sink.0(delivery));
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<(Sender, WatchResponse)>> {
+    fn lock(&self) -> MutexGuard<'_, Vec<(Sink, Delivery)>> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Creates an outbox, and the stream of the responses that are put into it.
-pub fn outbox(stream: Stream, deliveries: Arc<Deliveries>) -> (Outbox, Responses) {
-    let (sender, receiver) = mpsc::unbounded_channel();
-    let unread = Arc::new(Unread::default());
-    let errors = sender.downgrade(); // Only the outbox keeps the stream open.
-    let outbox = Outbox { sender, unread: unread.clone(), deliveries };
-    (outbox, Responses { receiver, errors, unread, stream })
-}
-
 /// The responses that the client has not read yet.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Unread {
     bytes: AtomicUsize,
     /// Whether watchers wait until the client has read.
     is_awaited: AtomicBool,
+    stream: StreamId,
+    inbox: Weak<Inbox>,
 }
 
 /// Sends responses to a client.
 #[derive(Debug)]
 pub struct Outbox {
-    sender: Sender,
+    sink: Sink,
     unread: Arc<Unread>,
     deliveries: Arc<Deliveries>,
 }
 
 impl Outbox {
+    /// Creates the outbox of a stream. The thread of the connections calls `deliver`.
+    pub fn new(
+        stream: &Stream,
+        deliveries: Arc<Deliveries>,
+        deliver: impl Fn(Delivery) + Send + Sync + 'static,
+    ) -> Outbox {
+        let (bytes, is_awaited) = Default::default();
+        let (stream, inbox) = (stream.id, Arc::downgrade(&stream.inbox));
+        let unread = Arc::new(Unread { bytes, is_awaited, stream, inbox });
+        Outbox { sink: Sink(Arc::new(deliver)), unread, deliveries }
+    }
+
     /// Sends a response, whatever its size. It leaves with the next call of [`Deliveries::flush`].
     pub fn send(&self, response: WatchResponse) {
-        self.unread.bytes.fetch_add(response.size(), Ordering::AcqRel);
-        self.deliveries.lock().push((self.sender.clone(), response));
+        let receipt = Receipt { unread: self.unread.clone(), bytes: response.size() + OVERHEAD };
+        self.unread.bytes.fetch_add(receipt.bytes, Ordering::SeqCst);
+        self.deliveries.lock().push((self.sink.clone(), Delivery { response, receipt }));
     }
 
     /// Returns whether the client must read before it gets more events. In that case
     /// `Request::Continue` follows when it has.
     pub fn is_full(&self) -> bool {
-        let is_full = || self.unread.bytes.load(Ordering::Acquire) >= MAX_UNREAD_BYTES;
+        let is_full = || self.unread.bytes.load(Ordering::SeqCst) >= MAX_UNREAD_BYTES;
         if !is_full() {
             return false;
         }
@@ -102,62 +114,38 @@ impl Outbox {
     }
 }
 
-/// The responses to a client. Dropping them ends the stream.
+/// A response that counts as unread until it is dropped.
 #[derive(Debug)]
-pub struct Responses {
-    receiver: UnboundedReceiver<Result<WatchResponse, Status>>,
-    errors: WeakUnboundedSender<Result<WatchResponse, Status>>,
+pub struct Delivery {
+    pub response: WatchResponse,
+    receipt: Receipt,
+}
+
+impl Delivery {
+    /// Returns the bytes of the response. It counts as unread until the last of them is sent.
+    pub fn into_chunks(self) -> impl Iterator<Item = Bytes> {
+        let mut chunks = self.response.into_chunks();
+        let last = chunks.next_back().map(|last| guarded(last, self.receipt));
+        chunks.chain(last)
+    }
+}
+
+/// Marks a response as read when it is dropped.
+#[derive(Debug)]
+struct Receipt {
     unread: Arc<Unread>,
-    stream: Stream,
+    bytes: usize,
 }
 
-/// Ends a stream with an error.
-#[derive(Clone, Debug)]
-pub struct Abort {
-    errors: WeakUnboundedSender<Result<WatchResponse, Status>>,
-    stream: Stream,
-}
-
-impl Abort {
-    /// Returns whether the stream has not ended yet.
-    pub fn is_open(&self) -> bool {
-        self.errors.upgrade().is_some_and(|sender| !sender.is_closed())
-    }
-
-    /// Ends the stream.
-    pub fn end(&self, error: Status) {
-        if let Some(sender) = self.errors.upgrade() {
-            _ = sender.send(Err(error)); // The client may be gone.
-        }
-        self.stream.close();
-    }
-}
-
-impl Responses {
-    /// Returns what ends the stream with an error.
-    pub fn abort(&self) -> Abort {
-        Abort { errors: self.errors.clone(), stream: self.stream.clone() }
-    }
-}
-
-impl tokio_stream::Stream for Responses {
-    type Item = Result<WatchResponse, Status>;
-
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        let response = ready!(self.receiver.poll_recv(context));
-        if let Some(Ok(response)) = &response {
-            let before = self.unread.bytes.fetch_sub(response.size(), Ordering::AcqRel);
-            let is_low = before - response.size() < MAX_UNREAD_BYTES / 2;
-            if is_low && self.unread.is_awaited.swap(false, Ordering::SeqCst) {
-                self.stream.resume();
-            }
-        }
-        Poll::Ready(response)
-    }
-}
-
-impl Drop for Responses {
+impl Drop for Receipt {
     fn drop(&mut self) {
-        self.stream.close();
+        let Unread { bytes, is_awaited, stream, inbox } = &*self.unread;
+        let left = bytes.fetch_sub(self.bytes, Ordering::SeqCst) - self.bytes;
+        if left < MAX_UNREAD_BYTES / 2
+            && is_awaited.swap(false, Ordering::SeqCst)
+            && let Some(inbox) = inbox.upgrade()
+        {
+            inbox.send(Request::Continue(*stream));
+        }
     }
 }

@@ -56,8 +56,7 @@ fn a_member_without_its_data_is_refused_and_joins_again() {
     let new = Node::join(&first, members[2].clone(), &folder);
     new.wait_for_members(&[0, 1, 3]);
     assert!(new.has(&runtime, "key"));
-    // It votes after three more commits: its start, and both steps of the joint consensus.
-    (0..10).for_each(|_| new.put(&runtime, "key"));
+    while new.count_voters(&runtime) < 3 {} // The list waits for a promotion.
     // The new member counts: it forms a majority with one founder.
     second.stop().expect("The node stops without an error.");
     new.put(&runtime, "other");

@@ -9,7 +9,9 @@ use std::time::Duration;
 use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
-use api::etcd::etcdserverpb::{MemberRemoveRequest, PutRequest, RangeRequest, SnapshotRequest};
+use api::etcd::etcdserverpb::{
+    MemberListRequest, MemberRemoveRequest, PutRequest, RangeRequest, SnapshotRequest,
+};
 use model::{NodeId, NodeSet};
 use server::{Addresses, Config, Error, Listen, NodeEvent, Tls};
 use tokio::runtime::Runtime;
@@ -95,6 +97,13 @@ impl Node {
             bytes.extend_from_slice(&piece.blob);
         }
         std::fs::write(file, bytes).expect("A file can be written.");
+    }
+
+    pub fn count_voters(&self, runtime: &Runtime) -> usize {
+        let mut cluster = ClusterClient::new(runtime.block_on(async { self.channel() }));
+        let list = runtime.block_on(cluster.member_list(MemberListRequest { linearizable: true }));
+        let members = list.expect("The members are listed.").into_inner().members;
+        members.iter().filter(|member| !member.name.is_empty() && !member.is_learner).count()
     }
 
     pub fn remove(&self, runtime: &Runtime, node: u16) {

@@ -371,7 +371,14 @@ func (m *Member) isRunning() bool {
 
 func (m *Member) WaitOK(t testutil.TB) { WaitClientV3(t, m.Client) }
 
-func (m *Member) WaitStarted(t testutil.TB) { m.WaitOK(t) }
+// WaitStarted waits until the member answers from its own state, which needs no quorum.
+func (m *Member) WaitStarted(t testutil.TB) {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	if _, err := m.Client.Get(ctx, "/", clientv3.WithSerializable()); err != nil {
+		t.Fatal(err)
+	}
+}
 
 func (m *Member) RecordedRequests() []RequestInfo { return nil }
 

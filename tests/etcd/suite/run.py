@@ -24,21 +24,23 @@ PACKAGES = ["common", "integration", "integration/clientv3", "integration/client
 # Tests that cannot pass, each with the reason. A slash separates a test from its parts.
 LEFT_OUT = {
     "TestAuthority": "they ask the server inside the test what it has seen, or use Unix sockets",
-    "TestCompactionHash|TestVerifyHashKVAfterCompactAndDefrag": "they expect etcd's own checksum",
     "TestMaintenanceSnapshot.*Inflight|TestV3CorruptAlarm|TestSnapshotV3RestoreMulti":
         "they open or damage etcd's files",
-    ".*/PeerAutoTLS|.*/.*/PeerAutoTLS|.*/.*/.*/PeerAutoTLS|.*/.*/.*/.*/PeerAutoTLS":
-        "Synod has no certificates that nobody checks",
+    "TestCompactionHash|TestVerifyHashKVAfterCompactAndDefrag":
+        "no checksum from before a compaction is kept",
     "TestMemberAdd/.*/StrictReconfigCheck/NoWaitForQuorum|"
     "TestMemberRemove/StrictReconfigCheck/NoWaitForQuorum":
-        "members can be added and removed at any time",
-    "TestWatchFragment(Enable|Disable)$": "a long history comes in several responses",
+        "members need not have been connected for five seconds",
+    "TestWatchFragmentDisable": "a long history comes in several responses",
     "TestV3LeaseCheckpoint": "a new leader prolongs leases, as etcd's does with its usual settings",
+    "TestV3RangeStreamPartialThenCompacted": "a compaction does not end a stream that has begun",
     "TestTLSClientCipherSuitesMismatch": "the ciphers cannot be chosen",
     "TestV3AlarmDeactivate": "the alarm NOSPACE follows the free space alone",
-    "TestDetectKvOrderViolation|TestDetectTxnOrderViolation|"
     "TestBalancerUnderServerStopInflightSerializableGetOnRestart":
-        "a restarted node answers serializable reads once it has heard from a leader",
+        "a node that stopped before the first heartbeat of its cluster waits for a leader",
+    # Go uses the first pattern that matches the beginning of a name, so these must come last.
+    ".*/PeerAutoTLS|.*/.*/PeerAutoTLS|.*/.*/.*/PeerAutoTLS|.*/.*/.*/.*/PeerAutoTLS":
+        "Synod has no certificates that nobody checks",
 }
 HERE = os.path.dirname(os.path.abspath(__file__))
 

@@ -27,10 +27,10 @@ impl History {
 impl EtcdService {
     /// Records the requests to this node, forever.
     pub async fn record_history(&self) {
-        let mut before = self.handled.latencies.totals();
+        let mut before = self.handled.calls.kv_totals();
         loop {
             tokio::time::sleep(INTERVAL).await;
-            let now = self.handled.latencies.totals();
+            let now = self.handled.calls.kv_totals();
             let (count, time) = (now.0 - before.0, now.1.saturating_sub(before.1));
             before = now;
             let record = [

@@ -1,0 +1,116 @@
+//! Counts the calls of each method of gRPC, with the labels that etcd's alerts select.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use api::etcd::gateway::Route;
+use tonic::Code;
+use tonic::codegen::http::HeaderMap;
+
+use crate::histogram::Histogram;
+
+/// The number of codes that a method of gRPC can return.
+const CODES: usize = 17;
+
+/// The calls by the path of their method.
+#[derive(Debug)]
+pub struct CallMetrics(BTreeMap<String, Arc<MethodMetrics>>);
+
+#[derive(Debug, Default)]
+struct MethodMetrics {
+    labels: String,
+    started: AtomicU64,
+    handled: [AtomicU64; CODES],
+    latencies: Histogram,
+}
+
+/// A call that has started. It counts as handled when this is dropped.
+#[derive(Debug)]
+pub struct CountedCall {
+    method: Option<Arc<MethodMetrics>>,
+    begun: Instant,
+    /// The result. A call that never gets one was cancelled by its client.
+    code: Code,
+}
+
+impl Default for CallMetrics {
+    fn default() -> CallMetrics {
+        let metrics = |labels| Arc::new(MethodMetrics { labels, ..MethodMetrics::default() });
+        CallMetrics(
+            Route::all().map(|route| (route.grpc_path(), metrics(route.labels()))).collect(),
+        )
+    }
+}
+
+impl CallMetrics {
+    /// Counts the start of a call, unless its path is unknown.
+    pub fn start(&self, path: &str) -> CountedCall {
+        let method = self.0.get(path).cloned();
+        method.as_ref().inspect(|method| _ = method.started.fetch_add(1, Ordering::Relaxed));
+        CountedCall { method, begun: Instant::now(), code: Code::Cancelled }
+    }
+
+    /// Returns the number of handled calls of the KV service, and their total time.
+    pub fn kv_totals(&self) -> (u64, Duration) {
+        let methods = self.0.iter().filter(|(path, _)| path.starts_with("/etcdserverpb.KV/"));
+        let totals = methods.map(|(_, method)| method.latencies.totals());
+        totals.fold((0, Duration::ZERO), |all, one| (all.0 + one.0, all.1 + one.1))
+    }
+
+    /// Writes the metrics in the format of Prometheus.
+    pub fn write(&self, text: &mut String) {
+        let read = |count: &AtomicU64| count.load(Ordering::Relaxed);
+        let all = || self.0.values().map(Arc::as_ref);
+        _ = writeln!(text, "# TYPE grpc_server_started_total counter");
+        for MethodMetrics { labels, started, .. } in all() {
+            _ = writeln!(text, "grpc_server_started_total{{{labels}}} {}", read(started));
+        }
+        _ = writeln!(text, "# TYPE grpc_server_handled_total counter");
+        for MethodMetrics { labels, handled, .. } in all() {
+            for (code, count) in (0..).map(code_name).zip(handled) {
+                let labels = format!(r#"grpc_code="{code}",{labels}"#);
+                _ = writeln!(text, "grpc_server_handled_total{{{labels}}} {}", read(count));
+            }
+        }
+        _ = writeln!(text, "# TYPE grpc_server_handling_seconds histogram");
+        for MethodMetrics { labels, latencies, .. } in all().filter(|one| read(&one.started) > 0) {
+            latencies.write_series("grpc_server_handling_seconds", labels, text);
+        }
+        let ranges = &self.0["/etcdserverpb.KV/Range"].latencies;
+        ranges.write("etcd_server_range_duration_seconds", text);
+    }
+}
+
+/// Returns the name that Go's library has for a code.
+fn code_name(code: i32) -> String {
+    match Code::from_i32(code) {
+        Code::Ok => "OK".into(),
+        Code::Cancelled => "Canceled".into(),
+        code => format!("{code:?}"),
+    }
+}
+
+impl CountedCall {
+    /// Ends the call with this result.
+    pub fn finish(mut self, code: Code) {
+        self.code = code;
+    }
+
+    /// Ends the call with the result in its last headers.
+    pub fn finish_with(self, headers: &HeaderMap) {
+        let code = headers.get("grpc-status").map(|code| Code::from_bytes(code.as_bytes()));
+        self.finish(code.unwrap_or(Code::Unknown));
+    }
+}
+
+impl Drop for CountedCall {
+    fn drop(&mut self) {
+        if let Some(method) = &self.method {
+            method.handled[self.code as usize].fetch_add(1, Ordering::Relaxed);
+            method.latencies.add(self.begun.elapsed());
+        }
+    }
+}
