@@ -74,10 +74,14 @@ pub struct Sim {
     /// The number of threads; 0 for one per core
     #[arg(long, default_value_t = 0, value_parser = value_parser!(u16).range(..=MAX_THREADS))]
     threads: u16,
+    /// Let half of the runs vary the plans of earlier runs that reached new situations
+    #[arg(long, conflicts_with_all = ["shard", "merge", "replay", "plan", "draw"])]
+    guided: bool,
     /// Continue after a failing run
     #[arg(long)]
     keep_going: bool,
-    /// Report the first failing run as it is, without looking for a smaller one
+    /// Report the first failing run as it is, without looking for a smaller one; with --json, also
+    /// without a trace
     #[arg(long)]
     no_shrink: bool,
     /// Replay a saved failure and print its events
@@ -171,8 +175,9 @@ impl Sim {
 
     fn simulate(&self, entry: &lab::Entry) -> Result<simulator::Report, Failure> {
         let usual = Campaign::default();
+        let trace = if self.json { 0 } else { usual.options.trace };
         let options = match self.no_shrink {
-            true => Options { shrink_runs: 0, shrink_millis: 0, ..usual.options },
+            true => Options { shrink_runs: 0, shrink_millis: 0, trace, ..usual.options },
             false => usual.options,
         };
         let usual_time = (self.runs.is_none() && !self.all).then_some(USUAL_TIME);
@@ -184,6 +189,7 @@ impl Sim {
             time,
             threads: usize::from(self.threads),
             keep_going: self.keep_going,
+            is_guided: self.guided,
             options,
         };
         let simulation = lab::SimOptions { settings: self.settings(), campaign };

@@ -363,7 +363,10 @@ fn options(instance: &Instance, settings: &Settings) -> Result<Options, String> 
     };
     // The system model without an assumption is for one number of nodes.
     let sizes = match settings.nodes.is_none() && model.is_none() {
-        true => (instance.sizes.0..=instance.sizes.1.min(MAX_NODES_DRAWN)).collect(),
+        true => {
+            let small = instance.sizes.0..=instance.sizes.1.min(MAX_NODES_DRAWN);
+            small.chain(instance.large_sizes.iter().copied()).collect()
+        }
         false => Vec::new(),
     };
     let fixed = settings.parameters.iter().map(|(name, _)| name.clone()).collect();

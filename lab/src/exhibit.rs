@@ -29,6 +29,9 @@ pub trait Exhibit: Protocol + ThreadSafe {
     const NEEDS: &'static [&'static str] = &[];
     /// The results that tests expect.
     const PINNED: Pinned = Pinned::USUAL;
+    /// The numbers of nodes above five that random runs also draw, because only they reach some of
+    /// its code.
+    const LARGE_SIZES: &'static [usize] = &[];
     /// Whether `synod check` can explore it.
     const EXPLORED: bool = true;
 

@@ -17,6 +17,8 @@ pub(crate) struct Instance {
     pub bounds: Bounds,
     /// The smallest and the largest number of nodes.
     pub sizes: (usize, usize),
+    /// The numbers of nodes that random runs draw in addition to the small ones.
+    pub large_sizes: &'static [usize],
     /// The length of random runs, and how much happens in them.
     pub scale: Scale,
     /// The parameters with their values.
@@ -65,6 +67,7 @@ pub(crate) fn make<P: Exhibit>(settings: &Settings, is_quick: bool) -> Result<In
     Ok(Instance {
         bounds: bounds.unwrap_or_else(|| P::bounds(&lab)),
         sizes: P::CARD.sizes,
+        large_sizes: P::LARGE_SIZES,
         scale: P::scale(),
         parameters: lab.parameters(),
         growing: [P::GROWING, P::Family::GROWING].concat(),

@@ -122,7 +122,11 @@ pub fn explored(entry: &Entry, nodes: usize, settings: &str, mutant: Option<&str
 /// Simulates a protocol with its usual number of nodes, unless the settings have another.
 fn simulated(entry: &Entry, mut settings: Settings, runs: u64, shrink: u64) -> simulator::Report {
     settings.nodes.get_or_insert(entry.card.nodes);
-    let options = Options { shrink_runs: shrink, ..Options::default() };
+    let options = match shrink {
+        // Only the verdict matters, so the failing run is not repeated for an explanation.
+        0 => Options { shrink_millis: 0, trace: 0, ..Options::default() },
+        shrink_runs => Options { shrink_runs, ..Options::default() },
+    };
     let campaign = Campaign { runs, options, ..Campaign::default() };
     let watch = Watch { stop: &AtomicBool::new(false), progress: &mut |_| {} };
     let runs = entry.runs().expect("Only protocols with runs are simulated.");

@@ -231,6 +231,14 @@ impl<P: Process> Out<P> {
         indications
     }
 
+    /// Returns the messages of this step so far, with their destinations.
+    pub fn sent(&self) -> impl Iterator<Item = (NodeId, &P::Message)> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::Send(to, message) | Effect::SendDurable(to, message) => Some((*to, message)),
+            _ => None,
+        })
+    }
+
     /// Sets the time that handlers see. For drivers.
     pub fn set_now(&mut self, now: Moment) {
         self.now = now;

@@ -41,6 +41,16 @@ impl<'a, P: Process> Transition<'a, P> {
         Transition { before, event, now, effects, after }
     }
 
+    /// Returns the step that the process would take if this event came next.
+    pub fn then(&self, event: Event<P>) -> Transition<'_, P> {
+        Transition::new(&self.after, event, self.now)
+    }
+
+    /// Returns whether the process would ignore the same event if it came again at once.
+    pub fn is_idempotent(&self) -> bool {
+        self.then(self.event.clone()).is_ignored()
+    }
+
     /// Returns the sender and the message, if the event is one.
     pub fn received(&self) -> Option<(NodeId, &P::Message)> {
         match &self.event {

@@ -10,7 +10,7 @@ use super::Monitor;
 ///
 /// Safety:
 /// - *Agreement*: either all generals attack, or none does.
-/// - *Validity*: a general attacks only if some general has received the order.
+/// - *Validity*: a general attacks only if the first general has received the order.
 ///
 /// Liveness:
 /// - *Termination*: every correct general decides eventually.
@@ -22,8 +22,8 @@ pub struct CoordinatedAttack {
 
 /// For protocols whose requests are orders, and whose indications say whether a general attacks.
 impl<Request, Indication: Clone + Into<bool>> Monitor<Request, Indication> for CoordinatedAttack {
-    fn requested(&mut self, _: NodeId, _: &Request) {
-        self.is_attack_ordered = true;
+    fn requested(&mut self, node: NodeId, _: &Request) {
+        self.is_attack_ordered |= node == NodeId(0);
     }
 
     fn indicated(&mut self, node: NodeId, indication: &Indication) -> Result<(), String> {

@@ -26,6 +26,8 @@ pub struct SynchronizedClocks {
     /// For each adjustment of the common clock, the least and the greatest time by which it can be
     /// ahead of the clock of `n0`, in nanoseconds.
     ahead: BTreeMap<u64, (i64, i64)>,
+    /// Whether the common clock is that of `n0`, which nobody adjusts.
+    has_server: bool,
     /// What the clock of `n0` shows at the next indication, if that is known.
     reference: Option<Moment>,
     /// The number of readings that were requested at each node and not yet returned.
@@ -45,13 +47,18 @@ impl SynchronizedClocks {
     /// `precision`.
     pub fn to_server(precision: Duration) -> SynchronizedClocks {
         let ahead = BTreeMap::from([(0, (0, 0))]);
-        SynchronizedClocks { ahead, ..SynchronizedClocks::to_each_other(precision) }
+        SynchronizedClocks {
+            ahead,
+            has_server: true,
+            ..SynchronizedClocks::to_each_other(precision)
+        }
     }
 
     /// Creates a monitor for nodes that adjust their clocks to each other.
     pub fn to_each_other(precision: Duration) -> SynchronizedClocks {
         SynchronizedClocks {
             ahead: BTreeMap::new(),
+            has_server: false,
             reference: None,
             requested: BTreeMap::new(),
             precision,
@@ -80,6 +87,9 @@ where
             _ => return Err(format!("{node} returns a reading that was not requested.")),
         }
         let (time, error, adjustment) = indication.clone().into();
+        if self.has_server && adjustment > 0 {
+            return Err(format!("{node} reads an adjusted clock instead of that of the server."));
+        }
         if let Some(errors) = &mut self.errors {
             errors.insert(node, error);
         }

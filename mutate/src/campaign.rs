@@ -160,6 +160,10 @@ impl Campaign<'_> {
             match job.run(self.stop)? {
                 Answer::Caught(catch) => known.catch = Some(catch),
                 Answer::Nothing { runs, .. } => known.runs += runs,
+                Answer::Failed(text) if !self.has_check => {
+                    let property = String::from("the only command does not end");
+                    known.catch = Some(Catch { tool: Tool::Sim, after: 0, property, text });
+                }
                 Answer::Failed(why) => known.failure = Some(format!("sim {why}")),
                 Answer::Interrupted => return Ok(None),
             }

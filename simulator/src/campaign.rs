@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::hash::Hasher;
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -13,7 +14,9 @@ use crate::timed::{FaultCounts, SECONDS, Violation};
 use model::Fingerprint;
 use serde::{Deserialize, Serialize};
 
-use crate::run::{Options, Outcome, draw, failures, run, sized};
+use crate::corpus::{Corpus, GENERATION};
+use crate::plan::Plan;
+use crate::run::{Options, Outcome, failures, perform, perform_with_coverage, sized};
 use crate::shard::Shard;
 use crate::shrink::{Events, Failure, Variant, shrink};
 
@@ -32,6 +35,9 @@ pub struct Campaign {
     pub threads: usize,
     /// Whether the campaign continues after a failing run.
     pub keep_going: bool,
+    /// Whether half of the runs vary the plans of earlier runs that reached new situations. A run
+    /// then depends on the runs before it, so only its plan repeats it, not its seed.
+    pub is_guided: bool,
     /// The options of each run.
     pub options: Options,
 }
@@ -45,6 +51,7 @@ impl Default for Campaign {
             time: None,
             threads: 0,
             keep_going: false,
+            is_guided: false,
             options: Options::default(),
         }
     }
@@ -138,25 +145,74 @@ pub fn campaign(
     let begin = Instant::now();
     let mut totals = Totals::new(subject);
     let runs = campaign.shard.share(campaign.runs);
-    let (next, limit) = (AtomicU64::new(0), AtomicU64::new(runs));
+    let generation = if campaign.is_guided { GENERATION } else { runs };
+    let may_begin = || {
+        !stop.load(Ordering::Relaxed) && campaign.time.is_none_or(|limit| begin.elapsed() < limit)
+    };
+    let mut corpus = Corpus::default();
+    while totals.runs < runs && !totals.is_finished && may_begin() {
+        let indices = totals.runs..runs.min(totals.runs.saturating_add(generation));
+        perform_runs(
+            subject,
+            campaign,
+            &corpus.clone(),
+            indices,
+            &may_begin,
+            &mut |plan, outcome| {
+                if !totals.is_finished {
+                    corpus.add(&plan, &outcome.coverage);
+                    totals.add(&plan, &outcome, campaign.keep_going);
+                    progress(totals.progress(runs));
+                }
+            },
+        );
+    }
+    let wall = begin.elapsed();
+    let failure = totals.first_failure.take().map(|(plan, violation)| {
+        let options = &campaign.options;
+        let subject = &sized(subject, plan.seed, options);
+        match (options.shrink_millis, options.trace) {
+            (0, 0) => Failure::as_drawn(subject, plan, violation, options),
+            _ => shrink(subject, &plan, &violation, options),
+        }
+    });
+    totals.report(subject, campaign, wall, failure)
+}
+
+/// Performs the runs with these indices on several threads, and passes them to `add` in order.
+fn perform_runs(
+    subject: &AnySubject,
+    campaign: &Campaign,
+    corpus: &Corpus,
+    indices: Range<u64>,
+    may_begin: &(dyn Fn() -> bool + Sync),
+    add: &mut dyn FnMut(Arc<Plan>, Outcome),
+) {
+    let (next, limit) = (AtomicU64::new(indices.start), AtomicU64::new(indices.end));
+    let options = &campaign.options;
     thread::scope(|scope| {
         let (sender, receiver) = mpsc::sync_channel(1024);
         for _ in 0..threads(campaign) {
             let (sender, next, limit) = (sender.clone(), &next, &limit);
             scope.spawn(move || {
-                while campaign.time.is_none_or(|limit| begin.elapsed() < limit) {
+                while may_begin() {
                     let index = next.fetch_add(1, Ordering::Relaxed);
-                    if index >= limit.load(Ordering::Relaxed) || stop.load(Ordering::Relaxed) {
+                    if index >= limit.load(Ordering::Relaxed) {
                         return;
                     }
                     let seed = campaign.seed.wrapping_add(campaign.shard.position(index));
-                    let outcome = run(subject, seed, &campaign.options);
+                    let (subject, plan) = corpus.plan(subject, seed, options);
+                    let outcome = match campaign.is_guided {
+                        true => perform_with_coverage(&subject, &plan, options.check_every),
+                        false => perform(&subject, &plan, options.check_every, 0),
+                    };
                     if outcome.violation.is_some() && !campaign.keep_going {
                         // Runs with lower seeds must still complete, even if this run finished
                         // first.
                         limit.fetch_min(index + 1, Ordering::Relaxed);
                     }
-                    if sender.send((index, outcome)).is_err() {
+                    if sender.send((index, (Arc::new(plan), Outcome { seed, ..outcome }))).is_err()
+                    {
                         return;
                     }
                 }
@@ -165,31 +221,15 @@ pub fn campaign(
         drop(sender);
         // Outcomes are added in the order of their seeds, so that the report does not depend on
         // thread scheduling.
-        let mut pending = BTreeMap::new();
-        for (index, outcome) in receiver {
-            pending.insert(index, outcome);
-            while let Some(outcome) = pending.remove(&totals.runs) {
-                if totals.is_finished {
-                    break;
-                }
-                totals.add(&outcome, campaign.keep_going);
-                progress(totals.progress(runs));
+        let (mut pending, mut first) = (BTreeMap::new(), indices.start);
+        for (index, run) in receiver {
+            pending.insert(index, run);
+            while let Some((plan, outcome)) = pending.remove(&first) {
+                add(plan, outcome);
+                first += 1;
             }
         }
     });
-    let wall = begin.elapsed();
-    let failure = totals.failing_seeds.first().map(|&seed| {
-        let options = &campaign.options;
-        let subject = &sized(subject, seed, options);
-        let plan = draw(subject, seed, options);
-        let violation =
-            totals.first_violation.take().expect("the first failing run has a violation");
-        match options.shrink_millis {
-            0 => Failure::as_drawn(subject, plan, violation, options),
-            _ => shrink(subject, &plan, &violation, options),
-        }
-    });
-    totals.report(subject, campaign, wall, failure)
 }
 
 fn threads(campaign: &Campaign) -> usize {
@@ -205,7 +245,7 @@ struct Totals {
     is_finished: bool,
     failures: u64,
     failing_seeds: Vec<u64>,
-    first_violation: Option<Violation>,
+    first_failure: Option<(Plan, Violation)>,
     undecided: u64,
     undecided_seeds: Vec<u64>,
     events: u64,
@@ -224,7 +264,7 @@ impl Totals {
             is_finished: false,
             failures: 0,
             failing_seeds: Vec::new(),
-            first_violation: None,
+            first_failure: None,
             undecided: 0,
             undecided_seeds: Vec::new(),
             events: 0,
@@ -234,7 +274,7 @@ impl Totals {
         }
     }
 
-    fn add(&mut self, outcome: &Outcome, keep_going: bool) {
+    fn add(&mut self, plan: &Plan, outcome: &Outcome, keep_going: bool) {
         self.runs += 1;
         self.events += outcome.events;
         self.simulated += u128::from(outcome.ended);
@@ -254,7 +294,7 @@ impl Totals {
         }
         if let Some(violation) = &outcome.violation {
             self.failures += 1;
-            self.first_violation.get_or_insert_with(|| violation.clone());
+            self.first_failure.get_or_insert_with(|| (plan.clone(), violation.clone()));
             if self.failing_seeds.len() < SEEDS_LISTED {
                 self.failing_seeds.push(outcome.seed);
             }
@@ -371,7 +411,10 @@ impl Display for Report {
         match &self.first_failure {
             None if self.interrupted => write!(f, "unknown: no violation so far"),
             None => write!(f, "no violation"),
-            Some(failure) => write!(f, "failing runs: {failures}; the first, shrunk:\n{failure}"),
+            Some(failure) => {
+                let shrunk = if failure.shrink_runs > 0 { ", shrunk" } else { "" };
+                write!(f, "failing runs: {failures}; the first{shrunk}:\n{failure}")
+            }
         }
     }
 }

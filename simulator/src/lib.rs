@@ -10,6 +10,7 @@ pub mod any;
 mod biases;
 mod campaign;
 mod catch_panic;
+mod corpus;
 pub mod explain;
 mod failures;
 mod members;

@@ -40,7 +40,7 @@ pub struct Options {
     /// The maximum number of runs that shrinking makes.
     pub shrink_runs: u64,
     /// The maximum duration of shrinking, in milliseconds of real time. With 0, a campaign reports
-    /// a failure at once, without a trace or an explanation.
+    /// the run as it is; if `trace` is 0 too, it does not repeat the run to explain it.
     pub shrink_millis: u64,
 }
 
@@ -81,6 +81,9 @@ pub struct Outcome {
     pub fault_counts: FaultCounts,
     /// Which of the subject's coverage marks the run reached.
     pub marks: Vec<bool>,
+    /// A hash of each situation that the run reached, if its campaign is guided by coverage.
+    #[serde(skip)]
+    pub coverage: Vec<u64>,
     /// The last events of the run, if a trace was requested.
     pub trace: Option<Trace>,
 }
@@ -149,7 +152,7 @@ pub fn perform_with_states(
     check_every: u32,
     trace: usize,
 ) -> Outcome {
-    record(subject, plan, check_every, trace, Records { notes: false, states: true }).0
+    record(subject, plan, check_every, trace, Records { states: true, ..Records::default() }).0
 }
 
 /// Does the same as [`perform`]; with `notes`, it also returns the events as steps of a story.
@@ -160,15 +163,27 @@ pub(crate) fn perform_with_notes(
     trace: usize,
     notes: bool,
 ) -> (Outcome, Notes) {
-    record(subject, plan, check_every, trace, Records { notes, states: false })
+    record(subject, plan, check_every, trace, Records { notes, ..Records::default() })
+}
+
+/// Does the same as [`perform`] without a trace, and records the coverage.
+pub(crate) fn perform_with_coverage(
+    subject: &AnySubject,
+    plan: &Plan,
+    check_every: u32,
+) -> Outcome {
+    record(subject, plan, check_every, 0, Records { coverage: true, ..Records::default() }).0
 }
 
 /// What a run records in addition to its events.
+#[derive(Default)]
 struct Records {
     /// The events as steps of a story.
     notes: bool,
     /// The states of the nodes.
     states: bool,
+    /// The situations that it reaches.
+    coverage: bool,
 }
 
 fn record(
@@ -176,7 +191,7 @@ fn record(
     plan: &Plan,
     check_every: u32,
     trace: usize,
-    Records { notes, states }: Records,
+    Records { notes, states, coverage }: Records,
 ) -> (Outcome, Notes) {
     assert_eq!(plan.nodes, subject.nodes(), "The plan is for another number of nodes.");
     let subject = &subject.with_parameters(&plan.parameters);
@@ -184,6 +199,9 @@ fn record(
         Simulation::new(subject, plan.seed, plan.conditions.clone(), check_every, trace);
     if notes {
         simulation.take_notes();
+    }
+    if coverage {
+        simulation.keep_coverage();
     }
     if states {
         simulation.keep_states();
@@ -216,6 +234,7 @@ fn record(
         events: simulation.events(),
         fault_counts: *simulation.fault_counts(),
         marks: simulation.marks(),
+        coverage: simulation.coverage(),
         trace: simulation.trace(),
     };
     (outcome, Notes { standstill, ..simulation.notes().unwrap_or_default() })

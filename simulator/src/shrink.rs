@@ -214,7 +214,7 @@ fn find_story(
 ) -> Option<FoundStory> {
     let timing = options.model.unwrap_or(subject.model()).timing;
     let has_no_forgeries = plan.byzantine.is_empty() && plan.conditions.corrupt_ppm == 0;
-    if timing == Timing::Synchronous || !has_no_forgeries {
+    if timing == Timing::Synchronous || !has_no_forgeries || options.shrink_millis == 0 {
         return None;
     }
     let goal = StoryGoal {

@@ -13,6 +13,6 @@ pub use directory::{Directory, Member, MemberChange, MemberError};
 pub use machine::Machine;
 pub use replica::{
     COMMANDS_AT_ONCE, Checkpoint, Command, FORWARD_WEIGHT, Indication, Introductions, KEPT_WEIGHT,
-    Limits, MAX_OPEN_BATCHES, Message, Operation, Origin, RETRY_INTERVAL, Record, Replica, Request,
-    StatePart, Timer, TransferMutant, Work,
+    Limits, MAX_OPEN_BATCHES, Message, Operation, Origin, RETRY_INTERVAL, Record, Replica,
+    ReplicaMutant, Request, StatePart, Timer, Work,
 };

@@ -123,6 +123,8 @@ named! {
         BackInTime,
         /// A watcher misses the deletions at the revision of the last compaction.
         CompactedDeletion,
+        /// A new watcher misses the events between its first revision and its creation.
+        LateStart,
     }
 }
 
@@ -205,6 +207,9 @@ impl<O: Order<Command = Command<etcd::Command>>> WatchedStore<O> {
         }
         if self.mutant == Some(Mutant::BackInTime) {
             next = next.min(state.revision() + 1);
+        }
+        if self.mutant == Some(Mutant::LateStart) {
+            next = next.max(state.revision() + 1);
         }
         self.watchers.insert(id, Watcher { keys, next, told: next - 1 });
         self.inform_watchers(out);

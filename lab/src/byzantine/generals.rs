@@ -17,6 +17,14 @@ use crate::pinned::Pinned;
 use crate::requests_at_start::AtStart;
 use crate::theory::{delays_until, even_run};
 
+parameters! {
+    /// The messages that traitors forge.
+    pub struct Forgeries {
+        /// Whether traitors also forge paths and lists of signers that no loyal general can send.
+        malformed: bool = false => [true],
+    }
+}
+
 /// The family of protocols with which the Byzantine generals agree on an order.
 pub struct Generals;
 
@@ -26,7 +34,7 @@ where
 {
     const NAME: &'static str = "byzantine";
 
-    type Parameters = ();
+    type Parameters = Forgeries;
     type Monitor = Monitor<Order>;
     type Workload = AtStart;
 
@@ -69,6 +77,7 @@ impl Exhibit for OralMessages {
         sizes: (1, 10),
         ..Card::USUAL
     };
+    const LARGE_SIZES: &'static [usize] = &[7];
     const NEEDS: &'static [&'static str] = &["links", "count", "timing"];
     const PINNED: Pinned = Pinned {
         states: &[(4, "", 108, 7)],
@@ -117,11 +126,18 @@ impl Exhibit for OralMessages {
             let longer: Vec<_> = last.flat_map(extended).collect();
             ways.extend(longer);
         }
-        let both = |way: Vec<NodeId>| {
-            let path = [way.as_slice(), &[from]].concat();
+        let mut paths: Vec<_> = ways.iter().map(|way| [way, &[from][..]].concat()).collect();
+        if lab.usage.malformed {
+            paths.push(vec![from]);
+            // The last of these nodes does not exist.
+            for node in NodeId::first(lab.nodes + 1) {
+                paths.extend([vec![COMMANDER, node], vec![COMMANDER, node, from]]);
+            }
+        }
+        let both = |path: Vec<NodeId>| {
             [Order::Attack, Order::Retreat].map(|order| Claim { path: path.clone(), order })
         };
-        ways.into_iter().flat_map(both).collect()
+        paths.into_iter().flat_map(both).collect()
     }
 
     /// Excludes runs in which the first round begins before the commander has an order.
@@ -235,9 +251,14 @@ impl Exhibit for SignedMessages {
                 (false, true) => vec![sign(COMMANDER), sign(from)],
                 (false, false) => vec![(COMMANDER, Signature::made_up()), sign(from)],
             };
-            SignedOrder { order, signatures }
+            let mut lists = vec![signatures];
+            if lab.usage.malformed {
+                let (own, unknown) = (sign(from), (NodeId(lab.nodes as u16), Signature::made_up()));
+                lists.extend([vec![own], vec![own; lab.nodes], vec![own, unknown]]);
+            }
+            lists.into_iter().map(move |signatures| SignedOrder { order, signatures })
         };
-        [Order::Attack, Order::Retreat].map(signed).to_vec()
+        [Order::Attack, Order::Retreat].into_iter().flat_map(signed).collect()
     }
 
     /// Excludes runs in which the first round begins before the commander has an order.

@@ -39,6 +39,7 @@ impl Exhibit for PhaseKing {
         sizes: (1, 13),
         ..Card::USUAL
     };
+    const LARGE_SIZES: &'static [usize] = &[6, 9];
     const NEEDS: &'static [&'static str] = &["links", "count", "timing"];
     const PINNED: Pinned = Pinned {
         // Byzantine is the last king, or a node that is never king. The first king takes 900,000

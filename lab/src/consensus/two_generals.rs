@@ -39,8 +39,8 @@ where
         if node == NodeId(0) { vec![Order] } else { Vec::new() }
     }
 
-    fn request(_: &Lab<P>, node: NodeId, _: u64, random: &mut Random) -> Option<Order> {
-        (node == NodeId(0) && random.chance(3, 4)).then_some(Order)
+    fn request(_: &Lab<P>, _: NodeId, _: u64, random: &mut Random) -> Option<Order> {
+        random.chance(3, 4).then_some(Order)
     }
 }
 
@@ -48,7 +48,7 @@ parameters! {
     /// The rules that the generals agree on.
     pub struct AgreedRules {
         /// The most messengers that they send.
-        k: u32 = 4,
+        k: u32 = 4 => [1, 2, 5],
         /// How many messengers must reach the first general; by default all that are sent to him.
         first: Option<u32> = None,
         /// How many messengers must reach the second general; by default all that are sent to him.

@@ -30,7 +30,7 @@ parameters! {
         /// The φ from which a node is suspected, in thousandths.
         suspect: u32 = 3_000 => [1_000],
         /// The φ from which a node has failed, in thousandths.
-        fail: u32 = 8_000,
+        fail: u32 = 8_000 => [20_000],
     }
 }
 

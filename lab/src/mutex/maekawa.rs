@@ -24,6 +24,7 @@ impl Exhibit for Maekawa {
         sizes: (1, 16),
         ..Card::USUAL
     };
+    const LARGE_SIZES: &'static [usize] = &[7, 13];
     const NEEDS: &'static [&'static str] = &["links", "order", "faults"];
     const PINNED: Pinned = Pinned {
         states: &[(3, "stays=2", 79_838, 0), (4, "", 235_934, 37)],

@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use model::order::{Order, Request};
-use model::{NodeId, Value};
+use model::{NodeId, Random, Value};
 use protocols::order::multi_paxos::{
     MAX_UNDECIDED, MESSAGE_WEIGHT, MultiPaxos, REPORT_WEIGHT, Setup, WINDOW,
 };
-use simulator::SystemModel;
 use simulator::timed::SECONDS;
+use simulator::{Probes, SystemModel};
 
 use super::TotalOrder;
 use super::raft::weight;
 use crate::card::Card;
-use crate::exhibit::{Exhibit, Lab};
+use crate::exhibit::{Exhibit, Family, Lab};
 use crate::parameters;
 use crate::pinned::Pinned;
 use crate::theory::{Measure, even_run};
@@ -49,6 +49,14 @@ parameters! {
     }
 }
 
+parameters! {
+    /// Whether leaders change without a failure.
+    pub struct Transfers {
+        /// Whether clients of random runs also hand leadership over.
+        transfers: bool = false => [true],
+    }
+}
+
 impl Limits {
     /// Creates a node with these limits and, apart from them, this configuration.
     pub fn node<V: Value>(&self, setup: Setup<V>) -> MultiPaxos<V> {
@@ -66,7 +74,7 @@ impl Limits {
 
 impl Exhibit for MultiPaxos<u64> {
     type Family = TotalOrder;
-    type Parameters = (ExplorationLimits, Limits);
+    type Parameters = (ExplorationLimits, (Limits, Transfers));
 
     const CARD: Card = Card {
         name: "multi-paxos",
@@ -101,7 +109,19 @@ impl Exhibit for MultiPaxos<u64> {
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
         let usual = Setup::new(node, lab.nodes);
-        lab.own.1.node(Setup { weight_of: weight, mutant: lab.mutant, ..usual })
+        lab.own.1.0.node(Setup { weight_of: weight, mutant: lab.mutant, ..usual })
+    }
+
+    fn request(
+        lab: &Lab<Self>,
+        node: NodeId,
+        count: u64,
+        random: &mut Random,
+    ) -> Option<Request<u64>> {
+        if lab.own.1.1.transfers && count < Probes::FIRST && random.chance(1, 4) {
+            return Some(Request::Transfer(NodeId(random.below(lab.nodes as u64) as u16)));
+        }
+        <TotalOrder as Family<Self>>::request(lab, node, count, random)
     }
 
     fn model(lab: &Lab<Self>) -> SystemModel {

@@ -25,9 +25,9 @@ parameters! {
         /// The number of bits of a place. With few bits, two hashes may be the same.
         bits: u32 = 16,
         /// The places of the first nodes; those of all others are hashes.
-        places: Vec<u64> = Vec::new(),
+        places: Vec<u64> = Vec::new() => [vec![0, 2, 65_535, 32_768, 1, 3]],
         /// How many nodes are members from the beginning, and never leave.
-        base: usize = 4,
+        base: usize = 4 => [1, 2, 3],
         /// The length of a successor list.
         successors: usize = 3,
         /// The time from one stabilization to the next.
@@ -70,7 +70,12 @@ where
     fn request(lab: &Lab<P>, _: NodeId, _: u64, random: &mut Random) -> Option<Request> {
         Some(match random.below(10) {
             0 | 1 => Request::Join,
-            2 => Request::Leave,
+            2 | 3 => Request::Leave,
+            // The responsible node changes right after the place of a member.
+            4 | 5 => {
+                let place = ring(&lab.own).place(NodeId(random.below(lab.nodes as u64) as u16));
+                Request::Lookup(place.wrapping_add(random.below(2)) % (1 << lab.own.bits.min(63)))
+            }
             _ => Request::Lookup(random.below(1 << lab.own.bits.min(63))),
         })
     }
@@ -92,6 +97,7 @@ impl Exhibit for Chord {
         nodes: 6,
         ..Card::USUAL
     };
+    const LARGE_SIZES: &'static [usize] = &[9];
     const NEEDS: &'static [&'static str] = &["links", "timing"];
     const PINNED: Pinned = Pinned {
         states: &[(4, "quick", 2_022, 20)],
@@ -145,9 +151,9 @@ impl Exhibit for Chord {
         (lab, bounds)
     }
 
-    /// A second has a hundred stabilizations.
+    /// Each phase has 25 stabilizations, so that joins and departures often overlap.
     fn scale() -> Scale {
-        Scale { faults: SECONDS, settle: SECONDS, ..Scale::default() }
+        Scale { faults: SECONDS / 4, settle: SECONDS / 4, ..Scale::default() }
     }
 
     const THEORY_SIZES: &'static [usize] = &[16, 128, 1_000];

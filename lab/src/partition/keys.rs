@@ -57,10 +57,10 @@ where
         }
     }
 
-    fn request(_: &Lab<P>, node: NodeId, _: u64, random: &mut Random) -> Option<KeyRequest> {
+    fn request(_: &Lab<P>, _: NodeId, _: u64, random: &mut Random) -> Option<KeyRequest> {
         let key = random.below(KEYS);
         Some(match random.below(10) {
-            0 if node == COORDINATOR => KeyRequest::Grow,
+            0 => KeyRequest::Grow,
             0..4 => KeyRequest::Insert(key),
             _ => KeyRequest::Find(key),
         })

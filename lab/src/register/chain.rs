@@ -54,8 +54,9 @@ impl Exhibit for Chain<u64> {
     }
 
     /// Operations take milliseconds, and so does the repair of the chain.
+    /// The run is short, so that most crashes interrupt an operation.
     fn scale() -> Scale {
-        Scale { faults: SECONDS, settle: SECONDS, operations: 500, max_faults: 20 }
+        Scale { faults: SECONDS / 5, settle: SECONDS / 4, operations: 500, max_faults: 20 }
     }
 
     fn theory(nodes: usize) -> Vec<Measure> {

@@ -23,7 +23,7 @@ parameters! {
     /// The kind of replication.
     pub struct Replication {
         /// When the primary answers a write: once all backups have it, once one has it, or at once.
-        mode: Mode = Mode::Synchronous,
+        mode: Mode = Mode::Synchronous => [Mode::SemiSynchronous, Mode::Asynchronous],
     }
 }
 
@@ -78,8 +78,9 @@ impl Exhibit for PrimaryBackup<u64> {
     }
 
     /// Operations take milliseconds, and so does a failover.
+    /// The run is short, so that most crashes interrupt an operation.
     fn scale() -> Scale {
-        Scale { faults: SECONDS, settle: SECONDS, operations: 500, max_faults: 20 }
+        Scale { faults: SECONDS / 5, settle: SECONDS / 4, operations: 500, max_faults: 20 }
     }
 
     /// The failure detector sends n² heartbeats in each period.

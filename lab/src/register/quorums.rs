@@ -33,7 +33,8 @@ where
 
     fn monitor(lab: &Lab<P>) -> LatestWrites {
         let atomic = lab.own.atomic.then(|| Linearizable::new(SequentialRegister::default()));
-        LatestWrites { regular: RegularRegister::default(), atomic }
+        let may_be_stale = lab.own.stand_ins(lab.nodes) > 0;
+        LatestWrites { regular: RegularRegister::default(), may_be_stale, atomic }
     }
 
     fn requests(lab: &Lab<P>, node: NodeId) -> Vec<Request<u64>> {
@@ -67,13 +68,22 @@ parameters! {
         sloppy: bool = false,
         /// Whether the register must be linearizable, which it is not.
         atomic: bool = false,
+        /// How many nodes only stand in for homes, unless one of the parameters above is set. The
+        /// quorums are then sloppy, and stale reads are no violation.
+        stand_ins: usize = 0 => [1, 2],
     }
 }
 
 impl QuorumSizes {
+    /// Returns the number of nodes that the parameter `stand_ins` takes from the homes.
+    fn stand_ins(&self, nodes: usize) -> usize {
+        let is_set = self.copies.or(self.r).or(self.w).is_some() || self.sloppy || self.atomic;
+        if is_set { 0 } else { self.stand_ins.min(nodes - 1) }
+    }
+
     /// Returns N, R and W for this number of nodes.
     fn sizes(&self, nodes: usize) -> [usize; 3] {
-        let copies = self.copies.unwrap_or(nodes);
+        let copies = self.copies.unwrap_or(nodes - self.stand_ins(nodes));
         let majority = copies / 2 + 1;
         [copies, self.r.unwrap_or(majority), self.w.unwrap_or(majority)]
     }
@@ -83,6 +93,7 @@ impl QuorumSizes {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct LatestWrites {
     regular: RegularRegister<u64>,
+    may_be_stale: bool,
     atomic: Option<Linearizable<SequentialRegister>>,
 }
 
@@ -97,6 +108,9 @@ impl Monitor<Request<u64>, Indication<u64>> for LatestWrites {
 
     fn indicated(&mut self, node: NodeId, indication: &Indication<u64>) -> Result<(), String> {
         match indication {
+            Indication::ReadReturns(value) if self.may_be_stale => {
+                _ = self.regular.read_returns(node, *value);
+            }
             Indication::ReadReturns(value) => self.regular.read_returns(node, *value)?,
             Indication::WriteReturns => self.regular.write_returns(node),
         }
@@ -151,7 +165,7 @@ impl Exhibit for Quorums<u64> {
             copies,
             reads,
             writes,
-            is_sloppy: lab.own.sloppy,
+            is_sloppy: lab.own.sloppy || lab.own.stand_ins(lab.nodes) > 0,
             repeat_interval: Duration::from_millis(50),
             mutant: lab.mutant,
         })

@@ -7,7 +7,7 @@ use store::etcd::{AuthChange, Command, Permission, ROOT};
 use store::{Machine, Member, MemberChange};
 
 use super::compared::Compared;
-use super::grammar::Grammar;
+use super::grammar::{Focus, Grammar};
 use crate::parameters;
 
 /// The names of users, and of roles.
@@ -17,7 +17,7 @@ const NAMES: &[&str] = &[ROOT, ROOT, "ann", "bob", ""];
 const URLS: &[&str] = &["a", "b", "c", "d"];
 
 /// The number of changes of the users before which a request can have been checked.
-const MAX_REVISION: u64 = 16;
+const MAX_REVISION: u64 = 32;
 
 parameters! {
     /// The state in which the machines begin.
@@ -65,7 +65,7 @@ impl Grammar<'_> {
     /// Wraps some commands as the server does: with the user that has requested it, or with the
     /// revision of the permissions with which it was checked.
     pub(super) fn on_behalf(&mut self, command: Command) -> Command {
-        match self.random.below(16) {
+        match self.random.below(if self.focus == Focus::Leases { 3 } else { 16 }) {
             0 => Command::OfUser { user: self.name(), command: Box::new(command) },
             1 => {
                 let revision = self.random.below(MAX_REVISION);

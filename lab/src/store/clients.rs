@@ -11,7 +11,7 @@ use store::etcd::{Command, Query, Reply};
 use store::{Indication, Operation, Request};
 
 use super::StoreRequest;
-use super::grammar::Grammar;
+use super::grammar::{Focus, Grammar};
 use super::history::{History, revision_of};
 use super::membership::Administrator;
 
@@ -30,8 +30,11 @@ const RECOVERY_TIME: u64 = 5_000_000_000;
 /// lower numbers.
 const FIRST_PROBER: u16 = 1 << 12;
 
+/// The number of operations for each planned one, if there is a single node.
+const SERIES: u64 = 3;
+
 /// Clients that use the whole interface of the store. Some give up early, and some of those try
-/// again, perhaps at another node.
+/// again, perhaps at another node, and half of them with an idempotency key.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StoreClients;
 
@@ -52,6 +55,22 @@ impl Workload<StoreRequest, Indication<Reply>> for StoreClients {
         events.iter().for_each(|(_, event)| history.observe(event));
         history.check()
     }
+}
+
+/// Returns the operations of a plan. A single node has no replication to test, so its runs test
+/// the machine with longer histories: each operation is followed by some others.
+fn operations_of(plan: &Plan) -> VecDeque<simulator::Operation> {
+    let length = if plan.nodes == 1 { SERIES } else { 1 };
+    let series = plan.operations.iter().flat_map(|first| {
+        (0..length).map(move |index| simulator::Operation {
+            at: first.at + plan.heal.saturating_sub(first.at) / length * index,
+            client: first.client.wrapping_add((index * first.count) as u16),
+            count: first.count * length + index,
+        })
+    });
+    let mut operations: Vec<_> = series.collect();
+    operations.sort_by_key(|operation| operation.at);
+    operations.into()
 }
 
 /// The clients of one run, with the history that they have seen.
@@ -115,7 +134,7 @@ impl<'a> RecordingClients<'a> {
         RecordingClients {
             seed: plan.seed,
             nodes: plan.nodes,
-            operations: plan.operations.iter().copied().collect(),
+            operations: operations_of(plan),
             settle: plan.settle,
             is_quiet: plan.quiet,
             next_id: 1,
@@ -199,7 +218,9 @@ impl<'a> RecordingClients<'a> {
     /// Draws the operation with this number.
     fn draw(&self, number: u64) -> StoreOperation {
         let mut random = operation_random(self.seed, number);
-        Grammar::new(&mut random, self.revision, number).operation()
+        let mut grammar = Grammar::new(&mut random, self.revision, number);
+        grammar.focus = Focus::of(self.seed);
+        grammar.operation()
     }
 
     /// Draws what the client does with a planned operation.
@@ -208,12 +229,20 @@ impl<'a> RecordingClients<'a> {
         let is_patient = random.chance(3, 4);
         let impatient = 1 + random.below(IMPATIENT_TIMEOUT);
         let next_node = NodeId(random.below(self.nodes as u64) as u16);
+        let next_node = random.chance(1, 2).then_some(next_node);
+        let operation = match self.draw(planned.count) {
+            Operation::Update(command) if next_node.is_some() && random.chance(1, 2) => {
+                let key = planned.count.to_string().into();
+                Operation::Update(Command::Once { key, command: Box::new(command) })
+            }
+            operation => operation,
+        };
         Attempt {
             client: planned.client % FIRST_PROBER,
             node: NodeId(planned.client % self.nodes as u16),
-            operation: self.draw(planned.count),
+            operation,
             patience: if is_patient { REQUEST_TIMEOUT } else { impatient },
-            next_node: random.chance(1, 2).then_some(next_node),
+            next_node,
         }
     }
 

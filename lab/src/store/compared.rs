@@ -29,6 +29,8 @@ pub struct Compared {
     /// Every command, with a fingerprint of its reply, the machine and all earlier entries. Equal
     /// fingerprints thus mean that everything before was equal, too.
     applied: Applied,
+    /// Whether the machine has the bug that a snapshot lacks the kept replies.
+    pub(super) loses_replies: bool,
 }
 
 /// Commands with fingerprints. Copies of a machine share the commands.
@@ -40,6 +42,7 @@ type Applied = Vec<(Arc<Command>, u64)>;
 pub struct Part {
     etcd: etcd::Part,
     reference: Option<(Reference, Applied)>,
+    loses_replies: bool,
 }
 
 impl Display for Part {
@@ -99,11 +102,15 @@ impl Machine for Compared {
         let (etcd, next) = self.etcd.part_of_size(from, PART_SIZE);
         let is_last = next.is_none();
         let reference = is_last.then(|| (self.reference.clone(), self.applied.clone()));
-        (Part { etcd, reference }, next)
+        (Part { etcd, reference, loses_replies: self.loses_replies }, next)
     }
 
     fn add_part(&mut self, part: Part) {
         self.etcd.add_part(part.etcd);
+        self.loses_replies = part.loses_replies;
+        if self.loses_replies {
+            self.etcd.forget_replies();
+        }
         if let Some(reference) = part.reference {
             (self.reference, self.applied) = reference;
         }
@@ -115,6 +122,7 @@ impl Machine for Compared {
         let reply = self.etcd.apply(command.clone(), time);
         let expected = self.reference.apply(&command, time);
         assert!(reply == expected, "{}", difference(&command, before, &reply, &expected));
+        estimates::check_reply(&reply);
         let numbers = (self.etcd.revision(), self.etcd.compacted());
         let expected = (self.reference.revision(), self.reference.compacted());
         assert!(
@@ -132,6 +140,7 @@ impl Machine for Compared {
         (earlier, &command, &reply, self.etcd.size()).hash(&mut fingerprint);
         if self.applied.len().is_multiple_of(COMPLETE_EVERY) {
             self.etcd.hash(&mut fingerprint);
+            observed::check_plain_range(&self.etcd, &self.reference);
             observed::check_parts(&self.etcd, &self.reference);
             observed::check_release(&self.etcd, &self.reference);
         }
@@ -150,6 +159,7 @@ impl Machine for Compared {
         let expected = self.reference.query(query);
         let revision = self.reference.revision();
         assert!(reply == expected, "{}", difference(query, revision, &reply, &expected));
+        estimates::check_reply(&reply);
         reply
     }
 

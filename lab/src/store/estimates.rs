@@ -3,7 +3,10 @@
 use std::fmt::Display;
 
 use store::Machine;
-use store::etcd::{Command, Etcd, Keys, LeaseCommand, Operand, Operation, Query, Txn};
+use store::etcd::{
+    Command, Etcd, KeyValue, Keys, LeaseCommand, Operand, Operation, OperationReply, Query, Reply,
+    Txn,
+};
 
 use super::grammar::KEYS;
 use super::reference::Reference;
@@ -11,7 +14,7 @@ use super::reference::Reference;
 /// The most that an item of a command weighs without its keys and values, in bytes.
 const MAX_OVERHEAD: usize = 32;
 
-/// What a command consists of.
+/// The parts of a command or a reply.
 #[derive(Default)]
 struct Content {
     /// The ranges that it reads or deletes. Single keys never take long.
@@ -29,13 +32,10 @@ struct Content {
 pub fn check(etcd: &Etcd, reference: &Reference, command: &Command) {
     let mut content = Content { items: 1, ..Content::default() };
     content.add(command);
-    let weight = Etcd::weight(command);
-    let Content { ranges, items, bytes } = content;
-    let is_right = weight > bytes && weight <= bytes + MAX_OVERHEAD * items;
-    assert!(is_right, "The machine estimates that {command} has {weight} bytes.");
+    content.check_weight(command, Etcd::weight(command));
 
     let (least, most) = match plain(command) {
-        Command::DeleteRange(_) | Command::Txn(_) => versions_in(reference, &ranges),
+        Command::DeleteRange(_) | Command::Txn(_) => versions_in(reference, &content.ranges),
         Command::Lease(LeaseCommand::Revoke { id } | LeaseCommand::TimeToLive { id, .. }) => {
             let keys = reference.keys_of(*id).len();
             (keys, keys)
@@ -62,6 +62,22 @@ pub fn check_query(etcd: &Etcd, reference: &Reference, query: &Query) {
     }
     let (least, most) = versions_in(reference, &content.ranges);
     check_duration(etcd, query, etcd.is_long_read(query), (least + leases, most + leases));
+}
+
+/// Checks the weight of a reply.
+///
+/// # Panics
+/// The weight is wrong.
+pub fn check_reply(reply: &Reply) {
+    let mut content = Content::default();
+    match reply {
+        Reply::Range(range) => content.add_pairs(&range.kvs),
+        Reply::Put(put) => content.add_pairs(put.prev_kv.as_slice()),
+        Reply::DeleteRange(delete) => content.add_pairs(&delete.prev_kvs),
+        Reply::Txn(txn) => content.add_responses(&txn.responses),
+        _ => return,
+    }
+    content.check_weight(reply, reply.weight());
 }
 
 /// Returns the least and the most versions that the machine can have in these ranges.
@@ -95,6 +111,28 @@ pub fn plain(command: &Command) -> &Command {
 }
 
 impl Content {
+    fn check_weight(&self, whole: &dyn Display, weight: usize) {
+        let is_right = weight > self.bytes && weight <= self.bytes + MAX_OVERHEAD * self.items;
+        assert!(is_right, "The machine estimates that {whole} has {weight} bytes.");
+    }
+
+    fn add_pairs(&mut self, pairs: &[KeyValue]) {
+        self.items += 1 + pairs.len();
+        self.bytes += pairs.iter().map(|kv| kv.key.len() + kv.value.len()).sum::<usize>();
+    }
+
+    fn add_responses(&mut self, responses: &[OperationReply]) {
+        self.items += 1;
+        for response in responses {
+            match response {
+                OperationReply::Range(range) => self.add_pairs(&range.kvs),
+                OperationReply::Put(put) => self.add_pairs(put.prev_kv.as_slice()),
+                OperationReply::DeleteRange(delete) => self.add_pairs(&delete.prev_kvs),
+                OperationReply::Txn(txn) => self.add_responses(&txn.responses),
+            }
+        }
+    }
+
     fn add(&mut self, command: &Command) {
         match plain(command) {
             Command::Put(put) => self.bytes += put.key.len() + put.value.len(),

@@ -8,14 +8,16 @@ use store::etcd::{
     Range, Relation, SortOrder, SortTarget, Txn,
 };
 
-/// Keys that are prefixes of each other, or differ only in a zero byte.
-pub(super) const KEYS: &[&str] = &["a", "a\0", "ab", "b", "c", "d\u{7f}"];
+/// Keys that are prefixes of each other, or differ only in a zero byte. One is longer than the
+/// overhead that estimates of sizes assume.
+pub(super) const KEYS: &[&str] =
+    &["a", "a\0", "ab", "b", "c", "d\u{7f}/a/key/of/more/than/thirty-two/bytes"];
 
 /// The ends of ranges. Some are before the start of a range, which is then empty.
 const ENDS: &[&str] = &["\0", "a", "b", "c", "z"];
 
 /// Values that several keys can have, so that sorting and comparing meet equal ones.
-const COMMON_VALUES: &[&str] = &["", "x", "y", "zz"];
+const COMMON_VALUES: &[&str] = &["", "x", "y", "zz, a value of more than thirty-two bytes"];
 
 /// The ids of leases with their times in seconds: less than the shortest possible one, one that
 /// expires during a run, one that does not, and one that is too long, so that it is never granted.
@@ -31,9 +33,31 @@ const ADMINISTRATION: u64 = 4;
 /// The depth of transactions that are nested in a transaction.
 const MAX_DEPTH: u32 = 2;
 
+/// The part of the API on which a run concentrates. If all requests are equally likely, they undo
+/// each other: deletions keep the store nearly empty, and compactions keep its history short.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Focus {
+    Everything,
+    /// Puts, so that ranges meet many keys with many versions.
+    Versions,
+    /// Leases with keys, on behalf of users.
+    Leases,
+    /// Transactions whose writes overlap.
+    Transactions,
+}
+
+impl Focus {
+    /// Returns the focus of a run.
+    pub(super) fn of(seed: u64) -> Focus {
+        let all = [Focus::Everything, Focus::Versions, Focus::Leases, Focus::Transactions];
+        all[Random::child(seed, "focus").below(all.len() as u64) as usize]
+    }
+}
+
 /// Draws requests. Each message of the API has a function of its own.
 pub struct Grammar<'a> {
     pub(super) random: &'a mut Random,
+    pub(super) focus: Focus,
     /// A revision that the store had recently. Requests name revisions near it, which can be
     /// invalid.
     revision: i64,
@@ -46,7 +70,7 @@ pub struct Grammar<'a> {
 impl Grammar<'_> {
     /// Creates a grammar for one request. No two requests may have the same `unique` number.
     pub fn new(random: &mut Random, revision: i64, unique: u64) -> Grammar<'_> {
-        Grammar { random, revision, unique, values: 0 }
+        Grammar { random, focus: Focus::Everything, revision, unique, values: 0 }
     }
 
     /// Draws a request of a client. As in the server, a query that allows a stale reply is answered
@@ -73,6 +97,17 @@ impl Grammar<'_> {
     }
 
     fn change(&mut self) -> Command {
+        let focus = self.focus;
+        match focus {
+            Focus::Versions if !self.one_in(16) => return Command::Put(self.put()),
+            Focus::Leases if self.one_in(3) => return Command::Lease(self.lease()),
+            Focus::Leases if self.one_in(2) => return Command::Put(self.put()),
+            Focus::Leases if self.one_in(3) => return Command::Txn(self.late_failure()),
+            Focus::Transactions if self.one_in(2) => {
+                return Command::Txn(self.overlapping_writes());
+            }
+            _ => {}
+        }
         match self.random.below(14) {
             0..5 => Command::Put(self.put()),
             5..7 => Command::DeleteRange(self.delete()),
@@ -87,7 +122,7 @@ impl Grammar<'_> {
         match self.random.below(12) {
             0 => Query::Leases,
             1..5 => {
-                let writes = self.one_in(32); // A query that writes is refused.
+                let writes = self.one_in(16); // A query that writes is refused.
                 Query::Txn(self.txn(writes, MAX_DEPTH))
             }
             _ => Query::Range(self.range()),
@@ -126,9 +161,14 @@ impl Grammar<'_> {
         format!("{}.{}", self.unique, self.values).into()
     }
 
-    /// Draws a range of keys. Few requests name no key, which is an error.
+    /// Draws a key. Few requests name none, which is an error.
+    fn key(&mut self) -> Bytes {
+        if self.one_in(64) { Bytes::new() } else { self.text(KEYS) }
+    }
+
+    /// Draws a range of keys.
     pub(super) fn keys(&mut self) -> Keys {
-        let key = if self.one_in(64) { Bytes::new() } else { self.text(KEYS) };
+        let key = self.key();
         let end = if self.one_in(2) { Bytes::new() } else { self.text(ENDS) };
         Keys::new(key, end)
     }
@@ -145,6 +185,7 @@ impl Grammar<'_> {
         use SortOrder::{Ascend, Descend};
         use SortTarget::{Create, Key, Mod, Value, Version};
         let is_sorted = self.one_in(2);
+        let is_wide = self.focus == Focus::Versions && self.one_in(2);
         let orders = [SortOrder::None, Ascend, Descend];
         Range {
             limit: if self.one_in(2) { self.random.below(5) as i64 - 1 } else { 0 },
@@ -158,7 +199,7 @@ impl Grammar<'_> {
             max_mod_revision: self.bound(),
             min_create_revision: self.bound(),
             max_create_revision: self.bound(),
-            ..Range::new(self.keys())
+            ..Range::new(if is_wide { Keys::From("a".into()) } else { self.keys() })
         }
     }
 
@@ -167,13 +208,14 @@ impl Grammar<'_> {
         let (ignore_value, ignore_lease) = (self.one_in(6), self.one_in(6));
         let is_wrong = self.one_in(16);
         let value = if ignore_value && !is_wrong { Bytes::new() } else { self.value() };
-        let has_lease = self.one_in(6) && (!ignore_lease || is_wrong);
+        let rarity = if self.focus == Focus::Leases { 2 } else { 6 };
+        let has_lease = self.one_in(rarity) && (!ignore_lease || is_wrong);
         Put {
             lease: if has_lease { self.pick(LEASES).0 } else { 0 },
             prev_kv: self.one_in(2),
             ignore_value,
             ignore_lease,
-            ..Put::new(self.text(KEYS), value)
+            ..Put::new(self.key(), value)
         }
     }
 
@@ -201,6 +243,25 @@ impl Grammar<'_> {
             success: self.branch(writes, depth),
             failure: self.branch(writes, depth),
         }
+    }
+
+    /// Draws a transaction that deletes several ranges, and puts a key that may be in one of them.
+    fn overlapping_writes(&mut self) -> Txn {
+        let mut success = vec![Operation::Put(self.put())];
+        for _ in 0..2 + self.random.below(4) {
+            let keys = Keys::new(self.text(KEYS), self.text(KEYS));
+            success.push(Operation::DeleteRange(DeleteRange { keys, prev_kv: false }));
+        }
+        Txn { success, ..Txn::default() }
+    }
+
+    /// Draws a transaction that can fail after it has written: it deletes a key whose value it
+    /// then wants to keep.
+    fn late_failure(&mut self) -> Txn {
+        let key = self.text(KEYS);
+        let delete = DeleteRange { keys: Keys::From(key.clone()), prev_kv: false };
+        let put = Put { ignore_value: true, ..Put::new(key, Bytes::new()) };
+        Txn { success: vec![Operation::DeleteRange(delete), Operation::Put(put)], ..Txn::default() }
     }
 
     fn branch(&mut self, writes: bool, depth: u32) -> Vec<Operation> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use ::model::NodeId;
+use bytes::Bytes;
 use simulator::{HistoryVerdict, InterfaceEvent};
 use store::etcd::{Command, DeleteRangeReply, Error, LeaseCommand, OperationReply, Query, Reply};
 use store::{Indication, Operation, Request};
@@ -28,10 +29,13 @@ pub(super) struct History {
     events: u64,
     /// The first reply to a request that already had one.
     second_reply: Option<String>,
+    /// The indices of the requests with each idempotency key.
+    attempts: BTreeMap<Bytes, Vec<usize>>,
 }
 
 /// A request, with its reply if it has one. Without a reply, an update may take effect at any time,
 /// or never.
+#[derive(Clone)]
 pub(super) struct Record {
     pub node: NodeId,
     /// The number of earlier crashes of the node.
@@ -59,6 +63,9 @@ impl History {
                 let earlier = self.indices.get(&key);
                 let is_unique = earlier.is_none_or(|index| !index.is_none_or(is_pending));
                 self.indices.insert(key, is_unique.then_some(self.records.len()));
+                if let Operation::Update(Command::Once { key, .. }) = operation {
+                    self.attempts.entry(key.clone()).or_default().push(self.records.len());
+                }
                 let (node, operation, invoked) = (*node, without_user(operation), self.events);
                 let expiry = expiry_of(&operation);
                 let is_ignored = is_administration(&operation);
@@ -100,10 +107,34 @@ impl History {
     /// Checks that every request has at most one reply, and that one order of all requests explains
     /// the replies.
     pub fn check(&self) -> HistoryVerdict {
-        match &self.second_reply {
-            Some(text) => HistoryVerdict::Violated(text.clone()),
-            None => judge::check(&self.records),
+        match self.second_reply.clone().map_or_else(|| self.merge_attempts(), Err) {
+            Err(text) => HistoryVerdict::Violated(text),
+            Ok(records) => judge::check(&records),
         }
+    }
+
+    /// Returns the records, with one request for all attempts with the same idempotency key. It
+    /// lasts from the first attempt to the first reply. A refused attempt stays a request of its
+    /// own, because the store does not keep refusals.
+    fn merge_attempts(&self) -> Result<Vec<Record>, String> {
+        let mut records = self.records.clone();
+        for mut attempts in self.attempts.values().cloned() {
+            attempts.retain(|&index| !matches!(records[index].reply, Some((_, Reply::Refused(_)))));
+            let Some((&first, later)) = attempts.split_first() else { continue };
+            for &index in later {
+                records[index].is_ignored = true;
+                let (merged, again) = (&mut records[first], &self.records[index]);
+                match (&merged.reply, &again.reply) {
+                    (Some((_, one)), Some((_, other))) if one != other => {
+                        return Err(format!("{merged} With the same idempotency key, {again}"));
+                    }
+                    (Some((one, _)), Some((other, _))) if one < other => {}
+                    (_, Some(_)) => *merged = Record { invoked: merged.invoked, ..again.clone() },
+                    (_, None) => {}
+                }
+            }
+        }
+        Ok(records)
     }
 }
 

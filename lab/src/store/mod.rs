@@ -28,7 +28,7 @@ use store::etcd::{
 };
 use store::{
     COMMANDS_AT_ONCE, Command, FORWARD_WEIGHT, Indication, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES,
-    Machine, Operation, RETRY_INTERVAL, Replica, Request, TransferMutant,
+    Machine, Operation, RETRY_INTERVAL, Replica, ReplicaMutant, Request,
 };
 
 use crate::card::Card;
@@ -105,7 +105,7 @@ where
     }
 }
 
-crate::words!(TransferMutant);
+crate::words!(ReplicaMutant);
 
 parameters! {
     /// The limits of the replica and of its state machine.
@@ -131,8 +131,10 @@ parameters! {
         commands_at_once: usize = COMMANDS_AT_ONCE => [1, 3],
         /// Whether nodes introduce themselves, so that one that has lost its disk is noticed.
         introductions: bool = true,
-        /// A deliberate bug in the transfer of a state.
-        transfer_mutant: TransferMutant = TransferMutant::None,
+        /// A deliberate bug in the replica.
+        replica_mutant: ReplicaMutant = ReplicaMutant::None,
+        /// A deliberate bug: a snapshot lacks the replies to commands with idempotency keys.
+        lost_replies: bool = false,
     }
 }
 
@@ -172,6 +174,8 @@ impl Exhibit for Store {
             ("read-before-no-op", 30),
             ("endless-lease", 0),
             ("commit-once", 100),
+            // All nodes become members again when faults heal.
+            ("removed-member-disrupts", 0),
         ],
         sizes: &[1, 3, 5],
         sound: 30,
@@ -239,9 +243,10 @@ impl StoreLimits {
         });
         let founders = if self.introductions { NodeSet::first(nodes) } else { NodeSet::EMPTY };
         let mut machine = Compared::from(machine);
+        machine.loses_replies = self.lost_replies;
         initial.prepare(&mut machine);
         Replica::with_limits(node, founders, order, machine, limits)
-            .with_mutant(self.transfer_mutant)
+            .with_mutant(self.replica_mutant)
     }
 }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use store::Machine;
 use store::etcd::{
     COMPACTED_AT_ONCE, Command, Compact, DeleteRange, Etcd, KeyValue, Keys, LeaseCommand, Put,
-    Query, ROOT,
+    Query, ROOT, Range, Reply, Txn, nested_limit,
 };
 
 use super::reference::Reference;
@@ -34,8 +34,32 @@ pub fn compare(etcd: &Etcd, reference: &Reference, command: &Command, number: us
     let after = reference.revision() - (number % WATCHED_REVISIONS) as i64;
     compare_changes(etcd, reference, after.max(1));
     compare_users(etcd, reference, command);
+    if let Command::Txn(txn) = command {
+        check_low_limit(txn);
+    }
     let directory = etcd.directory().expect("The machine has a directory.");
     assert!(reference.members.equal(directory), "The members differ after {command}.");
+}
+
+/// Checks a transaction as a server does that has a lower limit for its clients. The machine's own
+/// limit is too high for a run to reach it.
+fn check_low_limit(txn: &Txn) {
+    const LIMIT: usize = 1;
+    let lengths = [txn.compare.len(), txn.success.len(), txn.failure.len()];
+    let is_accepted = nested_limit(LIMIT, lengths[0], lengths[1], lengths[2]).is_ok();
+    let fits = lengths.iter().all(|length| *length <= LIMIT);
+    assert_eq!(is_accepted, fits, "The limit of operations is checked wrongly.");
+}
+
+/// Checks that a range without options is linearizable, and returns all current pairs in full.
+///
+/// # Panics
+/// It does not.
+pub fn check_plain_range(etcd: &Etcd, reference: &Reference) {
+    let query = Query::Range(Range::new(Keys::From("\0".into())));
+    let expected = reference.live(&Keys::all(), reference.revision());
+    let is_right = matches!(etcd.query(&query), Reply::Range(reply) if reply.kvs == expected);
+    assert!(is_right && !query.serializable(), "A range without options is wrong.");
 }
 
 /// Compares the events of a watch that begins after a revision.

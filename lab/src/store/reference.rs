@@ -254,7 +254,7 @@ impl Reference {
     }
 
     /// Returns the keys of a range that exist at a revision, in order.
-    fn live(&self, keys: &Keys, revision: i64) -> Vec<KeyValue> {
+    pub(super) fn live(&self, keys: &Keys, revision: i64) -> Vec<KeyValue> {
         let state = self.state(revision).values();
         state.filter(|kv| keys.contains(&kv.key)).cloned().collect()
     }

@@ -103,6 +103,7 @@ impl Exhibit for Watched {
             ("first-key-only", 100),
             ("back-in-time", 100),
             ("compacted-deletion", 100),
+            ("late-start", 10),
         ],
         sizes: &[1, 3, 5],
         sound: 30,

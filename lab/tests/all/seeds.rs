@@ -3,14 +3,15 @@
 use std::sync::atomic::AtomicBool;
 
 use lab::{Settings, SimOptions, Watch, find};
-use simulator::{Campaign, Plan};
+use simulator::{Campaign, Options, Plan};
 
 /// The number of nodes is part of what a seed decides, so the plans of failing seeds must have it.
 #[test]
 fn the_plan_of_a_failing_seed_fails() {
     let runs = find("raft").and_then(|entry| entry.runs()).expect("It has runs.");
     let settings = Settings { mutant: Some("fewer-votes".into()), ..Settings::default() };
-    let campaign = Campaign { runs: 60, keep_going: true, ..Campaign::default() };
+    let options = Options { shrink_millis: 0, trace: 0, ..Options::default() };
+    let campaign = Campaign { runs: 60, keep_going: true, options, ..Campaign::default() };
     let check_every = campaign.options.check_every;
     let watch = Watch { stop: &AtomicBool::new(false), progress: &mut |_| {} };
     let sim = SimOptions { settings: settings.clone(), campaign };

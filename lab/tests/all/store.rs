@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
 use lab::{Compared, Grammar, Lab, Reference, Settings, Store, find};
-use model::{NodeId, NodeSet, Process, Random};
+use model::{Named, NodeId, NodeSet, Process, Random};
 use simulator::{
     AnySubject, AnyValue, Campaign, HistoryVerdict, InterfaceEvent, MarkCount, Options, Plan,
     Subject, campaign, draw,
@@ -13,7 +13,7 @@ use store::etcd::{
     AuthError, Command, DeleteRange, Error, Etcd, Keys, Put, PutReply, Query, Range, RangeReply,
     Reply,
 };
-use store::{Indication, Machine, MemberError, Operation, Request};
+use store::{Indication, Machine, MemberError, Operation, ReplicaMutant, Request};
 
 /// The protocol of the simulated store.
 type Replica = <Lab<Store> as Subject>::Process;
@@ -54,17 +54,19 @@ fn commands_with_idempotency_keys_get_the_replies_of_the_reference() {
 
 /// Low limits make nodes transfer states often, and leave commands waiting meanwhile.
 #[test]
-fn every_mutant_of_the_transfer_is_caught() {
+fn every_mutant_of_the_replica_is_caught() {
     let runs = find("store").and_then(|entry| entry.runs()).expect("The store has runs.");
-    for mutant in ["old-state", "state-not-saved", "lost-sessions", "applied-twice"] {
-        let limits = [("transfer_mutant", mutant), ("kept_weight", "1"), ("commands_at_once", "1")];
+    let mutants = ReplicaMutant::ALL[1..].iter().map(|it| ("replica_mutant", it.to_string()));
+    for (parameter, mutant) in mutants.chain([("lost_replies", "true".into())]) {
+        let limits =
+            [(parameter, mutant.as_str()), ("kept_weight", "1"), ("commands_at_once", "1")];
         let parameters = limits.map(|(name, value)| (name.into(), value.into())).into();
         let settings = Settings { parameters, ..Settings::default() };
-        let options = Options { shrink_runs: 0, ..Options::default() };
+        let options = Options { shrink_millis: 0, trace: 0, ..Options::default() };
         let campaign = Campaign { runs: 2000, options, ..Campaign::default() };
         let watch = lab::Watch { stop: &AtomicBool::new(false), progress: &mut |_| {} };
         let report = runs.sim(&lab::SimOptions { settings, campaign }, watch).unwrap();
-        assert!(report.first_failure.is_some(), "no run catches {mutant}: {report}");
+        assert!(report.first_failure.is_some(), "no run catches {parameter}={mutant}: {report}");
     }
 }
 
@@ -206,6 +208,22 @@ fn an_update_without_a_reply_takes_effect_once_or_never() {
 }
 
 #[test]
+fn attempts_with_one_idempotency_key_take_effect_once() {
+    for forgets in [false, true] {
+        let (mut script, mut machine) = (Script::default(), Etcd::default());
+        let once = Command::Once { key: "k".into(), command: Box::new(put("a", "1")) };
+        script.request(0, Operation::Update(once.clone()));
+        machine.apply(once.clone(), 0);
+        script.read(1, &machine, false);
+        if forgets {
+            machine.forget_replies();
+        }
+        script.update(1, &mut machine, once);
+        assert_eq!(script.violation().is_some(), forgets);
+    }
+}
+
+#[test]
 fn a_reply_that_no_state_explains_is_reported() {
     let (mut script, mut machine) = (Script::default(), Etcd::default());
     script.update(0, &mut machine, put("a", "1"));
@@ -264,7 +282,8 @@ fn a_node_that_has_lost_its_disk_must_not_take_part() {
         let parameters = vec![("introductions".into(), introductions.into())];
         let settings = Settings { parameters, ..Settings::default() };
         let subject = runs.subject(&settings).expect("There is such a parameter.");
-        let options = Campaign { runs: 150, ..Campaign::default() };
+        let options = Options { shrink_millis: 0, trace: 0, ..Options::default() };
+        let options = Campaign { runs: 150, options, ..Campaign::default() };
         let report = campaign(&subject, &options, &AtomicBool::new(false), &mut |_| {});
         assert_eq!(report.first_failure.is_some(), fails, "introductions={introductions}");
         let is_lost = |mark: &MarkCount| mark.name == "a disk loses durable frames";

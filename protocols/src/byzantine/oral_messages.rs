@@ -40,7 +40,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Event, Invariant, Mark, Never, NodeId, NodeSet, Out, Process, Protocol, named};
+use model::{Event, Invariant, Mark, Never, NodeId, NodeSet, Out, Process, Protocol, Rule, named};
 use serde::{Deserialize, Serialize};
 
 use super::{COMMANDER, Order, RoundEnds, Rounds};
@@ -195,6 +195,48 @@ impl Protocol for OralMessages {
 
     const INVARIANTS: &'static [Invariant<Self>] =
         &[Invariant { name: "claims of loyal generals are true", holds: claims_are_true }];
+
+    const RULES: &'static [Rule<Self>] = &[
+        Rule {
+            name: "only the commander gives an order, before the first round",
+            holds: |step| {
+                let may_order = step.after.me == COMMANDER && step.after.rounds.current() == 0;
+                may_order || step.then(Event::Request(Propose(Order::Attack))).is_ignored()
+            },
+        },
+        Rule {
+            name: "round k relays paths of k generals to those who are not on them",
+            holds: |step| {
+                let round = step.after.rounds.current();
+                step.sent()
+                    .all(|(to, Claim { path, .. })| path.len() == round && !path.contains(&to))
+            },
+        },
+        Rule {
+            name: "a claim counts if its sender can have relayed it in this round or the next",
+            holds: |step| {
+                let Some((from, Claim { path, .. })) = step.received() else { return true };
+                let (node, round) = (step.before, step.before.rounds.current());
+                let others = node.generals.iter().filter(|it| *it != node.me && path.contains(it));
+                let is_possible = others.count() == path.len()
+                    && path.starts_with(&[COMMANDER])
+                    && path.ends_with(&[from])
+                    && (round..=round + 1).contains(&path.len());
+                if is_possible { step.after.claims.contains_key(path) } else { step.is_ignored() }
+            },
+        },
+        Rule {
+            name: "in OM(1), an attack needs the claims of most lieutenants",
+            holds: |step| {
+                let node = step.before;
+                let attacks = node.claims.values().filter(|order| **order == Order::Attack).count();
+                node.me == COMMANDER
+                    || node.rounds.count() != 2
+                    || !step.outputs(&Decide(Order::Attack))
+                    || attacks > (node.generals.len() - 1) / 2
+            },
+        },
+    ];
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark {

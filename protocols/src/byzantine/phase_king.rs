@@ -32,7 +32,8 @@ use core::fmt::{self, Display};
 use core::time::Duration;
 
 use model::{
-    Epoch, Event, Invariant, Mark, Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, named,
+    Epoch, Event, Invariant, Mark, Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Rule,
+    named,
 };
 use serde::{Deserialize, Serialize};
 
@@ -245,6 +246,45 @@ impl Protocol for PhaseKing {
         Invariant { name: "received values were sent", holds: received_values_were_sent },
         Invariant { name: "counted values exist", holds: counted_values_exist },
         Invariant { name: "nodes agree after a correct king", holds: agree_after_king },
+    ];
+
+    const RULES: &'static [Rule<Self>] = &[
+        Rule {
+            name: "a node keeps the values of this round and the next, and no others",
+            holds: |step| {
+                let (node, round) = (&step.after, step.after.round);
+                let is_kept = match step.received() {
+                    Some((from, Message::Value { phase, .. }))
+                        if round % 2 == 0 && *phase == round / 2 + 1 =>
+                    {
+                        node.received
+                            .get(&(round + 1))
+                            .is_some_and(|values| values.contains_key(&from))
+                    }
+                    _ => true,
+                };
+                is_kept && node.received.keys().all(|kept| (round..=round + 1).contains(kept))
+            },
+        },
+        Rule {
+            name: "only node k-1 leads phase k",
+            holds: |step| {
+                let node = &step.after;
+                let is_its_turn = node.round.div_ceil(2) == u32::from(node.setup.me.0) + 1;
+                node.epoch().is_some_and(|epoch| epoch.leads == is_its_turn)
+                    && (is_its_turn || !step.sends(|sent| matches!(sent, Message::King { .. })))
+            },
+        },
+        Rule {
+            name: "a node that misses the first round stays out",
+            holds: |step| {
+                step.event != Event::Start || {
+                    let missed = step.then(Event::Timer(RoundEnds));
+                    missed.after.round > 2 * missed.after.phases()
+                        && missed.then(Event::Request(Propose(true))).is_ignored()
+                }
+            },
+        },
     ];
 
     const MARKS: &'static [Mark<Self>] = &[

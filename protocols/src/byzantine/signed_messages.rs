@@ -38,7 +38,7 @@ use core::fmt::{self, Display};
 use core::time::Duration;
 
 use model::{
-    ByNode, Event, Invariant, Mark, Never, NodeId, NodeSet, Out, Process, Protocol, named,
+    ByNode, Event, Invariant, Mark, Never, NodeId, NodeSet, Out, Process, Protocol, Rule, named,
 };
 use serde::{Deserialize, Serialize};
 
@@ -193,6 +193,31 @@ impl Protocol for SignedMessages {
     const INVARIANTS: &'static [Invariant<Self>] = &[
         Invariant { name: "loyal signers have the order", holds: signers_have_order },
         Invariant { name: "loyal lieutenants have the same orders", holds: orders_are_equal },
+    ];
+
+    const RULES: &'static [Rule<Self>] = &[
+        Rule {
+            name: "only the commander gives an order, before the first round",
+            holds: |step| {
+                let may_order = step.after.me == COMMANDER && step.after.rounds.current() == 0;
+                may_order || step.then(Event::Request(Propose(Order::Attack))).is_ignored()
+            },
+        },
+        Rule {
+            name: "a general sends an order once, to those who have not signed it",
+            holds: |step| {
+                let node = step.before;
+                step.sent().all(|(to, SignedOrder { order, signatures })| {
+                    let is_first = match node.me {
+                        COMMANDER => node.rounds.current() == 0,
+                        _ => !node.orders.contains_key(order),
+                    };
+                    is_first
+                        && signatures.len() <= node.rounds.count()
+                        && signatures.iter().all(|(signer, _)| *signer != to)
+                })
+            },
+        },
     ];
 
     const MARKS: &'static [Mark<Self>] = &[

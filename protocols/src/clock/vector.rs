@@ -186,10 +186,23 @@ impl<V: Value> Protocol for VectorClock<V> {
     const INVARIANTS: &'static [Invariant<Self>] =
         &[Invariant { name: "no event counted before it happens", holds: counts_are_bounded }];
 
-    const RULES: &'static [Rule<Self>] = &[Rule {
-        name: "every event is stamped, and every message sent",
-        holds: super::stamps_and_sends,
-    }];
+    const RULES: &'static [Rule<Self>] = &[
+        Rule {
+            name: "every event is stamped, and every message sent",
+            holds: super::stamps_and_sends,
+        },
+        Rule {
+            name: "the vector grows with every event, and only then",
+            holds: |step| {
+                let order = if step.indications().count() > 0 {
+                    Ordering::Greater
+                } else {
+                    Ordering::Equal
+                };
+                step.after.vector.partial_cmp(&step.before.vector) == Some(order)
+            },
+        },
+    ];
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark {

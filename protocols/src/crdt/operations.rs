@@ -18,7 +18,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use model::{Invariant, Mark, Never, NodeId, Out, Process, Protocol, named};
+use model::{Invariant, Mark, Never, NodeId, Out, Process, Protocol, Rule, named};
 
 use super::{Changed, DataType, Update};
 use crate::broadcast::causal::Causal;
@@ -96,6 +96,15 @@ impl<T: DataType> Protocol for Operations<T> {
 
     const INVARIANTS: &'static [Invariant<Self>] =
         &[Invariant { name: "the invariants of the broadcast", holds: broadcast_holds }];
+
+    const RULES: &'static [Rule<Self>] = &[Rule {
+        name: "a node reports only changes of the content",
+        holds: |step| {
+            step.indications()
+                .next()
+                .is_none_or(|Changed(first)| *first != step.before.state.content())
+        },
+    }];
 
     const MARKS: &'static [Mark<Self>] = &[Mark {
         name: "a change arrives",

@@ -403,6 +403,32 @@ impl Protocol for Swim {
                     && after.rumors.iter().all(|(it, count)| is_current(it) && *count < limit)
             },
         },
+        Rule {
+            name: "news is passed on, and a suspect hears what is said about it",
+            holds: |step| {
+                let (before, after) = (step.before, &step.after);
+                after.members.iter().all(|(&node, &belief)| {
+                    let rumor = Rumor { node, belief };
+                    let is_spread = after.rumors.iter().any(|(it, _)| *it == rumor)
+                        || step.sends(|sent| sent.rumors.contains(&rumor));
+                    let is_told =
+                        step.sent().all(|(to, sent)| to != node || sent.rumors.contains(&rumor));
+                    (is_spread || before.members[&node] == belief)
+                        && (is_told || belief.status == Status::Alive)
+                })
+            },
+        },
+        Rule {
+            name: "only a suspicion causes a defence, and only a new status is reported",
+            holds: |step| {
+                let (before, after) = (step.before, &step.after);
+                let Some((_, Message { rumors, .. })) = step.received() else { return true };
+                let accuses =
+                    |it: &Rumor| it.node == before.me && it.belief.status != Status::Alive;
+                (after.incarnation == before.incarnation || rumors.iter().any(accuses))
+                    && step.indications().all(|it| before.members[&it.node].status != it.status)
+            },
+        },
     ];
 
     const MARKS: &'static [Mark<Self>] = &[

@@ -140,14 +140,25 @@ impl<V: Value> Protocol for PerfectLink<V> {
     const INVARIANTS: &'static [Invariant<Self>] =
         &[Invariant { name: "acknowledged payloads have arrived", holds: acknowledged_arrived }];
 
-    const RULES: &'static [Rule<Self>] = &[Rule {
-        name: "a payload leaves at once, and does not delay the repetition of others",
-        holds: |step| {
-            !matches!(step.event, Event::Request(_))
-                || (step.sent().count() == 1
-                    && step.sets(&Repeat) == step.before.unacknowledged.is_empty())
+    const RULES: &'static [Rule<Self>] = &[
+        Rule {
+            name: "a payload leaves at once, and does not delay the repetition of others",
+            holds: |step| {
+                !matches!(step.event, Event::Request(_))
+                    || (step.sent().count() == 1
+                        && step.sets(&Repeat) == step.before.unacknowledged.is_empty())
+            },
         },
-    }];
+        Rule {
+            name: "the numbers of payloads take memory only after a missing one",
+            holds: |step| {
+                let mut delivered = step.after.delivered.values();
+                delivered.all(|numbers| {
+                    !numbers.has_gap() || numbers.missing(numbers.last()).next().is_some()
+                })
+            },
+        },
+    ];
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark {

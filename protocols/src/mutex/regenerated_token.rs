@@ -31,7 +31,7 @@ use alloc::string::String;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Event, Invariant, Mark, Never, NodeId, Out, Process, Protocol, named};
+use model::{Event, Invariant, Mark, Never, NodeId, Out, Process, Protocol, Rule, named};
 use serde::{Deserialize, Serialize};
 
 use super::{Indication, Request};
@@ -263,6 +263,37 @@ impl Protocol for RegeneratedToken {
     const INVARIANTS: &'static [Invariant<Self>] = &[
         Invariant { name: "at most one token", holds: one_token },
         Invariant { name: "the token has the highest number", holds: token_is_highest },
+    ];
+
+    const RULES: &'static [Rule<Self>] = &[
+        Rule {
+            name: "a node without the token notices its loss",
+            holds: |step| {
+                let begins_to_wait = step.event == Event::Start || step.before.has_token;
+                step.after.has_token
+                    || !begins_to_wait
+                    || (step.sets(&Timer::Search) && !step.after.is_searching)
+            },
+        },
+        Rule {
+            name: "a search ends at its origin, at the token, or at a lower node that searches",
+            holds: |step| {
+                let Some((_, &Message::Search { origin, .. })) = step.received() else {
+                    return true;
+                };
+                let node = step.before;
+                let ends =
+                    origin == node.me || node.has_token || (node.is_searching && node.me < origin);
+                step.sent().count() == usize::from(!ends)
+            },
+        },
+        Rule {
+            name: "a token has a higher number than all before it",
+            holds: |step| {
+                let (before, after) = (step.before, &step.after);
+                before.has_token || !after.has_token || after.highest > before.highest
+            },
+        },
     ];
 
     const MARKS: &'static [Mark<Self>] = &[

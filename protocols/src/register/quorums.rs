@@ -441,6 +441,36 @@ impl<V: Value> Protocol for Quorums<V> {
                     && step.sent().map(|(to, _)| to).eq(is_old.then_some(*home))
             },
         },
+        Rule {
+            name: "a stand-in offers a copy until its home has stored it",
+            holds: |step| {
+                let (before, after) = (step.before, &step.after);
+                let is_delivered = |home: &NodeId, copy: &Version<V>| {
+                    matches!(step.received(), Some((from, Message::Stored { timestamp, .. }))
+                        if from == *home && *timestamp >= copy.timestamp)
+                };
+                let has_hints = after.copies.iter().any(|(home, _)| *home != after.setup.me);
+                let is_due = matches!(step.event, Event::Start | Event::Timer(Timer::Handoff));
+                let mut dropped =
+                    before.copies.iter().filter(|(home, _)| !after.copies.contains_key(home));
+                dropped.all(|(home, copy)| is_delivered(home, copy))
+                    && if step.sets(&Timer::Handoff) { has_hints } else { !(is_due && has_hints) }
+            },
+        },
+        Rule {
+            name: "a sloppy quorum asks a stand-in for each home that is late",
+            holds: |step| {
+                let Setup { nodes, copies, is_sloppy, .. } = step.before.setup;
+                let asked = step
+                    .sent()
+                    .filter(|(_, sent)| matches!(sent, Message::Get { .. } | Message::Put { .. }));
+                let (homes, others): (Vec<_>, Vec<_>) =
+                    asked.partition(|(to, _)| to.index() < copies);
+                let is_late =
+                    is_sloppy && copies < nodes && step.event == Event::Timer(Timer::Repeat);
+                others.len() == if is_late { homes.len() } else { 0 }
+            },
+        },
     ];
 
     const MARKS: &'static [Mark<Self>] = &[
@@ -457,9 +487,15 @@ impl<V: Value> Protocol for Quorums<V> {
         },
     ];
 
-    /// Copies that a node has stored for another one are offered until that one answers.
-    fn is_periodic(message: &Message<V>) -> bool {
-        matches!(message, Message::Put { .. } | Message::Stored { .. })
+    /// Every home that is up has received the copies that others have stored for it.
+    fn check_at_rest(nodes: &[&Self]) -> Result<(), String> {
+        for home in nodes.iter().map(|node| node.setup.me) {
+            let mut others = nodes.iter().filter(|node| node.setup.me != home);
+            if let Some(node) = others.find(|node| node.copies.contains_key(&home)) {
+                return Err(format!("{} still has a copy for {home}.", node.setup.me));
+            }
+        }
+        Ok(())
     }
 }
 

@@ -33,12 +33,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
-use core::mem;
 
-use model::{
-    Choices, Effect, Invariant, Mark, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Random,
-    Rule, named,
-};
+use model::{Invariant, Mark, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Rule, named};
 use serde::{Deserialize, Serialize};
 
 use super::{Application, Indication, Part, Request, pass_to_application};
@@ -137,29 +133,15 @@ impl<A: Application> LaiYang<A> {
 
     /// Runs a handler of the application. Colours its messages and adds them to the histories.
     fn with_application(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut A, &mut Out<A>)) {
-        // This layer drives the application itself, because it must see the receivers.
-        let choices = mem::replace(out.choices(), Choices::Seeded(Random::new(0)));
-        let mut inner = Out::new(choices);
-        inner.set_now(out.now());
-        run(&mut self.application, &mut inner);
         let red: BTreeSet<u64> = self.recordings.keys().copied().collect();
-        for effect in inner.drain() {
-            match effect {
-                Effect::Send(to, message) => {
-                    self.note_sent(to, &message);
-                    out.send(to, Message::Application { message, red: red.clone() });
-                }
-                Effect::SendDurable(to, message) => {
-                    self.note_sent(to, &message);
-                    out.send_durable(to, Message::Application { message, red: red.clone() });
-                }
-                Effect::Save(record) => out.save(record),
-                Effect::Indicate(indication) => out.indicate(Indication::Application(indication)),
-                Effect::Set(timer, range) => out.set(timer, range),
-                Effect::Cancel(timer) => out.cancel(timer),
-            }
+        let colour = |message| Message::Application { message, red: red.clone() };
+        let indications = out.run_child((colour, |timer| timer, |record| record), |child| {
+            run(&mut self.application, child);
+            child.sent().for_each(|(to, message)| self.note_sent(to, message));
+        });
+        for indication in indications {
+            out.indicate(Indication::Application(indication));
         }
-        mem::swap(out.choices(), inner.choices());
     }
 
     /// Adds a message to the history of its channel. A message from this node to itself arrives

@@ -32,7 +32,8 @@ use core::fmt::{self, Display};
 use core::time::Duration;
 
 use model::{
-    Event, Invariant, Mark, Moment, Never, NodeId, NodeMap, Out, Process, Protocol, Rule, named,
+    Event, Invariant, Mark, Moment, Never, NodeId, NodeMap, Out, Process, Protocol, Rule,
+    Transition, named,
 };
 use serde::{Deserialize, Serialize};
 
@@ -327,6 +328,23 @@ impl Protocol for Berkeley {
                     }
                     _ => true,
                 }
+            },
+        },
+        Rule {
+            name: "a duplicate has no effect, however late it is",
+            holds: |step| {
+                let later = shift(step.now, 1_000);
+                step.received().is_none()
+                    || Transition::new(&step.after, step.event.clone(), later).is_ignored()
+            },
+        },
+        Rule {
+            name: "a node answers the question of every new round",
+            holds: |step| {
+                let Some((_, &Message::Ask { round })) = step.received() else { return true };
+                let is_new = matches!(step.before.role, Role::Member { open: None, .. })
+                    && round > step.before.round;
+                !is_new || step.sent().count() == 1
             },
         },
     ];

@@ -27,7 +27,7 @@ use core::fmt::{self, Display};
 use core::time::Duration;
 
 use model::{
-    Event, Invariant, Mark, Moment, Never, NodeId, NodeMap, Out, Process, Protocol, named,
+    Event, Invariant, Mark, Moment, Never, NodeId, NodeMap, Out, Process, Protocol, Rule, named,
 };
 use serde::{Deserialize, Serialize};
 
@@ -172,6 +172,14 @@ impl Protocol for Cristian {
 
     const INVARIANTS: &'static [Invariant<Self>] =
         &[Invariant { name: "accepted replies were sent", holds: accepted_were_sent }];
+
+    const RULES: &'static [Rule<Self>] = &[Rule {
+        name: "the server needs no request, and readings that overlap share one",
+        holds: |step| {
+            let needs_request = step.before.me != SERVER && step.before.waiting == 0;
+            step.event != Event::Request(ReadClock) || needs_request || step.sent().count() == 0
+        },
+    }];
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark {

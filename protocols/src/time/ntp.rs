@@ -42,7 +42,7 @@ use core::fmt::{self, Display};
 use core::time::Duration;
 
 use model::{
-    Event, Invariant, Mark, Moment, Never, NodeId, NodeMap, Out, Process, Protocol, named,
+    Event, Invariant, Mark, Moment, Never, NodeId, NodeMap, Out, Process, Protocol, Rule, named,
 };
 use serde::{Deserialize, Serialize};
 
@@ -308,6 +308,51 @@ impl Protocol for Ntp {
 
     const INVARIANTS: &'static [Invariant<Self>] =
         &[Invariant { name: "counted replies were sent", holds: counted_were_sent }];
+
+    const RULES: &'static [Rule<Self>] = &[
+        Rule {
+            name: "a node has the stratum after that of its best source",
+            holds: |step| {
+                let node = &step.after;
+                let samples = || node.sources.values().flat_map(|source| &source.samples);
+                let Some(best) = node.best else {
+                    return node.stratum() == (node.me == SERVER).then_some(1);
+                };
+                let is_closer = |source: &Source| {
+                    source
+                        .samples
+                        .iter()
+                        .map(|it| it.stratum)
+                        .max()
+                        .is_some_and(|it| it < best.stratum)
+                };
+                node.stratum() == Some(best.stratum.saturating_add(1))
+                    && samples().any(|it| *it == best)
+                    && !node.sources.values().any(is_closer)
+            },
+        },
+        Rule {
+            name: "a node keeps few samples, and uses none that a later, faster one replaces",
+            holds: |step| {
+                let node = &step.after;
+                node.sources.values().all(|Source { samples, .. }| {
+                    let mut from_best = samples.iter().skip_while(|it| Some(**it) != node.best);
+                    let is_fastest = from_best
+                        .next()
+                        .is_none_or(|best| from_best.all(|it| it.delay >= best.delay));
+                    is_fastest && samples.len() <= node.settings.samples
+                })
+            },
+        },
+        Rule {
+            name: "polls go towards the reference clock, and get one reply",
+            holds: |step| {
+                let is_poll = |message: &Message| matches!(message, Message::Poll { .. });
+                step.sent().all(|(to, sent)| !is_poll(sent) || to < step.before.me)
+                    && (step.event != Event::Timer(Timer::Answer) || step.is_idempotent())
+            },
+        },
+    ];
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark {

@@ -30,14 +30,18 @@ pub enum AnyEvent {
 
 impl AnyEvent {
     /// Returns a hash of the event's variant, without its content.
-    pub(super) fn kind<P: ThreadSafe>(&self) -> u8 {
+    pub(super) fn kind<P: ThreadSafe>(&self, is_periodic: impl Fn(&P::Message) -> bool) -> u8 {
         fn hash<T>(class: u8, value: &T) -> u8 {
             Fingerprint::of(&(class, discriminant(value))) as u8
         }
         match self {
             AnyEvent::Start | AnyEvent::Flush => hash(0, self),
             AnyEvent::Request(request) => hash(1, request.expect::<P::Request>()),
-            AnyEvent::Message(_, message) => hash(2, message.expect::<P::Message>()),
+            AnyEvent::Message(_, message) => {
+                let message = message.expect::<P::Message>();
+                // A layer wraps all messages of another in one variant, heartbeats included.
+                hash(if is_periodic(message) { 4 } else { 2 }, message)
+            }
             AnyEvent::Timer(timer) => hash(3, timer.expect::<P::Timer>()),
         }
     }

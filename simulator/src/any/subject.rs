@@ -451,7 +451,7 @@ impl<S: Subject> ErasedSubject for TypedSubject<S> {
     }
 
     fn kind_of(&self, event: &AnyEvent) -> u8 {
-        event.kind::<S::Process>()
+        event.kind::<S::Process>(|message| self.subject.is_periodic(message))
     }
 
     fn broken_rule(

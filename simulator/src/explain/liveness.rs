@@ -1,6 +1,7 @@
 //! Explains why a run makes no progress: the requests without an answer, and what would have to
 //! happen at the nodes that wait.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 
 use model::{Moment, NodeId, NodeSet};
@@ -36,10 +37,17 @@ pub struct WaitingNode {
     pub sent: Vec<String>,
     /// The last message that arrived.
     pub received: Option<Fact>,
+    /// The events that could end the wait but no longer happen, as sentences: timers that the node
+    /// has stopped setting, and lost messages to or from it that nobody repeats.
+    #[serde(default)]
+    pub missing: Vec<String>,
 }
 
 /// The maximum number of requests that are listed.
 const MAX_REQUESTS: usize = 5;
+
+/// The maximum number of missing timers, and of missing messages, that are listed for a node.
+const MAX_MISSING: usize = 3;
 
 /// The number of events after the last change that a trace shows.
 const EVENTS_AFTER_CHANGE: usize = 10;
@@ -167,8 +175,48 @@ impl WaitingNode {
             at_end: at_end.clone(),
             sent: others.filter_map(last_to).collect(),
             received: of_node().find(is_message).map(|event| Fact::of(event, trace)),
+            missing: [stopped_timers(trace, at_end), unrepeated_messages(trace, node)].concat(),
         }
     }
+}
+
+/// Describes the timers that a node has used but that are not set at the end, the latest first.
+fn stopped_timers(trace: &Trace, at_end: &NodeAtEnd) -> Vec<String> {
+    let mut seen: BTreeSet<&str> = at_end.timers.iter().map(String::as_str).collect();
+    let mut stopped = Vec::new();
+    for event in trace.events.iter().rev().filter(|event| event.node == Some(at_end.node)) {
+        let changes = event.timers.iter().rev().filter_map(|text| match text.split_once(' ')? {
+            ("sets", rest) => Some((rest.rsplit_once(' ')?.0, "was last set")),
+            (_, timer) => Some((timer, "was cancelled")),
+        });
+        let fired = (event.kind == EventKind::Timer).then_some((event.text.as_str(), "fired"));
+        for (timer, fate) in changes.chain(fired).filter(|(timer, _)| seen.insert(timer)) {
+            let at = Moment(event.at);
+            stopped.push(format!("The timer {timer} {fate} at {at}, and was not set again."));
+        }
+    }
+    stopped.truncate(MAX_MISSING);
+    stopped
+}
+
+/// Describes the lost messages to or from a node that were the last of their kind on their link,
+/// the latest first.
+fn unrepeated_messages(trace: &Trace, node: NodeId) -> Vec<String> {
+    let mut last = BTreeMap::new();
+    for event in &trace.events {
+        let Some(from) = event.node else { continue };
+        for sent in event.sends.iter().filter(|sent| from == node || sent.to == node) {
+            last.insert((from, sent.to, sent.text.split(' ').next()), (event.at, from, sent));
+        }
+    }
+    let mut lost: Vec<_> = last.into_values().collect();
+    lost.retain(|(.., sent)| sent.fate == Fate::Lost || fate_of(trace, sent.message) == "lost");
+    lost.sort_by_key(|(at, ..)| *at);
+    let described = lost.iter().rev().take(MAX_MISSING).map(|(at, from, sent)| {
+        let (text, to, at) = (&sent.text, sent.to, Moment(*at));
+        format!("{from} sent {text} to {to} at {at}. It was lost, and never sent again.")
+    });
+    described.collect()
 }
 
 /// Returns what became of a message that was not lost when it was sent.
@@ -210,6 +258,7 @@ impl Display for WaitingNode {
             true => write!(f, "{node} has set no timer, so it waits for a message or a request.")?,
             false => write!(f, "{node} waits for a message or its timers: {}.", timers.join(", "))?,
         }
+        self.missing.iter().try_for_each(|missing| write!(f, "\n  missing: {missing}"))?;
         self.sent.iter().try_for_each(|sent| write!(f, "\n  last sent: {sent}"))?;
         if let Some(received) = &self.received {
             write!(f, "\n  last received: {received}")?;

@@ -4,6 +4,7 @@
 mod byzantine;
 mod clock;
 mod conditions;
+mod coverage;
 mod driver;
 mod environment;
 mod event_limit;
@@ -69,6 +70,7 @@ pub struct Simulation<'a> {
     /// The number of wake-ups since the last check.
     wakes: u32,
     rules: Option<Box<rule_sample::RuleSample>>,
+    coverage: Option<Box<coverage::Coverage>>,
     events: u64,
     /// The actions that end the faults so far; `None` once a fault has ended.
     ends: Vec<Option<FaultEnd>>,
@@ -108,7 +110,8 @@ impl<'a> Simulation<'a> {
             missed: subject.all_marks(),
             check_every: check_every.max(1),
             wakes: 0,
-            rules: rule_sample::RuleSample::new(subject, check_every == 1),
+            rules: rule_sample::RuleSample::new(subject, seed, check_every == 1),
+            coverage: None,
             events: 0,
             ends: Vec::new(),
             env: Environment::new(subject, seed, conditions, trace),

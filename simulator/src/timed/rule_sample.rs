@@ -12,10 +12,17 @@ use crate::any::{AnyEvent, AnyHost, AnySubject};
 /// and 35 of the first 1,000.
 const DENSITY: u32 = 6;
 
+/// Heartbeats, timers and flushes are routine. After n of a kind, a check skips the next
+/// `ROUTINE_GAP` × n, except in one run in `THOROUGH_RUNS`. That checks 5 of the first 1,000.
+const ROUTINE_GAP: u32 = 3;
+const THOROUGH_RUNS: u64 = 4;
+
 /// The progress of the sample in one run.
 pub(super) struct RuleSample {
     /// Whether every step is checked.
     is_complete: bool,
+    /// Whether routine events are checked as often as others.
+    is_thorough: bool,
     /// For each kind, the number of events so far, and the number to skip before the next check.
     kinds: [(u32, u32); 256],
     /// Whether an event was checked since the last flush, which completes its work.
@@ -24,8 +31,14 @@ pub(super) struct RuleSample {
 
 impl RuleSample {
     /// Returns a sample, or `None` if there are no rules to check.
-    pub(super) fn new(subject: &AnySubject, is_complete: bool) -> Option<Box<RuleSample>> {
-        let sample = || RuleSample { is_complete, kinds: [(0, 0); 256], awaits_flush: false };
+    pub(super) fn new(
+        subject: &AnySubject,
+        seed: u64,
+        is_complete: bool,
+    ) -> Option<Box<RuleSample>> {
+        let is_thorough = seed.is_multiple_of(THOROUGH_RUNS);
+        let sample =
+            || RuleSample { is_complete, is_thorough, kinds: [(0, 0); 256], awaits_flush: false };
         subject.checks_rules().then(|| Box::new(sample()))
     }
 
@@ -51,9 +64,21 @@ impl RuleSample {
         let (count, skipped) = &mut self.kinds[usize::from(kind)];
         *count += 1;
         let is_due = *skipped == 0;
-        *skipped = if is_due { *count / DENSITY } else { *skipped - 1 };
+        *skipped = match is_due {
+            false => *skipped - 1,
+            true if !self.is_thorough && is_routine(subject, event) => *count * ROUTINE_GAP,
+            true => *count / DENSITY,
+        };
         let is_included = is_due || (is_flush && self.awaits_flush);
         self.awaits_flush = !is_flush && (self.awaits_flush || is_due);
         is_included
+    }
+}
+
+fn is_routine(subject: &AnySubject, event: &AnyEvent) -> bool {
+    match event {
+        AnyEvent::Message(_, message) => subject.is_periodic(message),
+        AnyEvent::Timer(_) | AnyEvent::Flush => true,
+        AnyEvent::Start | AnyEvent::Request(_) => false,
     }
 }

@@ -85,6 +85,9 @@ impl Simulation<'_> {
             hardware.busy_until = env.now + hardware.wake_cost(&env.conditions);
             self.begin_sync(index);
         }
+        if self.coverage.is_some() {
+            self.cover_sent(index);
+        }
         self.wakes += 1;
         if self.wakes >= self.check_every {
             self.check_invariants();
@@ -217,6 +220,9 @@ impl Simulation<'_> {
     }
 
     fn step(&mut self, index: usize, event: AnyEvent, number: u64) -> bool {
+        if self.coverage.is_some() {
+            self.cover(index, &event, number);
+        }
         let Node { host: Some(host), hardware, .. } = &mut self.nodes[index] else {
             return false;
         };

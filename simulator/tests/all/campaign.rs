@@ -158,6 +158,7 @@ fn an_explanation_says_what_a_waiting_node_waits_for() {
     let n0 = &stagnation.nodes[0];
     assert_eq!((n0.at_end.node, n0.at_end.timers.len()), (NodeId(0), 0), "{report}");
     assert!(n0.sent.iter().all(|sent| sent.ends_with("lost)")), "{report}");
+    assert!(n0.missing.iter().any(|text| text.ends_with("never sent again.")), "{report}");
     assert!(explanation.to_string().contains("n0 has set no timer"), "{report}");
     assert!(failure.trace.iter().any(|line| line.contains(&request.text)), "{report}");
 }
@@ -251,4 +252,31 @@ fn every_plan_that_is_drawn_can_be_performed() {
             assert_eq!(plan.check(), Ok(()), "seed {seed}, {nodes} nodes");
         }
     }
+}
+
+#[test]
+fn a_guided_campaign_varies_plans_alike_on_any_number_of_threads() {
+    let toy = Toy::new(3, Mutant::None);
+    let [one, four] = [1, 4].map(|threads| {
+        let plan = Campaign {
+            runs: 100,
+            threads,
+            is_guided: true,
+            options: options(),
+            ..Campaign::default()
+        };
+        campaign(&toy.clone().into(), &plan, &AtomicBool::new(false), &mut |_| {})
+    });
+    assert_eq!((one.hash, one.runs, one.failures), (four.hash, 100, 0), "{one}");
+    assert_ne!(one.hash, run_campaign(&toy, 100, 1).hash);
+}
+
+#[test]
+fn a_failure_that_is_not_shrunk_has_a_trace() {
+    let options = Options { shrink_runs: 0, shrink_millis: 0, ..options() };
+    let (toy, plan) =
+        (Toy::new(3, Mutant::Hasty).into(), Campaign { options, ..Campaign::default() });
+    let report = campaign(&toy, &plan, &AtomicBool::new(false), &mut |_| {});
+    let failure = report.first_failure.expect("The mutant is caught.");
+    assert!(failure.story.is_none() && !failure.trace.is_empty(), "{failure}");
 }

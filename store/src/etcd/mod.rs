@@ -100,6 +100,11 @@ impl Etcd {
         self.store.steps
     }
 
+    /// Forgets the replies to commands with idempotency keys. Only a mutant of the lab does that.
+    pub fn forget_replies(&mut self) {
+        self.store.replies = Default::default();
+    }
+
     /// Returns the users and roles.
     pub fn auth(&self) -> &Auth {
         &self.auth

@@ -39,7 +39,7 @@ use model::order::{self, Order};
 use model::{Moment, NodeId, NodeSet, Out, Process};
 
 pub use execution::{COMMANDS_AT_ONCE, Work};
-pub use transfer::{Checkpoint, StatePart, TransferMutant};
+pub use transfer::{Checkpoint, ReplicaMutant, StatePart};
 
 pub use interface::{Command, Indication, Message, Operation, Origin, Record, Request, Timer};
 pub use introduction::Introductions;
@@ -153,7 +153,7 @@ pub struct Replica<O: Order, M: Machine> {
     /// The local reads that wait for that.
     early_reads: Vec<(u64, M::Query)>,
     is_retry_set: bool,
-    mutant: TransferMutant,
+    mutant: ReplicaMutant,
 }
 
 /// An update that is not yet applied.
@@ -219,7 +219,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             has_state: false,
             early_reads: Vec::new(),
             is_retry_set: false,
-            mutant: TransferMutant::None,
+            mutant: ReplicaMutant::None,
         }
     }
 
@@ -253,7 +253,12 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         let lift = (Message::Order, Timer::Order, Record::Order);
         for indication in out.run_child(lift, |child| run(&mut self.order, child)) {
             match indication {
-                order::Indication::Deliver { slot, command } => self.deliver(slot, command),
+                order::Indication::Deliver { slot, mut command } => {
+                    if self.mutant == ReplicaMutant::OnlyLeaderExecutes {
+                        command.take_if(|_| self.leader != Some(self.me));
+                    }
+                    self.deliver(slot, command);
+                }
                 order::Indication::Leader { term, leader } => self.set_leader(term, leader, out),
                 order::Indication::Readable { read, slot } => self.permit_reads(read, slot, out),
                 order::Indication::Members { .. } => {}

@@ -17,6 +17,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         Rule { name: "only a new leader gets all requests again", holds: Self::resends_once },
         Rule { name: "a request is tried until it is accepted", holds: Self::keeps_trying },
         Rule { name: "a request ends with a response", holds: Self::requests_are_answered },
+        Rule { name: "a client gives up only its own read", holds: Self::forgets_exactly },
         Rule { name: "a leader proposes what is due", holds: Self::proposes_when_due },
         Rule { name: "the order receives administrative requests", holds: Self::passes_requests },
         Rule { name: "a founder takes part once all welcome it", holds: Self::awaits_welcome },
@@ -185,6 +186,17 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         before.request_ids().all(|id| id < first || after.keeps_or_answers(id, &step.effects))
             && after.request_ids().all(|id| id >= first)
             && (!is_replaced || before.updates.keys().filter(is_open).eq(after.updates.keys()))
+    }
+
+    /// Reads wait for their slot or their execution so briefly that clients hardly ever give up
+    /// then. So this rule lets them give up all earlier requests, or the latest one too.
+    fn forgets_exactly(step: &Transition<Self>) -> bool {
+        let node = &step.after;
+        let waiting = node.reads_by_slot.values().flatten().chain(&node.execution.reads);
+        let Some(latest) = waiting.map(|(id, _)| *id).max() else { return true };
+        [latest, latest.saturating_add(1)].into_iter().all(|before| {
+            Self::requests_are_answered(&step.then(Event::Request(Request::Forget { before })))
+        })
     }
 
     /// An idle leader proposes the machine's next command once, when it is due, and has a timer

@@ -22,9 +22,9 @@ use crate::Machine;
 pub(super) type Sessions = BTreeMap<NodeId, (u64, u64)>;
 
 named! {
-    /// The deliberate bugs of the transfer, which the simulator must catch.
-    pub enum TransferMutant {
-        /// The transfer is sound.
+    /// The deliberate bugs of the replica, which the simulator must catch.
+    pub enum ReplicaMutant {
+        /// The replica is sound.
         None,
         /// A node installs a state although it has later commands.
         OldState,
@@ -34,6 +34,12 @@ named! {
         LostSessions,
         /// Commands that were waiting are executed although the state includes them.
         AppliedTwice,
+        /// A node that is offered a second state continues with the parts of the first.
+        MixedStates,
+        /// A node continues after a state that it has received, but with its old machine.
+        OldMachine,
+        /// Followers acknowledge commands, but execute none, so a failover loses all data.
+        OnlyLeaderExecutes,
     }
 }
 
@@ -82,13 +88,13 @@ pub(super) struct IncomingState<M> {
 impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     /// Returns the same replica with a deliberate bug.
     #[must_use]
-    pub fn with_mutant(self, mutant: TransferMutant) -> Self {
+    pub fn with_mutant(self, mutant: ReplicaMutant) -> Self {
         Replica { mutant, ..self }
     }
 
     /// Returns whether a state up to this slot has nothing new for this node.
     fn is_old_state(&self, slot: u64) -> bool {
-        slot <= self.delivered() && self.mutant != TransferMutant::OldState
+        slot <= self.delivered() && self.mutant != ReplicaMutant::OldState
     }
 
     /// Offers a state to a node that needs one: the same one as to other nodes if the order can
@@ -149,6 +155,9 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             }
             return;
         }
+        if self.mutant == ReplicaMutant::MixedStates {
+            self.incoming.iter_mut().for_each(|state| state.slot = slot);
+        }
         let incoming = self.incoming.take_if(|state| state.slot == slot);
         let mut incoming = incoming.unwrap_or_else(|| IncomingState {
             slot,
@@ -194,7 +203,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             return; // A duplicate, or a part of another state.
         }
         let (slot, base, next) = (part.slot, part.base.clone(), part.next.clone());
-        if self.mutant != TransferMutant::StateNotSaved {
+        if self.mutant != ReplicaMutant::StateNotSaved {
             out.save(Record::State(part.clone()));
         }
         self.add_part(part);
@@ -227,13 +236,16 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             Some(next) => state.next = next,
             None => {
                 let state = self.incoming.take().expect("The state was added to just now.");
-                let (machine, slot) = (state.machine, state.slot);
+                let (mut machine, slot) = (state.machine, state.slot);
+                if self.mutant == ReplicaMutant::OldMachine && self.state.slot > 0 {
+                    machine = self.state.machine.clone();
+                }
                 let sessions = match self.mutant {
-                    TransferMutant::LostSessions => self.state.sessions.clone(),
+                    ReplicaMutant::LostSessions => self.state.sessions.clone(),
                     _ => part.sessions,
                 };
                 self.state = State { slot, time: part.time, sessions, machine };
-                if self.mutant != TransferMutant::AppliedTwice {
+                if self.mutant != ReplicaMutant::AppliedTwice {
                     self.execution.drop_commands();
                 }
             }

@@ -1,7 +1,7 @@
 //! The rules that every step of a Multi-Paxos node follows.
 
-use model::order::{Indication, Request};
-use model::{Event, NodeSet, Rule, Transition, Value};
+use model::order::{Indication, Order, Request};
+use model::{Choices, Event, NodeSet, Out, Process, Random, Rule, Transition, Value};
 
 use super::{Message, MultiPaxos, Role, Timer};
 
@@ -18,6 +18,8 @@ impl<V: Value> MultiPaxos<V> {
         Rule { name: "a read waits for a quorum of later replies", holds: reads_await_quorum },
         Rule { name: "commands leave in order and within the limits", holds: commands_are_limited },
         Rule { name: "a new ballot becomes known", holds: ballot_becomes_known },
+        Rule { name: "only a leader hands over, and its successor acts", holds: hands_over },
+        Rule { name: "a snapshot replaces exactly the slots up to it", holds: survives_snapshots },
         Rule {
             name: "promises wait for the disk",
             holds: |step| {
@@ -135,4 +137,43 @@ fn ballot_becomes_known<V: Value>(step: &Step<V>) -> bool {
     ballot == before.ballot
         || (step.outputs(&Indication::Leader { term: ballot.0, leader: None })
             && (!matches!(before.role, Role::Leader(_)) || step.sets(&Timer::Scout)))
+}
+
+fn hands_over<V: Value>(step: &Step<V>) -> bool {
+    let (node, ballot) = (step.before, step.before.ballot);
+    match step.event {
+        Event::Request(Request::Transfer(to)) => {
+            let can_hand_over = matches!(node.role, Role::Leader(_)) && to != node.me();
+            step.receivers(&Message::TakeOver { ballot }).contains(to) == can_hand_over
+        }
+        Event::Message(_, Message::TakeOver { ballot: asked }) => step.after.ballot > asked,
+        _ => true,
+    }
+}
+
+/// The layer above may take or install a snapshot at any time, but rarely does while slots are
+/// undecided. So this rule tries both on copies of such a node, and recovers them.
+fn survives_snapshots<V: Value>(step: &Step<V>) -> bool {
+    let node = &step.after;
+    if node.last_accepted() <= node.decided + 1 || step.received().is_none() {
+        return true;
+    }
+    let (mut taken, mut installed) = (node.clone(), node.clone());
+    taken.discard_up_to(node.decided);
+    installed.restore(node.decided + 1, &mut Out::new(Choices::Seeded(Random::new(0))));
+    [(taken, node.decided), (installed, node.decided + 1)].iter().all(|(copy, slot)| {
+        let mut recovered = MultiPaxos::new((*node.setup).clone());
+        copy.records().into_iter().for_each(|record| recovered.recover(record));
+        let has_commanders = match (&node.role, &copy.role) {
+            (Role::Leader(old), Role::Leader(new)) => {
+                let weight = |slot| node.setup.weight(&node.accepted[slot].command);
+                new.weight == new.commanders.keys().map(weight).sum::<usize>()
+                    && new.commanders.iter().eq(old.commanders.range(slot + 1..))
+            }
+            _ => true,
+        };
+        has_commanders
+            && copy.accepted.iter().eq(node.accepted.range(slot + 1..))
+            && (&recovered.accepted, recovered.decided) == (&copy.accepted, copy.decided)
+    })
 }

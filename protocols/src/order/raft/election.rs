@@ -61,6 +61,9 @@ impl<V: Value> Raft<V> {
                 let timeout = &self.setup.election_timeout;
                 out.set(Timer::Election, Default::default()..timeout.end - timeout.start);
             }
+            true if self.is_mutant(Mutant::RemovedMemberDisrupts) => {
+                self.start_election(false, out)
+            }
             true => self.start_pre_vote(out),
         }
     }
@@ -103,6 +106,9 @@ impl<V: Value> Raft<V> {
     /// Returns whether this node leads, or has heard from a leader within the shortest election
     /// timeout. Only with pre-votes does a follower know that.
     pub(super) fn hears_leader(&self) -> bool {
+        if self.is_mutant(Mutant::RemovedMemberDisrupts) {
+            return false;
+        }
         let is_following = matches!(self.role, Role::Follower { leader: Some(_) });
         self.setup.has_pre_vote && (self.is_leader() || is_following)
     }

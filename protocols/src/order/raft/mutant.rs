@@ -55,6 +55,9 @@ named! {
         /// A leader sends each commit index only once. A follower that loses the last one never
         /// learns it.
         CommitOnce,
+        /// Nodes skip the pre-vote, and join an election although they hear a leader. A removed
+        /// member gets no heartbeats, so it deposes leaders again and again (Raft §6).
+        RemovedMemberDisrupts,
     }
 }
 

@@ -54,6 +54,7 @@ pub use ring::Ring;
 
 mod message;
 mod ring;
+mod rules;
 
 /// The settings of all nodes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -240,13 +241,16 @@ impl Chord {
     }
 
     /// Begins to look for the successor of a key. A node that has never been on the ring asks a
-    /// member of the base; which one depends on the lookup, because some may have crashed.
+    /// member of the base; each attempt asks the next one, because some may have crashed.
     fn find(&mut self, key: u64, purpose: Purpose, route: Route, out: &mut Out<Self>) {
         if self.membership == Membership::Member {
             return self.route(key, (self.me, purpose), (0, route), out);
         }
         let turn = match purpose {
-            Purpose::Client(number) => number + self.lookups.get(&number).map_or(0, |l| l.1.into()),
+            Purpose::Client(number) => {
+                let periods = self.lookups.get(&number).map_or(0, |(_, periods)| *periods);
+                number + u64::from(periods / PATIENCE)
+            }
             Purpose::Finger(turn) => turn.into(),
             Purpose::Join => 0,
         };
@@ -417,13 +421,19 @@ impl Chord {
     }
 
     /// Tells a node before this one the neighbours (SMKKB, figure 7, `notify`). It becomes the
-    /// predecessor only if the old one has crashed: a node that joins is known already.
+    /// predecessor if the old one has crashed, or if it is closer: the first node that called after
+    /// a crash may not have known of it.
     fn stabilized(&mut self, from: NodeId, out: &mut Out<Self>) {
         let is_member = self.membership == Membership::Member;
         if is_member && from == self.predecessor {
             self.silence = 0;
-        } else if is_member && self.silence > 2 * PATIENCE {
+        } else if is_member && (self.silence > 2 * PATIENCE || self.has(self.place(from))) {
             (self.predecessor, self.silence) = (from, 0);
+        }
+        // A node that was alone has nobody to ask for its successor. Stabilization finds it from
+        // any other member.
+        if self.successor() == self.me {
+            self.successors = alloc::vec![from];
         }
         let predecessor = if is_member { self.predecessor } else { self.me };
         let successors = self.successors.clone();
@@ -463,24 +473,7 @@ impl Protocol for Chord {
     const INVARIANTS: &'static [Invariant<Self>] =
         &[Invariant { name: "one member is responsible", holds: one_is_responsible }];
 
-    const RULES: &'static [Rule<Self>] = &[Rule {
-        name: "a node joins and leaves when it is asked to",
-        holds: |step| {
-            let (before, after) = (step.before, &step.after);
-            match (&step.event, &before.membership) {
-                (Event::Request(Request::Join), Membership::Outside) => {
-                    after.membership == Membership::Joining && step.sent().count() == 1
-                }
-                (Event::Request(Request::Leave), Membership::Member) => {
-                    step.outputs(&Indication::Left) == (after.me.index() >= after.settings.base)
-                }
-                (Event::Message(_, Message::Welcome { .. }), Membership::Joining) => {
-                    step.outputs(&Indication::Joined) && after.early.is_empty()
-                }
-                _ => after.membership == before.membership,
-            }
-        },
-    }];
+    const RULES: &'static [Rule<Self>] = rules::RULES;
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark {
@@ -510,20 +503,11 @@ impl Protocol for Chord {
     /// The ring is ideal: every member knows its neighbours, and its fingers are right.
     fn check_at_rest(nodes: &[&Self]) -> Result<(), String> {
         let members = || nodes.iter().filter(|node| node.membership != Membership::Outside);
-        for node in members() {
-            let (ring, own) = (&node.settings.ring, node.place(node.me));
-            let first_from = |bit: u32| {
-                let key = own.wrapping_add(1 << bit) & ring.mask();
-                members().min_by_key(|other| ring.distance(key, node.place(other.me)))
-            };
-            let is_linked = first_from(0)
-                .is_some_and(|next| next.me == node.successor() && next.predecessor == node.me);
-            let fingers = (0..ring.bits).filter_map(first_from).map(|other| &other.me);
-            if !is_linked || !fingers.eq(&node.fingers) {
-                return Err(format!("{} has a wrong neighbour or finger.", node.me));
-            }
+        let ids: Vec<NodeId> = members().map(|node| node.me).collect();
+        match members().find(|node| !rules::is_ideal(node, &ids)) {
+            Some(node) => Err(format!("{} has a wrong neighbour or finger.", node.me)),
+            None => Ok(()),
         }
-        Ok(())
     }
 }
 
