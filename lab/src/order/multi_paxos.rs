@@ -94,7 +94,7 @@ impl Exhibit for MultiPaxos<u64> {
             ("fewer-promises", 6),
             ("fewer-acceptors", 2),
             ("accept-lower-ballot", 370),
-            ("lowest-ballot", 510),
+            ("lowest-ballot", 1060),
             ("leave-gaps", 510),
             ("deliver-other-ballot", 120),
             ("unconfirmed-read", 510),

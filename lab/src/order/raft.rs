@@ -155,7 +155,7 @@ impl Exhibit for Raft<u64> {
             ("read-before-no-op", 120),
             ("endless-lease", 5500),
             ("commit-once", 25),
-            ("removed-member-disrupts", 100),
+            ("removed-member-disrupts", 4),
         ],
         needs: 200,
         sizes: &[1, 2, 3, 4, 5, 7],

@@ -151,9 +151,9 @@ impl Exhibit for Chord {
         (lab, bounds)
     }
 
-    /// Each phase has 25 stabilizations, so that joins and departures often overlap.
+    /// Faults last for only 25 stabilizations, so that joins and departures often overlap.
     fn scale() -> Scale {
-        Scale { faults: SECONDS / 4, settle: SECONDS / 4, ..Scale::default() }
+        Scale { faults: SECONDS / 4, settle: SECONDS, ..Scale::default() }
     }
 
     const THEORY_SIZES: &'static [usize] = &[16, 128, 1_000];

@@ -61,7 +61,7 @@ where
         let key = random.below(KEYS);
         Some(match random.below(10) {
             0 => KeyRequest::Grow,
-            0..4 => KeyRequest::Insert(key),
+            1..4 => KeyRequest::Insert(key),
             _ => KeyRequest::Find(key),
         })
     }

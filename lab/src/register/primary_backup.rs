@@ -44,7 +44,7 @@ impl Exhibit for PrimaryBackup<u64> {
         steps: &[("ignore-states", 3, "mode=semi-synchronous invariants=none", 27)],
         // With synchronous replication, every backup has the answered writes.
         runs: &[("ignore-states", 0), ("answer-at-once", 320)],
-        needs: 2,
+        needs: 8,
         sizes: &[1, 2, 3, 5],
         sound: 300,
         ..Pinned::USUAL

@@ -152,7 +152,7 @@ impl Exhibit for Quorums<u64> {
     const NEEDS: &'static [&'static str] = &["disk"];
     const PINNED: Pinned = Pinned {
         states: &[(3, "readers=1", 6_481, 21)],
-        runs: &[("fewer-reads", 8), ("fewer-writes", 36), ("own-clock", 2), ("early-stored", 36)],
+        runs: &[("fewer-reads", 26), ("fewer-writes", 36), ("own-clock", 2), ("early-stored", 36)],
         needs: 2,
         ..Pinned::USUAL
     };

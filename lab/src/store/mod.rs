@@ -173,7 +173,7 @@ impl Exhibit for Store {
             ("unconfirmed-read", 20),
             ("read-before-no-op", 30),
             ("endless-lease", 0),
-            ("commit-once", 100),
+            ("commit-once", 660),
             // All nodes become members again when faults heal.
             ("removed-member-disrupts", 0),
         ],

@@ -16,6 +16,9 @@ use super::validity;
 /// The size of the parts in which the lab transfers a state. The usual size would hold everything.
 pub const PART_SIZE: usize = 64;
 
+/// A time at which all kept replies have expired, in milliseconds.
+const FAR_FUTURE: u64 = 1 << 50;
+
 /// The names of users whose permissions are compared.
 const USERS: [&str; 3] = [ROOT, "ann", "bob"];
 
@@ -134,8 +137,8 @@ pub fn check_parts(etcd: &Etcd, reference: &Reference) {
     assert!(etcd.size() >= items as u64, "The size of the state is too small.");
 }
 
-/// Checks that a compaction releases memory: after all other keys and all leases are deleted, only
-/// one version and one change of the last key are left.
+/// Checks that a compaction releases memory: after all other keys and all leases are deleted, and
+/// all replies have expired, only one version and one change of the last key are left.
 ///
 /// # Panics
 /// More is left.
@@ -146,8 +149,12 @@ pub fn check_release(etcd: &Etcd, reference: &Reference) {
     let delete = |keys| Command::DeleteRange(DeleteRange { keys, prev_kv: false });
     let revocations = reference.leases().map(|id| Command::Lease(LeaseCommand::Revoke { id }));
     let put = Command::Put(Put::new("last".into(), Bytes::new()));
-    // Kept replies outlast a compaction, but not the move to a new cluster.
-    let mut etcd = etcd.clone().without_members();
+    // A command with an idempotency key removes expired replies, even if it is refused.
+    let mut etcd = etcd.clone();
+    for _ in 0..reference.kept_replies() {
+        let command = Box::new(Command::Compact(Compact { revision: i64::MAX }));
+        etcd.apply(Command::Once { key: "last".into(), command }, FAR_FUTURE);
+    }
     for command in revocations.chain([delete(Keys::From("\0".into())), put]) {
         etcd.apply(command, 0);
     }

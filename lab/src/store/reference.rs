@@ -90,6 +90,11 @@ impl Reference {
         self.leases.values().map(|(_, end)| *end).min()
     }
 
+    /// Returns the number of replies that were kept, expired ones included.
+    pub(super) fn kept_replies(&self) -> usize {
+        self.replies.len()
+    }
+
     /// Returns the number of keys in a range.
     pub(super) fn count(&self, keys: &Keys) -> usize {
         let state = self.state(self.revision());

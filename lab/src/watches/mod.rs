@@ -103,7 +103,7 @@ impl Exhibit for Watched {
             ("first-key-only", 100),
             ("back-in-time", 100),
             ("compacted-deletion", 100),
-            ("late-start", 10),
+            ("late-start", 2),
         ],
         sizes: &[1, 3, 5],
         sound: 30,

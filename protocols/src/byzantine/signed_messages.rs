@@ -199,8 +199,10 @@ impl Protocol for SignedMessages {
         Rule {
             name: "only the commander gives an order, before the first round",
             holds: |step| {
-                let may_order = step.after.me == COMMANDER && step.after.rounds.current() == 0;
-                may_order || step.then(Event::Request(Propose(Order::Attack))).is_ignored()
+                let order = || Event::Request(Propose(Order::Attack));
+                step.event != Event::Start
+                    || (step.then(order()).is_ignored() != (step.after.me == COMMANDER)
+                        && step.then(Event::Timer(RoundEnds)).then(order()).is_ignored())
             },
         },
         Rule {

@@ -41,6 +41,7 @@ use core::time::Duration;
 
 use model::{
     Event, Invariant, Mark, Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Rule,
+    Transition,
 };
 use model::{Value, named};
 use serde::{Deserialize, Serialize};
@@ -362,6 +363,41 @@ impl<V: Value> Protocol for Chain<V> {
                     Some((_, Message::Ack { slot })) => after.acked >= *slot,
                     _ => true,
                 }
+            },
+        },
+        Rule {
+            name: "a write that is repeated after a crash takes effect once, and is answered",
+            holds: |step| {
+                let answers = |step: &Transition<Self>| {
+                    step.sends(|sent| matches!(sent, Message::Reply { .. }))
+                };
+                match step.received() {
+                    Some((from, Message::Write { number, .. })) => {
+                        let again = step.then(step.event.clone());
+                        let ack = Event::Message(from, Message::Ack { slot: step.after.last });
+                        let is_open =
+                            step.after.kept.values().any(|it| it.operation == (from, *number));
+                        again.after.last == step.after.last
+                            && answers(&again) != is_open
+                            && (!is_open || answers(&again.then(ack)))
+                    }
+                    Some((_, Message::Update(_))) => step
+                        .then(step.event.clone())
+                        .sent()
+                        .all(|(_, sent)| matches!(sent, Message::Ack { .. })),
+                    Some((_, Message::Ack { .. })) => step.is_idempotent(),
+                    _ => true,
+                }
+            },
+        },
+        Rule {
+            name: "a client may know of a new head or tail before that node does",
+            holds: |step| {
+                let Event::Request(Request::Write(value)) = &step.event else { return true };
+                let (me, number, value) = (step.after.me, step.after.operations, value.clone());
+                let head = step.then(Event::Message(me, Message::Write { number, value })).after;
+                let tail = step.then(Event::Message(me, Message::Read { number })).after;
+                head.predecessor().is_none() && tail.successor().is_none()
             },
         },
     ];

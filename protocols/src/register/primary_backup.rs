@@ -35,7 +35,9 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Invariant, Mark, Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Rule};
+use model::{
+    Event, Invariant, Mark, Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Rule,
+};
 use model::{Value, named};
 use serde::{Deserialize, Serialize};
 
@@ -398,6 +400,27 @@ impl<V: Value> Protocol for PrimaryBackup<V> {
                 let is_direct = before.early.is_empty() && after.early.is_empty();
                 !is_direct
                     || (has_it(after) && (!has_it(before) || before.copy.value == after.copy.value))
+            },
+        },
+        Rule {
+            name: "an operation that is repeated after a crash creates no version",
+            holds: |step| {
+                !matches!(step.received(), Some((_, Message::Execute { .. })))
+                    || step.then(step.event.clone()).after.copy == step.after.copy
+            },
+        },
+        Rule {
+            name: "a late copy changes nothing, and others may know of a new primary first",
+            holds: |step| {
+                let Some((from, Message::Update(_))) = step.received() else { return true };
+                let next = |message| step.then(Event::Message(from, message)).after;
+                let (node, old) = (&step.after, &step.before.copy);
+                let told = next(Message::State(old.clone()));
+                next(Message::Update(old.clone())).copy == node.copy
+                    && told.copy.version >= node.copy.version
+                    && told.primary() == node.me
+                    && next(Message::Execute { number: 0, request: Request::Read }).primary()
+                        == node.me
             },
         },
     ];

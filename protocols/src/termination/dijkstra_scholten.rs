@@ -23,7 +23,7 @@ use alloc::format;
 use alloc::string::String;
 use core::fmt::{self, Display};
 
-use model::{Event, Invariant, Mark, Never, NodeId, Out, Process, Protocol, Rule, named};
+use model::{Invariant, Mark, Never, NodeId, Out, Process, Protocol, Rule, named};
 use serde::{Deserialize, Serialize};
 
 use super::{Indication, ROOT, Request};
@@ -142,16 +142,9 @@ impl Protocol for DijkstraScholten {
     const RULES: &'static [Rule<Self>] = &[Rule {
         name: "an active node assigns tasks, and a task activates",
         holds: |step| {
-            let (before, after) = (step.before, &step.after);
-            match step.event {
-                Event::Start => after.is_active == (after.me == ROOT),
-                Event::Request(Request::Assign(to)) => {
-                    step.receivers(&Message::Task).contains(to)
-                        == (before.is_active && to != before.me)
-                }
-                Event::Message(_, Message::Task) => after.is_active,
-                _ => !step.outputs(&Indication::Terminated) || after.has_terminated,
-            }
+            let after = &step.after;
+            super::runs_tasks(step, after.me, &Message::Task, |node| node.is_active)
+                && (!step.outputs(&Indication::Terminated) || after.has_terminated)
         },
     }];
 

@@ -19,7 +19,7 @@
 
 use core::fmt::{self, Display};
 
-use model::NodeId;
+use model::{Event, NodeId, Process, Transition};
 use serde::{Deserialize, Serialize};
 
 pub mod dijkstra_scholten;
@@ -67,5 +67,23 @@ impl Display for Indication {
             Indication::Finished => f.write_str("finished"),
             Indication::Terminated => f.write_str("terminated"),
         }
+    }
+}
+
+/// Returns whether a step of node `me` follows the computation: only the root begins active, an
+/// active node assigns tasks, and a task activates its receiver.
+fn runs_tasks<P: Process<Request = Request>>(
+    step: &Transition<P>,
+    me: NodeId,
+    task: &P::Message,
+    is_active: fn(&P) -> bool,
+) -> bool {
+    match &step.event {
+        Event::Start => is_active(&step.after) == (me == ROOT),
+        Event::Request(Request::Assign(to)) => {
+            step.receivers(task).contains(*to) == (is_active(step.before) && *to != me)
+        }
+        Event::Message(_, message) => message != task || is_active(&step.after),
+        _ => true,
     }
 }

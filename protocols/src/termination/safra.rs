@@ -183,16 +183,9 @@ impl Protocol for Safra {
         Rule {
             name: "an active node assigns tasks, and a task activates",
             holds: |step| {
-                let (before, after) = (step.before, &step.after);
-                match step.event {
-                    Event::Start => after.is_active == (after.me == ROOT),
-                    Event::Request(Request::Assign(to)) => {
-                        step.receivers(&Message::Task).contains(to)
-                            == (before.is_active && to != before.me)
-                    }
-                    Event::Message(_, Message::Task) => after.is_active,
-                    _ => !step.outputs(&Indication::Terminated) || after.has_terminated,
-                }
+                let after = &step.after;
+                super::runs_tasks(step, after.me, &Message::Task, |node| node.is_active)
+                    && (!step.outputs(&Indication::Terminated) || after.has_terminated)
             },
         },
         Rule {

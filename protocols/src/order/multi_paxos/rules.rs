@@ -3,7 +3,7 @@
 use model::order::{Indication, Order, Request};
 use model::{Choices, Event, NodeSet, Out, Process, Random, Rule, Transition, Value};
 
-use super::{Message, MultiPaxos, Role, Timer};
+use super::{MESSAGE_WEIGHT, Message, MultiPaxos, Record, Role, Timer};
 
 type Step<'a, V> = Transition<'a, MultiPaxos<V>>;
 
@@ -152,7 +152,8 @@ fn hands_over<V: Value>(step: &Step<V>) -> bool {
 }
 
 /// The layer above may take or install a snapshot at any time, but rarely does while slots are
-/// undecided. So this rule tries both on copies of such a node, and recovers them.
+/// undecided. So this rule tries both on copies of such a node. A copy must recover from its
+/// records, and handle a scout and a duplicate from before the snapshot.
 fn survives_snapshots<V: Value>(step: &Step<V>) -> bool {
     let node = &step.after;
     if node.last_accepted() <= node.decided + 1 || step.received().is_none() {
@@ -172,8 +173,19 @@ fn survives_snapshots<V: Value>(step: &Step<V>) -> bool {
             }
             _ => true,
         };
+        let scout = Message::P1a { ballot: copy.ballot, decided: node.decided };
+        let again = Transition::new(copy, step.event.clone(), step.now).after;
         has_commanders
+            && answers_scouts(&Transition::new(copy, Event::Message(node.me(), scout), step.now))
+            && again.accepted.keys().all(|kept| kept > slot)
+            && copy.records().iter().all(|record| is_small(node, record))
             && copy.accepted.iter().eq(node.accepted.range(slot + 1..))
             && (&recovered.accepted, recovered.decided) == (&copy.accepted, copy.decided)
     })
+}
+
+/// Returns whether a record fits into a frame of the log.
+fn is_small<V: Value>(node: &MultiPaxos<V>, record: &Record<V>) -> bool {
+    let Record::Accepted { commands, .. } = record else { return true };
+    commands.iter().skip(1).flatten().map(node.setup.weight_of).sum::<usize>() <= MESSAGE_WEIGHT
 }
