@@ -150,8 +150,10 @@ impl Cluster {
         let (pointer, path) = fields.swap_remove(field);
         let extremes = extremes();
         let extreme = &extremes[self.random.below(extremes.len() as u64) as usize];
-        replace(&mut message, &pointer, extreme);
         let known = received.entry(path).or_default();
+        // A rare field may be chosen only once, so its first value is one that every type can hold.
+        let extreme = if known.is_empty() { &extremes[0] } else { extreme };
+        replace(&mut message, &pointer, extreme);
         *last = format!("{from} to {to}: {message}");
         let node = &mut self.nodes[to.index()];
         let Ok(effects) = node.message(Moment::ZERO, from, message.clone()) else {
