@@ -45,7 +45,7 @@ impl Exhibit for Ntp {
     };
     const NEEDS: &'static [&'static str] = &["faults", "clocks"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "drift=0", 12_976, 0)],
+        states: &[(3, "drift=0", 11_680, 0)],
         steps: &[("any-reply", 3, "drift=0", 6), ("own-error-only", 3, "drift=0", 8)],
         runs: &[("any-reply", 6), ("own-error-only", 10), ("never-age", 4)],
         marks_from: 5,

@@ -27,6 +27,7 @@ const POINTS: &[(&str, usize, &str)] = &[
     ("hybrid-clock/clock-ahead", 1, "n1 outputs local at 0.003000s+2@n1"),
     ("matrix-clock/discarded", 1, "log: {}, discarded: 1"),
     ("ntp/asymmetric-delays", 1, "n1 outputs 1.032000s ±20ms"),
+    ("ntp/same-timestamp", 0, "violation:"),
     ("partitioned-keys/node-is-added", 1, "n1 outputs found 20"),
     ("partitioned-keys/ring", 1, "n2 sends n4 Move view=5 keys=[40]"),
     ("rumor-mongering/residue", 2, "outputs deliver from n0: 1"),

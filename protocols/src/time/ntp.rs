@@ -234,6 +234,12 @@ impl Ntp {
     fn poll(&mut self, out: &mut Out<Self>) {
         let sent = out.now();
         for (&node, source) in self.sources.iter_mut() {
+            // T1 identifies a poll. If the clock has not advanced since the last poll, a
+            // duplicate of its reply could pass for the answer to this poll.
+            let is_instant = |last: &Sample| last.offset.measured == sent && last.delay.is_zero();
+            if source.samples.back().is_some_and(is_instant) {
+                continue;
+            }
             source.polled = Some(sent);
             out.send(node, Message::Poll { sent });
         }

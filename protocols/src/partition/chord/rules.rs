@@ -173,7 +173,8 @@ fn drops_only_silent(step: &Step) -> bool {
         }
         (Event::Timer(_), Membership::Member) => {
             let crashed = before.is_waiting.then(|| before.successor());
-            let mut fingers = before.fingers.iter().zip(&after.fingers);
+            let all = (0..).zip(before.fingers.iter().zip(&after.fingers));
+            let mut fingers = all.filter(|(bit, _)| *bit != after.next_finger).map(|(_, it)| it);
             after.silence <= before.silence.saturating_add(1)
                 && fingers.all(|(old, new)| {
                     *new == if Some(*old) == crashed { after.successor() } else { *old }
