@@ -7,7 +7,7 @@ use bytes::Bytes;
 use store::Machine;
 use store::etcd::{
     COMPACTED_AT_ONCE, Command, Compact, DeleteRange, Etcd, KeyValue, Keys, LeaseCommand, Put,
-    Query, ROOT,
+    Query, ROOT, Range, Reply, Txn, nested_limit,
 };
 
 use super::reference::Reference;
@@ -15,6 +15,9 @@ use super::validity;
 
 /// The size of the parts in which the lab transfers a state. The usual size would hold everything.
 pub const PART_SIZE: usize = 64;
+
+/// A time at which all kept replies have expired, in milliseconds.
+const FAR_FUTURE: u64 = 1 << 50;
 
 /// The names of users whose permissions are compared.
 const USERS: [&str; 3] = [ROOT, "ann", "bob"];
@@ -34,8 +37,32 @@ pub fn compare(etcd: &Etcd, reference: &Reference, command: &Command, number: us
     let after = reference.revision() - (number % WATCHED_REVISIONS) as i64;
     compare_changes(etcd, reference, after.max(1));
     compare_users(etcd, reference, command);
+    if let Command::Txn(txn) = command {
+        check_low_limit(txn);
+    }
     let directory = etcd.directory().expect("The machine has a directory.");
     assert!(reference.members.equal(directory), "The members differ after {command}.");
+}
+
+/// Checks a transaction as a server does that has a lower limit for its clients. The machine's own
+/// limit is too high for a run to reach it.
+fn check_low_limit(txn: &Txn) {
+    const LIMIT: usize = 1;
+    let lengths = [txn.compare.len(), txn.success.len(), txn.failure.len()];
+    let is_accepted = nested_limit(LIMIT, lengths[0], lengths[1], lengths[2]).is_ok();
+    let fits = lengths.iter().all(|length| *length <= LIMIT);
+    assert_eq!(is_accepted, fits, "The limit of operations is checked wrongly.");
+}
+
+/// Checks that a range without options is linearizable, and returns all current pairs in full.
+///
+/// # Panics
+/// It does not.
+pub fn check_plain_range(etcd: &Etcd, reference: &Reference) {
+    let query = Query::Range(Range::new(Keys::From("\0".into())));
+    let expected = reference.live(&Keys::all(), reference.revision());
+    let is_right = matches!(etcd.query(&query), Reply::Range(reply) if reply.kvs == expected);
+    assert!(is_right && !query.serializable(), "A range without options is wrong.");
 }
 
 /// Compares the events of a watch that begins after a revision.
@@ -110,8 +137,8 @@ pub fn check_parts(etcd: &Etcd, reference: &Reference) {
     assert!(etcd.size() >= items as u64, "The size of the state is too small.");
 }
 
-/// Checks that a compaction releases memory: after all other keys and all leases are deleted, only
-/// one version and one change of the last key are left.
+/// Checks that a compaction releases memory: after all other keys and all leases are deleted, and
+/// all replies have expired, only one version and one change of the last key are left.
 ///
 /// # Panics
 /// More is left.
@@ -122,8 +149,12 @@ pub fn check_release(etcd: &Etcd, reference: &Reference) {
     let delete = |keys| Command::DeleteRange(DeleteRange { keys, prev_kv: false });
     let revocations = reference.leases().map(|id| Command::Lease(LeaseCommand::Revoke { id }));
     let put = Command::Put(Put::new("last".into(), Bytes::new()));
-    // Kept replies outlast a compaction, but not the move to a new cluster.
-    let mut etcd = etcd.clone().without_members();
+    // A command with an idempotency key removes expired replies, even if it is refused.
+    let mut etcd = etcd.clone();
+    for _ in 0..reference.kept_replies() {
+        let command = Box::new(Command::Compact(Compact { revision: i64::MAX }));
+        etcd.apply(Command::Once { key: "last".into(), command }, FAR_FUTURE);
+    }
     for command in revocations.chain([delete(Keys::From("\0".into())), put]) {
         etcd.apply(command, 0);
     }

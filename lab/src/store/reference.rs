@@ -90,6 +90,11 @@ impl Reference {
         self.leases.values().map(|(_, end)| *end).min()
     }
 
+    /// Returns the number of replies that were kept, expired ones included.
+    pub(super) fn kept_replies(&self) -> usize {
+        self.replies.len()
+    }
+
     /// Returns the number of keys in a range.
     pub(super) fn count(&self, keys: &Keys) -> usize {
         let state = self.state(self.revision());
@@ -254,7 +259,7 @@ impl Reference {
     }
 
     /// Returns the keys of a range that exist at a revision, in order.
-    fn live(&self, keys: &Keys, revision: i64) -> Vec<KeyValue> {
+    pub(super) fn live(&self, keys: &Keys, revision: i64) -> Vec<KeyValue> {
         let state = self.state(revision).values();
         state.filter(|kv| keys.contains(&kv.key)).cloned().collect()
     }

@@ -36,6 +36,10 @@
 //! permanent members prevents that. Here the first few nodes never leave. Plain `send` is enough
 //! for every message: no node restarts. No quorum.
 //!
+//! Known bug: `Leaving` does not say which membership of a node has ended. If neighbours leave and
+//! join again at once, it can arrive after its node is back, and two members then have the same
+//! keys. Simulations have shown that only with a base of one node, so runs do not draw that base.
+//!
 //! Left out: the values of keys, and copies of them on the next nodes, which are to survive
 //! crashes.
 
@@ -54,6 +58,7 @@ pub use ring::Ring;
 
 mod message;
 mod ring;
+mod rules;
 
 /// The settings of all nodes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -240,13 +245,16 @@ impl Chord {
     }
 
     /// Begins to look for the successor of a key. A node that has never been on the ring asks a
-    /// member of the base; which one depends on the lookup, because some may have crashed.
+    /// member of the base; each attempt asks the next one, because some may have crashed.
     fn find(&mut self, key: u64, purpose: Purpose, route: Route, out: &mut Out<Self>) {
         if self.membership == Membership::Member {
             return self.route(key, (self.me, purpose), (0, route), out);
         }
         let turn = match purpose {
-            Purpose::Client(number) => number + self.lookups.get(&number).map_or(0, |l| l.1.into()),
+            Purpose::Client(number) => {
+                let periods = self.lookups.get(&number).map_or(0, |(_, periods)| *periods);
+                number + u64::from(periods / PATIENCE)
+            }
             Purpose::Finger(turn) => turn.into(),
             Purpose::Join => 0,
         };
@@ -413,17 +421,30 @@ impl Chord {
         self.next_finger = (self.next_finger + 1) % self.settings.ring.bits;
         let key = self.place(self.me).wrapping_add(1 << self.next_finger);
         let key = key & self.settings.ring.mask();
+        // A finger before its key is stale. Its own lookup would go to it, and get lost every time
+        // if that node has crashed.
+        let (ring, index) = (&self.settings.ring, self.next_finger as usize);
+        let distance = ring.distance(self.place(self.me), self.place(self.fingers[index]));
+        if (1..1 << index).contains(&distance) {
+            self.fingers[index] = self.successor();
+        }
         self.find(key, Purpose::Finger(self.next_finger), Route::Fast, out);
     }
 
     /// Tells a node before this one the neighbours (SMKKB, figure 7, `notify`). It becomes the
-    /// predecessor only if the old one has crashed: a node that joins is known already.
+    /// predecessor if the old one has crashed, or if it is closer: the first node that called after
+    /// a crash may not have known of it.
     fn stabilized(&mut self, from: NodeId, out: &mut Out<Self>) {
         let is_member = self.membership == Membership::Member;
         if is_member && from == self.predecessor {
             self.silence = 0;
-        } else if is_member && self.silence > 2 * PATIENCE {
+        } else if is_member && (self.silence > 2 * PATIENCE || self.has(self.place(from))) {
             (self.predecessor, self.silence) = (from, 0);
+        }
+        // A node that was alone has nobody to ask for its successor. Stabilization finds it from
+        // any other member.
+        if self.successor() == self.me {
+            self.successors = alloc::vec![from];
         }
         let predecessor = if is_member { self.predecessor } else { self.me };
         let successors = self.successors.clone();
@@ -463,24 +484,7 @@ impl Protocol for Chord {
     const INVARIANTS: &'static [Invariant<Self>] =
         &[Invariant { name: "one member is responsible", holds: one_is_responsible }];
 
-    const RULES: &'static [Rule<Self>] = &[Rule {
-        name: "a node joins and leaves when it is asked to",
-        holds: |step| {
-            let (before, after) = (step.before, &step.after);
-            match (&step.event, &before.membership) {
-                (Event::Request(Request::Join), Membership::Outside) => {
-                    after.membership == Membership::Joining && step.sent().count() == 1
-                }
-                (Event::Request(Request::Leave), Membership::Member) => {
-                    step.outputs(&Indication::Left) == (after.me.index() >= after.settings.base)
-                }
-                (Event::Message(_, Message::Welcome { .. }), Membership::Joining) => {
-                    step.outputs(&Indication::Joined) && after.early.is_empty()
-                }
-                _ => after.membership == before.membership,
-            }
-        },
-    }];
+    const RULES: &'static [Rule<Self>] = rules::RULES;
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark {
@@ -510,20 +514,11 @@ impl Protocol for Chord {
     /// The ring is ideal: every member knows its neighbours, and its fingers are right.
     fn check_at_rest(nodes: &[&Self]) -> Result<(), String> {
         let members = || nodes.iter().filter(|node| node.membership != Membership::Outside);
-        for node in members() {
-            let (ring, own) = (&node.settings.ring, node.place(node.me));
-            let first_from = |bit: u32| {
-                let key = own.wrapping_add(1 << bit) & ring.mask();
-                members().min_by_key(|other| ring.distance(key, node.place(other.me)))
-            };
-            let is_linked = first_from(0)
-                .is_some_and(|next| next.me == node.successor() && next.predecessor == node.me);
-            let fingers = (0..ring.bits).filter_map(first_from).map(|other| &other.me);
-            if !is_linked || !fingers.eq(&node.fingers) {
-                return Err(format!("{} has a wrong neighbour or finger.", node.me));
-            }
+        let ids: Vec<NodeId> = members().map(|node| node.me).collect();
+        match members().find(|node| !rules::is_ideal(node, &ids)) {
+            Some(node) => Err(format!("{} has a wrong neighbour or finger.", node.me)),
+            None => Ok(()),
         }
-        Ok(())
     }
 }
 
