@@ -36,10 +36,6 @@
 //! permanent members prevents that. Here the first few nodes never leave. Plain `send` is enough
 //! for every message: no node restarts. No quorum.
 //!
-//! Known bug: `Leaving` does not say which membership of a node has ended. If neighbours leave and
-//! join again at once, it can arrive after its node is back, and two members then have the same
-//! keys. Simulations have shown that only with a base of one node, so runs do not draw that base.
-//!
 //! Left out: the values of keys, and copies of them on the next nodes, which are to survive
 //! crashes.
 
@@ -183,6 +179,9 @@ impl Process for Chord {
             Membership::Joining => {
                 self.silence += 1;
                 if self.silence.is_multiple_of(PATIENCE) {
+                    // The ring soon takes these keys over by a timeout, and their node may join
+                    // again. The message would then take the keys of a member.
+                    self.early.retain(|(_, early)| !matches!(early, Message::Leaving { .. }));
                     self.ask_to_join(self.silence / PATIENCE, out);
                 }
             }
