@@ -158,7 +158,7 @@ impl Exhibit for Store {
             ("early-vote", 220),
             ("vote-not-saved", 2),
             ("early-append-reply", 16),
-            ("fewer-votes", 6),
+            ("fewer-votes", 10),
             ("mixed-quorum", 0),
             ("fewer-copies", 2),
             ("vote-again", 20),
