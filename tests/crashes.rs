@@ -92,7 +92,7 @@ fn all_nodes_are_killed_at_once_and_a_log_loses_its_last_bytes() {
 }
 
 #[test]
-fn a_node_with_a_damaged_log_refuses_to_start_and_the_others_serve() {
+fn a_damaged_log_is_repaired_or_refused_and_the_others_serve() {
     let mut cluster = Cluster::new(3);
     let history = History::default();
     let workload = Workload::start(&cluster, &history, 0);
@@ -105,6 +105,7 @@ fn a_node_with_a_damaged_log_refuses_to_start_and_the_others_serve() {
     let last = frames.last().expect("The log has many frames.").clone();
 
     let damaged = damage::flip_bit(&cluster.node_data(node), frames.len() as u64 / 2).unwrap();
+    damage::flip_last_bit(&cluster.node_data(node)).unwrap();
     let offset = refused_offset(&mut cluster, node);
     assert_eq!(damaged.map(|frame| frame.offset), Some(offset));
     fs::write(&segment, &intact).unwrap();
@@ -123,11 +124,17 @@ fn a_node_with_a_damaged_log_refuses_to_start_and_the_others_serve() {
     cluster.restart(node).unwrap_or_else(|exit| panic!("The log is intact again: {exit}"));
     workload.wait_for_writes();
 
-    // With --rejoin, a node with a damaged or an empty log fetches everything from the others.
+    // With an intact summary, the node repairs its log.
+    cluster.kill(node);
+    damage::flip_bit(&cluster.node_data(node), 2).unwrap();
+    cluster.restart(node).unwrap_or_else(|exit| panic!("The log can be repaired: {exit}"));
+    workload.wait_for_writes();
+
+    // With --rejoin, a node without a summary or without a log fetches everything from the others.
     let others: Vec<String> = cluster.nodes().map(|other| cluster.endpoint(other)).collect();
     let rejoin = [format!("--rejoin={}", others.join(","))];
     cluster.kill(node);
-    damage::flip_bit(&cluster.node_data(node), 2).unwrap();
+    damage::flip_last_bit(&cluster.node_data(node)).unwrap();
     cluster.restart_with(node, &rejoin).unwrap_or_else(|exit| panic!("it joins again: {exit}"));
     workload.wait_for_writes();
     let other = (node + 1) % 3;

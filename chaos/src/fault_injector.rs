@@ -83,13 +83,15 @@ impl FaultInjector {
                 return Ok(false);
             }
             Fault::Crash { node, .. }
+            | Fault::RepairableDamage { node, .. }
             | Fault::DamageLog { node, .. }
             | Fault::LoseFrames { node, .. }
                 if !begins =>
             {
                 target.restart(node)?;
             }
-            Fault::Crash { node, .. } => target.kill(node),
+            // A kill can leave a real log without a summary, so only incidents cause repairs.
+            Fault::Crash { node, .. } | Fault::RepairableDamage { node, .. } => target.kill(node),
             Fault::DamageLog { node, frame, .. } => {
                 target.kill(node);
                 target.damage_log(node, frame)?;

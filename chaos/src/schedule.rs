@@ -52,7 +52,7 @@ fn duration(fault: &Fault) -> Option<u64> {
     match *fault {
         // A real process is killed at once, whatever the planned point of the crash: its steps
         // cannot be counted from outside.
-        Fault::Crash { down, .. } => Some(down),
+        Fault::Crash { down, .. } | Fault::RepairableDamage { down, .. } => Some(down),
         Fault::DamageLog { down, .. } | Fault::LoseFrames { down, .. } => Some(down),
         Fault::Pause { span, .. }
         | Fault::Partition { span, .. }

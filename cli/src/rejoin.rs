@@ -3,16 +3,14 @@
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-use server::log::LogError;
 use server::{Config, Error, JoinVia};
 
 use crate::failure::Failure;
 
 /// Returns whether the node can only go on as a new member, which gets everything from the others.
 pub fn has_lost_data(error: &Error) -> bool {
-    let is_damage =
-        |log: &LogError| matches!(log, LogError::Damaged { .. } | LogError::Missing { .. });
-    matches!(error, Error::LostData { .. }) || matches!(error, Error::Log(log) if is_damage(log))
+    matches!(error, Error::LostData { .. })
+        || matches!(error, Error::Log(log) if log.damaged_file().is_some())
 }
 
 /// Returns the configuration of a node that has joined again earlier, or the same one.

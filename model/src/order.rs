@@ -107,6 +107,13 @@ pub trait Order:
         None
     }
 
+    /// Returns whether this node may have lost commands after a delivered slot, because its log was
+    /// damaged (see [`Process::summary`]).
+    fn has_lost_after(&self, slot: u64) -> bool {
+        let _ = slot;
+        false
+    }
+
     /// Returns the voters, unless they are changing now or can never change.
     fn settled_voters(&self) -> Option<NodeSet> {
         None

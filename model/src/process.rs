@@ -55,6 +55,13 @@ pub trait Process: Clone + Eq + Hash + Debug + 'static {
         Vec::new()
     }
 
+    /// Returns a few records that bound all promises of this process. If its log is damaged, any
+    /// prefix of the log followed by these records recovers a process that keeps the promises, and
+    /// that gets the rest from other nodes. A process that returns none cannot be repaired.
+    fn summary(&self) -> Vec<Self::Record> {
+        Vec::new()
+    }
+
     /// Checks that a process which was recovered from this node's disk has forgotten nothing that
     /// this one must remember. Everything that this process has saved is durable.
     ///

@@ -1,6 +1,7 @@
 //! The events that a node reports to its operator.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 use model::{NodeId, NodeSet};
 use tracing::{info, warn};
@@ -13,6 +14,15 @@ use crate::peers::PeerEvent;
 pub enum NodeEvent {
     /// The node has recovered from its log.
     Recovered(Opened),
+    /// The node has cut its damaged log, and fetches the rest from the others.
+    Repairing {
+        /// The first file that was damaged or missing.
+        file: PathBuf,
+        /// The folder that keeps the old files.
+        kept: PathBuf,
+    },
+    /// The node has its state, and serves all requests.
+    Ready,
     /// Both ports are open.
     Listening {
         /// The address for clients.
@@ -56,6 +66,14 @@ impl NodeEvent {
                     None => info!(event = "recovered", frames, bytes, "recovered {opened}"),
                 }
             }
+            NodeEvent::Repairing { file, kept } => warn!(
+                event = "repairing",
+                "{} is damaged or missing, so this node fetches the lost data from the others. \
+                 Check its disk. The old files are in {}; remove them once the node is ready",
+                file.display(),
+                kept.display()
+            ),
+            NodeEvent::Ready => info!(event = "ready", "ready to serve requests"),
             NodeEvent::Listening { clients, peers } => info!(
                 event = "listening",
                 pid = std::process::id(),

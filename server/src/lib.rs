@@ -21,12 +21,14 @@ pub mod log;
 mod order;
 pub mod peers;
 mod ports;
+mod recovery;
 pub mod request_queue;
 mod restore;
 mod serve;
 mod states;
 mod status;
 mod tls;
+mod traffic;
 mod watches;
 
 pub use address::Address;

@@ -24,10 +24,10 @@ use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;
 use crate::event_loop::{Checkpoints, EventLoop, Members};
-use crate::log::{Identity, Log};
 use crate::order::OrderProtocol;
 use crate::peers::Peers;
 use crate::ports::Ports;
+use crate::recovery::recover;
 use crate::request_queue::RequestQueue;
 use crate::states::States;
 use crate::status::Status;
@@ -130,15 +130,16 @@ where
     let resolver = Resolver::start(move || wake.wake()).map_err(Error::System)?;
     let members = Members::new(&config, resolver)?;
     let peers = connect(&config, &members, &poll)?;
-    let (host, log) = recover(order, &config, &events)?;
-    // The receiver may be gone; ignore the error.
+    let empty = Store::new(config.me, config.founders(), order);
+    let (replica, log) = recover(&empty, &config, &events).map_err(Error::Log)?;
     let clients = config.client_ports(&own).first().copied();
     let clients = clients.unwrap_or_else(|| own.clients.listen());
+    // The receiver may be gone; ignore the error.
     let _ = events.send(NodeEvent::Listening { clients, peers: config.peer_port(&own) });
 
     let status = Arc::new(Status::default());
     let runtime = start_runtime()?;
-    let checkpoints = Checkpoints::start(host.process().machine().size(), config.checkpoint_bytes)
+    let checkpoints = Checkpoints::start(replica.machine().size(), config.checkpoint_bytes)
         .map_err(Error::System)?;
     let watches = Arc::new(start_watches(&config, status.clone())?);
     let states = Arc::new(States::default());
@@ -147,7 +148,7 @@ where
         config.me,
         members,
         poll,
-        host,
+        Host::new(config.me, replica),
         log,
         checkpoints,
         peers,
@@ -230,28 +231,6 @@ fn start_watches(config: &Config, status: Arc<Status>) -> Result<Watches, Error>
     let header = clients::header(config);
     let header = move || Header { raft_term: status.term(), ..header };
     Watches::start(config.watch_progress_interval, header).map_err(Error::System)
-}
-
-/// Opens the log and recovers the process from it.
-fn recover<O: Order<Command = Ordered>>(
-    order: O,
-    config: &Config,
-    events: &Sender<NodeEvent>,
-) -> Result<(Host<Store<O>>, Log), Error> {
-    let mut host = Host::new(config.me, Replica::new(config.me, config.founders(), order));
-    let identity = Identity { cluster: config.cluster, node: config.me.0, order: config.order };
-    let (mut log, opened) = Log::open(&config.data, identity, |frame| {
-        let records: Vec<_> = postcard::from_bytes(frame)
-            .map_err(|error| format!("it does not contain records of this version: {error}"))?;
-        records.into_iter().for_each(|record| host.recover(record));
-        Ok(())
-    })
-    .map_err(Error::Log)?;
-    if let Some(gate) = &config.disk_gate {
-        log.set_gate(gate.clone());
-    }
-    let _ = events.send(NodeEvent::Recovered(opened));
-    Ok((host, log))
 }
 
 /// Returns a seed that differs between nodes and between starts, so that election timeouts do too.

@@ -8,15 +8,19 @@ use std::time::{Duration, Instant, SystemTime};
 use model::{NodeId, NodeSet};
 use store::Directory;
 use store::etcd::Auth;
+use tokio::sync::SetOnce;
 
 use crate::contacts::Contacts;
 use crate::event_loop::Trace;
 use crate::histogram::Histogram;
+use crate::traffic::Traffic;
 
 /// The node's status, which can be read without asking the event loop. Each value is correct by
 /// itself, but two of them may come from different moments.
 #[derive(Debug, Default)]
 pub struct Status {
+    /// Set once the node knows the members and the users.
+    ready: SetOnce<()>,
     term: AtomicU64,
     /// The leader's number plus one, or 0 if no leader is known.
     leader: AtomicU64,
@@ -49,6 +53,8 @@ pub struct Status {
     pub syncs: Histogram,
     /// When this node has heard from the others.
     pub contacts: Contacts,
+    /// The bytes sent to and received from each peer.
+    pub traffic: Traffic,
     /// The last alarms that this node has noticed.
     alarms: Mutex<VecDeque<Alarm>>,
     /// The stages of the last measured requests.
@@ -81,6 +87,21 @@ pub struct Alarm {
 }
 
 impl Status {
+    /// Notes that the node knows the members and the users.
+    pub fn set_ready(&self) {
+        _ = self.ready.set(()); // It fails only if the node is ready already.
+    }
+
+    /// Returns whether the node knows the members and the users.
+    pub fn is_ready(&self) -> bool {
+        self.ready.initialized()
+    }
+
+    /// Waits until the node knows the members and the users.
+    pub async fn wait_until_ready(&self) {
+        self.ready.wait().await;
+    }
+
     /// Sets the term, and its leader if the node knows it.
     pub fn set_leader(&self, term: u64, leader: Option<NodeId>) {
         self.term.store(term, Ordering::Relaxed);

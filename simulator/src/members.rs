@@ -60,6 +60,7 @@ impl Plan {
             Fault::Crash { node, .. }
             | Fault::LoseFrames { node, .. }
             | Fault::DamageLog { node, .. }
+            | Fault::RepairableDamage { node, .. }
             | Fault::Omission { node, .. } => Some(*node),
             _ => None,
         });
@@ -129,6 +130,7 @@ impl ScheduledFault {
         match &self.fault {
             Fault::Crash { node, .. }
             | Fault::DamageLog { node, .. }
+            | Fault::RepairableDamage { node, .. }
             | Fault::LoseFrames { node, .. }
             | Fault::Pause { node, .. }
             | Fault::StallDisk { node, .. }
@@ -153,6 +155,7 @@ impl ScheduledFault {
         match &mut scheduled.fault {
             Fault::Crash { node, .. }
             | Fault::DamageLog { node, .. }
+            | Fault::RepairableDamage { node, .. }
             | Fault::LoseFrames { node, .. }
             | Fault::Pause { node, .. }
             | Fault::StallDisk { node, .. }

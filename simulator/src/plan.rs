@@ -104,6 +104,7 @@ impl Plan {
         draw_disks(seed, failures, scale, &mut faults, &mut core);
         draw_clocks(seed, failures, &mut faults);
         biases::add(seed, nodes, failures, &conditions, scale, &mut faults);
+        draw_repairs(seed, failures, core, &mut faults);
         faults.retain(|scheduled| scheduled.at < scale.faults);
         let byzantine = draw_byzantine(seed, nodes, failures);
         for node in byzantine.iter() {
@@ -199,6 +200,25 @@ fn draw_disks(
         }
     }
     faults.sort_by_key(|scheduled| scheduled.at);
+}
+
+/// Turns some crashes into damage that nodes can repair, in a third of the runs with disks that can
+/// be lost. Enough nodes of the core keep their logs, because the others need a leader.
+fn draw_repairs(seed: u64, failures: &Failures, core: NodeSet, faults: &mut [ScheduledFault]) {
+    let mut random = Random::child(seed, "repairs");
+    if !failures.wipes || !random.chance(1, 3) {
+        return;
+    }
+    let mut intact = core;
+    for scheduled in faults.iter_mut().filter(|scheduled| !scheduled.at_leader) {
+        if let Fault::Crash { node, down, .. } = scheduled.fault
+            && (!intact.contains(node) || intact.len() > failures.core)
+            && random.chance(1, 2)
+        {
+            intact.remove(node);
+            scheduled.fault = Fault::RepairableDamage { node, down, frame: random.below(1 << 16) };
+        }
+    }
 }
 
 /// The maximum number of times that disks lose durable frames in one run.

@@ -206,7 +206,9 @@ fn record(
     if states {
         simulation.keep_states();
     }
-    if plan.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::LoseFrames { .. })) {
+    let cuts_log =
+        |fault: &Fault| matches!(fault, Fault::LoseFrames { .. } | Fault::RepairableDamage { .. });
+    if plan.faults.iter().any(|scheduled| cuts_log(&scheduled.fault)) {
         simulation.keep_logs();
     }
     simulation.make_byzantine(plan.seed, plan.byzantine);

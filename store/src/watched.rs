@@ -242,6 +242,10 @@ impl<O: Order<Command = Command<etcd::Command>>> Process for WatchedStore<O> {
         self.replica.records()
     }
 
+    fn summary(&self) -> Vec<Self::Record> {
+        self.replica.summary()
+    }
+
     fn check_disk(&self, disk: &Self) -> Result<(), String> {
         self.replica.check_disk(&disk.replica)
     }

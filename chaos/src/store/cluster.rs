@@ -263,9 +263,9 @@ impl Target for Cluster {
         self.damaged.contains(node)
     }
 
-    fn damage_log(&mut self, node: NodeId, frame: u64) -> Result<(), String> {
-        let damaged =
-            damage::flip_bit(&self.log(node), frame).map_err(|error| error.to_string())?;
+    /// Damages the last frame, because the node would repair any other.
+    fn damage_log(&mut self, node: NodeId, _: u64) -> Result<(), String> {
+        let damaged = damage::flip_last_bit(&self.log(node)).map_err(|error| error.to_string())?;
         if damaged.is_some() {
             self.damaged.insert(node);
         }

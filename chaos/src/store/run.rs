@@ -221,6 +221,10 @@ impl Run<'_> {
             }
             self.receive(deadline)?;
         }
+        // An emptied node is refused only if it reaches one that remembers it.
+        let lost = damaged.union(self.cluster.emptied).len();
+        let is_remembered = lost < self.config.plan.nodes;
+        while is_remembered && self.refusals.len() < lost && self.receive(deadline)? {}
         Ok(())
     }
 

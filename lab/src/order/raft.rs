@@ -156,6 +156,9 @@ impl Exhibit for Raft<u64> {
             ("endless-lease", 5500),
             ("commit-once", 25),
             ("removed-member-disrupts", 100),
+            // Only the runs of the store repair logs.
+            ("cut-damaged-log", 0),
+            ("repair-in-same-term", 0),
         ],
         needs: 200,
         sizes: &[1, 2, 3, 4, 5, 7],

@@ -176,6 +176,8 @@ impl Exhibit for Store {
             ("commit-once", 660),
             // All nodes become members again when faults heal.
             ("removed-member-disrupts", 0),
+            ("cut-damaged-log", 60),
+            ("repair-in-same-term", 10),
         ],
         sizes: &[1, 3, 5],
         sound: 30,

@@ -119,6 +119,15 @@ impl EtcdService {
         Ok(self.status.auth().check_root(caller.name()?).map_err(refused)?)
     }
 
+    /// Catches up, and then checks that the user of a request may do everything.
+    ///
+    /// # Errors
+    /// Fails as [`Self::check_root`] does, or if no majority replies.
+    pub(super) async fn check_current_root<T>(&self, request: &Request<T>) -> Result<(), Status> {
+        self.revision().await?;
+        self.check_root(request)
+    }
+
     /// Checks that a request comes from a user.
     ///
     /// # Errors
@@ -174,8 +183,7 @@ impl EtcdService {
         request: &Request<T>,
         change: AuthChange,
     ) -> Result<Option<ResponseHeader>, Status> {
-        self.revision().await?; // A node that lags would check with old users.
-        self.check_root(request)?;
+        self.check_current_root(request).await?;
         match self.update(Command::Auth(change)).await? {
             Reply::Auth(revision) => Ok(Some(self.header().at(revision))),
             Reply::Refused(error) => Err(Error::from(error).into()),

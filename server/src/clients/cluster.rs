@@ -28,7 +28,7 @@ impl Cluster for EtcdService {
         &self,
         request: Request<MemberAddRequest>,
     ) -> Result<Response<MemberAddResponse>, Status> {
-        self.check_root(&request)?;
+        self.check_current_root(&request).await?;
         let MemberAddRequest { peer_ur_ls: peers, is_learner } = request.into_inner();
         check_urls(&peers)?;
         let member = store::Member { peers, is_learner, ..store::Member::default() };
@@ -43,7 +43,7 @@ impl Cluster for EtcdService {
         &self,
         request: Request<MemberRemoveRequest>,
     ) -> Result<Response<MemberRemoveResponse>, Status> {
-        self.check_root(&request)?;
+        self.check_current_root(&request).await?;
         let node = self.node(request.into_inner().id)?;
         if !settles(|| !self.status.is_needed_for_quorum(node)).await {
             return Err(Error::Unhealthy.into());
@@ -57,7 +57,7 @@ impl Cluster for EtcdService {
         &self,
         request: Request<MemberUpdateRequest>,
     ) -> Result<Response<MemberUpdateResponse>, Status> {
-        self.check_root(&request)?;
+        self.check_current_root(&request).await?;
         let MemberUpdateRequest { id, peer_ur_ls: peers } = request.into_inner();
         check_urls(&peers)?;
         self.change_members(MemberChange::Move(self.node(id)?, peers)).await?;
@@ -69,7 +69,7 @@ impl Cluster for EtcdService {
         &self,
         request: Request<MemberPromoteRequest>,
     ) -> Result<Response<MemberPromoteResponse>, Status> {
-        self.check_root(&request)?;
+        self.check_current_root(&request).await?;
         let node = self.node(request.into_inner().id)?;
         self.check_progress(node).await?;
         self.change_members(MemberChange::Promote(node)).await?;

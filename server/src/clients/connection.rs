@@ -11,6 +11,7 @@ use bytes::Bytes;
 use h2::server::SendResponse;
 use h2::{Ping, PingPong, RecvStream};
 use tokio::time::{sleep, timeout};
+use tonic::Status;
 use tonic::codegen::http::Request;
 
 use super::call::{Call, IncomingMessage};
@@ -54,6 +55,9 @@ pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
             () = &mut client_is_gone => return,
         };
         match request {
+            Some(Ok((request, response))) if service.must_wait(request.uri().path()) => {
+                tokio::spawn(begin_when_ready(request, response, service.clone()));
+            }
             Some(Ok((request, response))) => begin(request, response, &service).await,
             // The connection is closed, with or without an error.
             Some(Err(_)) | None => return,
@@ -88,6 +92,22 @@ async fn ping(pings: Option<PingPong>) {
         if !matches!(timeout(KEEPALIVE_TIMEOUT, pings.ping(Ping::opaque())).await, Ok(Ok(_))) {
             return;
         }
+    }
+}
+
+async fn begin_when_ready(
+    request: Request<RecvStream>,
+    mut response: SendResponse<Bytes>,
+    service: Arc<EtcdService>,
+) {
+    let waited = tokio::select! {
+        waited = service.wait_until_ready(request.headers()) => waited,
+        _ = poll_fn(|context| response.poll_reset(context)) => return,
+    };
+    match waited {
+        Ok(()) => begin(request, response, &service).await,
+        // The client may be gone; ignore the error.
+        Err(error) => _ = response.send_response(Status::from(error).into_http(), true),
     }
 }
 

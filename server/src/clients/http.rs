@@ -78,6 +78,8 @@ where
             let status = status_of(reason.is_empty());
             json(status, &serde_json::json!({ "health": health, "reason": reason }))
         }
+        // A restart would not help a node that waits for its state.
+        (&Method::GET, "/livez") if !service.status.is_ready() => probe(None),
         (&Method::GET, "/livez") => probe(service.problem(true, true).await),
         (&Method::GET, "/readyz") => probe(service.problem(false, true).await),
         (&Method::GET, "/version") => {

@@ -98,8 +98,23 @@ impl EtcdService {
         status.syncs.write("etcd_disk_wal_fsync_duration_seconds", &mut text);
         self.handled.calls.write(&mut text);
         self.handled.write_versions(&mut text);
+        self.write_traffic(&mut text);
         write_process(&mut text);
         text
+    }
+
+    fn write_traffic(&self, text: &mut String) {
+        let traffic = &self.status.traffic;
+        for (name, label, bytes) in [
+            ("etcd_network_peer_sent_bytes_total", "To", &*traffic.sent),
+            ("etcd_network_peer_received_bytes_total", "From", &traffic.received),
+        ] {
+            _ = writeln!(text, "# TYPE {name} counter");
+            for (peer, total) in bytes.totals() {
+                let id = self.config.member_id(peer);
+                _ = writeln!(text, "{name}{{{label}=\"{id:x}\"}} {total}");
+            }
+        }
     }
 }
 

@@ -24,6 +24,7 @@ mod metrics;
 mod other_services;
 mod output;
 mod range_stream;
+mod readiness;
 mod response_memory;
 mod service;
 mod tokens;

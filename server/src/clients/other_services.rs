@@ -68,6 +68,11 @@ pub async fn call(
     request: Request<tonic::body::Body>,
     service: Arc<EtcdService>,
 ) -> Response<tonic::body::Body> {
+    if service.must_wait(request.uri().path())
+        && let Err(error) = service.wait_until_ready(request.headers()).await
+    {
+        return Status::from(error).into_http();
+    }
     if let Some(method) = Method::from_path(request.uri().path()) {
         return call_kv(method, request, service).await;
     }

@@ -109,9 +109,16 @@ impl Checkpoints {
 /// Fails if the disk does.
 pub fn write_records(
     checkpoint: PendingCheckpoint,
-    mut records: impl Iterator<Item: Serialize>,
+    records: impl Iterator<Item: Serialize>,
 ) -> Result<(), LogError> {
-    checkpoint.write(|buffer| records.next().map(|record| encode(&[record][..], buffer)).is_some())
+    checkpoint.write(one_per_frame(records))
+}
+
+/// Returns a function that appends the next record as a payload, and returns whether there was one.
+pub fn one_per_frame(
+    mut records: impl Iterator<Item: Serialize>,
+) -> impl FnMut(&mut Vec<u8>) -> bool {
+    move |buffer| records.next().map(|record| encode(&[record][..], buffer)).is_some()
 }
 
 impl Drop for Checkpoints {

@@ -1,6 +1,7 @@
 //! Carries out the effects of the process with the log, the peers and the timers.
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use model::{Driver, NodeId, Process, Random};
@@ -12,12 +13,14 @@ use super::disk::Disk;
 use super::timers::Timers;
 use crate::log::LogError;
 use crate::peers::Peers;
+use crate::traffic::PeerBytes;
 
 /// The environment of the process.
 #[derive(Debug)]
 pub struct Environment<P: Process> {
     pub disk: Disk,
     pub peers: Peers,
+    pub sent: Arc<PeerBytes>,
     pub notices: CommitNotices<P::Message>,
     pub timers: Timers<P::Timer>,
     /// Picks the durations of timers.
@@ -34,7 +37,7 @@ impl<P: Process> Environment<P> {
     /// Writes the queued messages, and the notices that are due.
     pub fn flush_peers(&mut self) {
         for (to, notice) in self.notices.take_due(self.now) {
-            self.peers.send(to, |buffer| encode(&notice, buffer));
+            send(&mut self.peers, &self.sent, to, &notice);
         }
         self.peers.flush();
     }
@@ -43,7 +46,7 @@ impl<P: Process> Environment<P> {
 impl<P: Process> Driver<P> for Environment<P> {
     fn send(&mut self, to: NodeId, message: P::Message) {
         for message in self.notices.pass(to, message, self.now).iter().flatten() {
-            self.peers.send(to, |buffer| encode(message, buffer));
+            send(&mut self.peers, &self.sent, to, message);
         }
     }
 
@@ -65,6 +68,14 @@ impl<P: Process> Driver<P> for Environment<P> {
     fn cancel(&mut self, timer: P::Timer) {
         self.timers.cancel(&timer);
     }
+}
+
+fn send(peers: &mut Peers, sent: &PeerBytes, to: NodeId, message: &impl Serialize) {
+    peers.send(to, |buffer| {
+        let start = buffer.len();
+        encode(message, buffer);
+        sent.add(to, buffer.len() - start);
+    });
 }
 
 /// Appends a value to the buffer in postcard's format, which the log and the peers share.

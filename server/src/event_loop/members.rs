@@ -13,6 +13,7 @@ use model::{Event, NodeId, NodeSet, Process};
 use store::{Directory, Machine, Member, MemberChange, Operation, Replica, Request};
 
 use super::EventLoop;
+use super::address_book::AddressBook;
 use crate::address::{Address, Resolver};
 use crate::config::Config;
 use crate::error::Error;
@@ -34,6 +35,9 @@ pub struct Members {
     /// Other addresses at which this node reaches some peers.
     routes: BTreeMap<NodeId, SocketAddr>,
     resolver: Resolver,
+    address_book: AddressBook,
+    /// The members in the address book when this node started.
+    saved: Option<Directory>,
     /// The number of changed addresses that this node has followed.
     resolved: u64,
     /// The URLs of the members when this node started. A founder is started with current addresses,
@@ -60,8 +64,11 @@ impl Members {
         let members = config.members.iter();
         let members = members.map(|(node, member)| (*node, config.as_member(*node, member)));
         let founders = members.clone().filter(|_| !config.has_joined);
+        let address_book = AddressBook::new(&config.data);
         Ok(Members {
             own,
+            saved: address_book.load(),
+            address_book,
             founders: founders.map(|(_, member)| member).collect(),
             configured: members.filter(|(node, _)| *node != config.me).collect(),
             routes: config.routes.clone(),
@@ -129,7 +136,12 @@ where
 {
     /// Connects to the current members, if they have changed.
     pub(super) fn follow_members(&mut self) {
-        let Some(directory) = self.host.process().machine().directory() else { return };
+        let replica = self.host.process();
+        let Some(directory) = replica.machine().directory() else { return };
+        self.members
+            .saved
+            .take_if(|saved| saved.changes() <= directory.changes() || !replica.is_repairing());
+        let directory = self.members.saved.as_ref().unwrap_or(directory);
         let resolved = self.members.resolver.changes();
         let has_changed = directory.changes() != self.members.followed;
         if !has_changed && resolved == self.members.resolved {
@@ -150,10 +162,26 @@ where
         if !has_changed {
             return;
         }
+        _ = self.members.address_book.save(directory); // The log notices a disk that fails.
         self.status.set_directory(directory.clone());
         let (voters, learners) = (directory.voters(), directory.learners());
         // The receiver may be gone; ignore the error.
         let _ = self.events.send(NodeEvent::Members { voters, learners });
+    }
+
+    /// Marks this node as ready once its state shows that it has started. Such a state has the
+    /// founders, and all users and roles from before this node joined.
+    pub(super) fn notice_readiness(&self) {
+        if self.status.is_ready() {
+            return;
+        }
+        let replica = self.host.process();
+        let has_started =
+            self.status.directory().get(self.me).is_some_and(|me| !me.name.is_empty());
+        if has_started && !replica.is_repairing() {
+            self.status.set_ready();
+            self.report(NodeEvent::Ready);
+        }
     }
 
     /// Requests the changes that are still missing: of the directory, and of the order's voters.
@@ -162,6 +190,7 @@ where
     /// Fails if this node was removed from the cluster, and no leader needs it any more.
     pub(super) fn advance_members(&mut self) -> Result<(), Error> {
         self.follow_members();
+        self.notice_readiness();
         if let Some(successor) = self.status.take_transfer() {
             self.step(Event::Request(Request::Transfer(successor)));
             self.flush()?;

@@ -6,6 +6,7 @@
 //! node covers more requests with each sync, and there is no batching timer to tune. With a slow
 //! disk, iterations go on during the sync: see `disk.rs`.
 
+mod address_book;
 mod checkpoints;
 mod commit_notices;
 mod disk;
@@ -28,11 +29,12 @@ use store::{Indication, Machine, Operation, Replica, Request};
 use crate::error::Error;
 use crate::event::NodeEvent;
 use crate::gate::Gate;
-use crate::log::Log;
+use crate::log::{Log, LogError};
 use crate::peers::Peers;
+use crate::recovery::encode_summary;
 use crate::request_queue::{RequestError, RequestQueue, Response};
 use crate::status::Status;
-pub use checkpoints::{Checkpoints, write_records};
+pub use checkpoints::{Checkpoints, one_per_frame, write_records};
 use commit_notices::CommitNotices;
 use disk::Disk;
 use environment::Environment;
@@ -128,8 +130,9 @@ where
         let notices = CommitNotices::new(
             |message| matches!(message, store::Message::Order(own) if O::is_commit_notice(own)),
         );
+        let (sent, log_error) = (status.traffic.sent.clone(), None);
         let environment =
-            Environment { disk, peers, notices, timers, random, indications, now, log_error: None };
+            Environment { disk, peers, sent, notices, timers, random, indications, now, log_error };
         let workers = Workers::start(wake).map_err(Error::System)?;
         Ok(EventLoop {
             me,
@@ -165,11 +168,14 @@ where
         let mut requests = Vec::new();
         self.host.step(Event::Start, &mut self.out, &mut self.environment);
         self.flush()?;
+        self.follow_members();
+        self.notice_readiness();
         let mut stop_at = None;
         while self.must_go_on(&mut stop_at) {
             self.wait(&mut poll_events)?;
             for event in &poll_events {
                 self.environment.peers.process_event(event, &mut |from, bytes| {
+                    self.status.traffic.received.add(from, bytes.len());
                     messages.push((from, postcard::from_bytes(bytes)));
                 });
             }
@@ -320,7 +326,7 @@ where
             }
             let frames = match self.host.pending_frames() {
                 0 => 0,
-                pending => self.environment.disk.advance(pending, must_wait).map_err(Error::Log)?,
+                pending => self.advance_disk(pending, must_wait).map_err(Error::Log)?,
             };
             if frames == 0 {
                 return Ok(());
@@ -328,6 +334,16 @@ where
             self.tracer.sync();
             self.host.synced(frames, &mut self.environment);
         }
+    }
+
+    /// Calls [`Disk::advance`]. If that begins a sync, the summary is its last frame.
+    fn advance_disk(&mut self, pending: usize, must_wait: bool) -> Result<usize, LogError> {
+        let disk = &mut self.environment.disk;
+        let summary = disk.log().map(|_| self.host.process().summary()).unwrap_or_default();
+        if !summary.is_empty() {
+            disk.append(|buffer| encode_summary(&summary, buffer))?;
+        }
+        disk.advance(pending, must_wait)
     }
 
     /// Begins a checkpoint if one is due.

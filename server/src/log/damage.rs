@@ -5,6 +5,7 @@ use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use super::checkpoint;
 use super::error::LogError;
 use super::format::{FRAME_HEADER, FrameCodec, SEGMENT_HEADER, SegmentHeader, frame_size};
 use super::segment::{list_numbers, log_path, sync_dir, write_zeros};
@@ -57,14 +58,36 @@ pub fn flip_bit(dir: &Path, frame: u64) -> Result<Option<FrameLocation>, LogErro
     let mut frames = locate_frames(dir)?;
     let Some(index) = frame.checked_rem(frames.len() as u64) else { return Ok(None) };
     let location = frames.swap_remove(index as usize);
+    flip(&location.file, (location.offset + location.size / 2) as u64)?;
+    Ok(Some(location))
+}
+
+/// Flips one bit in the last frame, so that the log cannot be repaired.
+///
+/// # Errors
+/// Fails if the disk fails.
+pub fn flip_last_bit(dir: &Path) -> Result<Option<FrameLocation>, LogError> {
+    flip_bit(dir, locate_frames(dir)?.len().saturating_sub(1) as u64)
+}
+
+/// Flips one bit in the middle of the latest checkpoint. Returns whether there is one.
+///
+/// # Errors
+/// Fails if the disk fails.
+pub fn flip_checkpoint_bit(dir: &Path) -> Result<bool, LogError> {
+    let Some(next) = checkpoint::latest(dir)? else { return Ok(false) };
+    let path = checkpoint::path(dir, next);
+    let size = fs::metadata(&path).map_err(LogError::io("read", &path))?.len();
+    flip(&path, size / 2).map(|()| true)
+}
+
+fn flip(path: &Path, at: u64) -> Result<(), LogError> {
     let flip = || {
-        let file = OpenOptions::new().read(true).write(true).open(&location.file)?;
-        let (at, mut byte) = ((location.offset + location.size / 2) as u64, [0]);
+        let (file, mut byte) = (OpenOptions::new().read(true).write(true).open(path)?, [0]);
         file.read_exact_at(&mut byte, at)?;
         file.write_all_at(&[byte[0] ^ 0x10], at)
     };
-    flip().map_err(LogError::io("damage", &location.file))?;
-    Ok(Some(location))
+    flip().map_err(LogError::io("damage", path))
 }
 
 /// Clears a frame that later frames follow, as if the disk had acknowledged its

@@ -72,6 +72,14 @@ pub enum LogError {
 }
 
 impl LogError {
+    /// Returns the file that is damaged or missing, if that is the error.
+    pub fn damaged_file(&self) -> Option<&Path> {
+        match self {
+            LogError::Damaged { file, .. } | LogError::Missing { file, .. } => Some(file),
+            _ => None,
+        }
+    }
+
     /// Returns a function that adds an action and a path to an I/O error.
     pub(super) fn io(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> LogError {
         move |source| LogError::Io { action, path: path.to_owned(), source }

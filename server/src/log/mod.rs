@@ -19,6 +19,7 @@ mod format;
 mod fuzz;
 mod pages;
 mod recover;
+mod repair;
 mod segment;
 
 use std::fs::{self, File, OpenOptions, TryLockError};
@@ -34,6 +35,7 @@ pub use format::{Identity, MAX_FRAME};
 pub(crate) use fuzz::fuzz;
 use pages::PageWriter;
 pub use recover::{Opened, UnfinishedWrite};
+pub use repair::DamagedLog;
 use segment::SegmentPreparer;
 
 use crate::gate::Gate;
@@ -119,10 +121,7 @@ impl Log {
         let mut recovered = recover::recover(dir, identity, from, &mut on_frame)?;
         let created = recovered.is_none();
         if created {
-            let header = new_header(identity, 1, 1, segment_size);
-            segment::prepare(dir, 1, segment_size)
-                .map_err(LogError::io("create a segment in", dir))
-                .and_then(|file| segment::activate(dir, &file, &header))?;
+            segment::create(dir, &new_header(identity, 1, 1, segment_size))?;
             recovered = recover::recover(dir, identity, None, &mut on_frame)?;
         }
         let recovered = recovered.ok_or_else(|| LogError::Missing {

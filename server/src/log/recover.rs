@@ -6,6 +6,8 @@ use std::fs::{self, File, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use rustix::io::Errno;
+
 use super::error::LogError;
 use super::format::{
     FRAME_HEADER, FrameCodec, FrameHeader, Identity, MAX_FRAME, PAGE, SECTOR, SEGMENT_HEADER,
@@ -117,7 +119,7 @@ pub(super) fn recover(
             return Err(reader.damaged(end, "no intact frame", &expected));
         }
         if is_last {
-            reader.repair(&bytes, end, sequence, &mut opened)?;
+            reader.clear_tail(&bytes, end, sequence, &mut opened)?;
             let file = pages::open(OpenOptions::new().read(true).write(true), &reader.path);
             let writer = file
                 .and_then(|file| PageWriter::new(file, end as u64))
@@ -185,16 +187,19 @@ fn list_segments(dir: &Path) -> Result<Option<Vec<u64>>, LogError> {
     Ok((!numbers.is_empty()).then_some(numbers))
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, LogError> {
+pub(super) fn read(path: &Path) -> Result<Vec<u8>, LogError> {
     let limit = (SEGMENT_HEADER + frame_size(MAX_FRAME)).next_multiple_of(PAGE) as u64;
     let length = fs::metadata(path).map_err(LogError::io("read", path))?.len();
     if length > limit {
         return Err(damaged(path, limit, format!("{length} bytes"), format!("at most {limit}")));
     }
-    fs::read(path).map_err(LogError::io("read", path))
+    fs::read(path).map_err(|error| match Errno::from_io_error(&error) {
+        Some(Errno::IO) => damaged(path, 0, "an unreadable sector".into(), "a segment".into()),
+        _ => LogError::io("read", path)(error),
+    })
 }
 
-fn check_header(
+pub(super) fn check_header(
     path: &Path,
     bytes: &[u8],
     identity: Identity,
@@ -231,7 +236,7 @@ fn damaged(path: &Path, offset: u64, found: String, expected: String) -> LogErro
     LogError::Damaged { file: path.to_owned(), offset, found, expected }
 }
 
-fn is_zero(bytes: &[u8]) -> bool {
+pub(super) fn is_zero(bytes: &[u8]) -> bool {
     // Without an early exit inside a block, the compiler compares many bytes at a time.
     bytes.chunks(256).all(|block| block.iter().fold(0, |all, byte| all | byte) == 0)
 }
@@ -332,7 +337,7 @@ impl SegmentReader {
 
     /// Checks that a crash can have left the bytes after `end` in the last segment, clears them,
     /// and makes everything that was read durable.
-    fn repair(
+    fn clear_tail(
         &self,
         bytes: &[u8],
         end: usize,
@@ -349,7 +354,7 @@ impl SegmentReader {
         let mut options = OpenOptions::new();
         let opening = options.read(true).write(true).open(&self.path);
         let file = opening.map_err(LogError::io("open", &self.path))?;
-        let mut repair = || {
+        let mut rewrite = || {
             // After a failed sync, the operating system may have dropped the changed pages or
             // marked them as written, so a further sync alone would not write them. Writing the
             // frames again makes the pages dirty. Only the last segment can hold frames without a
@@ -374,7 +379,7 @@ impl SegmentReader {
             // received them, so they must be durable from now on.
             file.sync_all()
         };
-        repair().map_err(LogError::io("repair", &self.path))?;
+        rewrite().map_err(LogError::io("rewrite", &self.path))?;
         segment::sync_dir(self.path.parent().unwrap_or(Path::new(".")))
     }
 

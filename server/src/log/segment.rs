@@ -113,6 +113,12 @@ pub(super) fn activate(dir: &Path, file: &File, header: &SegmentHeader) -> Resul
     sync_dir(dir)
 }
 
+/// Prepares a segment and activates it at once.
+pub(super) fn create(dir: &Path, header: &SegmentHeader) -> Result<(), LogError> {
+    let file = prepare(dir, header.number, header.size);
+    activate(dir, &file.map_err(LogError::io("create a segment in", dir))?, header)
+}
+
 /// The thread that prepares the next segment.
 #[derive(Debug)]
 pub(super) struct SegmentPreparer {

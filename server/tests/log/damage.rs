@@ -4,10 +4,10 @@
 use std::fs;
 use std::path::Path;
 
-use server::log::{LogError, damage};
+use server::log::{DamagedLog, LogError, damage};
 
 use super::{
-    Random, SECTOR, append, checkpoint, open, overwrite, segment, segments, write_and_sync,
+    ME, Random, SECTOR, append, checkpoint, open, overwrite, segment, segments, write_and_sync,
 };
 
 /// Creates a log of two segments and syncs it. No later frame proves that the last batch was
@@ -269,5 +269,54 @@ fn every_damaged_byte_of_a_checkpoint_is_detected() {
         assert!(open(dir.path()).is_err(), "The damage at byte {at} is not detected.");
         fs::write(&path, &intact[..at]).unwrap();
         assert!(open(dir.path()).is_err(), "The end at byte {at} is not detected.");
+    }
+}
+
+fn last_frame(dir: &Path) -> Option<Vec<u8>> {
+    DamagedLog::open(dir, ME).unwrap().map(|log| log.last_frame().to_vec())
+}
+
+/// An older summary would let a node forget promises.
+#[test]
+fn a_repair_never_takes_an_older_frame_for_the_last() {
+    let dir = tempfile::tempdir().unwrap();
+    let payload = small_log(dir.path()).pop();
+    let last = damage::locate_frames(dir.path()).unwrap().pop().unwrap();
+    let bytes = fs::read(&last.file).unwrap();
+    for at in 0..bytes.len() {
+        let mut flipped = bytes.clone();
+        flipped[at] ^= 1;
+        overwrite(&last.file, &flipped);
+        let expected = payload.clone().filter(|_| (SECTOR..last.offset).contains(&at));
+        assert_eq!(last_frame(dir.path()), expected, "byte {at}");
+        overwrite(&last.file, &bytes[..at]);
+        assert_eq!(last_frame(dir.path()), None, "{at} bytes");
+    }
+    fs::remove_file(&last.file).unwrap();
+    assert_eq!(last_frame(dir.path()), None);
+}
+
+#[test]
+fn an_interrupted_repair_can_be_repeated() {
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path();
+    let payload = small_log(dir).pop();
+    damage::flip_bit(dir, 1).unwrap();
+    let old = segments(dir);
+    for _ in 0..2 {
+        let mut rest = [b"state"].into_iter();
+        let encode = |buffer: &mut Vec<u8>| rest.next().map(|new| buffer.extend(new)).is_some();
+        let kept = DamagedLog::open(dir, ME).unwrap().unwrap().replace(encode).unwrap();
+        assert_eq!(fs::read(segment(&kept, 1)).unwrap(), old[0].1);
+        assert_eq!(open(dir).unwrap().2, [b"state"]);
+        // A crash before the marker would have left the old segments.
+        for file in fs::read_dir(&kept).unwrap().map(Result::unwrap) {
+            fs::copy(file.path(), dir.join(file.file_name())).unwrap();
+        }
+        let mut files = fs::read_dir(dir).unwrap().map(|file| file.unwrap().path());
+        let marker = files.find(|path| path.extension().is_some_and(|kind| kind == "first"));
+        fs::remove_file(marker.unwrap()).unwrap();
+        assert!(open(dir).is_err());
+        assert_eq!(last_frame(dir), payload);
     }
 }

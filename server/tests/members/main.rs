@@ -1,12 +1,14 @@
 //! Members that join, leave and lose their data, with real sockets and files.
 
 mod node;
+mod repair;
 mod tls;
 
 use std::time::Duration;
 
+use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
-use api::etcd::etcdserverpb::{PutRequest, RangeRequest};
+use api::etcd::etcdserverpb::{MemberAddRequest, PutRequest, RangeRequest};
 use server::{Config, Error, Founder, Retention};
 
 use node::{Node, addresses, config, runtime};
@@ -36,6 +38,26 @@ fn a_cluster_grows_and_replaces_its_leader() {
     let third = Node::join(&second, own, &folder);
     assert!(third.has(&runtime, "two"));
     second.stop().and(third.stop()).expect("The nodes stop without an error.");
+}
+
+/// Such a member once became `n0`, and the real founders were never listed.
+#[test]
+fn a_member_that_is_added_before_the_first_election_follows_the_founders() {
+    let (runtime, data) = (runtime(), tempfile::tempdir().expect("A folder can be created."));
+    let members = [addresses(), addresses()];
+    let nodes = [0, 1].map(|node| Node::start(config(&members, node, data.path())));
+    let add = |(index, node): (usize, &Node)| {
+        let mut cluster = ClusterClient::new(runtime.block_on(async { node.channel() }));
+        let peer_ur_ls = vec![format!("http://127.0.0.1:{}", index + 1)];
+        let request = MemberAddRequest { peer_ur_ls, is_learner: true };
+        runtime.spawn(async move { cluster.member_add(request).await })
+    };
+    // One of the requests waits at the first leader.
+    for added in nodes.iter().enumerate().map(add).collect::<Vec<_>>() {
+        runtime.block_on(added).expect("The task ends.").expect("The member is added.");
+    }
+    assert_eq!(nodes[0].count_voters(&runtime), 2);
+    nodes.into_iter().try_for_each(Node::stop).expect("The nodes stop without an error.");
 }
 
 /// A founder that has lost its data would have acknowledged entries that it no longer has.

@@ -4,13 +4,14 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use api::etcd::etcdserverpb::{
     MemberListRequest, MemberRemoveRequest, PutRequest, RangeRequest, SnapshotRequest,
+    StatusRequest,
 };
 use model::{NodeId, NodeSet};
 use server::{Addresses, Config, Error, Listen, NodeEvent, Tls};
@@ -42,9 +43,17 @@ impl Node {
                 let _ = stopped.await;
             })
         });
-        let is_listening = |event| matches!(event, NodeEvent::Listening { .. });
-        assert!(events.iter().any(is_listening), "The node starts.");
-        Node { own, data, tls, stop, events, thread }
+        let node = Node { own, data, tls, stop, events, thread };
+        node.wait_for(|event| matches!(event, NodeEvent::Listening { .. }));
+        node
+    }
+
+    /// Waits for an event of the node.
+    #[track_caller]
+    pub fn wait_for(&self, is_wanted: impl Fn(NodeEvent) -> bool) {
+        let deadline = Instant::now() + TIMEOUT;
+        let next = || self.events.recv_timeout(deadline - Instant::now()).ok();
+        assert!(std::iter::from_fn(next).any(is_wanted), "The event comes in time.");
     }
 
     /// Joins the cluster of another node, in the way in which that one speaks to its members.
@@ -63,7 +72,7 @@ impl Node {
     pub fn wait_for_members(&self, wanted: &[u16]) {
         let wanted: NodeSet = wanted.iter().copied().map(NodeId).collect();
         let is_it = |event| matches!(event, NodeEvent::Members { voters, .. } if voters == wanted);
-        assert!(self.events.iter().any(is_it), "The node runs until it knows the members.");
+        self.wait_for(is_it);
     }
 
     pub fn stop(self) -> Result<(), Error> {
@@ -97,6 +106,13 @@ impl Node {
             bytes.extend_from_slice(&piece.blob);
         }
         std::fs::write(file, bytes).expect("A file can be written.");
+    }
+
+    pub fn leads(&self, runtime: &Runtime) -> bool {
+        let mut maintenance = MaintenanceClient::new(runtime.block_on(async { self.channel() }));
+        let status = runtime.block_on(maintenance.status(StatusRequest {}));
+        let status = status.expect("The node has a status.").into_inner();
+        status.header.is_some_and(|header| header.member_id == status.leader)
     }
 
     pub fn count_voters(&self, runtime: &Runtime) -> usize {

@@ -23,6 +23,8 @@ pub trait AnyProcess: Any + Debug + Send + Sync {
     fn recover(&mut self, record: AnyValue);
     /// Returns the shortest log from which the process recovers.
     fn records(&self) -> Vec<AnyValue>;
+    /// Returns the records that follow the intact part of a damaged log.
+    fn summary(&self) -> Vec<AnyValue>;
     /// Checks that a process which was recovered from this node's disk has forgotten nothing.
     ///
     /// # Errors
@@ -50,6 +52,10 @@ impl<P: ThreadSafe> AnyProcess for P {
 
     fn records(&self) -> Vec<AnyValue> {
         P::records(self).into_iter().map(AnyValue::new).collect()
+    }
+
+    fn summary(&self) -> Vec<AnyValue> {
+        P::summary(self).into_iter().map(AnyValue::new).collect()
     }
 
     fn check_disk(&self, disk: &dyn AnyProcess) -> Result<(), String> {

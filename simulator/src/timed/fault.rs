@@ -60,6 +60,17 @@ pub enum Fault {
         /// The index of the damaged frame, modulo the number of durable frames.
         frame: u64,
     },
+    /// A node crashes, and one of its durable frames is damaged, but its summary is intact (see
+    /// [`Process::summary`](model::Process::summary)). It restarts with the frames before the
+    /// damage, and fetches the rest. If the process has no summary, this is an ordinary crash.
+    RepairableDamage {
+        /// The node that crashes.
+        node: NodeId,
+        /// The time from the crash to the restart.
+        down: u64,
+        /// The index of the damaged frame, modulo the number of durable frames.
+        frame: u64,
+    },
     /// A node crashes and restarts with an older log: its disk has lost the last frames that it had
     /// reported as durable, and no checksum reveals the loss.
     LoseFrames {
@@ -184,6 +195,9 @@ impl Display for Fault {
             }
             Fault::DamageLog { node, down, frame } => {
                 write!(f, "crash {node} for {:?}, damages frame {frame} of its log", time(down))
+            }
+            Fault::RepairableDamage { node, down, frame } => {
+                write!(f, "crash {node} for {:?}, it must repair frame {frame}", time(down))
             }
             Fault::LoseFrames { node, down, frames: u64::MAX } => {
                 write!(f, "crash {node} for {:?}, its disk loses all frames", time(down))

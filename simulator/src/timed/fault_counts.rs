@@ -65,6 +65,9 @@ pub struct FaultCounts {
     /// Nodes that refused to start from a damaged log.
     #[serde(default)]
     pub refusals: u64,
+    /// Nodes that restarted with the intact part of a damaged log.
+    #[serde(default)]
+    pub repairs: u64,
     /// Durable frames that disks lost.
     #[serde(default)]
     pub frames_lost_by_disks: u64,
@@ -99,6 +102,7 @@ impl FaultCounts {
             }
             "a sync fails" => crash && failures.recovery,
             "a node refuses its damaged log" => failures.may_damage_log(),
+            "a node repairs its damaged log" => failures.wipes && failures.may_damage_log(),
             "a disk loses durable frames" => failures.amnesia || failures.wipes,
             "a packet is corrupted" => failures.corruption,
             "a crash loses messages in flight" => crash && !failures.loss,
@@ -110,7 +114,7 @@ impl FaultCounts {
     }
 
     /// Returns the phrase and the count of each kind of fault.
-    pub fn each(&self) -> [(&'static str, u64); 27] {
+    pub fn each(&self) -> [(&'static str, u64); 28] {
         [
             ("a node crashes", self.crashes),
             ("a node crashes between two events of a wake-up", self.crashes_during_wakes),
@@ -139,6 +143,7 @@ impl FaultCounts {
             ("a node refuses its damaged log", self.refusals),
             ("a disk loses durable frames", self.frames_lost_by_disks),
             ("a message waits for a restart or an election", self.held),
+            ("a node repairs its damaged log", self.repairs),
         ]
     }
 }

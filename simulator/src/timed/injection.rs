@@ -29,14 +29,12 @@ impl Simulation<'_> {
             {
                 self.crash_for(node, down);
             }
-            Fault::DamageLog { node, down, frame } => {
-                self.nodes[node.index()].hardware.damage(frame);
-                self.crash_for(node, down);
-            }
+            Fault::DamageLog { node, down, frame } => self.damage_log(node, down, frame),
             Fault::LoseFrames { node, down, frames } => {
                 self.lose_frames(node, frames);
                 self.crash_for(node, down);
             }
+            Fault::RepairableDamage { node, down, frame } => self.repair_log(node, down, frame),
             Fault::Pause { node, span } => {
                 fault_counts.pauses += 1;
                 let hardware = &mut self.nodes[node.index()].hardware;
@@ -114,6 +112,26 @@ impl Simulation<'_> {
             let why = format!("{me} would recover {difference}.");
             self.env.violate(DISK, why);
         }
+    }
+
+    /// Crashes a node, and damages its log beyond repair.
+    fn damage_log(&mut self, node: NodeId, down: u64, frame: u64) {
+        self.nodes[node.index()].hardware.damage(frame);
+        self.crash_for(node, down);
+    }
+
+    /// Crashes a node, and replaces a frame and all later ones by the summary of its disk.
+    fn repair_log(&mut self, node: NodeId, down: u64, frame: u64) {
+        let hardware = &mut self.nodes[node.index()].hardware;
+        let (mut log, summary) =
+            (hardware.log.clone().unwrap_or_default(), hardware.disk.summary());
+        if let Some(intact) = frame.checked_rem(log.len() as u64).filter(|_| !summary.is_empty()) {
+            self.env.fault_counts.repairs += 1;
+            log.truncate(intact as usize);
+            log.push(summary);
+            hardware.rewrite(self.subject.process(node), log);
+        }
+        self.crash_for(node, down);
     }
 
     /// Removes the last durable frames from the disk of a node.

@@ -25,6 +25,7 @@ mod execution;
 mod interface;
 mod introduction;
 mod protocol;
+mod repair;
 mod rules;
 mod transfer;
 
@@ -279,7 +280,9 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         out: &mut Out<Self>,
     ) {
         match operation {
-            Operation::LocalRead(query) if !self.has_state => self.early_reads.push((id, query)),
+            Operation::LocalRead(query) if !self.serves_local_reads() => {
+                self.early_reads.push((id, query))
+            }
             Operation::LocalRead(query) => {
                 return self.reply_to_reads(Vec::from([(id, query)]), out);
             }
@@ -501,6 +504,10 @@ where
         self.checkpoint().records().collect()
     }
 
+    fn summary(&self) -> Vec<Self::Record> {
+        self.repair_records()
+    }
+
     fn check_disk(&self, disk: &Self) -> Result<(), String> {
         if disk.incarnation != self.incarnation {
             let (disk, node) = (disk.incarnation, self.incarnation);
@@ -575,7 +582,7 @@ where
         }
         self.with_order(out, |order, out| order.flush(out));
         self.execute_some(out);
-        if self.has_state && !self.early_reads.is_empty() {
+        if !self.early_reads.is_empty() && self.serves_local_reads() {
             let reads = mem::take(&mut self.early_reads);
             self.reply_to_reads(reads, out);
             self.execute_some(out); // Long reads need the timer.

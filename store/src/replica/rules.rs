@@ -96,7 +96,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         if let Event::Request(Request::Execute { operation: Operation::LocalRead(query), .. }) =
             &step.event
         {
-            let is_ready = before.has_state && !before.state.machine.is_long_read(query);
+            let is_whole = before.has_state && !before.order.has_lost_after(before.state.slot);
+            let is_ready = is_whole && !before.state.machine.is_long_read(query);
             return step.indications().count() == usize::from(is_ready);
         }
         let (slot, is_idle) = (after.state.slot, after.execution.commands.is_empty());

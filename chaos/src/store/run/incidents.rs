@@ -38,7 +38,7 @@ const CLOCK_JUMP: i64 = 10_000_000_000;
 /// An incident at one node. It fails with a sentence if the cluster does not react as it must.
 type Incident = fn(&mut Incidents<'_, '_>, NodeId) -> Result<(), String>;
 
-const INCIDENTS: [(&str, Incident); 10] = [
+const INCIDENTS: [(&str, Incident); 11] = [
     ("rolling restart", |run, _| run.restart_in_turn()),
     ("crash of all nodes, twice", |run, _| run.crash_all()),
     ("crashes during and after a state transfer", |run, node| run.fall_behind(node)),
@@ -46,6 +46,7 @@ const INCIDENTS: [(&str, Incident); 10] = [
     ("full disk", |run, node| run.fill_disk(node)),
     ("failing disk", |run, node| run.fail_disk(node)),
     ("disk that drops an acknowledged write", |run, node| run.drop_write(node)),
+    ("damaged files on two nodes", |run, node| run.damage_two(node)),
     ("wiped disk", |run, node| run.wipe(node)),
     ("replaced member, while another one crashes", |run, node| run.replace(node)),
     ("clock that jumps forward and back", |run, node| run.jump_clock(node)),
@@ -88,8 +89,7 @@ impl Incidents<'_, '_> {
 
     fn restart_in_turn(&mut self) -> Result<(), String> {
         self.all.iter().try_for_each(|node| {
-            self.run.cluster.terminate(node);
-            self.expect_exit(node, 0)?;
+            self.stop(node)?;
             self.run.cluster.restart(node)?;
             self.serve(self.all)
         })
@@ -147,17 +147,34 @@ impl Incidents<'_, '_> {
         self.run.cluster.restart(node)
     }
 
+    /// The node must fetch the write from the others.
     fn drop_write(&mut self, node: NodeId) -> Result<(), String> {
         self.serve(self.all)?;
-        self.run.cluster.kill(node);
-        let is_dropped = damage::drop_write(&self.run.cluster.log(node));
-        self.run.cluster.restart(node)?;
-        if !is_dropped.map_err(|error| error.to_string())? {
-            return Ok(());
+        self.stop(node)?;
+        damage::drop_write(&self.run.cluster.log(node)).map_err(|error| error.to_string())?;
+        self.run.cluster.restart(node)
+    }
+
+    /// One node after the other loses its checkpoint, or else a frame, and crashes during the
+    /// repair. Both at once could lose the only copies of a write.
+    fn damage_two(&mut self, node: NodeId) -> Result<(), String> {
+        for node in [node, self.next(node)] {
+            self.serve(self.all)?;
+            self.stop(node)?;
+            let log = self.run.cluster.log(node);
+            if !damage::flip_checkpoint_bit(&log).map_err(|error| error.to_string())? {
+                damage::flip_bit(&log, 0).map_err(|error| error.to_string())?;
+            }
+            self.run.cluster.restart(node)?;
+            self.crash_soon(node)?;
         }
-        self.expect_exit(node, DAMAGED_LOG)?;
-        self.empty_folder(node)?;
-        self.run.cluster.join(node)
+        Ok(())
+    }
+
+    /// Stops a node between two syncs, so that its log ends with a summary.
+    fn stop(&mut self, node: NodeId) -> Result<(), String> {
+        self.run.cluster.terminate(node);
+        self.expect_exit(node, 0)
     }
 
     /// A founder must be refused. A node that was started with `--join` joins again by itself.

@@ -87,7 +87,7 @@ impl<V: Value> Raft<V> {
     /// Replies to a pre-vote: this node would vote if the sender's log is up to date. A node that
     /// hears a leader has ignored the message before.
     pub(super) fn handle_pre_vote(&mut self, from: NodeId, last: Position, out: &mut Out<Self>) {
-        let granted = last.is_up_to_date_with(self.log.last());
+        let granted = last.is_up_to_date_with(self.promised_end());
         // Harmless to forget: a pre-vote promises nothing.
         out.send(from, Message::PreVoteReply { term: self.term, granted });
     }
@@ -144,6 +144,9 @@ impl<V: Value> Raft<V> {
     /// others may need its vote, and deny theirs because its log is longer (Ongaro's thesis,
     /// §4.2.2).
     fn may_lead(&self) -> bool {
+        if self.lacks_lost_entries() {
+            return false;
+        }
         let is_voter = |members: Members| members.is_voter(self.me());
         match self.is_mutant(Mutant::LeaveEarly) {
             true => is_voter(self.members()),
@@ -160,7 +163,7 @@ impl<V: Value> Raft<V> {
         out: &mut Out<Self>,
     ) {
         let can_vote = self.vote.is_none_or(|vote| vote == from);
-        let is_up_to_date = last.is_up_to_date_with(self.log.last());
+        let is_up_to_date = last.is_up_to_date_with(self.promised_end());
         let granted = (can_vote || self.is_mutant(Mutant::VoteAgain))
             && (is_up_to_date || self.is_mutant(Mutant::VoteForOldLog));
         if granted {

@@ -173,6 +173,7 @@ fn votes_were_requested<V: Value>(nodes: &[&Raft<V>]) -> Result<(), String> {
             // entry.
             let is_comparable = last.term < term && last != voter.log.base();
             let is_behind = is_comparable && !own.is_up_to_date_with(last);
+            let is_behind = is_behind || !own.is_up_to_date_with(voter.lost);
             let is_unexplained = is_behind && !may_have_lost(candidate, nodes);
             candidate.term < term || (candidate.term == term && is_unexplained)
         };
@@ -302,7 +303,10 @@ fn leaders_commit_own_entries<V: Value>(nodes: &[&Raft<V>]) -> Result<(), String
 fn majority_has_committed<V: Value>(nodes: &[&Raft<V>]) -> Result<(), String> {
     for node in nodes.iter().filter(|node| node.commit > 0) {
         let Some(committed) = node.log.position(node.commit) else { continue };
-        let holders = members_without(node, nodes, |other| !other.log.contains(committed));
+        // A node that has lost the entry still votes as if it had it.
+        let has_lost = |other: &Raft<V>| other.lost.is_up_to_date_with(committed);
+        let lacks = |other: &Raft<V>| !other.log.contains(committed) && !has_lost(other);
+        let holders = members_without(node, nodes, lacks);
         let mut possible = node.log.possible_members(node.commit);
         if !possible.any(|members| members.voters.has_majority(holders)) {
             let me = node.me();
@@ -401,10 +405,11 @@ fn future_leader_completeness<V: Value>(nodes: &[&Raft<V>]) -> Result<(), String
         };
         for candidate in nodes.iter().filter(|other| !other.log.contains(committed)) {
             let last = candidate.log.last();
-            let would_vote = |voter: &&&Raft<V>| last.is_up_to_date_with(voter.log.last());
+            let would_vote = |voter: &&&Raft<V>| last.is_up_to_date_with(voter.promised_end());
             let votes = nodes.iter().filter(would_vote).map(|voter| voter.me()).collect();
             let (members, me) = (candidate.members(), candidate.me());
-            if members.is_voter(me) && members.has_quorum(votes) {
+            if !candidate.lacks_lost_entries() && members.is_voter(me) && members.has_quorum(votes)
+            {
                 let (node, candidate) = (node.me(), candidate.me());
                 return Err(format!(
                     "{node} delivered the entry {committed}, but {candidate} could still be \

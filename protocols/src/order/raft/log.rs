@@ -23,6 +23,11 @@ impl Position {
     pub fn is_up_to_date_with(self, other: Position) -> bool {
         (self.term, self.index) >= (other.term, other.index)
     }
+
+    /// Returns the more up-to-date of two ends of a log.
+    pub(super) fn or_later(self, other: Position) -> Position {
+        if self.is_up_to_date_with(other) { self } else { other }
+    }
 }
 
 impl Display for Position {

@@ -72,6 +72,8 @@ pub enum Record<V> {
     Snapshot(Snapshot<V>),
     /// The entries up to this index are committed.
     Commit(u64),
+    /// The log had reached this position before it was damaged.
+    Lost(Position),
 }
 
 /// The timers of Raft.
@@ -176,6 +178,7 @@ impl<V: Display> Display for Record<V> {
             Record::Base(base) => write!(f, "Base {base}"),
             Record::Snapshot(snapshot) => write!(f, "Snapshot {snapshot}"),
             Record::Commit(index) => write!(f, "Commit {index}"),
+            Record::Lost(end) => write!(f, "Lost up to {end}"),
         }
     }
 }

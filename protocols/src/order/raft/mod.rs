@@ -47,6 +47,7 @@ mod message;
 mod mutant;
 mod order;
 mod reads;
+mod repair;
 mod replication;
 mod rules;
 
@@ -198,6 +199,8 @@ pub struct Raft<V> {
     term: u64,
     vote: Option<NodeId>,
     log: Log<V>,
+    /// The end of the log before it was last damaged; see `repair.rs`.
+    lost: Position,
     /// The last index that is known to be committed. All entries up to it have been delivered.
     commit: u64,
     /// The last commit index that was saved.
@@ -270,7 +273,12 @@ impl<V: Value> Process for Raft<V> {
             }
             Record::Snapshot(snapshot) => self.commands = snapshot.commands,
             Record::Commit(index) => self.saved_commit = index,
+            Record::Lost(end) => self.lost = end,
         }
+    }
+
+    fn summary(&self) -> Vec<Record<V>> {
+        self.repair_records()
     }
 
     fn records(&self) -> Vec<Record<V>> {
@@ -286,6 +294,9 @@ impl<V: Value> Process for Raft<V> {
         if (disk.term, disk.vote) != (self.term, self.vote) {
             let votes = [disk, self].map(|node| format!("term {} vote {:?}", node.term, node.vote));
             return Err(format!("{} instead of {}", votes[0], votes[1]));
+        }
+        if disk.lost != self.lost && self.has_lost_after(self.commit) {
+            return Err(format!("lost entries up to {} instead of {}", disk.lost, self.lost));
         }
         if !self.commands.starts_with(&disk.commands) {
             return Err(format!("another state up to slot {}", disk.commands.len()));
@@ -377,6 +388,7 @@ impl<V: Value> Raft<V> {
             term: 0,
             vote: None,
             log: Log::new(base),
+            lost: Position::default(),
             commit: 0,
             saved_commit: 0,
             silent_until: Moment::ZERO,
@@ -531,7 +543,7 @@ impl<V: Value> PartialEq for Raft<V> {
         (self.term, self.vote, self.commit) == (other.term, other.vote, other.commit)
             && (self.saved_commit, self.silent_until) == (other.saved_commit, other.silent_until)
             && self.role == other.role
-            && self.log == other.log
+            && (&self.log, self.lost) == (&other.log, other.lost)
             && self.commands == other.commands
     }
 }
@@ -541,6 +553,6 @@ impl<V: Value> Eq for Raft<V> {}
 impl<V: Value> Hash for Raft<V> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         (self.term, self.vote, self.commit, &self.role, &self.log, &self.commands).hash(state);
-        (self.saved_commit, self.silent_until).hash(state);
+        (self.saved_commit, self.silent_until, self.lost).hash(state);
     }
 }

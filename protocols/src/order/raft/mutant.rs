@@ -58,6 +58,10 @@ named! {
         /// Nodes skip the pre-vote, and join an election although they hear a leader. A removed
         /// member gets no heartbeats, so it deposes leaders again and again (Raft §6).
         RemovedMemberDisrupts,
+        /// A node cuts its log before a damaged entry, and forgets that it was longer.
+        CutDamagedLog,
+        /// A node with a damaged log stays in its term, whose leader counts on the lost entries.
+        RepairInSameTerm,
     }
 }
 

@@ -27,6 +27,10 @@ impl<V: Value> Order for Raft<V> {
         Some(command)
     }
 
+    fn has_lost_after(&self, slot: u64) -> bool {
+        self.log.position(slot).is_some_and(|position| !position.is_up_to_date_with(self.lost))
+    }
+
     fn settled_voters(&self) -> Option<NodeSet> {
         let members = self.members();
         (self.log.members_index() <= self.commit && !members.is_joint()).then_some(members.voters)
@@ -55,7 +59,8 @@ impl<V: Value> Order for Raft<V> {
         }
         let base = self.log.base_at(slot).filter(|_| slot > 0).map(Record::Base);
         let commit = self.setup.saves_commit.then_some(Record::Commit(self.commit));
-        base.into_iter().chain([term]).chain(batches).chain(commit).collect()
+        let lost = self.has_lost_after(slot).then_some(Record::Lost(self.lost));
+        base.into_iter().chain([term]).chain(batches).chain(commit).chain(lost).collect()
     }
 
     fn remembers_commits(&self) -> bool {

@@ -74,7 +74,8 @@ fn blocks_rightly<V: Value>(step: &Step<V>) -> bool {
             step.after.term >= term && step.sent().all(is_cast)
         }
         Some(&Message::PreVote { term, last }) if term >= node.term => {
-            let granted = last.is_up_to_date_with(node.log.last());
+            let granted =
+                [node.log.last(), node.lost].iter().all(|end| last.is_up_to_date_with(*end));
             step.sends(|reply| *reply == Message::PreVoteReply { term, granted })
         }
         _ => true,
@@ -87,8 +88,9 @@ fn election_has_reason<V: Value>(step: &Step<V>) -> bool {
     let (before, after) = (step.before, &step.after);
     let indices = after.commit..=after.log.last().index;
     let mut possible = indices.filter_map(|index| after.log.base_at(index));
-    let may_vote = possible.any(|base| base.members.is_voter(after.me()));
-    let must_vote = after.members().is_voter(after.me());
+    let is_whole = after.log.last().is_up_to_date_with(after.lost);
+    let may_vote = is_whole && possible.any(|base| base.members.is_voter(after.me()));
+    let must_vote = is_whole && after.members().is_voter(after.me());
     let is_asked =
         matches!(step.received(), Some((_, Message::TimeoutNow { term })) if *term >= before.term);
     let has_reason = match (&step.event, &before.role) {
