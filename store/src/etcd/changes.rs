@@ -46,7 +46,13 @@ impl Changes {
 
     /// Appends a change.
     pub fn push(&mut self, revision: i64, index: i64, key: Bytes) {
-        self.recent.push(Recent { revision, index, key });
+        self.extend([(revision, index, key)]);
+    }
+
+    /// Appends changes, each with its revision, its index and its key.
+    pub fn extend(&mut self, changes: impl IntoIterator<Item = (i64, i64, Bytes)>) {
+        let recent = |(revision, index, key)| Recent { revision, index, key };
+        self.recent.extend(changes.into_iter().map(recent));
         if self.recent.len() < APPENDED_AT_ONCE {
             return;
         }
@@ -54,6 +60,7 @@ impl Changes {
         let entries = self.recent.iter().zip(&names).map(|(change, name)| change.entry(name));
         self.older.append(&entries.collect::<Vec<_>>());
         self.recent.clear();
+        self.recent.shrink_to(APPENDED_AT_ONCE);
     }
 
     /// Returns the changes from a revision on.

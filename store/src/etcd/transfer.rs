@@ -234,9 +234,7 @@ impl Store {
             Content::IndexedVersions(versions, indices) => {
                 self.insert_versions(&versions, &indices);
             }
-            Content::Changes(changes) => changes.into_iter().for_each(|(revision, index, key)| {
-                self.changes.push(revision, index, key);
-            }),
+            Content::Changes(changes) => self.changes.extend(changes),
             Content::Leases(leases) => leases.into_iter().for_each(|(id, ttl, expires_at)| {
                 self.leases.insert(Lease { id, ttl, expires_at });
             }),

@@ -59,6 +59,14 @@ pub struct Split<const SIZE: usize> {
     node: Node<SIZE>,
 }
 
+impl<const SIZE: usize> Split<SIZE> {
+    /// Returns a leaf that follows another one.
+    fn after(left: &Block, block: Block) -> Self {
+        let Position { name, revision } = left.view().last().expect("The block is not empty.");
+        Split { name: name.to_vec(), revision, node: Node::Leaf(block) }
+    }
+}
+
 impl<const SIZE: usize> Node<SIZE> {
     /// Returns the leaf that holds a position.
     pub fn find(&self, position: Position<'_>) -> Leaf<'_, SIZE> {
@@ -89,37 +97,34 @@ impl<const SIZE: usize> Node<SIZE> {
 
     /// Appends entries that come after all others. It fills each block with one copy.
     pub fn append(&mut self, mut entries: &[NewEntry<'_>]) {
-        loop {
-            let appended = self.append_to_last(entries);
-            let Some((first, rest)) = entries[appended..].split_first() else { return };
-            self.insert(*first);
-            entries = rest;
+        while !entries.is_empty() {
+            let splits = self.append_below(&mut entries);
+            self.raise(splits);
         }
     }
 
-    /// Appends the entries that fit into the last block, and returns their number.
-    fn append_to_last(&mut self, entries: &[NewEntry<'_>]) -> usize {
+    /// Takes the first entries: those that fit into the last block, and into a few new ones.
+    fn append_below(&mut self, entries: &mut &[NewEntry<'_>]) -> Vec<Split<SIZE>> {
         match self {
-            Self::Leaf(block) if holds_large_entry(block, SIZE) => 0,
             Self::Leaf(block) => {
-                let old = block.view().part_from(0);
-                let (mut len, mut size) = (block.len(), old.size());
-                let fitting = entries.iter().take_while(|entry| {
-                    (len, size) = (len + 1, size + entry.size());
-                    !is_large(entry.size(), SIZE) && Block::size_with(len, size) <= SIZE
-                });
-                let mut parts = Vec::with_capacity(entries.len().min(32) + 1);
-                parts.push(old);
-                parts.extend(fitting.copied().map(Part::New));
-                let count = parts.len() - 1;
-                if count > 0 {
-                    *block = Block::build(&parts);
+                *block = fill(block, entries, SIZE);
+                let mut splits = Vec::new();
+                // Both halves of the parent must have room after one split.
+                while !entries.is_empty() && splits.len() < MAX_NODES / 2 {
+                    let left = match splits.last() {
+                        Some(Split { node: Self::Leaf(left), .. }) => left,
+                        _ => &*block,
+                    };
+                    splits.push(Split::after(left, fill(&Block::default(), entries, SIZE)));
                 }
-                count
+                splits
             }
             Self::Inner(inner) => {
-                let last = Arc::make_mut(inner).nodes.last_mut();
-                last.map_or(0, |node| node.append_to_last(entries))
+                let inner = Arc::make_mut(inner);
+                let last = inner.nodes.len() - 1;
+                let splits = inner.nodes[last].append_below(entries);
+                inner.add(last, splits);
+                inner.split().into_iter().collect()
             }
         }
     }
@@ -259,15 +264,16 @@ impl<const SIZE: usize> Default for Node<SIZE> {
 impl<const SIZE: usize> Inner<SIZE> {
     /// Adds nodes after the one with an index.
     fn add(&mut self, index: usize, splits: Vec<Split<SIZE>>) {
-        for (index, split) in (index..).zip(splits) {
-            let bound = Position { name: &split.name, revision: split.revision };
-            self.bounds = Block::build(&[
-                self.bounds.view().part_before(index),
-                Part::New(NewEntry::bound(bound)),
-                self.bounds.view().part_from(index),
-            ]);
-            self.nodes.insert(index + 1, split.node);
+        if splits.is_empty() {
+            return;
         }
+        let old = self.bounds.view();
+        let new = splits.iter().map(|Split { name, revision, .. }| {
+            Part::New(NewEntry::bound(Position { name, revision: *revision }))
+        });
+        let parts = [old.part_before(index)].into_iter().chain(new).chain([old.part_from(index)]);
+        self.bounds = Block::build(&parts.collect::<Vec<_>>());
+        self.nodes.splice(index + 1..index + 1, splits.into_iter().map(|split| split.node));
     }
 
     /// Removes and returns the second half of the nodes if there are too many.
@@ -358,14 +364,27 @@ fn build<const SIZE: usize>(blocks: &[&[Part<'_>]]) -> (Block, Vec<Split<SIZE>>)
     let mut blocks = blocks.iter().map(|parts| Block::build(parts)).filter(|block| block.len() > 0);
     let first = blocks.next().unwrap_or_default();
     let mut last = first.clone();
-    let splits = blocks.map(|block| {
-        let bound = last.view().last().expect("The block is not empty.");
-        let (name, revision) = (bound.name.to_vec(), bound.revision);
-        last = block.clone();
-        Split { name, revision, node: Node::Leaf(block) }
-    });
+    let splits =
+        blocks.map(|block| Split::after(&core::mem::replace(&mut last, block.clone()), block));
     let splits = splits.collect();
     (first, splits)
+}
+
+/// Takes the first entries that fit, and returns the block with them at its end. An empty block
+/// takes at least one.
+fn fill(block: &Block, entries: &mut &[NewEntry<'_>], max_size: usize) -> Block {
+    let old = block.view().part_from(0);
+    let (mut len, mut size) = (block.len(), old.size());
+    let mut has_large = holds_large_entry(block, max_size);
+    let fitting = entries.iter().map(NewEntry::size).take_while(|entry| {
+        (len, size) = (len + 1, size + entry);
+        has_large |= is_large(*entry, max_size);
+        len == 1 || (!has_large && Block::size_with(len, size) <= max_size)
+    });
+    let (taken, rest) = entries.split_at(fitting.count());
+    *entries = rest;
+    let parts: Vec<_> = [old].into_iter().chain(taken.iter().copied().map(Part::New)).collect();
+    Block::build(&parts)
 }
 
 fn holds_large_entry(block: &Block, max_size: usize) -> bool {

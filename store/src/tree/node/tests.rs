@@ -133,6 +133,24 @@ fn equals_an_ordered_map_and_clones_stay_unchanged() {
     assert!(heights.len() > 3, "Trees of several heights occurred: {heights:?}");
 }
 
+#[test]
+fn appending_entries_equals_inserting_them() {
+    for mut seed in 0..100 {
+        let (mut appended, mut inserted, mut expected) = <(Tree, Tree, Expected)>::default();
+        let names: Vec<_> = (0..200_u8).map(|number| [number]).collect();
+        for batch in names.chunks(1 + random(&mut seed, 60)) {
+            let mut entries = Vec::new();
+            for name in batch {
+                let value = &[7; 70][..[0, 1, 1, 5, 9, 70][random(&mut seed, 6)]];
+                insert(&mut inserted, &mut expected, name, 1, value);
+                entries.push(NewEntry { name, revision: 1, attributes: &[], value });
+            }
+            appended.append(&entries);
+            check(&appended, &expected);
+        }
+    }
+}
+
 /// Calls `visit` with every order of the numbers below `order.len()`.
 fn permute(order: &mut Vec<usize>, fixed: usize, visit: &mut impl FnMut(&[usize])) {
     if fixed == order.len() {
