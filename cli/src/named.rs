@@ -75,6 +75,9 @@ impl Named {
         let listen = |port: Option<&Address>| port.filter(|port| !is_unspecified(port)).cloned();
         let peers = self.initial_advertise_peer_urls.clone();
         let peers = peers.or_else(|| listen(self.listen_peer_urls.as_ref()));
+        let listed = self.initial_cluster.iter().filter_map(|founder| founder.split_once('='));
+        let mut listed = listed.filter(|(name, _)| *name == self.name);
+        let peers = peers.or_else(|| Address::from_url(listed.next()?.1));
         let clients = self.advertise_client_urls.clone();
         let clients = clients.or_else(|| listen(self.client_ports().next()));
         Addresses {

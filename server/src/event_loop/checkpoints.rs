@@ -2,7 +2,7 @@
 
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread::{self, JoinHandle};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use std::{io, mem};
 
 use serde::Serialize;
@@ -22,6 +22,9 @@ const EARLY_DIVISOR: u64 = 4;
 /// checkpoints thus occupy the disk for at most a third of the time.
 const EARLY_PAUSE: u32 = 2;
 
+/// The pause after a checkpoint for which the disk had no space.
+const FULL_DISK_PAUSE: Duration = Duration::from_secs(10);
+
 /// The niceness of the thread. On a busy core, it gets a tenth of the time of another thread.
 const NICENESS: i32 = 10;
 
@@ -37,6 +40,8 @@ pub struct Checkpoints {
     writing_since: Option<Instant>,
     /// The time from which an early checkpoint is allowed.
     rested_at: Instant,
+    /// The time of the next attempt, if the disk was full at the last one.
+    retry_at: Option<Instant>,
     /// The size of the log when the last checkpoint began.
     begun_at: u64,
     /// The size of the state in the last checkpoint.
@@ -68,6 +73,7 @@ impl Checkpoints {
             thread,
             writing_since,
             rested_at,
+            retry_at: None,
             begun_at: 0,
             size,
             min_growth,
@@ -78,6 +84,9 @@ impl Checkpoints {
     /// last one (or a part of it, after a pause), or when the state has shrunk so much that a
     /// checkpoint frees more than half of the folder.
     pub fn is_due(&self, log_size: u64, state_size: u64, now: Instant) -> bool {
+        if let Some(retry_at) = self.retry_at {
+            return now >= retry_at;
+        }
         let growth = log_size - self.begun_at;
         let has_shrunk = self.size + growth >= 2 * state_size + MIN_FREED;
         let limit = if now >= self.rested_at { self.size / EARLY_DIVISOR } else { self.size };
@@ -88,18 +97,26 @@ impl Checkpoints {
     pub fn begin(&mut self, log_size: u64, state_size: u64, write: WriteCheckpoint) {
         let tasks = self.tasks.as_ref().expect("The thread runs until the node stops.");
         self.writing_since = tasks.send(write).ok().map(|()| Instant::now());
-        (self.begun_at, self.size) = (log_size, state_size);
+        (self.begun_at, self.size, self.retry_at) = (log_size, state_size, None);
     }
 
     /// Notices the end of a checkpoint.
     ///
     /// # Errors
-    /// Fails if the disk failed while it was written.
+    /// Fails if the disk failed while it was written. A full disk is harmless, because the log
+    /// still has everything.
     pub fn poll(&mut self) -> Result<(), LogError> {
         let Ok(result) = self.results.try_recv() else { return Ok(()) };
         let took = self.writing_since.take().map(|since| since.elapsed()).unwrap_or_default();
         self.rested_at = Instant::now() + EARLY_PAUSE * took;
-        result
+        match result {
+            Err(error) if error.is_disk_full() => {
+                tracing::warn!(event = "no-space", "{error}. Free some space on the disk");
+                self.retry_at = Some(self.rested_at + FULL_DISK_PAUSE);
+                Ok(())
+            }
+            result => result,
+        }
     }
 }
 
@@ -126,5 +143,28 @@ impl Drop for Checkpoints {
         // The thread must not write to the folder after another process has opened it.
         self.tasks = None;
         let _ = mem::take(&mut self.thread).map(JoinHandle::join);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_checkpoint_is_repeated_only_if_the_disk_was_full() {
+        let mut checkpoints = Checkpoints::start(0, 100).expect("A thread can be started.");
+        for (kind, is_harmless) in
+            [(io::ErrorKind::StorageFull, true), (io::ErrorKind::Other, false)]
+        {
+            let error = LogError::Io { action: "write", path: "file".into(), source: kind.into() };
+            checkpoints.begin(100, 0, Box::new(|| Err(error)));
+            let mut result = Ok(());
+            while checkpoints.writing_since.is_some() {
+                result = checkpoints.poll();
+            }
+            assert_eq!(result.is_ok(), is_harmless);
+            let is_due = |pause| checkpoints.is_due(100, 0, checkpoints.rested_at + pause);
+            assert_eq!([Duration::ZERO, FULL_DISK_PAUSE].map(is_due), [false, is_harmless]);
+        }
     }
 }

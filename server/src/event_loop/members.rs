@@ -40,8 +40,11 @@ pub struct Members {
     saved: Option<Directory>,
     /// The number of changed addresses that this node has followed.
     resolved: u64,
-    /// The URLs of the members when this node started. A founder is started with current addresses,
-    /// so those of the others count until they publish new ones.
+    /// Whether the configuration has the current addresses of the founders. One with names never
+    /// changes, because the cluster's number is derived from it.
+    has_current_addresses: bool,
+    /// The URLs of the members when this node started. Current addresses in the configuration count
+    /// until the members publish new ones.
     at_start: Option<Directory>,
     /// Whether the directory has had this node's own URLs since it started. If a client changes
     /// them later, they are what this node will have after its next start.
@@ -75,6 +78,7 @@ impl Members {
             resolver,
             resolved: 0,
             is_published: false,
+            has_current_addresses: config.names.is_empty(),
             at_start: None,
             followed: 0,
             requested: (0, 0, None),
@@ -92,7 +96,7 @@ impl Members {
     fn target(&self, node: NodeId, member: &Member) -> Option<Target> {
         let is_unchanged = |known: &Member| known.peers == member.peers;
         let at_start = self.at_start.as_ref().and_then(|directory| directory.get(node));
-        let configured = self.founders.get(node.index());
+        let configured = self.founders.get(node.index()).filter(|_| self.has_current_addresses);
         let configured = configured.filter(|_| at_start.is_none_or(is_unchanged));
         let urls = &configured.unwrap_or(member).peers;
         urls.iter().filter_map(|url| Address::from_url(url)).find_map(|address| {

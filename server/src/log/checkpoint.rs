@@ -114,7 +114,9 @@ pub fn write_checkpoint(
         fs::rename(&incomplete, path(dir, next))?;
         Ok(written)
     };
-    let written = write().map_err(LogError::io("write", &incomplete))?;
+    // The log may need the space of an incomplete file. The next start would remove it too.
+    let written = write().inspect_err(|_| _ = fs::remove_file(&incomplete));
+    let written = written.map_err(LogError::io("write", &incomplete))?;
     segment::sync_dir(dir)?;
     Ok(written)
 }

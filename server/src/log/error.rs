@@ -72,6 +72,13 @@ pub enum LogError {
 }
 
 impl LogError {
+    /// Returns whether the disk had no space.
+    pub fn is_disk_full(&self) -> bool {
+        use io::ErrorKind::{QuotaExceeded, StorageFull};
+        let LogError::Io { source, .. } = self else { return false };
+        matches!(source.kind(), StorageFull | QuotaExceeded)
+    }
+
     /// Returns the file that is damaged or missing, if that is the error.
     pub fn damaged_file(&self) -> Option<&Path> {
         match self {
@@ -100,7 +107,7 @@ impl fmt::Display for LogError {
             LogError::WrongOwner { file, found, expected } => write!(
                 f,
                 "{} belongs to {found}, but this is {expected}: start this node with its own \
-                 folder and order",
+                 folder and order, and with the --initial-cluster of its first start",
                 file.display()
             ),
             LogError::Damaged { file, offset, found, expected } => write!(

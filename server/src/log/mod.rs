@@ -292,7 +292,9 @@ impl Log {
     /// can contain a torn write.
     fn switch_to(&mut self, header: SegmentHeader) -> Result<(), LogError> {
         self.sync_file()?;
-        let prepared = self.preparer.take();
+        // The disk may have been full when the thread tried.
+        let prepare = |_| segment::prepare(&self.dir, header.number, self.segment_size);
+        let prepared = self.preparer.take().or_else(prepare);
         let file = prepared.map_err(LogError::io("prepare a segment in", &self.dir))?;
         segment::activate(&self.dir, &file, &header)?;
         self.preparer.request(header.number + 1);

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
-use api::etcd::etcdserverpb::{MemberAddRequest, PutRequest, RangeRequest};
+use api::etcd::etcdserverpb::{MemberAddRequest, MemberUpdateRequest, PutRequest, RangeRequest};
+use model::NodeId;
 use server::{Config, Error, Founder, Retention};
 
 use node::{Node, addresses, config, runtime};
@@ -57,6 +58,31 @@ fn a_member_that_is_added_before_the_first_election_follows_the_founders() {
         runtime.block_on(added).expect("The task ends.").expect("The member is added.");
     }
     assert_eq!(nodes[0].count_voters(&runtime), 2);
+    nodes.into_iter().try_for_each(Node::stop).expect("The nodes stop without an error.");
+}
+
+/// With `--initial-cluster`, the others keep the first address in their configuration.
+#[test]
+fn a_founder_that_has_moved_is_found_after_a_restart() {
+    let (runtime, data) = (runtime(), tempfile::tempdir().expect("A folder can be created."));
+    let old = [addresses(), addresses()];
+    let names = [(NodeId(0), "a".to_string()), (NodeId(1), "b".to_string())];
+    let named = |members, node| Config {
+        names: names.clone().into(),
+        ..config(members, node, data.path())
+    };
+    let nodes = [0, 1].map(|node| Node::start(named(&old, node)));
+    let new = [old[0].clone(), addresses()];
+    // The second write follows the command with which the node publishes its address.
+    (0..2).for_each(|_| nodes[1].put(&runtime, "key"));
+    let id = named(&old, 1).member_id(NodeId(1));
+    let request = MemberUpdateRequest { id, peer_ur_ls: vec![format!("http://{}", new[1].peers)] };
+    let mut cluster = ClusterClient::new(runtime.block_on(async { nodes[0].channel() }));
+    runtime.block_on(cluster.member_update(request)).expect("The address is changed.");
+    nodes[0].put(&runtime, "key");
+    nodes.into_iter().try_for_each(Node::stop).expect("The nodes stop without an error.");
+    let nodes = [named(&old, 0), named(&new, 1)].map(Node::start);
+    assert!(nodes[1].has(&runtime, "key"));
     nodes.into_iter().try_for_each(Node::stop).expect("The nodes stop without an error.");
 }
 
