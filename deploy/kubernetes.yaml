@@ -1,5 +1,5 @@
 # A cluster of three nodes: kubectl apply -f deploy/kubernetes.yaml
-# Clients reach it at http://synod:2379. A node that has lost its volume must join again: see
+# Clients reach it at http://synod:2379. A node that has lost its volume joins again by itself: see
 # "Replace a node that has lost its data" in docs/operations.md.
 apiVersion: v1
 kind: Service
@@ -68,6 +68,7 @@ spec:
             - --initial-cluster=synod-0=http://synod-0.synod-nodes:2380,synod-1=http://synod-1.synod-nodes:2380,synod-2=http://synod-2.synod-nodes:2380
             - --advertise-client-urls=http://$(POD).synod-nodes:2379
             - --initial-advertise-peer-urls=http://$(POD).synod-nodes:2380
+            - --rejoin=http://synod:2379
             - --auto-compaction-retention=1h
             - --json
           env:

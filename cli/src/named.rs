@@ -8,11 +8,14 @@ use server::{Address, Addresses, Config, Listen};
 
 use crate::failure::Failure;
 
-/// The names and addresses of a cluster's nodes, as etcd's flags give them.
+/// The name of a node that was given none.
+const DEFAULT_NAME: &str = "default";
+
+/// The founders of a cluster, and the name of this node.
 #[derive(Args)]
-pub struct Named {
+pub struct Founders {
     /// The name of this node
-    #[arg(long, env = "ETCD_NAME", default_value = "default")]
+    #[arg(long, env = "ETCD_NAME", default_value = DEFAULT_NAME)]
     pub name: String,
     /// The nodes that found the cluster, each with its URL for peers:
     /// a=http://host-a:2380,b=http://host-b:2380,... Without it, this node founds one alone
@@ -26,6 +29,13 @@ pub struct Named {
         default_value = "etcd-cluster"
     )]
     initial_cluster_token: String,
+}
+
+/// The names and addresses of a cluster's nodes, as etcd's flags give them.
+#[derive(Args)]
+pub struct Named {
+    #[command(flatten)]
+    pub founders: Founders,
     /// Where this node listens for clients. Several URLs are possible, also unix://FILE for a Unix
     /// socket
     #[arg(long, value_name = "URL", env = "ETCD_LISTEN_CLIENT_URLS", value_delimiter = ',',
@@ -65,7 +75,8 @@ fn client_url(text: &str) -> Result<ClientUrl, String> {
     }
 }
 
-fn local(port: u16) -> Address {
+/// Returns an address on this machine.
+pub fn local(port: u16) -> Address {
     Address { host: "localhost".into(), port }
 }
 
@@ -75,9 +86,7 @@ impl Named {
         let listen = |port: Option<&Address>| port.filter(|port| !is_unspecified(port)).cloned();
         let peers = self.initial_advertise_peer_urls.clone();
         let peers = peers.or_else(|| listen(self.listen_peer_urls.as_ref()));
-        let listed = self.initial_cluster.iter().filter_map(|founder| founder.split_once('='));
-        let mut listed = listed.filter(|(name, _)| *name == self.name);
-        let peers = peers.or_else(|| Address::from_url(listed.next()?.1));
+        let peers = peers.or_else(|| self.founders.own_url());
         let clients = self.advertise_client_urls.clone();
         let clients = clients.or_else(|| listen(self.client_ports().next()));
         Addresses {
@@ -106,10 +115,24 @@ impl Named {
             peers: self.listen_peer_urls.as_ref().map(Address::listen),
         }
     }
+}
+
+impl Founders {
+    pub fn given_name(&self) -> Option<String> {
+        (self.name != DEFAULT_NAME).then(|| self.name.clone())
+    }
+
+    pub fn are_listed(&self) -> bool {
+        !self.initial_cluster.is_empty()
+    }
+
+    fn own_url(&self) -> Option<Address> {
+        let mut listed = self.initial_cluster.iter().filter_map(|founder| founder.split_once('='));
+        Address::from_url(listed.find(|(name, _)| *name == self.name)?.1)
+    }
 
     /// Returns the configuration of a node that founds the cluster.
-    pub fn founder(&self, config: Config) -> Result<Config, Failure> {
-        let own = self.own();
+    pub fn configure(&self, own: Addresses, config: Config) -> Result<Config, Failure> {
         let mut founders = Vec::new();
         for founder in &self.initial_cluster {
             let parts = founder.split_once('=').and_then(|(name, url)| {
@@ -137,7 +160,11 @@ impl Named {
             return Err(Failure::new(format!("a cluster has at most {most} nodes")));
         }
         let me = NodeId(me as u16);
-        let cluster = Fingerprint::of(&(&self.initial_cluster_token, &founders));
+        let derived = Fingerprint::of(&(&self.initial_cluster_token, &founders));
+        let cluster = match founders.len() {
+            1 => server::cluster_of_sole_founder(&config.data, derived),
+            _ => derived,
+        };
         let names = founders.iter().map(|(name, _)| name.clone());
         let names = NodeId::first(founders.len()).zip(names).collect();
         let members = founders.into_iter().map(|(name, peers)| match name == self.name {

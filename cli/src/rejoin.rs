@@ -13,25 +13,28 @@ pub fn has_lost_data(error: &Error) -> bool {
         || matches!(error, Error::Log(log) if log.damaged_file().is_some())
 }
 
-/// Returns the configuration of a node that has joined again earlier, or the same one.
+/// Returns the configuration of a founder that has joined again, or the same one. A sole founder
+/// without a log joins at once, because no other founder could refuse it.
 pub fn resume(config: Config, via: &JoinVia) -> Result<Config, Failure> {
-    if via.members.is_empty() || !server::has_joined(&config.data) {
+    let is_empty = !server::log::exists(&config.data).unwrap_or(false);
+    let must_join = config.founders().len() == 1 && is_empty && !via.members.is_empty();
+    if config.has_joined || !(must_join || server::has_joined(&config.data)) {
         return Ok(config);
     }
     let Config { data, listen, tls, .. } = &config;
     let own = config.own_addresses().map_err(fail)?.clone();
     let joined = server::join(data, own, listen.clone(), via, tls.clone()).map_err(fail)?;
-    Ok(Config { members: joined.members, me: joined.me, has_joined: true, ..config })
+    let Config { me, cluster, members, .. } = joined;
+    let names = config.names.get(&config.me).map(|name| (me, name.clone())).into_iter().collect();
+    Ok(Config { me, cluster, members, names, has_joined: true, ..config })
 }
 
 /// Joins the cluster again, and starts this program anew with the same arguments. Returns only if
 /// one of them fails.
 pub fn rejoin(config: &Config, via: &JoinVia) -> Failure {
     let Config { data, listen, tls, .. } = config;
-    let joined = config.own_addresses().and_then(|own| {
-        server::forget_place(data)?;
-        server::join(data, own.clone(), listen.clone(), via, tls.clone())
-    });
+    let joined =
+        config.own_addresses().and_then(|own| server::join_again(data, own, listen, via, tls));
     if let Err(error) = joined {
         return fail(error);
     }

@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use chaos::store;
 use clap::Args;
 use model::NodeId;
-use server::{Founder, OrderProtocol};
+use server::{Addresses, Config, Founder, OrderProtocol};
 
 use crate::failure::Failure;
+use crate::named::{Founders, local};
 use crate::up;
 
 /// The maximum number of nodes, with the type that clap expects.
@@ -26,7 +27,7 @@ pub struct Restore {
 #[derive(Args)]
 pub struct Target {
     /// The new data folder. `synod up --data` or `synod serve --data` then starts from it
-    #[arg(long, default_value = "synod-data")]
+    #[arg(long, alias = "data-dir", default_value = "synod-data")]
     data: PathBuf,
     /// The number of nodes of the new cluster
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=MAX_NODES))]
@@ -41,6 +42,8 @@ pub struct Target {
     /// The number of the new cluster: up to 16 hexadecimal digits
     #[arg(long, value_parser = crate::serve::cluster, requires = "node")]
     cluster: Option<u64>,
+    #[command(flatten, next_help_heading = "To prepare one node, with the flags of its `serve`")]
+    founders: Founders,
 }
 
 impl Restore {
@@ -51,16 +54,27 @@ impl Restore {
 }
 
 impl Target {
+    /// Returns the node, its cluster and the number of founders, if only one folder is wanted.
+    fn single_node(&self) -> Result<Option<(u16, u64, usize)>, Failure> {
+        if self.node.is_some() || !self.founders.are_listed() {
+            let numbers = self.node.zip(self.cluster);
+            return Ok(numbers.map(|(node, cluster)| (node, cluster, self.nodes.into())));
+        }
+        let unused = Addresses { clients: local(0), peers: local(0) };
+        let empty = Config::founder(NodeId(0), 0, Vec::new(), self.data.clone());
+        let Config { me, cluster, members, .. } = self.founders.configure(unused, empty)?;
+        Ok(Some((me.0, cluster, members.len())))
+    }
+
     /// Prepares the folders with the content of a backup, and prints how to start the cluster.
     pub fn restore(&self, file: &Path) -> Result<(), Failure> {
         let Target { data, nodes, order, .. } = self;
-        let restore = |data: PathBuf, node, cluster| {
-            let (node, founders) = (NodeId(node), usize::from(*nodes));
-            let founder = Founder { node, cluster, founders, order: *order };
+        let restore = |data: PathBuf, node, cluster, founders| {
+            let founder = Founder { node: NodeId(node), cluster, founders, order: *order };
             server::restore(file, &data, founder).map_err(|error| Failure::new(error.to_string()))
         };
-        if let (Some(node), Some(cluster)) = (self.node, self.cluster) {
-            restore(data.clone(), node, cluster)?;
+        if let Some((node, cluster, nodes)) = self.single_node()? {
+            restore(data.clone(), node, cluster, nodes)?;
             println!("{} is ready for n{node} of a cluster of {nodes} nodes.", data.display());
             return Ok(());
         }
@@ -74,7 +88,7 @@ impl Target {
         server::check_backup(file).map_err(|error| Failure::new(error.to_string()))?;
         let cluster = up::cluster_file::open(data, *nodes, *order)?;
         for node in 0..*nodes {
-            restore(data.join(format!("n{node}")), node, cluster)?;
+            restore(data.join(format!("n{node}")), node, cluster, usize::from(*nodes))?;
         }
         let order = match *order == OrderProtocol::default() {
             true => String::new(),

@@ -48,8 +48,8 @@ pub struct Serve {
     #[arg(long, value_delimiter = ',', value_parser = named::url,
         conflicts_with_all = ["node", "cluster", "members"])]
     join: Vec<Address>,
-    /// If this node's log is damaged or lost, join again as a new member through these members,
-    /// and fetch everything from them. Without this, the node stops and says what is wrong
+    /// If this node's log is lost or beyond repair, join again as a new member through these
+    /// members. Without this, the node stops and says what is wrong
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = named::url)]
     rejoin: Vec<Address>,
     /// A user with the role root, for --join and --rejoin in a cluster that checks users
@@ -73,7 +73,7 @@ pub struct Serve {
     leader_leases: bool,
     /// The size of the store in bytes above which the node refuses to write keys. Reads, deletes
     /// and compactions go on
-    #[arg(long, default_value_t = DEFAULT_QUOTA)]
+    #[arg(long, env = "ETCD_QUOTA_BACKEND_BYTES", default_value_t = DEFAULT_QUOTA)]
     quota_backend_bytes: u64,
     /// The number of bytes that the log grows before a checkpoint is written to shorten restarts. A
     /// large store waits longer, and a compaction can cause one earlier
@@ -104,10 +104,10 @@ pub struct Serve {
     auto_compaction_retention: String,
     /// The interval at which idle watchers that want it hear of the revision: 10m, 30s or 500ms
     #[arg(long, alias = "experimental-watch-progress-notify-interval", default_value = "10m",
-        value_parser = duration)]
+        env = "ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL", value_parser = duration)]
     watch_progress_notify_interval: Duration,
     /// The interval at which the leader compares the states of all members
-    #[arg(long, default_value = "5m", value_parser = duration)]
+    #[arg(long, env = "ETCD_CORRUPT_CHECK_TIME", default_value = "5m", value_parser = duration)]
     corrupt_check_time: Duration,
     /// The seconds for which a token of a user is valid after its last use
     #[arg(long, env = "ETCD_AUTH_TOKEN_TTL", default_value_t = 300)]
@@ -165,6 +165,12 @@ impl Serve {
             let _ = stop.await;
         });
         let _ = reporter.join();
+        // A service manager must not start a removed node again.
+        let served = served.or_else(|error| {
+            let server::Error::Removed = error else { return Err(error) };
+            tracing::warn!(event = "removed", "{error}");
+            Ok(())
+        });
         let lost_data = served.as_ref().err().filter(|error| has_lost_data(error));
         let joins_again = lost_data.filter(|_| !via.members.is_empty());
         if let Some(error) = joins_again {
@@ -200,7 +206,7 @@ impl Serve {
 
     /// Returns the folder of the log.
     fn data(&self) -> PathBuf {
-        self.data.clone().unwrap_or_else(|| format!("{}.etcd", self.named.name).into())
+        self.data.clone().unwrap_or_else(|| format!("{}.etcd", self.named.founders.name).into())
     }
 
     /// Returns the addresses under which others reach this node.
@@ -221,13 +227,15 @@ impl Serve {
             let listen = self.named.listen();
             let via = JoinVia { members: self.join, user: self.join_user };
             let joined = server::join(&data, own, listen, &via, tls);
-            joined.map_err(|error| Failure::new(error.to_string()))?
+            let joined = joined.map_err(|error| Failure::new(error.to_string()))?;
+            let name = self.named.founders.given_name();
+            Config { names: name.map(|name| (joined.me, name)).into_iter().collect(), ..joined }
         } else if let (Some(me), Some(cluster)) = (self.node, self.cluster) {
             Config { tls, ..Config::founder(NodeId(me), cluster, self.members, data) }
         } else {
             let usual = Config::founder(NodeId(0), 0, Vec::new(), data);
             let listen = self.named.listen();
-            self.named.founder(Config { tls, listen, ..usual })?
+            self.named.founders.configure(own, Config { tls, listen, ..usual })?
         };
         let routes = self.route.into_iter().collect();
         let retention = retention(&self.auto_compaction_mode, &self.auto_compaction_retention);

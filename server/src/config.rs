@@ -184,6 +184,11 @@ impl Config {
         members.filter(|_| !self.has_joined).collect()
     }
 
+    /// Returns whether this node has a name, and founds its cluster alone.
+    pub fn is_sole_founder(&self) -> bool {
+        self.founders().len() == 1 && !self.names.is_empty()
+    }
+
     /// Returns the node with this id in etcd's API.
     pub fn node(&self, member_id: u64) -> Option<NodeId> {
         node(self.cluster, member_id)

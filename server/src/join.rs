@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{ErrorKind, Write};
+use std::io::Write;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -25,6 +25,8 @@ use tonic::{Code, Request, Status};
 use crate::address::Address;
 use crate::config::{self, Addresses, Config, Listen};
 use crate::error::Error;
+use crate::log;
+use crate::peers::PeersError;
 use crate::tls::Tls;
 
 /// The file in the data folder that holds the node's place in its cluster.
@@ -56,17 +58,22 @@ pub fn has_joined(data: &Path) -> bool {
     data.join(FILE).exists()
 }
 
-/// Makes the next [`join`] ask for a new place, because this node has lost its data.
+/// Asks for a new place, which [`join`] uses from then on. The folder stays unchanged unless the
+/// cluster grants one.
 ///
 /// # Errors
-/// Fails if the data folder cannot be changed.
-pub fn forget_place(data: &Path) -> Result<(), Error> {
-    match fs::remove_file(data.join(FILE)) {
-        Err(error) if error.kind() != ErrorKind::NotFound => {
-            Err(Error::Join(format!("cannot change {}: {error}", data.display())))
-        }
-        _ => Ok(()),
-    }
+/// Fails if no member accepts the node, or if the data folder cannot be used.
+pub fn join_again(
+    data: &Path,
+    own: &Addresses,
+    listen: &Listen,
+    via: &JoinVia,
+    tls: &Tls,
+) -> Result<(), Error> {
+    let _lock = log::lock(data).map_err(Error::Log)?;
+    let place = ask_for_place(own, listen.peers.unwrap_or_else(|| own.peers.listen()), via, tls)?;
+    let saved = move_old_files(data).and_then(|()| save(data, &data.join(FILE), &place));
+    saved.map_err(|error| Error::Join(format!("cannot write to {}: {error}", data.display())))
 }
 
 /// Returns the configuration of a node that joins a running cluster, or has joined it earlier.
@@ -81,28 +88,16 @@ pub fn join(
     via: &JoinVia,
     tls: Tls,
 ) -> Result<Config, Error> {
-    let file = data.join(FILE);
-    let port = listen.peers.unwrap_or_else(|| own.peers.listen());
-    if has_joined(data) && !crate::log::exists(data).map_err(Error::Log)? {
-        // Without its log, the node has forgotten its votes, so it must not keep its identity.
-        forget_place(data)?;
+    // Without its log, the node has forgotten its votes, so it must not keep its identity.
+    if !has_joined(data) || !log::exists(data).map_err(Error::Log)? {
+        join_again(data, &own, &listen, via, &tls)?;
     }
-    let place = match fs::read_to_string(&file) {
-        Ok(text) => serde_json::from_str(&text).map_err(|error| {
-            Error::Join(format!("{} is damaged: {error}. Restore it", file.display()))
-        })?,
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            move_old_files(data).map_err(|error| {
-                Error::Join(format!("cannot empty {}: {error}", data.display()))
-            })?;
-            let place = ask_for_place(&own, port, via, &tls)?;
-            save(data, &file, &place).map_err(|error| {
-                Error::Join(format!("cannot write {}: {error}", file.display()))
-            })?;
-            place
-        }
-        Err(error) => return Err(Error::Join(format!("cannot read {}: {error}", file.display()))),
-    };
+    let file = data.join(FILE);
+    let text = fs::read_to_string(&file)
+        .map_err(|error| Error::Join(format!("cannot read {}: {error}", file.display())))?;
+    let place: Place = serde_json::from_str(&text).map_err(|error| {
+        Error::Join(format!("{} is damaged: {error}. Restore it", file.display()))
+    })?;
     let me = NodeId(place.node);
     let others = place
         .peers
@@ -120,10 +115,14 @@ fn ask_for_place(
     via: &JoinVia,
     tls: &Tls,
 ) -> Result<Place, Error> {
-    // Whoever listens at this address could be the member that would be replaced.
-    TcpListener::bind(listen).map_err(|source| Error::Listen { address: listen, source })?;
+    // A program that listens at this address could be the member that would be replaced.
+    TcpListener::bind(listen)
+        .map_err(|source| Error::Peers(PeersError::Listen { address: listen, source }))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(Error::System)?;
+    if via.members.is_empty() {
+        return Err(Error::Join("the log is gone: name some members with --rejoin".into()));
+    }
     let mut reasons = Vec::new();
     for contact in &via.members {
         match runtime.block_on(ask(own, contact, via, tls)) {
@@ -199,11 +198,10 @@ fn place_of(
 /// Moves the files of an earlier member of a cluster to a folder beside the new ones. They may be
 /// damaged, or the beginning of a log that the other members have refused.
 fn move_old_files(data: &Path) -> std::io::Result<()> {
-    let entries: Vec<_> = match fs::read_dir(data) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
-        entries => entries?.collect::<Result<_, _>>()?,
-    };
-    let mut files = entries.iter().filter(|entry| entry.path().is_file()).peekable();
+    let entries: Vec<_> = fs::read_dir(data)?.collect::<Result<_, _>>()?;
+    let is_old =
+        |path: PathBuf| path.is_file() && !path.ends_with(log::LOCK) && !path.ends_with(FILE);
+    let mut files = entries.iter().filter(|entry| is_old(entry.path())).peekable();
     if files.peek().is_none() {
         return Ok(());
     }
@@ -216,7 +214,6 @@ fn move_old_files(data: &Path) -> std::io::Result<()> {
 
 /// Writes the file atomically: under another name first.
 fn save(data: &Path, file: &Path, place: &Place) -> std::io::Result<()> {
-    fs::create_dir_all(data)?;
     let temporary = data.join("member.json.new");
     let mut new = File::create(&temporary)?;
     new.write_all(serde_json::to_string(place)?.as_bytes())?;

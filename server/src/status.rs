@@ -120,10 +120,14 @@ impl Status {
     /// Returns whether the other voters would lack a connected majority without this node.
     pub fn is_needed_for_quorum(&self, node: NodeId) -> bool {
         let connected = *self.connected.lock().unwrap_or_else(PoisonError::into_inner);
+        connected.contains(node) && !self.other_started_voters(node).has_majority(connected)
+    }
+
+    /// Returns the voters that have started, without this node.
+    pub fn other_started_voters(&self, node: NodeId) -> NodeSet {
         let directory = self.directory();
         let remains = |other: &NodeId| *other != node && !directory.unstarted().contains(*other);
-        let others: NodeSet = directory.voters().iter().filter(remains).collect();
-        connected.contains(node) && !others.is_empty() && !others.has_majority(connected)
+        directory.voters().iter().filter(remains).collect()
     }
 
     /// Sets the voters after a complete change.

@@ -45,6 +45,9 @@ impl Cluster for EtcdService {
     ) -> Result<Response<MemberRemoveResponse>, Status> {
         self.check_current_root(&request).await?;
         let node = self.node(request.into_inner().id)?;
+        if self.status.other_started_voters(node).is_empty() {
+            return Err(Error::Refused(store::etcd::Error::Member(MemberError::LastVoter)).into());
+        }
         if !settles(|| !self.status.is_needed_for_quorum(node)).await {
             return Err(Error::Unhealthy.into());
         }

@@ -19,6 +19,7 @@ use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;
 use crate::peers::Target;
+use crate::sole_founder::has_same_founder;
 
 /// The interval at which requests are repeated that may have been lost with a leader.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -34,6 +35,8 @@ pub struct Members {
     configured: Vec<(NodeId, Member)>,
     /// Other addresses at which this node reaches some peers.
     routes: BTreeMap<NodeId, SocketAddr>,
+    /// The number of the cluster, if this node has drawn it; see `sole_founder.rs`.
+    sole_founder_of: Option<u64>,
     resolver: Resolver,
     address_book: AddressBook,
     /// The members in the address book when this node started.
@@ -51,8 +54,8 @@ pub struct Members {
     is_published: bool,
     /// The number of changes of the directory that this node has followed.
     followed: u64,
-    /// The changes, the term and the leader at the last requests.
-    requested: (u64, u64, Option<NodeId>),
+    /// The changes, the term, the leader and the voters at the last requests.
+    requested: (u64, u64, Option<NodeId>, Option<NodeSet>),
     /// The time at which requests are repeated.
     repeat_at: Instant,
 }
@@ -76,12 +79,13 @@ impl Members {
             configured: members.filter(|(node, _)| *node != config.me).collect(),
             routes: config.routes.clone(),
             resolver,
+            sole_founder_of: config.is_sole_founder().then_some(config.cluster),
             resolved: 0,
             is_published: false,
             has_current_addresses: config.names.is_empty(),
             at_start: None,
             followed: 0,
-            requested: (0, 0, None),
+            requested: (0, 0, None, None),
             repeat_at: Instant::now(),
         })
     }
@@ -154,7 +158,7 @@ where
         self.members.resolved = resolved;
         if directory.is_empty() {
             let peers = self.members.configured();
-            return self.environment.peers.set_peers(&peers, directory.removed());
+            return self.environment.peers.set_peers(&peers);
         }
         self.members.followed = directory.changes();
         self.members.at_start.get_or_insert_with(|| directory.clone());
@@ -162,7 +166,7 @@ where
         let peers: Vec<(NodeId, Target)> = others
             .filter_map(|(node, member)| Some((node, self.members.target(node, member)?)))
             .collect();
-        self.environment.peers.set_peers(&peers, directory.removed());
+        self.environment.peers.set_peers(&peers);
         if !has_changed {
             return;
         }
@@ -188,12 +192,33 @@ where
         }
     }
 
+    /// Fails if the connections show that this node was removed, or that it has lost its data.
+    fn check_own_place(&self) -> Result<(), Error> {
+        let (replica, peers) = (self.host.process(), &self.environment.peers);
+        if let Some(by) = peers.removed_by().filter(|_| replica.leader().1.is_none()) {
+            return Err(if replica.applied() == 0 {
+                Error::LostData { by }
+            } else {
+                Error::Removed
+            });
+        }
+        // A member of a cluster that this node has founded earlier still counts on it.
+        if let Some((own, (other, by))) = self.members.sole_founder_of.zip(peers.last_foreigner())
+            && has_same_founder(own, other)
+            && self.status.directory().members().count() <= 1
+        {
+            return Err(Error::LostData { by });
+        }
+        Ok(())
+    }
+
     /// Requests the changes that are still missing: of the directory, and of the order's voters.
     ///
     /// # Errors
     /// Fails if this node was removed from the cluster, and no leader needs it any more.
     pub(super) fn advance_members(&mut self) -> Result<(), Error> {
         self.follow_members();
+        self.check_own_place()?;
         self.notice_readiness();
         if let Some(successor) = self.status.take_transfer() {
             self.step(Event::Request(Request::Transfer(successor)));
@@ -202,16 +227,22 @@ where
         let (replica, now) = (self.host.process(), self.environment.now);
         let Some(directory) = replica.machine().directory() else { return Ok(()) };
         let (term, leader) = replica.leader();
-        let state = (directory.changes(), term, leader);
+        let settled = replica.order().settled_voters();
+        let state = (directory.changes(), term, leader, settled);
         if state == self.members.requested && now < self.members.repeat_at {
             return Ok(());
         }
         (self.members.requested, self.members.repeat_at) = (state, now + RETRY_INTERVAL);
-        let Some(leader) = leader else {
-            // A node that still hears a leader may be needed to commit its own removal.
-            let is_removed = directory.removed().contains(self.me);
-            return if is_removed { Err(Error::Removed) } else { Ok(()) };
-        };
+        // A removed node may be needed to commit its own removal from the voters.
+        if let Some(voters) = settled {
+            let gone: NodeSet =
+                directory.removed().iter().filter(|node| !voters.contains(*node)).collect();
+            if gone.contains(self.me) && leader.is_none() {
+                return Err(Error::Removed);
+            }
+            self.environment.peers.set_removed(gone);
+        }
+        let Some(leader) = leader else { return Ok(()) };
         // A member that has not started yet could delay other changes for ever.
         let unstarted = directory.unstarted();
         let voters: NodeSet =

@@ -188,6 +188,10 @@ where
                     self.environment.notices.note_forward(from, self.environment.now);
                 }
                 match message {
+                    // The founders that would refuse this node may all have been replaced.
+                    Ok(store::Message::Order(_)) if self.host.process().has_met_nobody() => {
+                        self.refused_by = Some(from);
+                    }
                     Ok(message) => self.step(Event::Message(from, message)),
                     Err(_) => self.report(NodeEvent::UnreadableMessage(from)),
                 }

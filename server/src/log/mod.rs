@@ -24,6 +24,7 @@ mod segment;
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::hash::{BuildHasher, Hasher, RandomState};
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -49,6 +50,9 @@ pub const SEGMENT: u64 = 8 << 20;
 /// The capacity in bytes that the write buffer keeps between writes: more than any usual batch, and
 /// little compared to a frame of [`MAX_FRAME`].
 const BUFFER_CAPACITY: usize = 4 << 20;
+
+/// The file that the process with the open log has locked.
+pub(crate) const LOCK: &str = "LOCK";
 
 /// An open log. Dropping it loses the frames that were appended but not written.
 ///
@@ -111,7 +115,6 @@ impl Log {
         mut on_frame: impl FnMut(&[u8]) -> Result<(), String>,
     ) -> Result<(Log, Opened), LogError> {
         let segment_size = segment_size.max(1).next_multiple_of(PAGE as u64);
-        create_dir(dir)?;
         let lock = lock(dir)?;
         let from = checkpoint::latest(dir)?;
         if let Some(next) = from {
@@ -319,6 +322,17 @@ pub fn exists(dir: &Path) -> Result<bool, LogError> {
     Ok(!segment::list_numbers(dir, ".log")?.is_empty())
 }
 
+/// Returns the owner that the first intact header in the folder names.
+pub fn owner(dir: &Path) -> Option<Identity> {
+    let files = |suffix| segment::list_numbers(dir, suffix).into_iter().flatten();
+    let segments = files(".log").map(|number| segment::log_path(dir, number));
+    segments.chain(files(".checkpoint").map(|next| checkpoint::path(dir, next))).find_map(|path| {
+        let mut header = [0; SEGMENT_HEADER];
+        File::open(path).and_then(|mut file| file.read_exact(&mut header)).ok()?;
+        Some(SegmentHeader::decode(&header).ok()?.identity)
+    })
+}
+
 fn new_header(identity: Identity, number: u64, first: u64, size: u64) -> SegmentHeader {
     // The operating system's random numbers seed the standard library's hasher.
     let salt = RandomState::new().build_hasher().finish();
@@ -337,8 +351,10 @@ fn create_dir(dir: &Path) -> Result<(), LogError> {
     Ok(())
 }
 
-fn lock(dir: &Path) -> Result<File, LogError> {
-    let path = dir.join("LOCK");
+/// Creates the folder if necessary, and locks it until the file is closed.
+pub(crate) fn lock(dir: &Path) -> Result<File, LogError> {
+    create_dir(dir)?;
+    let path = dir.join(LOCK);
     let opening = OpenOptions::new().write(true).create(true).truncate(false).open(&path);
     let file = opening.map_err(LogError::io("open", &path))?;
     match file.try_lock() {

@@ -16,6 +16,9 @@ pub(super) const HELLO: usize = 32;
 /// The size of a frame's header in bytes.
 pub(super) const HEADER: usize = 8;
 
+/// The recipient in the response to the hello of a node that was removed.
+pub(super) const NO_MEMBER: NodeId = NodeId(u16::MAX);
+
 const MAGIC: [u8; 8] = *b"SYNODPER";
 const VERSION: u32 = 1;
 
@@ -47,6 +50,8 @@ pub enum CloseReason {
     WrongSender(NodeId),
     /// The peer was removed from the cluster.
     Removed(NodeId),
+    /// This peer says that this node was removed from the cluster.
+    RemovedBy(NodeId),
     /// The hello was addressed to another node.
     WrongRecipient(NodeId),
     /// No complete hello arrived in time.
@@ -191,6 +196,7 @@ impl fmt::Display for CloseReason {
                 None => write!(f, "it orders commands by an unknown protocol ({number})"),
             },
             CloseReason::WrongSender(node) => write!(f, "it is {node}, which is not expected here"),
+            CloseReason::RemovedBy(_) => f.write_str("it says that this node was removed"),
             CloseReason::Removed(node) => write!(f, "{node} was removed from the cluster"),
             CloseReason::WrongRecipient(node) => {
                 write!(f, "it expected {node}: check the addresses of the peers")

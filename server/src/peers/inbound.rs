@@ -115,6 +115,11 @@ impl InboundConnection {
         }
     }
 
+    /// Sends a hello that refuses the peer. If it is lost, the peer connects again.
+    pub fn refuse(&mut self, refusal: Hello) {
+        _ = self.stream.write(&refusal.encode());
+    }
+
     /// Decodes the frames in newly received bytes. Does not copy frames that arrive in one piece.
     fn decode(&mut self, bytes: &[u8], deliver: impl FnMut(&[u8])) -> Result<(), CloseReason> {
         if self.buffer.is_empty() {

@@ -10,6 +10,7 @@
 //! [`Peers::send`]. Before it polls again it calls [`Peers::flush`] and [`Peers::tick`], which
 //! returns how long the poll may sleep.
 
+mod error;
 mod event;
 mod format;
 mod inbound;
@@ -17,21 +18,22 @@ mod outbound;
 mod socket;
 mod stream;
 
+use std::io;
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use std::{error, fmt, io};
 
 use mio::event::Event;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use model::{NodeId, NodeSet};
 
+pub use error::PeersError;
 use event::EventQueue;
 pub use event::PeerEvent;
-use format::Hello;
 pub use format::{CloseReason, MAX_FRAME};
+use format::{Hello, NO_MEMBER};
 use inbound::{InboundConnection, READ_SIZE, ReadResult};
 pub use outbound::MAX_QUEUED_BYTES;
 use outbound::{OutboundConnection, StateChange};
@@ -106,27 +108,6 @@ impl From<SocketAddr> for Target {
     }
 }
 
-/// An error of [`Peers::new`].
-#[derive(Debug)]
-pub enum PeersError {
-    /// The port could not be opened.
-    Listen {
-        /// The address.
-        address: SocketAddr,
-        /// The error of the operating system.
-        source: io::Error,
-    },
-    /// The range of tokens is shorter than [`Peers::REQUIRED_TOKENS`].
-    TooFewTokens {
-        /// The length of the range.
-        given: usize,
-        /// The required length.
-        needed: usize,
-    },
-    /// The list of peers contains this node, or another one twice.
-    InvalidPeer(NodeId),
-}
-
 /// The connections of one node to its peers.
 #[derive(Debug)]
 pub struct Peers {
@@ -144,6 +125,8 @@ pub struct Peers {
     first_token: usize,
     /// The nodes that were removed from the cluster.
     removed: NodeSet,
+    removed_by: Option<NodeId>,
+    last_foreigner: Option<(u64, NodeId)>,
     outbound: Vec<OutboundConnection>,
     /// The inbound connections: one for each peer, and the unidentified ones.
     inbound: Vec<Option<InboundConnection>>,
@@ -214,6 +197,8 @@ impl Peers {
             port,
             first_token: tokens.start,
             removed: NodeSet::EMPTY,
+            removed_by: None,
+            last_foreigner: None,
             outbound: Vec::new(),
             inbound: (0..MAX_INBOUND_CONNECTIONS).map(|_| None).collect(),
             accepted: 0,
@@ -247,10 +232,8 @@ impl Peers {
     }
 
     /// Connects to exactly these peers from now on. A connection to another peer remains until that
-    /// peer closes it: it may still have to learn that it was removed. `removed` are the nodes that
-    /// can no longer connect.
-    pub fn set_peers(&mut self, peers: &[(NodeId, Target)], removed: NodeSet) {
-        self.removed = removed;
+    /// peer closes it: it may still have to learn that it was removed.
+    pub fn set_peers(&mut self, peers: &[(NodeId, Target)]) {
         for connection in &mut self.outbound {
             connection.is_leaving = !peers.iter().any(|(peer, _)| *peer == connection.peer);
         }
@@ -261,6 +244,30 @@ impl Peers {
                 None => self.add(*peer, target.clone()),
             }
         }
+    }
+
+    /// Disconnects the nodes that were removed. They learn why when they connect again.
+    pub fn set_removed(&mut self, removed: NodeSet) {
+        self.removed = removed;
+        for index in 0..self.inbound.len() {
+            let peer = self.inbound[index].as_ref().and_then(|connection| connection.peer);
+            if let Some(peer) = peer.filter(|peer| removed.contains(*peer)) {
+                self.close(index, CloseReason::Removed(peer));
+            }
+        }
+        for connection in &mut self.outbound {
+            connection.is_leaving |= removed.contains(connection.peer);
+        }
+    }
+
+    /// Returns a peer that has said that this node was removed.
+    pub fn removed_by(&self) -> Option<NodeId> {
+        self.removed_by
+    }
+
+    /// Returns the cluster and the number of the last node that has connected from another cluster.
+    pub fn last_foreigner(&self) -> Option<(u64, NodeId)> {
+        self.last_foreigner
     }
 
     fn add(&mut self, peer: NodeId, target: Target) {
@@ -495,12 +502,17 @@ impl Peers {
 
     /// Checks a hello. If it is valid, the connection replaces an older one of the same peer.
     fn process_hello(&mut self, index: usize, hello: Hello) -> Result<(), CloseReason> {
+        if hello.cluster != self.cluster {
+            self.last_foreigner = Some((hello.cluster, hello.from));
+        }
         hello.check_cluster(self.cluster, self.order)?;
+        if self.removed.contains(hello.from) {
+            let refusal = self.hello(NO_MEMBER, 0);
+            self.inbound[index].iter_mut().for_each(|connection| connection.refuse(refusal));
+            return Err(CloseReason::Removed(hello.from));
+        }
         if hello.to != self.me {
             return Err(CloseReason::WrongRecipient(hello.to));
-        }
-        if self.removed.contains(hello.from) {
-            return Err(CloseReason::Removed(hello.from));
         }
         self.connect_back(index, hello)?;
         let is_old = |connection: &Option<InboundConnection>| {
@@ -550,6 +562,9 @@ impl Peers {
     }
 
     fn disconnect(&mut self, index: usize, reason: CloseReason) {
+        if let CloseReason::RemovedBy(peer) = reason {
+            self.removed_by = Some(peer);
+        }
         self.outbound[index].close();
         self.report_disconnect(index, reason);
     }
@@ -560,38 +575,6 @@ impl Peers {
         if connection.is_new_reason(&reason) {
             let (peer, address) = (connection.peer, connection.target.address);
             self.events.push(PeerEvent::Disconnected(peer, address, reason));
-        }
-    }
-}
-
-impl fmt::Display for PeersError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            PeersError::Listen { address, source } if source.kind() == io::ErrorKind::AddrInUse => {
-                write!(
-                    f,
-                    "the peer port {address} is in use: stop the program that listens there, or \
-                     choose another port"
-                )
-            }
-            PeersError::Listen { address, source } => {
-                write!(f, "cannot listen for peers on {address}: {source}")
-            }
-            PeersError::TooFewTokens { given, needed } => {
-                write!(f, "{needed} poll tokens are needed, but only {given} were given")
-            }
-            PeersError::InvalidPeer(node) => {
-                write!(f, "the list of peers contains {node} twice, or {node} is this node itself")
-            }
-        }
-    }
-}
-
-impl error::Error for PeersError {
-    fn source(&self) -> Option<&(dyn error::Error + 'static)> {
-        match self {
-            PeersError::Listen { source, .. } => Some(source),
-            _ => None,
         }
     }
 }

@@ -9,7 +9,7 @@ use mio::{Interest, Registry, Token};
 use model::NodeId;
 
 use super::Target;
-use super::format::{CloseReason, HELLO, Hello, MAX_FRAME, encode_frame, frames_before};
+use super::format::{CloseReason, HELLO, Hello, MAX_FRAME, NO_MEMBER, encode_frame, frames_before};
 use super::stream::PeerStream;
 use crate::tls::Credentials;
 
@@ -339,6 +339,9 @@ impl OutboundConnection {
     /// Checks that the hello comes from the expected peer and is addressed to this node.
     fn check_hello(&self, hello: Hello) -> Result<(), CloseReason> {
         hello.check_cluster(self.hello.cluster, self.hello.order)?;
+        if hello.to == NO_MEMBER {
+            return Err(CloseReason::RemovedBy(hello.from));
+        }
         if hello.from != self.peer {
             return Err(CloseReason::WrongSender(hello.from));
         }

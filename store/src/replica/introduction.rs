@@ -71,6 +71,11 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         self.introductions.is_welcome
     }
 
+    /// Returns whether this founder has welcomed no other one, so that none of them can have begun.
+    pub fn has_met_nobody(&self) -> bool {
+        !self.introductions.is_welcome && self.introductions.met.is_empty()
+    }
+
     /// Returns whether this node waits for the other founders.
     pub(super) fn is_introducing(&self) -> bool {
         !self.introductions.is_welcome && !self.introducing.is_refused

@@ -1,0 +1,154 @@
+#!/usr/bin/env python3
+"""Follows the recipes of docs/operations.md with real nodes, and makes the mistakes that operators make.
+
+SYNOD=target/release/synod tests/operations.py [Operations.test_name]
+"""
+
+import base64
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+import time
+import unittest
+import urllib.error
+import urllib.request
+
+SYNOD = os.path.abspath(os.environ.get("SYNOD", "target/release/synod"))
+TIMEOUT = 20
+LOST_DATA = 3
+KEY = {"key": "aw=="}
+
+
+def clients(name):
+    return f"http://127.0.0.1:{19000 + ord(name)}"
+
+
+def peers(name):
+    return f"http://127.0.0.1:{19200 + ord(name)}"
+
+
+def founders(names):
+    return "--initial-cluster=" + ",".join(f"{name}={peers(name)}" for name in names)
+
+
+def post(name, path, request):
+    with urllib.request.urlopen(f"{clients(name)}/v3/{path}", json.dumps(request).encode(), TIMEOUT) as response:
+        return response.read()
+
+
+def members(name):
+    listed = json.loads(post(name, "cluster/member/list", {"linearizable": True}))["members"]
+    return {member.get("name", ""): member for member in listed}
+
+
+class Operations(unittest.TestCase):
+    def setUp(self):
+        self.folder, self.nodes = tempfile.mkdtemp(), {}
+        self.addCleanup(shutil.rmtree, self.folder)
+
+    def start(self, name, *flags):
+        own = [f"--advertise-client-urls={clients(name)}", f"--initial-advertise-peer-urls={peers(name)}"]
+        command = [SYNOD, "serve", f"--name={name}", f"--data-dir={name}", *own, *flags]
+        node = subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(node.wait)
+        self.addCleanup(node.kill)
+        self.nodes[name] = node
+        return node
+
+    def kill(self, name):
+        self.nodes[name].kill()
+        self.nodes[name].wait()
+
+    def wipe(self, name):
+        self.kill(name)
+        shutil.rmtree(f"{self.folder}/{name}")
+
+    def wait_for_voters(self, names):
+        """Waits until each of these nodes lists exactly them as voters."""
+        def agrees(name):
+            try:
+                return {other for other, member in members(name).items() if not member.get("isLearner")} == set(names)
+            except OSError:
+                return False
+        deadline = time.monotonic() + TIMEOUT
+        while not all(map(agrees, names)):
+            self.assertLess(time.monotonic(), deadline, f"{names} do not become the voters")
+            time.sleep(0.02)
+
+    def found(self, names):
+        for name in names:
+            self.start(name, founders(names))
+        self.wait_for_voters(names)
+        post(names[0], "kv/put", KEY)
+
+    def assert_serves(self, names):
+        self.wait_for_voters(names)
+        for name in names:
+            self.assertIn("kvs", json.loads(post(name, "kv/range", KEY)))
+
+    def test_every_node_can_lose_its_disk_twice(self):
+        self.found("abc")
+        for name in "abcabc":
+            self.wipe(name)
+            self.start(name, founders("abc"), "--rejoin=" + ",".join(map(clients, "abc")))
+            self.assert_serves("abc")
+        self.kill("a")
+        self.start("a", founders("abc"))
+        self.assert_serves("abc")
+
+    def test_a_sole_founder_without_its_disk_does_not_split_the_cluster(self):
+        self.found("a")
+        for names in ("ab", "abc"):
+            self.start(names[-1], f"--join={clients('a')}")
+            self.assert_serves(names)
+        self.kill("a")
+        self.start("a", founders("a"))
+        self.assert_serves("abc")
+        self.wipe("a")
+        self.assertEqual(self.start("a", founders("a")).wait(TIMEOUT), LOST_DATA)
+        self.wipe("a")
+        self.start("a", founders("a"), f"--rejoin={clients('b')}")
+        self.assert_serves("abc")
+
+    def test_removed_nodes_stop_even_if_they_were_down(self):
+        self.found("abc")
+        self.kill("c")
+        post("a", "cluster/member/remove", {"ID": members("a")["c"]["ID"]})
+        self.assertEqual(self.start("c", founders("abc")).wait(TIMEOUT), 0)
+        post("a", "cluster/member/remove", {"ID": members("a")["b"]["ID"]})
+        self.assertEqual(self.nodes["b"].wait(TIMEOUT), 0)
+        self.assert_serves("a")
+
+    def test_a_member_that_never_started_does_not_replace_the_last_voter(self):
+        self.found("a")
+        post("a", "cluster/member/add", {"peerURLs": [peers("b")]})
+        with self.assertRaises(urllib.error.HTTPError) as refusal:
+            post("a", "cluster/member/remove", {"ID": members("a")["a"]["ID"]})
+        self.assertIn(b"not enough started members", refusal.exception.read())
+
+    def test_a_failed_join_leaves_the_log_in_place(self):
+        self.found("a")
+        self.kill("a")
+        self.assertNotEqual(self.start("a", f"--join={clients('b')}").wait(TIMEOUT), 0)
+        self.start("a", founders("a"))
+        self.assert_serves("a")
+
+    def test_a_backup_from_a_node_without_a_leader_can_be_restored(self):
+        self.found("ab")
+        self.wipe("b")
+        with open(f"{self.folder}/backup", "wb") as backup:
+            for line in post("a", "maintenance/snapshot", {}).splitlines():
+                backup.write(base64.b64decode(json.loads(line)["result"]["blob"]))
+        self.wipe("a")
+        flags = [founders("abc"), "--initial-cluster-token=second"]
+        for name in "abc":
+            command = [SYNOD, "restore", "backup", f"--name={name}", f"--data-dir={name}", *flags]
+            subprocess.run(command, cwd=self.folder, check=True, stdout=subprocess.DEVNULL)
+            self.start(name, *flags)
+        self.assert_serves("abc")
+
+
+if __name__ == "__main__":
+    unittest.main()
