@@ -24,8 +24,9 @@
 //! | [`oral_messages`] | n > 3m | synchronous | m+1 | (n-1) + (n-1)(n-2) + …, m+1 terms |
 //! | [`signed_messages`] | n > m | synchronous, with signatures | m+1 | (n-1)² |
 
-use model::{NodeId, named};
+use model::{Event, NodeId, Process, Transition, named};
 
+use crate::consensus::Propose;
 pub use crate::rounds::{RoundEnds, Rounds};
 
 pub mod oral_messages;
@@ -49,4 +50,16 @@ named! {
 impl Order {
     /// The number of different orders.
     const COUNT: usize = 2;
+}
+
+/// Returns whether general `me` accepts an order only as the commander, and only before the first
+/// round.
+fn only_commander_orders<P>(step: &Transition<P>, me: NodeId) -> bool
+where
+    P: Process<Request = Propose<Order>, Timer = RoundEnds>,
+{
+    let order = || Event::Request(Propose(Order::Attack));
+    step.event != Event::Start
+        || (step.then(order()).is_ignored() != (me == COMMANDER)
+            && step.then(Event::Timer(RoundEnds)).then(order()).is_ignored())
 }

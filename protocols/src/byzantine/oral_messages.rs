@@ -43,7 +43,7 @@ use core::time::Duration;
 use model::{Event, Invariant, Mark, Never, NodeId, NodeSet, Out, Process, Protocol, Rule, named};
 use serde::{Deserialize, Serialize};
 
-use super::{COMMANDER, Order, RoundEnds, Rounds};
+use super::{COMMANDER, Order, RoundEnds, Rounds, only_commander_orders};
 use crate::consensus::{Decide, Propose};
 
 /// An order with the generals who have relayed it: first the commander, last the sender.
@@ -199,12 +199,7 @@ impl Protocol for OralMessages {
     const RULES: &'static [Rule<Self>] = &[
         Rule {
             name: "only the commander gives an order, before the first round",
-            holds: |step| {
-                let order = || Event::Request(Propose(Order::Attack));
-                step.event != Event::Start
-                    || (step.then(order()).is_ignored() != (step.after.me == COMMANDER)
-                        && step.then(Event::Timer(RoundEnds)).then(order()).is_ignored())
-            },
+            holds: |step| only_commander_orders(step, step.after.me),
         },
         Rule {
             name: "round k relays paths of k generals to those who are not on them",

@@ -43,7 +43,7 @@ use model::{
 use serde::{Deserialize, Serialize};
 
 use super::signature::{PublicKey, Signature, SigningKey};
-use super::{COMMANDER, Order, RoundEnds, Rounds};
+use super::{COMMANDER, Order, RoundEnds, Rounds, only_commander_orders};
 use crate::consensus::{Decide, Propose};
 
 /// An order with its signatures, in the order in which they were added.
@@ -198,12 +198,7 @@ impl Protocol for SignedMessages {
     const RULES: &'static [Rule<Self>] = &[
         Rule {
             name: "only the commander gives an order, before the first round",
-            holds: |step| {
-                let order = || Event::Request(Propose(Order::Attack));
-                step.event != Event::Start
-                    || (step.then(order()).is_ignored() != (step.after.me == COMMANDER)
-                        && step.then(Event::Timer(RoundEnds)).then(order()).is_ignored())
-            },
+            holds: |step| only_commander_orders(step, step.after.me),
         },
         Rule {
             name: "a general sends an order once, to those who have not signed it",
