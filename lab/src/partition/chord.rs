@@ -27,7 +27,7 @@ parameters! {
         /// The places of the first nodes; those of all others are hashes.
         places: Vec<u64> = Vec::new() => [vec![0, 2, 65_535, 32_768, 1, 3]],
         /// How many nodes are members from the beginning, and never leave.
-        base: usize = 4 => [2, 3],
+        base: usize = 4 => [1, 2, 3],
         /// The length of a successor list.
         successors: usize = 3,
         /// The time from one stabilization to the next.

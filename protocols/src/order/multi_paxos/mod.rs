@@ -226,7 +226,7 @@ impl<V: Value> Process for MultiPaxos<V> {
     }
 
     fn message(&mut self, from: NodeId, message: Message<V>, out: &mut Out<Self>) {
-        if !self.setup.members.contains(from) || self.ignores_scout(&message) {
+        if !self.setup.members.contains(from) {
             return;
         }
         let accepts_lower = self.is_mutant(Mutant::AcceptLowerBallot);
@@ -238,6 +238,9 @@ impl<V: Value> Process for MultiPaxos<V> {
             return self.preempt(from, &message, out);
         }
         match message {
+            // The node has entered the ballot all the same, so its own next scout is higher.
+            // Otherwise a node that cannot lead would preempt one scout after the other.
+            Message::P1a { decided, .. } if self.lacks_too_much(decided) => {}
             Message::P1a { decided, .. } => self.promise(from, decided, out),
             Message::P1b { accepted, .. } => self.count_promise(from, accepted, out),
             Message::P2a { .. } => self.accept(from, message, out),

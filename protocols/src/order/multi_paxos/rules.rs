@@ -50,13 +50,15 @@ fn adopts_highest<V: Value>(step: &Step<V>) -> bool {
         })
 }
 
-/// The report must be complete, and fit into a message.
+/// The report must be complete, and fit into a message. The ballot counts even without a report.
 fn answers_scouts<V: Value>(step: &Step<V>) -> bool {
     let node = step.before;
-    let Some((_, &Message::P1a { decided, .. })) = step.received() else { return true };
+    let Some((_, &Message::P1a { ballot, decided })) = step.received() else { return true };
     let report = node.accepted.iter().filter(|(slot, _)| **slot > decided);
     let weight: usize = report.map(|(_, pvalue)| node.setup.weight(&pvalue.command)).sum();
-    step.is_ignored() == (decided < node.base || weight > node.setup.report_weight)
+    let can_inform = decided >= node.base && weight <= node.setup.report_weight;
+    let reports = step.sends(|sent| matches!(sent, Message::P1b { .. }));
+    step.after.ballot >= ballot && reports == (can_inform && ballot >= node.ballot)
 }
 
 /// It learns all of those that the leader has decided, up to the first gap.

@@ -45,15 +45,14 @@ impl<V: Value> MultiPaxos<V> {
         }
     }
 
-    /// Returns whether this node ignores a scout because the scout's node lacks too much: commands
-    /// that this one has discarded, or more than one message can carry. That node must catch up
-    /// first. The most advanced node of a majority lacks only undecided commands, so some node can
-    /// always lead.
-    pub(super) fn ignores_scout(&self, message: &Message<V>) -> bool {
-        let Message::P1a { decided, .. } = message else { return false };
+    /// Returns whether a scout gets no report because its node lacks too much: commands that this
+    /// one has discarded, or more than one message can carry. That node must catch up first. The
+    /// most advanced node of a majority lacks only undecided commands, so some node can always
+    /// lead.
+    pub(super) fn lacks_too_much(&self, decided: u64) -> bool {
         let later = self.accepted.range(decided.saturating_add(1)..);
         let weight: usize = later.map(|(_, pvalue)| self.setup.weight(&pvalue.command)).sum();
-        *decided < self.base || weight > self.setup.report_weight
+        decided < self.base || weight > self.setup.report_weight
     }
 
     /// Promises to accept nothing below the ballot (PMMC, Acceptor: `p1a`).

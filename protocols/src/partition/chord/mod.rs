@@ -159,7 +159,7 @@ impl Process for Chord {
             {
                 self.ask_to_join(0, out);
             }
-            message if self.membership == Membership::Joining => self.early.push((from, message)),
+            message if self.must_wait(&message) => self.early.push((from, message)),
             Message::Find { key, asker, purpose, hops, route } => {
                 self.route(key, (asker, purpose), (hops, route), out);
             }
@@ -179,9 +179,6 @@ impl Process for Chord {
             Membership::Joining => {
                 self.silence += 1;
                 if self.silence.is_multiple_of(PATIENCE) {
-                    // The ring soon takes these keys over by a timeout, and their node may join
-                    // again. The message would then take the keys of a member.
-                    self.early.retain(|(_, early)| !matches!(early, Message::Leaving { .. }));
                     self.ask_to_join(self.silence / PATIENCE, out);
                 }
             }
@@ -237,6 +234,14 @@ impl Chord {
     fn has(&self, key: u64) -> bool {
         self.membership == Membership::Member
             && self.settings.ring.is_between(key, self.place(self.predecessor), self.place(self.me))
+    }
+
+    /// Returns whether a message waits until this node has joined. A node that joins again keeps
+    /// only lookups, because its old neighbours still rely on it. Without an answer they would take
+    /// it for crashed, and keys that waited here could be replaced by a timeout meanwhile.
+    fn must_wait(&self, message: &Message) -> bool {
+        self.membership == Membership::Joining
+            && (self.successors.is_empty() || matches!(message, Message::Find { .. }))
     }
 
     fn can_leave(&self) -> bool {
@@ -362,7 +367,7 @@ impl Chord {
     /// Takes the keys of the predecessor, which leaves. If a node has joined between the two, the
     /// keys are for that one.
     fn take_over(&mut self, node: NodeId, predecessor: NodeId, out: &mut Out<Self>) {
-        if self.membership == Membership::Outside {
+        if self.membership != Membership::Member {
             let leaving = Message::Leaving { node, predecessor };
             return self.pass_on(self.successor(), leaving, out);
         }

@@ -50,7 +50,8 @@ fn begins_ideal(step: &Step) -> bool {
     node.has_started && (!base.contains(&node.me) || is_ideal(node, &base))
 }
 
-/// A node handles the messages that arrive while it joins as soon as it is a member.
+/// A node handles the messages that arrive while it joins as soon as it is a member. A former
+/// member delays only lookups.
 fn joins_and_leaves(step: &Step) -> bool {
     let (before, after) = (step.before, &step.after);
     match (&step.event, before.membership) {
@@ -75,7 +76,8 @@ fn joins_and_leaves(step: &Step) -> bool {
             Message::Find { purpose: Purpose::Join, asker, .. } if *asker == before.me => {
                 step.sent().count() == 1
             }
-            _ => after.early.len() > before.early.len(),
+            Message::Find { .. } => after.early.len() > before.early.len(),
+            _ => (after.early.len() > before.early.len()) == before.successors.is_empty(),
         },
         _ => after.membership == before.membership,
     }
@@ -146,7 +148,7 @@ fn keys_are_passed_on(step: &Step) -> bool {
                     false => is_passed != before.has(before.place(node)),
                 }
         }
-        (Some((_, &Message::Leaving { node, predecessor })), Membership::Outside) => {
+        (Some((_, &Message::Leaving { node, predecessor })), _) => {
             before.successor() == before.me
                 || passes(node, predecessor).contains(before.successor())
         }
