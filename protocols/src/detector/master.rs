@@ -203,9 +203,13 @@ impl Protocol for MasterDetector {
             name: "a new master has time to learn of its role",
             holds: |step| {
                 let (before, after) = (step.before, &step.after);
-                before.master() == after.master()
-                    || (after.patience == PATIENCE
-                        && step.sent().count() == after.watched().count())
+                if before.master() == after.master() {
+                    return true;
+                }
+                // The others may notice the change two periods later, and be silent until then.
+                let first = step.then(Event::Timer(Period));
+                first.then(Event::Timer(Period)).after.crashed == after.crashed
+                    && step.sent().count() == after.watched().count()
             },
         },
     ];
