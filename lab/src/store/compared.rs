@@ -25,7 +25,8 @@ const COMPLETE_EVERY: usize = 16;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Compared {
     etcd: Etcd,
-    reference: Reference,
+    /// Rules copy a machine far more often than they change it, so copies share the model.
+    reference: Arc<Reference>,
     /// Every command, with a fingerprint of its reply, the machine and all earlier entries. Equal
     /// fingerprints thus mean that everything before was equal, too.
     applied: Applied,
@@ -34,14 +35,14 @@ pub struct Compared {
 }
 
 /// Commands with fingerprints. Copies of a machine share the commands.
-type Applied = Vec<(Arc<Command>, u64)>;
+type Applied = Arc<Vec<(Arc<Command>, u64)>>;
 
 /// A part of the machine's state. The last one holds the complete state of the naive model, and the
 /// commands.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Part {
     etcd: etcd::Part,
-    reference: Option<(Reference, Applied)>,
+    reference: Option<(Arc<Reference>, Applied)>,
     loses_replies: bool,
 }
 
@@ -120,7 +121,7 @@ impl Machine for Compared {
         let before = self.reference.revision();
         estimates::check(&self.etcd, &self.reference, &command);
         let reply = self.etcd.apply(command.clone(), time);
-        let expected = self.reference.apply(&command, time);
+        let expected = Arc::make_mut(&mut self.reference).apply(&command, time);
         assert!(reply == expected, "{}", difference(&command, before, &reply, &expected));
         estimates::check_reply(&reply);
         let numbers = (self.etcd.revision(), self.etcd.compacted());
@@ -144,7 +145,7 @@ impl Machine for Compared {
             observed::check_parts(&self.etcd, &self.reference);
             observed::check_release(&self.etcd, &self.reference);
         }
-        self.applied.push((Arc::new(command), fingerprint.finish()));
+        Arc::make_mut(&mut self.applied).push((Arc::new(command), fingerprint.finish()));
         reply
     }
 

@@ -29,13 +29,16 @@ pub enum AnyEvent {
 }
 
 impl AnyEvent {
-    /// Returns a hash of the event's variant, without its content.
+    /// Returns a number for the event's variant, without its content.
     pub(super) fn kind<P: ThreadSafe>(&self, is_periodic: impl Fn(&P::Message) -> bool) -> u8 {
         fn hash<T>(class: u8, value: &T) -> u8 {
-            Fingerprint::of(&(class, discriminant(value))) as u8
+            let mut kind = VariantNumber(class * VARIANTS_PER_CLASS);
+            discriminant(value).hash(&mut kind);
+            kind.0
         }
         match self {
-            AnyEvent::Start | AnyEvent::Flush => hash(0, self),
+            AnyEvent::Flush => 0,
+            AnyEvent::Start => 1,
             AnyEvent::Request(request) => hash(1, request.expect::<P::Request>()),
             AnyEvent::Message(_, message) => {
                 let message = message.expect::<P::Message>();
@@ -56,6 +59,28 @@ impl AnyEvent {
             AnyEvent::Timer(timer) => Event::Timer(timer.expect::<P::Timer>().clone()),
             AnyEvent::Flush => Event::Flush,
         }
+    }
+}
+
+/// Five classes of events share the 256 kinds.
+const VARIANTS_PER_CLASS: u8 = 51;
+
+/// Adds up the discriminants that it is given. Every event needs one, so a real hash is too slow.
+struct VariantNumber(u8);
+
+impl Hasher for VariantNumber {
+    #[inline]
+    fn write(&mut self, bytes: &[u8]) {
+        self.0 = bytes.iter().fold(self.0, |sum, byte| sum.wrapping_add(*byte));
+    }
+
+    #[inline]
+    fn write_isize(&mut self, discriminant: isize) {
+        self.0 = self.0.wrapping_add(discriminant as u8);
+    }
+
+    fn finish(&self) -> u64 {
+        self.0.into()
     }
 }
 

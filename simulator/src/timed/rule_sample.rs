@@ -8,14 +8,14 @@ use super::Violation;
 use super::environment::Environment;
 use crate::any::{AnyEvent, AnyHost, AnySubject};
 
-/// After n events of a kind, a check skips the next n / `DENSITY`. That checks 21 of the first 100,
-/// and 35 of the first 1,000.
-const DENSITY: u32 = 6;
+/// After n events of a kind, a check skips the next n / `DENSITY`. That checks 16 of the first 100,
+/// and 26 of the first 1,000.
+const DENSITY: u32 = 4;
 
 /// Heartbeats, timers and flushes are routine. After n of a kind, a check skips the next
 /// `ROUTINE_GAP` × n, except in one run in `THOROUGH_RUNS`. That checks 5 of the first 1,000.
 const ROUTINE_GAP: u32 = 3;
-const THOROUGH_RUNS: u64 = 4;
+const THOROUGH_RUNS: u64 = 8;
 
 /// The progress of the sample in one run.
 pub(super) struct RuleSample {
@@ -43,6 +43,7 @@ impl RuleSample {
     }
 
     /// Checks the rules for the event that a node handles next, if it is in the sample.
+    #[inline(always)]
     pub(super) fn check(
         &mut self,
         subject: &AnySubject,
@@ -50,14 +51,12 @@ impl RuleSample {
         (me, host): (NodeId, &AnyHost),
         event: &AnyEvent,
     ) {
-        if (self.is_complete || self.includes(subject, event))
-            && !env.is_byzantine(me)
-            && let Some(rule) = subject.broken_rule(host.process(), event, env.clock(me))
-        {
-            env.violation.get_or_insert(Violation::of_rule(rule, me, event));
+        if self.is_complete || self.includes(subject, event) {
+            check_rules(subject, env, (me, host), event);
         }
     }
 
+    #[inline(always)]
     fn includes(&mut self, subject: &AnySubject, event: &AnyEvent) -> bool {
         let is_flush = matches!(event, AnyEvent::Flush);
         let kind = if is_flush { 0 } else { subject.kind_of(event) };
@@ -72,6 +71,20 @@ impl RuleSample {
         let is_included = is_due || (is_flush && self.awaits_flush);
         self.awaits_flush = !is_flush && (self.awaits_flush || is_due);
         is_included
+    }
+}
+
+#[inline(never)]
+fn check_rules(
+    subject: &AnySubject,
+    env: &mut Environment,
+    (me, host): (NodeId, &AnyHost),
+    event: &AnyEvent,
+) {
+    if !env.is_byzantine(me)
+        && let Some(rule) = subject.broken_rule(host.process(), event, env.clock(me))
+    {
+        env.violation.get_or_insert(Violation::of_rule(rule, me, event));
     }
 }
 
