@@ -245,7 +245,7 @@ impl Sim {
         let Some(file) = &self.diagram else {
             return Ok(());
         };
-        let source = match &failure.story {
+        let source = match failure.counterexample() {
             Some(story) => RunSource::Story(story.clone()),
             None => {
                 RunSource::Plan(Box::new(failure.plan.clone()), failure.check_every, MAX_EVENTS)

@@ -9,6 +9,8 @@ use crate::Random;
 pub enum Choices {
     /// Pseudorandom numbers, for runs.
     Seeded(Random),
+    /// Pseudorandom numbers and those returned so far, for a run that a story is to repeat.
+    Recorded(Random, Vec<u32>),
     /// Given numbers, for exhaustive checking: first those of the script, then always 0. The bounds
     /// of all choices are recorded, so that the checker can try every other number.
     Scripted {
@@ -24,6 +26,11 @@ impl Choices {
     pub(crate) fn next(&mut self, bound: u32) -> u32 {
         match self {
             Choices::Seeded(random) => random.below(u64::from(bound)) as u32,
+            Choices::Recorded(random, numbers) => {
+                let number = random.below(u64::from(bound)) as u32;
+                numbers.push(number);
+                number
+            }
             Choices::Scripted { script, bounds } => {
                 bounds.push(bound);
                 script.get(bounds.len() - 1).copied().unwrap_or(0)

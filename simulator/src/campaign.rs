@@ -438,7 +438,7 @@ impl Display for Failure {
         for scheduled in &plan.faults {
             writeln!(f, "  {} {}", model::Moment(scheduled.at), scheduled.fault)?;
         }
-        match &self.story {
+        match self.counterexample() {
             None => self.trace.iter().try_for_each(|line| writeln!(f, "  {line}"))?,
             Some(story) => {
                 let Events { drawn, plan, story: in_story } = self.events;

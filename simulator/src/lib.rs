@@ -13,6 +13,7 @@ mod catch_panic;
 mod corpus;
 pub mod explain;
 mod failures;
+mod liveness_story;
 mod members;
 mod model;
 mod plan;

@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use crate::explain::{self, Explanation};
-use crate::story::Step;
 use crate::timed::{CRASH_TIMEOUT, Conditions, CrashPoint, Fault};
 use crate::{AnySubject, Timing, Violation};
 use model::NodeId;
@@ -11,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::{Plan, ScheduledFault};
 use crate::run::{Options, Outcome, failures, perform, perform_with_notes};
-use crate::story_search::{FoundStory, StoryGoal, count_events};
+use crate::story_search::{StoryGoal, count_events};
 
 /// A failing run after shrinking. It can be saved as JSON and replayed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -37,10 +36,11 @@ pub struct Failure {
     /// The number of runs that shrinking made.
     pub shrink_runs: u64,
     /// The shortest story found that shows the same violation. There is none if the model is
-    /// synchronous or a node is Byzantine.
+    /// synchronous or a node is Byzantine. If liveness is violated, it is the run up to where
+    /// progress stops, also in a synchronous model.
     #[serde(default)]
     pub story: Option<String>,
-    /// The explanation of the violation: of the story if there is one, otherwise of the run.
+    /// The explanation of the violation: of the story if that shows it, otherwise of the run.
     #[serde(default)]
     pub explanation: Option<Explanation>,
     /// The last events of the run, up to the violation, as lines.
@@ -91,6 +91,11 @@ impl Failure {
             trace: Vec::new(),
             violation,
         }
+    }
+
+    /// Returns the story if it shows the violation itself, which no story does for liveness.
+    pub fn counterexample(&self) -> Option<&String> {
+        self.story.as_ref().filter(|_| !matches!(self.violation, Violation::Liveness(_)))
     }
 
     /// Returns the failure as JSON.
@@ -164,20 +169,19 @@ pub fn shrink(
     let subject_now = &resized.as_ref().unwrap_or(subject).with_parameters(&small.parameters);
     let (outcome, notes) = perform_with_notes(subject_now, &small, check_every, TRACE_LIMIT, true);
     let violation = outcome.violation.unwrap_or_else(|| violation.clone());
-    let story = match &violation {
-        // A story has no times, so it cannot show that something never happens.
-        Violation::Liveness(_) => None,
-        _ => find_story(subject_now, &small, &violation, &notes.steps, plan.seed, options),
-    };
-    let story_explanation = story.as_ref().map(|story| explain::story(subject_now, &story.text));
     let mut trace = outcome.trace.expect("the run keeps a trace");
-    let explanation = match story_explanation {
-        Some(Ok(Some(explanation))) => explanation,
-        // Either there is no story, or only the client history shows the violation.
-        _ => {
-            let end = notes.standstill.as_ref();
-            explain::run(subject_now, &trace, &notes.interface, &violation, end)
-        }
+    let end = notes.standstill.as_ref();
+    let explain_run = || explain::run(subject_now, &trace, &notes.interface, &violation, end);
+    let goal = story_goal(subject_now, &small, &violation, plan.seed, options);
+    let (story, explanation) = if let Violation::Liveness(_) = violation {
+        let explanation = explain_run();
+        (goal.and_then(|goal| goal.transcribe(&small, &notes, &explanation)), explanation)
+    } else {
+        let story = goal.and_then(|goal| goal.find(&small, &notes.steps));
+        // The story explains nothing if only the client history shows the violation.
+        let explanation =
+            story.as_ref().and_then(|it| explain::story(subject_now, &it.text).ok()?);
+        (story, explanation.unwrap_or_else(explain_run))
     };
     if let Violation::Liveness(_) = violation {
         explain::cut_repetition(&mut trace);
@@ -203,29 +207,29 @@ pub fn shrink(
     }
 }
 
-/// Returns the story of the small run, if its model permits one.
-fn find_story(
-    subject: &AnySubject,
+/// Returns what the story of the small run must show, if its model permits a story.
+fn story_goal<'a>(
+    subject: &'a AnySubject,
     plan: &Plan,
-    wanted: &Violation,
-    steps: &[Step],
+    wanted: &'a Violation,
     seed: u64,
     options: &Options,
-) -> Option<FoundStory> {
+) -> Option<StoryGoal<'a>> {
     let timing = options.model.unwrap_or(subject.model()).timing;
     let has_no_forgeries = plan.byzantine.is_empty() && plan.conditions.corrupt_ppm == 0;
-    if timing == Timing::Synchronous || !has_no_forgeries || options.shrink_millis == 0 {
+    // The story of a run without progress delays no step.
+    let keeps_timing = timing != Timing::Synchronous || matches!(wanted, Violation::Liveness(_));
+    if !keeps_timing || !has_no_forgeries || options.shrink_millis == 0 {
         return None;
     }
-    let goal = StoryGoal {
+    Some(StoryGoal {
         subject,
         wanted,
         seed,
         failures: failures(subject, options),
         runs_limit: options.shrink_runs.saturating_mul(STORIES_PER_RUN),
         deadline: Instant::now() + Duration::from_millis(options.shrink_millis),
-    };
-    goal.find(plan, steps)
+    })
 }
 
 struct Shrinking<'a> {

@@ -81,11 +81,10 @@ impl StoryGoal<'_> {
         self.write(plan, &search, &story)
     }
 
-    /// Returns the story as text, if replaying the text shows the same violation.
-    fn write(&self, plan: &Plan, search: &Search<'_, '_>, story: &[Step]) -> Option<FoundStory> {
+    /// Returns the text of a story with these steps.
+    pub(crate) fn text(&self, plan: &Plan, auto_flush: bool, story: &[Step]) -> String {
         let (subject, nodes) = (self.subject.name().to_string(), self.subject.nodes());
-        let header =
-            StoryHeader { subject, nodes, auto_flush: search.auto_flush, variant: Vec::new() };
+        let header = StoryHeader { subject, nodes, auto_flush, variant: Vec::new() };
         let comment = format!("Found by seed {}: {}", self.seed, self.wanted);
         let mut text = story::text(&header, &comment, story);
         let drawn = self.drawn_requests(plan, story);
@@ -95,6 +94,12 @@ impl StoryGoal<'_> {
             let counts: Vec<String> = drawn.iter().map(u64::to_string).collect();
             text.insert_str(end, &format!("draw {} {}\n", plan.seed, counts.join(" ")));
         }
+        text
+    }
+
+    /// Returns the story as text, if replaying the text shows the same violation.
+    fn write(&self, plan: &Plan, search: &Search<'_, '_>, story: &[Step]) -> Option<FoundStory> {
+        let mut text = self.text(plan, search.auto_flush, story);
         let (stage, _) = story::perform(self.subject, &text).ok()?;
         if !self.shows(&stage) {
             return None;
@@ -252,7 +257,7 @@ impl Search<'_, '_> {
 }
 
 /// Returns whether two messages or two timers have the same name.
-fn have_same_name(first: &str, second: &str) -> bool {
+pub(crate) fn have_same_name(first: &str, second: &str) -> bool {
     let name = |text: &str| text.split([' ', '(']).next().map(str::to_string);
     name(first) == name(second)
 }

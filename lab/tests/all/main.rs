@@ -12,6 +12,7 @@ mod explore;
 mod extremes;
 mod flp;
 mod link;
+mod liveness_stories;
 mod paxos;
 mod phase_king;
 mod pinned;

@@ -13,7 +13,7 @@ use crate::any::{
     AnyEvent, AnyHost, AnyInterfaceEvent, AnyMonitor, AnyProcess, AnySubject, AnyTimer, AnyValue,
 };
 use crate::catch_panic::catch_panic;
-use crate::timed::Violation;
+use crate::timed::{Violation, choices_of};
 use crate::trace::{Clock, EventKind, Recorder, Trace};
 
 /// The maximum number of steps that `settle` takes: far more than any story should print.
@@ -66,6 +66,8 @@ struct Node {
     /// `None` while it is down.
     host: Option<AnyHost>,
     hardware: Hardware,
+    /// The source of its choices, unless the steps set them.
+    choices: Option<Choices>,
 }
 
 impl<'a> Stage<'a> {
@@ -73,6 +75,7 @@ impl<'a> Stage<'a> {
     fn empty(subject: &'a AnySubject, auto_flush: bool, is_traced: bool) -> Self {
         let new_node = |node| Node {
             host: None,
+            choices: None,
             hardware: Hardware {
                 disk: subject.process(node),
                 frames: VecDeque::new(),
@@ -154,6 +157,23 @@ impl<'a> Stage<'a> {
         }
         self.perform(|stage| stage.take_step(step))?;
         Ok(std::mem::take(&mut self.network.lines))
+    }
+
+    /// Lets the nodes make the random choices of the simulated run with this seed.
+    pub(crate) fn draw_choices(&mut self, seed: u64) {
+        for (node, state) in NodeId::first(self.nodes.len()).zip(&mut self.nodes) {
+            state.choices = Some(Choices::Recorded(choices_of(seed, node), Vec::new()));
+        }
+    }
+
+    /// Returns the step that sets the choices which the last step has drawn, if it has drawn any.
+    pub(crate) fn take_choices(&mut self) -> Option<Step> {
+        self.nodes.iter_mut().find_map(|state| match &mut state.choices {
+            Some(Choices::Recorded(_, numbers)) if !numbers.is_empty() => {
+                Some(Step::Choose { answers: std::mem::take(numbers) })
+            }
+            _ => None,
+        })
     }
 
     /// Returns the trace so far, with the states of the nodes and the narration.
@@ -470,12 +490,16 @@ impl<'a> Stage<'a> {
         self.check_up(node)?;
         let script = std::mem::take(&mut self.answers);
         let state = &mut self.nodes[node.index()];
-        let Node { host: Some(host), hardware } = state else { return Ok(()) };
+        let Node { host: Some(host), hardware, choices } = state else { return Ok(()) };
         host.set_now(self.network.clocks[node.index()]);
-        *host.choices() = Choices::Scripted { script, bounds: Vec::new() };
+        *host.choices() =
+            choices.clone().unwrap_or(Choices::Scripted { script, bounds: Vec::new() });
         let mut driver =
             StageDriver { subject: self.subject, me: node, hardware, network: &mut self.network };
         run(host, &mut driver);
+        if let Some(choices) = choices {
+            choices.clone_from(host.choices());
+        }
         Ok(())
     }
 }

@@ -53,11 +53,15 @@ pub(super) struct Environment {
     pub(super) rest: Option<Rest>,
 }
 
-/// The events of a run as steps of a story, without times and without messages that never arrived.
+/// The events of a run as steps of a story.
 #[derive(Clone, Debug, Default)]
 pub struct Notes {
     /// The steps of a story that leads to the same end.
     pub steps: Vec<Step>,
+    /// The time of each step, in nanoseconds.
+    pub times: Vec<u64>,
+    /// The steps in which the network drops a message, with their times. They are not in `steps`.
+    pub losses: Vec<(u64, Step)>,
     /// The events at the interface between clients and nodes, each with its time in nanoseconds.
     pub interface: Vec<(u64, AnyInterfaceEvent)>,
     /// The state in which a run that violates liveness ends.
@@ -148,7 +152,7 @@ impl Environment {
             let message = message.clone();
             self.schedule_arrival(at, InFlight { from, to, number, message, is_lost: false });
         }
-        let Some(at) = arrivals.first else { return };
+        let Some(at) = arrivals.first else { return self.note_loss(from, to, message) };
         let packet = InFlight { from, to, number, message, is_lost: false };
         let Some(hold) = hold else {
             return self.schedule_arrival(at, packet);
@@ -283,6 +287,14 @@ impl Environment {
     pub(super) fn note_step(&mut self, step: impl FnOnce() -> Step) {
         if let Some(notes) = &mut self.notes {
             notes.steps.push(step());
+            notes.times.push(self.now);
+        }
+    }
+
+    /// Adds a lost message to the notes, if notes are taken.
+    pub(super) fn note_loss(&mut self, from: NodeId, to: NodeId, message: AnyValue) {
+        if let Some(notes) = &mut self.notes {
+            notes.losses.push((self.now, Step::Drop { from, to, message }));
         }
     }
 

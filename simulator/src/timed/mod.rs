@@ -119,7 +119,7 @@ impl<'a> Simulation<'a> {
         for node in NodeId::first(subject.nodes()) {
             let disk = subject.process(node);
             let hardware = Hardware::new(node, disk, seed);
-            let choices = Choices::Seeded(Random::child(seed, &format!("choices {node}")));
+            let choices = Choices::Seeded(choices_of(seed, node));
             simulation.nodes.push(Node { host: None, choices, hardware });
             simulation.start(node.index());
         }
@@ -374,6 +374,7 @@ impl<'a> Simulation<'a> {
                     self.env.fault_counts.partition_losses += u64::from(is_partitioned && !is_lost);
                     let lost = EventKind::Lost { message: number };
                     self.env.record_event(Some(to), lost, format_args!("{message}"));
+                    self.env.note_loss(from, to, message);
                 } else {
                     self.arrive(to.index(), Input::Message(from, number, message));
                 }
@@ -411,6 +412,11 @@ impl<'a> Simulation<'a> {
             self.env.violation = Some(Violation::Invariant(name.to_string(), why));
         }
     }
+}
+
+/// Returns the source of a node's random choices in the run with this seed.
+pub(crate) fn choices_of(seed: u64, node: NodeId) -> Random {
+    Random::child(seed, &format!("choices {node}"))
 }
 
 impl Node {

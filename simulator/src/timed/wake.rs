@@ -195,6 +195,7 @@ impl Simulation<'_> {
                 }
                 if let Some(notes) = self.env.notes.as_mut().filter(|_| !has_effects) {
                     notes.steps.pop();
+                    notes.times.pop();
                 }
                 // A flush does not count as an event, but an endless series of flushes must reach
                 // the limit.

@@ -207,7 +207,7 @@ impl<'m> Execution<'m> {
         match std::mem::replace(running.host.choices(), Choices::Seeded(Random::new(0))) {
             Choices::Scripted { bounds, .. } => bounds,
             // After a panic inside a child layer, its choices are not known any more.
-            Choices::Seeded(_) => Vec::new(),
+            Choices::Seeded(_) | Choices::Recorded(..) => Vec::new(),
         }
     }
 

@@ -256,7 +256,7 @@ impl<'a, S: Subject> Naive<'a, S> {
         state.sort_flight();
         let alternatives = match out.choices() {
             Choices::Scripted { bounds, .. } => bounds.clone(),
-            Choices::Seeded(_) => unreachable!("a script was given"),
+            Choices::Seeded(_) | Choices::Recorded(..) => unreachable!("a script was given"),
         };
         (state, alternatives)
     }
