@@ -12,7 +12,7 @@ pub mod watched;
 pub use directory::{Directory, Member, MemberChange, MemberError};
 pub use machine::Machine;
 pub use replica::{
-    COMMANDS_AT_ONCE, Checkpoint, Command, FORWARD_WEIGHT, Indication, Introductions, KEPT_WEIGHT,
-    Limits, MAX_OPEN_BATCHES, Message, Operation, Origin, RETRY_INTERVAL, Record, Replica,
-    ReplicaMutant, Request, StatePart, Timer, Work,
+    COMMANDS_AT_ONCE, Checkpoint, Command, FORWARD_WEIGHT, ITEMS_AT_ONCE, Indication,
+    Introductions, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES, Message, Operation, Origin,
+    RETRY_INTERVAL, Record, Replica, ReplicaMutant, Request, StatePart, Timer, Work,
 };

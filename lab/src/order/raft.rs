@@ -6,8 +6,8 @@ use checker::{Bounds, Flushing};
 use model::order::{Order, Request};
 use model::{NodeId, NodeSet, Process, Random, Value};
 use protocols::order::raft::{
-    APPEND_WEIGHT, Leases, MAX_IN_FLIGHT, MAX_SILENT_HEARTBEATS, MAX_UNCOMMITTED, Raft, Record,
-    Setup,
+    APPEND_WEIGHT, Leases, MAX_IN_FLIGHT, MAX_LAG, MAX_SILENT_HEARTBEATS, MAX_UNCOMMITTED, Raft,
+    Record, Setup,
 };
 use simulator::rename::Symmetry;
 use simulator::{Clocks, SystemModel};
@@ -60,6 +60,8 @@ parameters! {
         saves_commit: bool = false => [true],
         /// The term that all nodes have reached before the run, as after many elections.
         first_term: u64 = 0 => [1 << 40],
+        /// How many entries a learner may lack when it becomes a voter.
+        learner_lag: u64 = MAX_LAG => [0, 2],
     }
 }
 
@@ -76,6 +78,7 @@ impl Limits {
             max_silent_heartbeats: self.silent_heartbeats,
             max_uncommitted: self.uncommitted,
             append_weight: self.append_weight,
+            max_lag: self.learner_lag,
             election_timeout: self.election_timeout..self.election_timeout * 2,
             heartbeat_interval: self.heartbeat_interval,
             has_pre_vote: self.pre_vote || self.leases,

@@ -24,11 +24,11 @@ use protocols::order::raft::{Raft, Setup};
 use simulator::{Faults, SystemModel};
 use store::etcd::{
     self, COMPACTED_AT_ONCE, COMPACTED_PER_CHANGE, COMPACTED_PER_WRITE, Etcd, Keys, Put,
-    QUICK_VERSIONS, Query, Range, Steps,
+    QUICK_VERSIONS, Query, Range, ScanSteps, Steps,
 };
 use store::{
-    COMMANDS_AT_ONCE, Command, FORWARD_WEIGHT, Indication, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES,
-    Machine, Operation, RETRY_INTERVAL, Replica, ReplicaMutant, Request,
+    COMMANDS_AT_ONCE, Command, FORWARD_WEIGHT, ITEMS_AT_ONCE, Indication, KEPT_WEIGHT, Limits,
+    MAX_OPEN_BATCHES, Machine, Operation, RETRY_INTERVAL, Replica, ReplicaMutant, Request,
 };
 
 use crate::card::Card;
@@ -129,6 +129,12 @@ parameters! {
         kept_weight: usize = 500 => [1, 3_000, KEPT_WEIGHT],
         /// How many commands a node executes before it handles messages again.
         commands_at_once: usize = COMMANDS_AT_ONCE => [1, 3],
+        /// How many items a batch of reads visits before the other reads wait.
+        items_at_once: usize = ITEMS_AT_ONCE => [1, 2],
+        /// How many keys a delete collects before it deletes them.
+        deleted_at_once: usize = ScanSteps::default().deleted_at_once => [1, 2],
+        /// How many versions of a key a range skips before it searches for the next.
+        skipped_versions: usize = ScanSteps::default().skipped_versions => [1, 2],
         /// Whether nodes introduce themselves, so that one that has lost its disk is noticed.
         introductions: bool = true,
         /// A deliberate bug in the replica.
@@ -165,7 +171,7 @@ impl Exhibit for Store {
             ("vote-for-old-log", 40),
             ("commit-old-term", 340),
             ("accept-stale-term", 40),
-            ("skip-base", 100),
+            ("skip-base", 1000),
             ("keep-conflict", 20),
             ("commit-beyond-match", 180),
             ("count-learners", 0),
@@ -234,12 +240,17 @@ impl StoreLimits {
             forward_weight: self.forward_weight,
             kept_weight: self.kept_weight,
             commands_at_once: self.commands_at_once,
+            items_at_once: self.items_at_once.max(1),
         };
         let machine = Etcd::with_steps(Steps {
             at_once: self.compacted_at_once,
             per_write: self.compacted_per_write,
             per_change: self.compacted_per_change,
             quick_versions: self.quick_versions,
+            scans: ScanSteps {
+                deleted_at_once: self.deleted_at_once.max(1),
+                skipped_versions: self.skipped_versions,
+            },
         });
         let founders = if self.introductions { NodeSet::first(nodes) } else { NodeSet::EMPTY };
         let mut machine = Compared::from(machine);

@@ -54,7 +54,7 @@ pub use reply::{
 use crate::{Directory, Machine, MemberChange};
 use leases::Lease;
 use store::Store;
-pub use store::{COMPACTED_AT_ONCE, COMPACTED_PER_CHANGE, COMPACTED_PER_WRITE, Steps};
+pub use store::{COMPACTED_AT_ONCE, COMPACTED_PER_CHANGE, COMPACTED_PER_WRITE, ScanSteps, Steps};
 pub use transfer::Part;
 use version::Version;
 

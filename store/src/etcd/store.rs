@@ -48,6 +48,24 @@ pub struct Steps {
     pub per_change: usize,
     /// The number of versions that a quick request may visit; see [`QUICK_VERSIONS`].
     pub quick_versions: usize,
+    /// The steps of scans. They change no result, so a state on disk or in a message lacks them.
+    #[serde(skip)]
+    pub scans: ScanSteps,
+}
+
+/// How much a scan of keys does at a time.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct ScanSteps {
+    /// The number of keys that a delete collects before it deletes them; at least 1.
+    pub deleted_at_once: usize,
+    /// The number of versions of a key that a range skips one by one.
+    pub skipped_versions: usize,
+}
+
+impl Default for ScanSteps {
+    fn default() -> Self {
+        Self { deleted_at_once: DELETED_AT_ONCE, skipped_versions: SKIPPED_VERSIONS }
+    }
 }
 
 impl Default for Steps {
@@ -57,6 +75,7 @@ impl Default for Steps {
             per_write: COMPACTED_PER_WRITE,
             per_change: COMPACTED_PER_CHANGE,
             quick_versions: QUICK_VERSIONS,
+            scans: ScanSteps::default(),
         }
     }
 }
@@ -180,7 +199,7 @@ impl Store {
     /// Returns the version at a revision of every key in the range from `first` on.
     fn latest<'a>(&'a self, keys: &'a Keys, first: &[u8], at: i64) -> Latest<'a> {
         let entries = self.versions.from(Position { name: first, revision: at });
-        Latest { entries, keys, at, last: None }
+        Latest { entries, keys, at, last: None, max_skipped: self.steps.scans.skipped_versions }
     }
 
     /// Refuses leases that do not exist. 0 means no lease.
@@ -253,6 +272,7 @@ struct Latest<'a> {
     at: i64,
     /// The key whose version was returned last.
     last: Option<&'a [u8]>,
+    max_skipped: usize,
 }
 
 impl<'a> Iterator for Latest<'a> {
@@ -268,7 +288,7 @@ impl<'a> Iterator for Latest<'a> {
                 return Some(Version::from(entry));
             }
             skipped += 1;
-            if skipped == SKIPPED_VERSIONS {
+            if skipped == self.max_skipped {
                 // Revision 0 is after all versions of the key.
                 let revision = if is_older { 0 } else { self.at };
                 self.entries.seek(Position { name: entry.name, revision });
@@ -329,16 +349,17 @@ impl Write<'_> {
     pub fn delete(&mut self, delete: &DeleteRange) -> DeleteRangeReply {
         let (mut deleted, mut prev_kvs) = (0, Vec::new());
         let mut first = delete.keys.first().clone();
+        let at_once = self.store.steps.scans.deleted_at_once;
         loop {
             let latest = self.store.latest(&delete.keys, &first, i64::MAX);
-            let live = latest.filter(Version::is_live).take(DELETED_AT_ONCE);
+            let live = latest.filter(Version::is_live).take(at_once);
             let found: Vec<_> = live.map(Version::to_kv).collect();
             for kv in &found {
                 self.move_key(&kv.key, kv.lease, 0);
                 self.insert_tombstone(kv.key.clone());
             }
             deleted += found.len() as i64;
-            let next = found.last().filter(|_| found.len() == DELETED_AT_ONCE);
+            let next = found.last().filter(|_| found.len() == at_once);
             let next = next.map(|kv| kv.key.clone());
             if delete.prev_kv {
                 prev_kvs.extend(found);
@@ -353,8 +374,9 @@ impl Write<'_> {
 
     /// Deletes a lease with its keys.
     pub fn revoke(&mut self, lease: Lease) {
+        let at_once = self.store.steps.scans.deleted_at_once;
         loop {
-            let keys: Vec<_> = self.store.leases.keys(lease.id).take(DELETED_AT_ONCE).collect();
+            let keys: Vec<_> = self.store.leases.keys(lease.id).take(at_once).collect();
             if keys.is_empty() {
                 return self.store.leases.remove(lease);
             }

@@ -31,7 +31,7 @@ pub(super) const COMMANDS_PER_WORK: usize = 16 * COMMANDS_AT_ONCE;
 
 /// The number of items that one batch of quick reads may visit before the others count as long.
 /// Each takes about 100 ns and 100 bytes, so these take 3 ms and 3 MB.
-const ITEMS_AT_ONCE: usize = 32 << 10;
+pub const ITEMS_AT_ONCE: usize = 32 << 10;
 
 /// The state after the commands up to a slot.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -265,7 +265,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     pub(super) fn reply_to_reads(&mut self, reads: Vec<(u64, M::Query)>, out: &mut Out<Self>) {
         let mut items = 0;
         for (id, query) in reads {
-            if items >= ITEMS_AT_ONCE || self.state.machine.is_long_read(&query) {
+            if items >= self.limits.items_at_once || self.state.machine.is_long_read(&query) {
                 self.execution.reads.push_back((id, query));
                 continue;
             }

@@ -27,6 +27,7 @@ mod introduction;
 mod protocol;
 mod rules;
 mod transfer;
+mod trials;
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -38,7 +39,7 @@ use core::time::Duration;
 use model::order::{self, Order};
 use model::{Moment, NodeId, NodeSet, Out, Process};
 
-pub use execution::{COMMANDS_AT_ONCE, Work};
+pub use execution::{COMMANDS_AT_ONCE, ITEMS_AT_ONCE, Work};
 pub use transfer::{Checkpoint, ReplicaMutant, StatePart};
 
 pub use interface::{Command, Indication, Message, Operation, Origin, Record, Request, Timer};
@@ -79,6 +80,8 @@ pub struct Limits {
     pub kept_weight: usize,
     /// The number of commands that are executed at once; see [`COMMANDS_AT_ONCE`].
     pub commands_at_once: usize,
+    /// The number of items that a batch of reads visits at once; see [`ITEMS_AT_ONCE`].
+    pub items_at_once: usize,
 }
 
 impl Default for Limits {
@@ -89,6 +92,7 @@ impl Default for Limits {
             forward_weight: FORWARD_WEIGHT,
             kept_weight: KEPT_WEIGHT,
             commands_at_once: COMMANDS_AT_ONCE,
+            items_at_once: ITEMS_AT_ONCE,
         }
     }
 }

@@ -3,8 +3,9 @@
 use alloc::vec::Vec;
 
 use model::order::{self, Order};
-use model::{Choices, Effect, Event, Moment, NodeSet, Out, Random, Rule, Transition};
+use model::{Effect, Event, Moment, NodeSet, Rule, Transition};
 
+use super::trials::scratch;
 use super::{Command, Indication, Message, Operation, Origin, Record, Replica, Request, Timer};
 use crate::Machine;
 
@@ -23,16 +24,21 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         Rule { name: "a founder takes part once all welcome it", holds: Self::awaits_welcome },
         Rule { name: "identities and parts wait for the disk", holds: Self::names_are_durable },
         Rule { name: "a state moves part by part", holds: Self::transfers_in_order },
+        Rule { name: "recovery executes the committed commands", holds: Self::recovery_executes },
+        Rule { name: "a refused founder stays out", holds: Self::refusal_is_final },
+        Rule { name: "a node that joins waits for a state", holds: Self::joiner_awaits_state },
+        Rule { name: "many reads wait for other events", holds: Self::reads_are_paced },
+        Rule { name: "a state can replace commands", holds: Self::state_replaces_commands },
     ];
 
     /// The server lets other threads execute commands while the replica handles events. The
     /// simulator has no threads, so this rule repeats the step while such work is under way.
-    fn threads_agree(step: &Transition<Self>) -> bool {
+    pub(super) fn threads_agree(step: &Transition<Self>) -> bool {
         let before = step.before;
         if !before.execution.is_busy() || matches!(step.event, Event::Request(_)) {
             return true;
         }
-        let mut out = Out::new(Choices::Seeded(Random::new(0)));
+        let mut out = scratch();
         let mut lender = before.clone();
         let lent: Vec<_> = core::iter::from_fn(|| lender.take_work(true)).collect();
         let Transition { after: mut threaded, mut effects, .. } =
@@ -75,12 +81,13 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         let (work, limit) = (&after.execution, before.limits.commands_at_once);
         let has_more = !work.commands.is_empty() || !work.reads.is_empty();
         // Only the first command of a step may take long.
-        let mut state = before.state.clone();
-        let is_quick = before.execution.commands.iter().take(count).enumerate().all(|(i, next)| {
-            let is_quick = next.as_ref().is_none_or(|next| !state.machine.is_long(&next.body));
-            state.execute(next.clone());
-            i == 0 || is_quick
-        });
+        let (mut state, commands) = (None, &before.execution.commands);
+        let is_quick =
+            commands.iter().zip(commands.iter().take(count).skip(1)).all(|(last, next)| {
+                let state = state.get_or_insert_with(|| before.state.clone());
+                state.execute(last.clone());
+                next.as_ref().is_none_or(|next| !state.machine.is_long(&next.body))
+            });
         is_quick
             && after.counts_weight_since(before)
             && count <= limit
@@ -91,7 +98,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// A node has its state once it has executed all that it knows to be committed. From then on,
     /// it answers quick local reads at once.
-    fn reads_wait(step: &Transition<Self>) -> bool {
+    pub(super) fn reads_wait(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
         if let Event::Request(Request::Execute { operation: Operation::LocalRead(query), .. }) =
             &step.event
@@ -174,7 +181,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// A replica keeps a request until it responds or the client gives up. The result of an update
     /// is unknown only if a received state may include it.
-    fn requests_are_answered(step: &Transition<Self>) -> bool {
+    pub(super) fn requests_are_answered(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
         let first = match step.event {
             Event::Request(Request::Forget { before }) => before,
@@ -240,7 +247,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     }
 
     /// Until then it ignores the order's messages. It reports a refusal once, and then stays out.
-    fn awaits_welcome(step: &Transition<Self>) -> bool {
+    pub(super) fn awaits_welcome(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
         let (own, progress) = (&before.introductions, &after.introducing);
         let is_waiting = !own.is_welcome && !before.introducing.is_refused;
@@ -258,7 +265,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         is_handled
             && after.introductions.is_welcome == (own.is_welcome || has_all)
             && after.introductions.identity != 0
-            && (after.introductions != *own) == step.effects.contains(&record)
+            && usize::from(after.introductions != *own)
+                == step.effects.iter().filter(|effect| **effect == record).count()
     }
 
     fn names_are_durable(step: &Transition<Self>) -> bool {
@@ -273,22 +281,30 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// A node fetches only a state that it lacks, and accepts only the next part. The sender serves
     /// only the state that it has offered, and keeps it while it is in use.
-    fn transfers_in_order(step: &Transition<Self>) -> bool {
+    pub(super) fn transfers_in_order(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
         let place = |node: &Self| node.incoming.as_ref().map(|to| (to.slot, to.next.clone()));
         let offer = |node: &Self| node.offered.as_ref().map(|it| (it.state.slot, it.is_in_use));
         let fetches = step.sends(|message| matches!(message, Message::FetchState { .. }));
         match &step.event {
             _ if !before.introductions.is_welcome => true,
+            _ if place(after).is_some_and(|(slot, _)| slot <= after.delivered()) => false,
             Event::Message(_, Message::Order(_)) if after.delivered() > before.delivered() => {
                 place(after) == place(before).filter(|(slot, _)| *slot > after.delivered())
             }
             Event::Message(_, Message::OfferState { slot }) if *slot <= before.delivered() => {
-                !fetches
+                // The order acknowledges again what it has.
+                let (mut order, mut out) = (before.order.clone(), scratch());
+                if let Some(base) = order.base_at(before.delivered()) {
+                    order.restore(base, &mut out);
+                }
+                !fetches && step.effects.len() == out.drain().count()
             }
             Event::Message(_, Message::OfferState { slot }) => {
                 let begun = place(before).filter(|(begun, _)| begun == slot);
                 place(after) == begun.or(Some((*slot, Default::default())))
+                    // A part may be in flight at one offer. By the next, it is lost.
+                    && (fetches || step.then(step.event.clone()).sent().count() == 1)
             }
             Event::Message(_, Message::State(part)) => {
                 let is_next = place(before) == Some((part.slot, part.from.clone()));
@@ -299,7 +315,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
                 }
             }
             Event::Message(_, Message::FetchState { slot, .. }) => match offer(before) {
-                Some((offered, _)) if offered == *slot => offer(after) == Some((offered, true)),
+                Some((offered, _)) if offered == *slot => {
+                    offer(after) == Some((offered, true))
+                        && after.weight_on_hold() == before.weight_on_hold().or(Some(0))
+                }
                 _ => step.is_ignored(),
             },
             Event::Timer(Timer::Retry) => {
@@ -318,6 +337,17 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         }
     }
 
+    /// A node has executed its log while it read it, so the log was never in memory as a whole.
+    fn recovery_executes(step: &Transition<Self>) -> bool {
+        let node = step.before;
+        step.event != Event::Start || node.order.clone().replay(node.state.slot + 1).is_none()
+    }
+
+    /// Returns the weight of the commands that are kept for a transfer, if one has begun.
+    fn weight_on_hold(&self) -> Option<u64> {
+        self.offered.as_ref()?.held_weight
+    }
+
     /// Returns whether this replica still has a request, or these effects respond to it.
     fn keeps_or_answers(&self, request: u64, effects: &[Effect<Self>]) -> bool {
         use Indication::{Reply, Unknown};
@@ -330,17 +360,20 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// Returns whether the commands executed since an earlier state count towards the kept weight.
     /// While another node fetches a state, nothing is discarded until they outweigh it.
-    fn counts_weight_since(&self, before: &Self) -> bool {
-        let held = |node: &Self| node.offered.as_ref().and_then(|offered| offered.held_weight);
-        if let (Some(offered), Some(held)) = (&self.offered, held(self)) {
-            return held > offered.state.machine.size() || self.kept_from == before.kept_from;
-        }
-        if held(before).is_some() {
-            return true;
-        }
+    pub(super) fn counts_weight_since(&self, before: &Self) -> bool {
         let count = (self.state.slot - before.state.slot) as usize;
         let executed = before.execution.commands.iter().take(count).flatten();
-        let weight = before.kept_weight + executed.map(|it| M::weight(&it.body)).sum::<usize>();
+        let added: usize = executed.map(|it| M::weight(&it.body)).sum();
+        if let Some(earlier) = before.weight_on_hold() {
+            let Some((offered, held)) = self.offered.as_ref().zip(self.weight_on_hold()) else {
+                return true;
+            };
+            let is_held =
+                (self.kept_from, self.kept_weight) == (before.kept_from, before.kept_weight);
+            return held == earlier + added as u64
+                && (added == 0 || is_held == (held <= offered.state.machine.size()));
+        }
+        let weight = before.kept_weight + added;
         match weight < self.limits.kept_weight {
             true => self.kept_weight == weight,
             false => self.kept_from > before.state.slot,

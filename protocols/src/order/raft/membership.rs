@@ -14,10 +14,6 @@ use model::{NodeId, NodeSet, Out, Value};
 
 use super::{Content, Entry, Log, Members, Progress, Raft, Role};
 
-/// The number of entries that a learner may lack when it becomes a voter. It has them within a few
-/// round trips, so it does not delay commits for long.
-const MAX_LAG: u64 = 1_000;
-
 impl<V: Value> Raft<V> {
     /// Changes the log, and reports the members if that changes them.
     pub(super) fn change_log(&mut self, out: &mut Out<Self>, change: impl FnOnce(&mut Log<V>)) {
@@ -77,7 +73,7 @@ impl<V: Value> Raft<V> {
         let can_vote = |node: &NodeId| {
             let progress = leader.members.get(node);
             before.is_voter(*node)
-                || progress.is_some_and(|member| member.has_reached(commit, MAX_LAG))
+                || progress.is_some_and(|member| member.has_reached(commit, self.setup.max_lag))
         };
         let next = match leader.pending_members {
             _ if before.is_joint() => before.without_outgoing(),

@@ -94,6 +94,10 @@ pub const MAX_UNCOMMITTED: u64 = 1 << 17;
 /// bytes, far more than one flush gathers, and takes a tenth of a second at 100 Mbit/s.
 pub const APPEND_WEIGHT: usize = 1 << 20;
 
+/// The number of entries that a learner may lack when it becomes a voter. It has them within a few
+/// round trips, so it does not delay commits for long.
+pub const MAX_LAG: u64 = 1_000;
+
 /// The configuration of a node, which never changes while the node runs.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(bound = "")]
@@ -128,6 +132,8 @@ pub struct Setup<V> {
     pub max_uncommitted: u64,
     /// The weight at which an Append is full; see [`APPEND_WEIGHT`].
     pub append_weight: usize,
+    /// The number of entries that a learner may lack when it becomes a voter; see [`MAX_LAG`].
+    pub max_lag: u64,
     /// The number of delivered entries that stay in the log, if the node itself has a state and
     /// compacts its log (see `compaction.rs`). Usually the layer above does that.
     pub kept_entries: Option<u64>,
@@ -153,6 +159,7 @@ impl<V> fmt::Debug for Setup<V> {
             .field("max_silent_heartbeats", &self.max_silent_heartbeats)
             .field("max_uncommitted", &self.max_uncommitted)
             .field("append_weight", &self.append_weight)
+            .field("max_lag", &self.max_lag)
             .field("kept_entries", &self.kept_entries)
             .field("mutant", &self.mutant)
             .finish_non_exhaustive()
@@ -181,6 +188,7 @@ impl<V> Setup<V> {
             max_silent_heartbeats: MAX_SILENT_HEARTBEATS,
             max_uncommitted: MAX_UNCOMMITTED,
             append_weight: APPEND_WEIGHT,
+            max_lag: MAX_LAG,
             kept_entries: None,
             weight_of: equal_weights(),
             mutant: None,

@@ -280,7 +280,7 @@ fn follower_stores<V: Value>(step: &Step<V>) -> bool {
 }
 
 /// Raft §6. A leader appends members only when the last ones and an entry of its term are
-/// committed. Voters change through a joint configuration, and a new voter has replied before.
+/// committed. Voters change through a joint configuration, and a new voter has caught up.
 fn members_change_safely<V: Value>(step: &Step<V>) -> bool {
     let Some((old, new)) = leaderships(step) else { return true };
     let (node, from, to) = (step.before, step.before.members(), step.after.members());
@@ -300,12 +300,15 @@ fn members_change_safely<V: Value>(step: &Step<V>) -> bool {
         let is_stuck = is_settled && from.is_joint();
         return step.after.log.last() == node.log.last() && !is_dropped && !is_stuck;
     }
-    let has_replied = |id| old.members.get(&id).is_some_and(|member| !member.is_probing);
+    let needed = node.commit.saturating_sub(node.setup.max_lag);
+    let has_caught_up = |id| {
+        old.members.get(&id).is_some_and(|member| !member.is_probing && member.matched >= needed)
+    };
     let outgoing = if from.voters == to.voters { NodeSet::EMPTY } else { from.voters };
     is_settled
         && to.outgoing == outgoing
         && (from.outgoing.is_empty() || from.voters == to.voters)
-        && to.voters.iter().all(|id| from.voters.contains(id) || has_replied(id))
+        && to.voters.iter().all(|id| from.voters.contains(id) || has_caught_up(id))
         && to.voters.intersection(to.learners).is_empty()
 }
 
