@@ -121,6 +121,12 @@ class Operations(unittest.TestCase):
         self.assertEqual(self.nodes["b"].wait(TIMEOUT), 0)
         self.assert_serves("a")
 
+    def test_a_node_may_be_killed_as_soon_as_it_is_removed(self):
+        self.found("ab")
+        post("a", "cluster/member/remove", {"ID": members("a")["b"]["ID"]})
+        self.wipe("b")
+        self.assert_serves("a")
+
     def test_a_member_that_never_started_does_not_replace_the_last_voter(self):
         self.found("a")
         post("a", "cluster/member/add", {"peerURLs": [peers("b")]})

@@ -57,6 +57,11 @@ impl Target {
     /// Returns the node, its cluster and the number of founders, if only one folder is wanted.
     fn single_node(&self) -> Result<Option<(u16, u64, usize)>, Failure> {
         if self.node.is_some() || !self.founders.are_listed() {
+            if let Some(name) = self.founders.given_name().filter(|_| self.node.is_none()) {
+                return Err(Failure::new(format!(
+                    "--name needs the list of founders: add --initial-cluster {name}=PEER_URL"
+                )));
+            }
             let numbers = self.node.zip(self.cluster);
             return Ok(numbers.map(|(node, cluster)| (node, cluster, self.nodes.into())));
         }

@@ -180,7 +180,9 @@ impl Serve {
         if joins_again.is_some() {
             return Err(rejoin::rejoin(&own, &via));
         }
-        served.map_err(|error| match has_lost_data(&error) {
+        // A second cluster may have been restored on purpose, so only an operator can give it up.
+        let is_second = matches!(served, Err(server::Error::FoundedTwice { .. }));
+        served.map_err(|error| match has_lost_data(&error) || is_second {
             true => Failure::damaged(format!("{me}: {error}")),
             false => Failure::new(format!("{me}: {error}")),
         })

@@ -157,6 +157,8 @@ struct RunningCluster<'a> {
     /// The nodes whose processes have exited, and whether they answer: they may have been restarted
     /// elsewhere.
     exited: BTreeMap<u16, bool>,
+    /// The nodes that were removed from the cluster. They count for no majority.
+    removed: BTreeSet<u16>,
     /// Whether the first commands to try were printed.
     has_printed_help: bool,
 }
@@ -173,6 +175,7 @@ impl<'a> RunningCluster<'a> {
             leader: None,
             children: usize::from(up.nodes),
             exited: BTreeMap::new(),
+            removed: BTreeSet::new(),
             has_printed_help: false,
         }
     }
@@ -221,6 +224,10 @@ impl<'a> RunningCluster<'a> {
                 self.print_nodes_once();
             }
             Some("leader") => self.update_leader(node, &event),
+            Some("removed") => {
+                self.removed.insert(node);
+                self.update_leader(node, &event);
+            }
             _ => {}
         }
         let is_important = matches!(event["level"].as_str(), Some("warn" | "error"));
@@ -259,7 +266,7 @@ impl<'a> RunningCluster<'a> {
             (Some(term), Some(leader)) => self.leaders.insert(node, (term, leader)),
             _ => self.leaders.remove(&node),
         };
-        let majority = usize::from(self.up.nodes) / 2 + 1;
+        let majority = self.members() / 2 + 1;
         let agreed = self.leaders.values().find(|leader| {
             self.leaders.values().filter(|other| other == leader).count() >= majority
         });
@@ -271,7 +278,8 @@ impl<'a> RunningCluster<'a> {
         self.report(event, &format!("n{leader} leads term {term}."));
         if !self.has_printed_help && !self.up.json {
             self.has_printed_help = true;
-            let clients = self.up.clients(0);
+            let first = (0..self.up.nodes).find(|node| !self.removed.contains(node));
+            let clients = self.up.clients(first.unwrap_or(0));
             let (scheme, endpoints) = match self.up.tls.is_some() {
                 true => ("https", format!("https://{clients} --insecure-skip-tls-verify")),
                 false => ("http", clients.to_string()),
@@ -289,7 +297,7 @@ impl<'a> RunningCluster<'a> {
 
     /// Returns how many nodes run, in words.
     fn describe_running(&self) -> String {
-        let (running, nodes) = (self.running(), usize::from(self.up.nodes));
+        let (running, nodes) = (self.running(), self.members());
         let majority = nodes / 2 + 1;
         match running >= majority {
             true => format!("{running} of {nodes} nodes run."),
@@ -298,6 +306,10 @@ impl<'a> RunningCluster<'a> {
                  cluster serves no writes and no linearizable reads."
             ),
         }
+    }
+
+    fn members(&self) -> usize {
+        usize::from(self.up.nodes) - self.removed.len()
     }
 
     /// Returns the number of running nodes, whoever started them.
@@ -335,6 +347,9 @@ impl<'a> RunningCluster<'a> {
         let is_damaged = code == Some(i32::from(DAMAGED_LOG));
         if self.running() == 0 || !(has_started || is_damaged) {
             return Err(Failure::new(reason.trim_start_matches("synod: ").to_string()));
+        }
+        if self.removed.contains(&node) {
+            return Ok(()); // The node has said why it stops.
         }
         let program = std::env::current_exe().unwrap_or_else(|_| "synod".into());
         let arguments = self.up.arguments(node, self.cluster).join(" ");

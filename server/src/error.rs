@@ -29,6 +29,11 @@ pub enum Error {
         /// The other node.
         by: NodeId,
     },
+    /// The node has founded a cluster alone, and one that it founded earlier still runs.
+    FoundedTwice {
+        /// A member of the earlier cluster.
+        by: NodeId,
+    },
     /// The node could not join the cluster, for this reason.
     Join(String),
     /// A backup could not be read or restored, for this reason.
@@ -62,6 +67,12 @@ impl fmt::Display for Error {
                 "the data folder is empty, but {by} remembers this node. It must not take part \
                  again, because it has forgotten what it promised to others: restore the folder, \
                  or remove the node from the cluster and join as a new one with --join"
+            ),
+            Error::FoundedTwice { by } => write!(
+                f,
+                "this node has founded a new cluster, but {by} of its earlier one still runs. If \
+                 this node has lost its data, start it with --join. If you want the new cluster, \
+                 stop the old members, and start this node again"
             ),
             Error::Join(reason) => write!(f, "cannot join the cluster: {reason}"),
             Error::Removed => f.write_str(

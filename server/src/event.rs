@@ -73,7 +73,7 @@ impl NodeEvent {
                 file.display(),
                 kept.display()
             ),
-            NodeEvent::Ready => info!(event = "ready", "ready to serve requests"),
+            NodeEvent::Ready => info!(event = "serving", "ready to serve requests"),
             NodeEvent::Listening { clients, peers } => info!(
                 event = "listening",
                 pid = std::process::id(),

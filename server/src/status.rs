@@ -135,6 +135,12 @@ impl Status {
         *self.voters.lock().unwrap_or_else(PoisonError::into_inner) = Some(voters);
     }
 
+    /// Returns whether a node was a voter after the last complete change.
+    pub fn is_voter(&self, node: NodeId) -> bool {
+        let voters = *self.voters.lock().unwrap_or_else(PoisonError::into_inner);
+        voters.is_some_and(|voters| voters.contains(node))
+    }
+
     /// Returns the members that have started and are meant to vote, but do not vote yet.
     pub fn future_voters(&self) -> NodeSet {
         let voters = *self.voters.lock().unwrap_or_else(PoisonError::into_inner);

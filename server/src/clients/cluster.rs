@@ -52,6 +52,10 @@ impl Cluster for EtcdService {
             return Err(Error::Unhealthy.into());
         }
         self.change_members(MemberChange::Remove(node)).await?;
+        // The operator may stop the node next, and the change of the voters may need it. A removed
+        // follower only sees that its leader falls silent.
+        let is_left_alone = || node == self.config.me && self.status.leader().is_none();
+        settles(|| !self.status.is_voter(node) || is_left_alone()).await;
         let (header, members) = self.members().await?;
         Ok(Response::new(MemberRemoveResponse { header, members }))
     }

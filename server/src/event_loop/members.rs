@@ -207,7 +207,7 @@ where
             && has_same_founder(own, other)
             && self.status.directory().members().count() <= 1
         {
-            return Err(Error::LostData { by });
+            return Err(Error::FoundedTwice { by });
         }
         Ok(())
     }
