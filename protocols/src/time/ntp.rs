@@ -42,7 +42,8 @@ use core::fmt::{self, Display};
 use core::time::Duration;
 
 use model::{
-    Event, Invariant, Mark, Moment, Never, NodeId, NodeMap, Out, Process, Protocol, Rule, named,
+    Event, Invariant, Mark, Moment, Never, NodeId, NodeMap, Out, Process, Protocol, Rule,
+    Transition, named,
 };
 use serde::{Deserialize, Serialize};
 
@@ -358,6 +359,7 @@ impl Protocol for Ntp {
                     && (step.event != Event::Timer(Timer::Answer) || step.is_idempotent())
             },
         },
+        Rule { name: "a node skips only polls that a duplicate could answer", holds: polls_differ },
     ];
 
     const MARKS: &'static [Mark<Self>] = &[
@@ -379,6 +381,20 @@ impl Protocol for Ntp {
     fn is_periodic(_: &Message) -> bool {
         true
     }
+}
+
+/// Few runs have a reply that arrives before the clock has advanced, so this rule tries one.
+fn polls_differ(step: &Transition<Ntp>) -> bool {
+    let Some((to, &Message::Poll { sent })) = step.sent().next() else { return true };
+    let (received, replied, error) = (sent, sent, Duration::ZERO);
+    let reply =
+        || Event::Message(to, Message::Reply { sent, received, replied, error, stratum: 1 });
+    let later = sent + Duration::from_millis(1);
+    [(sent, sent), (sent, later), (later, later)].into_iter().all(|(returned, now)| {
+        let answered = Transition::new(&step.after, reply(), returned);
+        let poll = Transition::new(&answered.after, Event::Timer(Timer::Poll), now);
+        poll.then(reply()).is_ignored() && (now == sent || poll.sent().any(|(node, _)| node == to))
+    })
 }
 
 /// A node counts no more replies than its source has sent.

@@ -189,7 +189,7 @@ where
                 }
                 match message {
                     // The founders that would refuse this node may all have been replaced.
-                    Ok(store::Message::Order(_)) if self.host.process().has_met_nobody() => {
+                    Ok(store::Message::Order(_)) if self.host.process().has_forgotten(from) => {
                         self.refused_by = Some(from);
                     }
                     Ok(message) => self.step(Event::Message(from, message)),

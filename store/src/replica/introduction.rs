@@ -71,9 +71,17 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         self.introductions.is_welcome
     }
 
-    /// Returns whether this founder has welcomed no other one, so that none of them can have begun.
-    pub fn has_met_nobody(&self) -> bool {
-        !self.introductions.is_welcome && self.introductions.met.is_empty()
+    /// Returns whether this founder must have lost its data, given that another node takes part. A
+    /// founder takes part only after this node has met it. Other nodes need a majority of those.
+    pub fn has_forgotten(&self, participant: NodeId) -> bool {
+        if self.introductions.is_welcome || self.introducing.founders.is_empty() {
+            return false;
+        }
+        let (founders, met) = (self.introducing.founders, &self.introductions.met);
+        match founders.contains(participant) {
+            true => !met.contains_key(&participant),
+            false => !founders.has_majority(met.keys().copied().collect()),
+        }
     }
 
     /// Returns whether this node waits for the other founders.

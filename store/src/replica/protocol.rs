@@ -254,6 +254,12 @@ where
                 let (founder, other) = (founder.me, other.me);
                 return Err(format!("{founder} takes part, but {other} knows another {founder}."));
             }
+            let is_mistaken = |other: &&&Self| {
+                own.agrees_with(&other.introductions, other.me) && other.has_forgotten(founder.me)
+            };
+            if let Some(other) = replicas.iter().find(is_mistaken) {
+                return Err(format!("{} wrongly concludes that it has lost its data.", other.me));
+            }
         }
         Ok(())
     }

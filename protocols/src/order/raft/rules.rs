@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 use model::order::{Indication, Order, Request};
-use model::{Effect, Event, Moment, NodeId, NodeSet, Rule, Transition, Value};
+use model::{Effect, Event, Moment, NodeId, NodeSet, Process, Rule, Transition, Value};
 
 use super::{
     AppendResult, Content, Entry, Leader, Leases, Members, Message, Raft, Record, Role, Timer,
@@ -33,6 +33,13 @@ impl<V: Value> Raft<V> {
         Rule { name: "the log stays within its limits", holds: log_is_limited },
         Rule { name: "the commit index survives a restart", holds: commit_is_saved },
         Rule { name: "votes and copies wait for the disk", holds: promises_are_durable },
+        Rule {
+            name: "a follower's request confirms only a quorum of two",
+            holds: request_confirms,
+        },
+        Rule { name: "a replay delivers what the start would", holds: replay_equals_start },
+        Rule { name: "drivers learn of settled voters and of notices", holds: informs_driver },
+        Rule { name: "the summary alone keeps all promises", holds: summary_keeps_promises },
     ];
 
     fn leadership(&self) -> Option<&Leader> {
@@ -459,4 +466,54 @@ fn promises_are_durable<V: Value>(step: &Step<V>) -> bool {
     step.waits_for_disk(|message| {
         matches!(message, RequestVote { .. } | Vote { granted: true, .. } | AppendReply { .. })
     })
+}
+
+/// `reads.rs` explains when a read needs no round of heartbeats.
+fn request_confirms<V: Value>(step: &Step<V>) -> bool {
+    let node = step.before;
+    let Some((from, &Message::ReadIndex { term, .. })) = step.received() else { return true };
+    let is_confirmed = node.leadership().is_some()
+        && term == node.term
+        && node.log.term_at(node.commit) == Some(term)
+        && node.members().has_quorum(NodeSet::from_iter([from, node.me()]));
+    step.sends(|reply| matches!(reply, Message::ReadIndexReply { .. })) == is_confirmed
+}
+
+fn replay_equals_start<V: Value>(step: &Step<V>) -> bool {
+    if step.event != Event::Start {
+        return true;
+    }
+    let (mut node, first, last) = (step.before.clone(), step.before.commit, step.after.commit);
+    [first, first + 2].into_iter().all(|slot| node.replay(slot).is_none())
+        && (first + 1..=last).all(|slot| node.replay(slot).is_some())
+        && node.replay(last + 1).is_none()
+}
+
+/// Voters are settled if no other configuration can count any more.
+fn informs_driver<V: Value>(step: &Step<V>) -> bool {
+    let (node, members) = (&step.after, step.after.members());
+    let is_settled = node.log.possible_members(node.commit).count() == 1 && !members.is_joint();
+    let is_notice = step.received().is_some_and(|(_, message)| Raft::is_commit_notice(message));
+    node.settled_voters() == is_settled.then_some(members.voters)
+        && is_notice == matches!(step.received(), Some((_, Message::Commit { .. })))
+}
+
+/// Every start could have found the whole log damaged; see `repair.rs`.
+fn summary_keeps_promises<V: Value>(step: &Step<V>) -> bool {
+    if step.event != Event::Start {
+        return true;
+    }
+    let (node, summary) = (step.before, step.before.summary());
+    let has_others = node.other_voters().count() > 0 || node.lacks_lost_entries();
+    if summary.is_empty() {
+        return !has_others || node.term == u64::MAX;
+    }
+    let mut damaged = Raft::new((*node.setup).clone());
+    summary.into_iter().for_each(|record| damaged.recover(record));
+    let has_lost = node.promised_end().index > 0;
+    let timeout = Transition::new(&damaged, Event::Timer(Timer::Election), step.now);
+    has_others
+        && (damaged.term, damaged.promised_end()) == (node.term + 1, node.promised_end())
+        && damaged.has_lost_after(0) == has_lost
+        && (!has_lost || timeout.sent().count() == 0)
 }

@@ -6,7 +6,9 @@ use alloc::vec::Vec;
 
 use model::{Event, NodeId, Rule, Transition};
 
-use super::{Chord, Indication, Membership, Message, PATIENCE, Purpose, Request, Route};
+use super::{
+    Chord, Indication, Membership, Message, PATIENCE, Purpose, Request, Route, Stabilization,
+};
 
 type Step<'a> = Transition<'a, Chord>;
 
@@ -19,6 +21,8 @@ pub(super) const RULES: &[Rule<Chord>] = &[
     Rule { name: "keys that a node gives up reach another", holds: keys_are_passed_on },
     Rule { name: "a node drops only neighbours that are silent", holds: drops_only_silent },
     Rule { name: "a successor list continues that of the successor", holds: lists_continue },
+    Rule { name: "a node drops a finger exactly if it lies before its key", holds: drops_stale },
+    Rule { name: "a node outside the ring tries several contacts", holds: changes_contact },
 ];
 
 /// Returns whether a node has the neighbours and fingers of a ring with these members.
@@ -209,4 +213,39 @@ fn lists_continue(step: &Step) -> bool {
         }
         _ => after.successors.len() <= length,
     }
+}
+
+/// Stale fingers are rare, so this rule tries the node itself and its neighbours as fingers.
+fn drops_stale(step: &Step) -> bool {
+    let before = step.before;
+    if step.event != Event::Timer(Stabilization) || before.membership != Membership::Member {
+        return true;
+    }
+    let farthest = before.successors.last().copied();
+    [before.me, before.predecessor].into_iter().chain(farthest).all(|finger| {
+        let mut node = Chord { is_waiting: false, ..before.clone() };
+        node.fingers.fill(finger);
+        let after = Transition::new(&node, Event::Timer(Stabilization), step.now).after;
+        let is_stale = (1..1 << after.next_finger).contains(&distance_to(&node, finger));
+        after.fingers[after.next_finger as usize]
+            == if is_stale { node.successor() } else { finger }
+    })
+}
+
+/// The first contact may have crashed.
+fn changes_contact(step: &Step) -> bool {
+    let (Event::Request(_), Membership::Outside) = (&step.event, step.before.membership) else {
+        return true;
+    };
+    let Some((_, &Message::Find { purpose: wanted, .. })) = step.sent().next() else { return true };
+    let (mut node, mut contacts) = (step.after.clone(), Vec::new());
+    for _ in 0..2 * PATIENCE {
+        let period = Transition::new(&node, Event::Timer(Stabilization), step.now);
+        let repeats = period.sent().filter(
+            |(_, sent)| matches!(sent, Message::Find { purpose, .. } if *purpose == wanted),
+        );
+        contacts.extend(repeats.map(|(to, _)| to));
+        node = period.after;
+    }
+    matches!(contacts[..], [one, next] if one != next || node.settings.base == 1)
 }
