@@ -24,17 +24,18 @@ pub fn encode_summary(summary: &[impl Serialize], buffer: &mut Vec<u8>) {
     encode(summary, buffer);
 }
 
-/// Opens the log, and returns it with the replica that it recovers from an `empty` one.
+/// Opens the log, and returns it with the replica that it recovers. `order` must be new.
 ///
 /// # Errors
 /// Fails if the log cannot be opened, or is damaged beyond repair.
 pub fn recover<M: Machine, O: Order<Command = Command<M::Command>>>(
-    empty: &Replica<O, M>,
+    order: O,
     config: &Config,
     events: &Sender<NodeEvent>,
 ) -> Result<(Replica<O, M>, Log), LogError> {
     let identity = Identity { cluster: config.cluster, node: config.me.0, order: config.order };
     let open = |replica: &mut _| Log::open(&config.data, identity, |frame| replay(replica, frame));
+    let empty = Replica::new(config.me, config.founders(), order);
     let mut replica = empty.clone();
     let (mut log, opened) = match open(&mut replica) {
         Ok(opened) => opened,
@@ -57,7 +58,7 @@ pub fn recover<M: Machine, O: Order<Command = Command<M::Command>>>(
             })?;
             // The receiver may be gone; ignore the error.
             let _ = events.send(NodeEvent::Repairing { file, kept });
-            replica = empty.clone();
+            replica = empty;
             open(&mut replica)?
         }
     };

@@ -14,7 +14,7 @@ use model::order::Order;
 use protocols::order::multi_paxos::{self, MultiPaxos};
 use protocols::order::raft::{Leases, Raft, Setup};
 use store::etcd::Etcd;
-use store::{Command, Machine, Replica};
+use store::{Command, Machine};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
@@ -35,9 +35,6 @@ use crate::watches::Watches;
 
 /// The commands that are put into order.
 type Ordered = Command<<Etcd as Machine>::Command>;
-
-/// The served store: etcd's key-value store, replicated by an order.
-type Store<O> = Replica<O, Etcd>;
 
 /// The poll token of the request queue. The tokens of the peers follow it.
 const QUEUE_TOKEN: Token = Token(0);
@@ -130,8 +127,7 @@ where
     let resolver = Resolver::start(move || wake.wake()).map_err(Error::System)?;
     let members = Members::new(&config, resolver)?;
     let peers = connect(&config, &members, &poll)?;
-    let empty = Store::new(config.me, config.founders(), order);
-    let (replica, log) = recover(&empty, &config, &events).map_err(Error::Log)?;
+    let (replica, log) = recover::<Etcd, O>(order, &config, &events).map_err(Error::Log)?;
     let clients = config.client_ports(&own).first().copied();
     let clients = clients.unwrap_or_else(|| own.clients.listen());
     // The receiver may be gone; ignore the error.
