@@ -114,6 +114,8 @@ class Operations(unittest.TestCase):
 
     def test_removed_nodes_stop_even_if_they_were_down(self):
         self.found("abc")
+        for _ in range(3):  # A node saves its commit index together with later entries.
+            post("c", "kv/put", KEY)
         self.kill("c")
         post("a", "cluster/member/remove", {"ID": members("a")["c"]["ID"]})
         self.assertEqual(self.start("c", founders("abc")).wait(TIMEOUT), 0)
