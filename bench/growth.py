@@ -10,6 +10,7 @@ import argparse
 import json
 import shutil
 import subprocess
+import sys
 import tempfile
 
 USUAL = {"nodes": 3, "clients": 64, "value-size": 256, "keys": 10_000}
@@ -31,12 +32,16 @@ def measure(options, case):
     flags = [f"--{name}={case[name]}" for name in ("clients", "value-size", "keys")]
     bench = [options.synod, "bench", "--json", "--endpoints", endpoints, *flags]
     command = [*bench, "put", "get", f"--seconds={options.seconds}"]
-    done = subprocess.run(command, check=True, capture_output=True, text=True)
+    done = subprocess.run(command, stdout=subprocess.PIPE, text=True)
     results = [json.loads(line) for line in done.stdout.splitlines()]
     up.terminate()
     up.wait()
     shutil.rmtree(folder, ignore_errors=True)
-    return results
+    # The figures count even if the final delete of millions of keys times out.
+    measured = [result for result in results if "requests_per_second" in result]
+    if done.returncode:
+        print("synod bench has failed:", *results[len(measured):], file=sys.stderr)
+    return measured
 
 
 def describe(what, value):
