@@ -8,7 +8,7 @@ use server::{Address, Addresses, Config, Listen};
 
 use crate::failure::Failure;
 
-/// The name of a node that was given none.
+/// The name of a node without `--name`.
 const DEFAULT_NAME: &str = "default";
 
 /// The founders of a cluster, and the name of this node.

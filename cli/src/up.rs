@@ -157,7 +157,7 @@ struct RunningCluster<'a> {
     /// The nodes whose processes have exited, and whether they answer: they may have been restarted
     /// elsewhere.
     exited: BTreeMap<u16, bool>,
-    /// The nodes that were removed from the cluster. They count for no majority.
+    /// The nodes that were removed from the cluster. They do not count towards a majority.
     removed: BTreeSet<u16>,
     /// Whether the first commands to try were printed.
     has_printed_help: bool,

@@ -15,7 +15,7 @@ use super::auth::requires_leader;
 /// The time that a request waits. It equals the time limit of a write.
 const READY_TIMEOUT: Duration = Duration::from_secs(7);
 
-/// The beginnings of the paths of etcd's services.
+/// The path prefixes of etcd's services.
 const PACKAGES: [&str; 3] = ["/etcdserverpb.", "/v3electionpb.", "/v3lockpb."];
 
 /// Operators use this method to see why a node is not ready.

@@ -8,7 +8,7 @@
 //!
 //! - It votes as if it still had its whole log. Every leader thus has all committed entries, even
 //!   if the logs of a majority are damaged.
-//! - It does not campaign until its log is as up to date again.
+//! - It does not campaign until its log is as up to date as it was.
 //! - It enters the next term. It has cast no vote there, and no leader of that term counts on its
 //!   entries. The next leader sends them like any others that a follower lacks.
 //!
