@@ -54,6 +54,9 @@ pub struct Check {
     /// Crashed nodes never restart
     #[arg(long)]
     no_recovery: bool,
+    /// A crash may damage the whole log, if the protocol can repair it from other nodes
+    #[arg(long, conflicts_with = "no_recovery")]
+    repairs: bool,
     /// Maximum number of forged messages that arrive in a run, if nodes are Byzantine
     #[arg(long)]
     forgeries: Option<u16>,
@@ -138,7 +141,7 @@ impl Check {
         let Variant { nodes, parameters, .. } = &self.variant;
         let has_numbers = [self.crashes, self.timeouts, self.forgeries].iter().any(Option::is_some);
         let has_files = self.checkpoint.is_some() || self.resume.is_some();
-        let has_modes = self.network.is_some() || self.timing.is_some();
+        let has_modes = self.network.is_some() || self.timing.is_some() || self.repairs;
         let has_switches = self.quick || self.free_flush || self.no_recovery || self.liveness;
         let has_variant = nodes.is_some() || !parameters.is_empty();
         has_numbers || has_files || has_modes || has_switches || has_variant || self.stats
@@ -241,6 +244,7 @@ impl Check {
             network: self.network,
             timing: self.timing,
             no_recovery: self.no_recovery,
+            repairs: self.repairs,
             forgeries: self.forgeries,
             checkpoint: self.checkpoint.clone(),
             resume: self.resume.clone(),

@@ -108,6 +108,7 @@ impl Runs {
         bounds.network = check.network.unwrap_or(bounds.network);
         bounds.timing = check.timing.unwrap_or(bounds.timing);
         bounds.recovery &= !check.no_recovery;
+        bounds.repairs |= check.repairs;
         bounds.forgeries = check.forgeries.or(bounds.forgeries);
         let mut variant: Vec<String> =
             instance.parameters.iter().map(Parameter::to_string).collect();

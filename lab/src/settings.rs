@@ -63,6 +63,8 @@ pub struct CheckOptions {
     pub timing: Option<Timing>,
     /// Whether crashed nodes never recover.
     pub no_recovery: bool,
+    /// Whether a crash may damage a log that its node can repair.
+    pub repairs: bool,
     /// The maximum number of forged messages that arrive in a run.
     pub forgeries: Option<u16>,
     /// The file in which an exploration is saved if it ends early.
@@ -96,6 +98,7 @@ impl Default for CheckOptions {
             network: None,
             timing: None,
             no_recovery: false,
+            repairs: false,
             forgeries: None,
             checkpoint: None,
             resume: None,

@@ -104,7 +104,7 @@ impl Plan {
         draw_disks(seed, failures, scale, &mut faults, &mut core);
         draw_clocks(seed, failures, &mut faults);
         biases::add(seed, nodes, failures, &conditions, scale, &mut faults);
-        draw_repairs(seed, failures, core, &mut faults);
+        let can_recover = draw_repairs(seed, failures, core, &mut faults);
         faults.retain(|scheduled| scheduled.at < scale.faults);
         let byzantine = draw_byzantine(seed, nodes, failures);
         for node in byzantine.iter() {
@@ -120,7 +120,7 @@ impl Plan {
             faults,
             heal: scale.faults,
             core,
-            settle: scale.settle,
+            settle: if can_recover { scale.settle } else { 0 },
             quiet,
         }
     }
@@ -204,21 +204,31 @@ fn draw_disks(
 
 /// Turns some crashes into damage that nodes can repair, in a third of the runs with disks that can
 /// be lost. Enough nodes of the core keep their logs, because the others need a leader.
-fn draw_repairs(seed: u64, failures: &Failures, core: NodeSet, faults: &mut [ScheduledFault]) {
+///
+/// A cluster whose members change can spare no node, so some of its runs damage any logs, and check
+/// only safety. Returns whether the nodes must still make progress in the end.
+fn draw_repairs(
+    seed: u64,
+    failures: &Failures,
+    core: NodeSet,
+    faults: &mut [ScheduledFault],
+) -> bool {
     let mut random = Random::child(seed, "repairs");
     if !failures.wipes || !random.chance(1, 3) {
-        return;
+        return true;
     }
-    let mut intact = core;
+    let needs_all = failures.core > 2 && failures.core >= failures.crashes;
+    let (mut intact, damages_any) = (core, needs_all && random.chance(1, 2));
     for scheduled in faults.iter_mut().filter(|scheduled| !scheduled.at_leader) {
         if let Fault::Crash { node, down, .. } = scheduled.fault
-            && (!intact.contains(node) || intact.len() > failures.core)
+            && (damages_any || !intact.contains(node) || intact.len() > failures.core)
             && random.chance(1, 2)
         {
             intact.remove(node);
             scheduled.fault = Fault::RepairableDamage { node, down, frame: random.below(1 << 16) };
         }
     }
+    !damages_any || intact == core
 }
 
 /// The maximum number of times that disks lose durable frames in one run.

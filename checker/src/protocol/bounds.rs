@@ -19,6 +19,9 @@ pub struct Bounds {
     pub crashes: u16,
     /// Whether a crashed node may restart, at any time.
     pub recovery: bool,
+    /// Whether a node that restarts may find its whole log damaged, except for its
+    /// [`summary`](model::Process::summary).
+    pub repairs: bool,
     /// The maximum number of timers that fire in a run, over all nodes; `None` for any number.
     pub timeouts: Option<u16>,
     /// When timers fire.
@@ -52,6 +55,7 @@ impl Default for Bounds {
             network: Network::Lossy { copies: 1 },
             crashes: 0,
             recovery: true,
+            repairs: false,
             timeouts: None,
             timing: Timing::Free,
             ticks: 0,
@@ -78,7 +82,11 @@ impl Bounds {
 
     /// Describes the bounds, for a subject with this many requests.
     pub(super) fn describe(&self, requests: u32) -> Vec<String> {
-        let recovery = if self.recovery { "" } else { ", without recovery" };
+        let recovery = match (self.recovery, self.repairs) {
+            (false, _) => ", without recovery",
+            (true, true) => ", each of which may damage the log",
+            (true, false) => "",
+        };
         let mut bounds = vec![
             self.network.describe(),
             format!("crashes: at most {}{recovery}", self.crashes),

@@ -59,6 +59,9 @@ impl ProtocolSystem<'_> {
             if !facts.is_up {
                 if self.bounds.recovery {
                     add(Action::Restart);
+                    if self.bounds.repairs {
+                        add(Action::Repair);
+                    }
                 }
                 // A synchronous round waits for the messages in flight, unless they are lost.
                 if self.bounds.recovery || self.bounds.timing == Timing::Synchronous {
@@ -294,6 +297,7 @@ impl ProtocolSystem<'_> {
             | Action::Sync
             | Action::Crash
             | Action::Restart
+            | Action::Repair
             | Action::Lose(_)
             | Action::Tick => false,
         }

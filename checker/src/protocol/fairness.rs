@@ -75,6 +75,7 @@ impl ProtocolSystem<'_> {
             Action::Sync => Fairness::Weak(class(node, 3, 0)),
             Action::Request(_)
             | Action::Restart
+            | Action::Repair
             | Action::Forge(_)
             | Action::Lose(_)
             | Action::Tick => Fairness::None,

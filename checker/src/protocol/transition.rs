@@ -20,6 +20,8 @@ pub enum Action {
     Sync,
     Crash,
     Restart,
+    /// The node restarts with only the summary of its log.
+    Repair,
     /// A message is lost because its sender has crashed, by its number.
     Lose(u32),
     /// Time passes on all clocks.
@@ -40,6 +42,7 @@ impl Action {
             Action::Restart => (6, 0),
             Action::Lose(message) => (7, message),
             Action::Tick => (8, 0),
+            Action::Repair => (9, 0),
         };
         argument << 4 | kind
     }
@@ -55,6 +58,7 @@ impl Action {
             4 => Action::Sync,
             5 => Action::Crash,
             6 => Action::Restart,
+            9 => Action::Repair,
             _ => return None,
         })
     }

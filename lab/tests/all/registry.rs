@@ -91,6 +91,17 @@ fn checked(name: &str, change: impl FnOnce(&mut CheckOptions)) -> Report {
     entry.check(&check, watch).expect("The protocol can be explored.")
 }
 
+#[test]
+fn raft_keeps_its_promises_with_a_damaged_log() {
+    for mutant in [None, Some("cut-damaged-log"), Some("repair-in-same-term")] {
+        let report = checked("raft", |check| {
+            (check.liveness, check.repairs) = (false, true);
+            check.settings.mutant = mutant.map(String::from);
+        });
+        assert_eq!(report.exit_code(), if mutant.is_some() { 1 } else { 0 }, "{report}");
+    }
+}
+
 /// These protocols satisfy liveness in every fair run within quick bounds.
 #[test]
 fn liveness_holds_in_every_fair_run() {

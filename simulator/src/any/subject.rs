@@ -391,6 +391,15 @@ impl AnySubject {
     pub fn workload(&self) -> &AnyWorkload {
         self.subject.workload()
     }
+
+    /// Damages the whole log of a node, except for its summary. A log without one stays intact.
+    pub fn keep_only_summary(&self, node: NodeId, disk: &mut BoxedProcess) {
+        let summary = disk.summary();
+        if !summary.is_empty() {
+            *disk = self.process(node);
+            summary.into_iter().for_each(|record| disk.recover(record));
+        }
+    }
 }
 
 impl<S: Subject> TypedSubject<S> {

@@ -394,6 +394,7 @@ fn read(stage: &Stage, drawn: &[(u64, u64)], command: &str, rest: &str) -> Resul
         "sync" => Step::Sync { node: node_only(rest)? },
         "crash" => Step::Crash { node: node_only(rest)? },
         "restart" => Step::Restart { node: node_only(rest)? },
+        "repair" => Step::Repair { node: node_only(rest)? },
         "choose" => {
             let answers = rest.split_whitespace().map(str::parse).collect::<Result<_, _>>();
             Step::Choose {
@@ -418,8 +419,8 @@ fn read(stage: &Stage, drawn: &[(u64, u64)], command: &str, rest: &str) -> Resul
         _ => {
             return Err(format!(
                 "`{command}` is not a command; the commands are request, deliver, drop, \
-                 duplicate, forge, fire, flush, sync, crash, restart, choose, partition, heal, \
-                 settle, wait, draw and show."
+                 duplicate, forge, fire, flush, sync, crash, restart, repair, choose, partition, \
+                 heal, settle, wait, draw and show."
             ));
         }
     })

@@ -336,6 +336,7 @@ impl<'a> Stage<'a> {
             Step::Sync { node } => self.sync(*node),
             Step::Crash { node } => self.crash(*node),
             Step::Restart { node } => self.restart(*node),
+            Step::Repair { node } => self.repair(*node),
             Step::Partition { groups } => {
                 self.network.record_event(None, EventKind::Fault, step);
                 self.network.groups = Some(groups.clone());
@@ -446,6 +447,14 @@ impl<'a> Stage<'a> {
         state.host = Some(self.subject.host(node, &*state.hardware.disk, choices));
         self.network.record_event(Some(node), EventKind::Start, "");
         self.step(node, AnyEvent::Start)
+    }
+
+    fn repair(&mut self, node: NodeId) -> Result<(), StepError> {
+        if let Some(Node { host: None, hardware, .. }) = self.nodes.get_mut(node.index()) {
+            self.subject.keep_only_summary(node, &mut hardware.disk);
+            self.network.record_event(None, EventKind::Fault, format!("{node}'s log is damaged"));
+        }
+        self.restart(node)
     }
 
     fn settle(&mut self) -> Result<(), StepError> {

@@ -89,6 +89,11 @@ pub enum Step {
         /// The node.
         node: NodeId,
     },
+    /// A node that is down starts with only the [`summary`](model::Process::summary) of its log.
+    Repair {
+        /// The node.
+        node: NodeId,
+    },
     /// Sets the results of `Out::choose` in the next step, in order; all further results are 0.
     Choose {
         /// The results.
@@ -125,6 +130,7 @@ impl Display for Step {
             Step::Sync { node } => write!(f, "sync {node}"),
             Step::Crash { node } => write!(f, "crash {node}"),
             Step::Restart { node } => write!(f, "restart {node}"),
+            Step::Repair { node } => write!(f, "repair {node}"),
             Step::Choose { answers } => {
                 f.write_str("choose")?;
                 answers.iter().try_for_each(|answer| write!(f, " {answer}"))

@@ -43,6 +43,7 @@ impl InternedProtocol<'_> {
             Action::Sync => Input::Sync,
             Action::Crash => Input::Crash,
             Action::Restart => Input::Restart,
+            Action::Repair => Input::Repair,
             Action::Tick => unreachable!("Time passes on all clocks, not at one node."),
         };
         let branches = self.branches(&entry.node, &input);
@@ -57,7 +58,7 @@ impl InternedProtocol<'_> {
                     return Outcome::Violated { choices, violation: Violation::panic(text) };
                 }
             };
-            let is_restart = matches!(action, Action::Crash | Action::Restart);
+            let is_restart = matches!(action, Action::Crash | Action::Restart | Action::Repair);
             let (before, after) = (entry.node.process(), effects.node.process());
             if let Err(text) = self.subject.step(before, after)
                 && !is_restart

@@ -52,6 +52,7 @@ pub enum Input {
     Sync,
     Crash,
     Restart,
+    Repair,
 }
 
 impl Display for Input {
@@ -64,6 +65,7 @@ impl Display for Input {
             Input::Event(AnyEvent::Flush) => write!(f, "a flush"),
             Input::Sync => write!(f, "a sync"),
             Input::Crash => write!(f, "a crash"),
+            Input::Repair => write!(f, "its start with a damaged log"),
         }
     }
 }
@@ -187,6 +189,11 @@ impl<'m> Execution<'m> {
             }
             Input::Sync => self.sync(),
             Input::Crash => self.effects.node.running = None,
+            Input::Repair => {
+                let LocalState { me, disk, .. } = &mut self.effects.node;
+                self.subject.keep_only_summary(*me, disk);
+                return self.run(&Input::Restart);
+            }
             Input::Restart => {
                 let choices = std::mem::replace(&mut self.choices, Choices::Seeded(Random::new(0)));
                 let LocalState { me, disk, .. } = &self.effects.node;

@@ -221,6 +221,7 @@ impl InternedProtocol<'_> {
             Action::Sync => Step::Sync { node },
             Action::Crash => Step::Crash { node },
             Action::Restart => Step::Restart { node },
+            Action::Repair => Step::Repair { node },
             Action::Tick => Step::Wait { span: TICK },
         }
     }

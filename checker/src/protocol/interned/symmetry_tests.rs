@@ -42,6 +42,7 @@ impl InternedProtocol<'_> {
             Input::Sync => Input::Sync,
             Input::Crash => Input::Crash,
             Input::Restart => Input::Restart,
+            Input::Repair => Input::Repair,
         };
         let other = symmetry.node(node, renaming);
         let mut others = self.branches(&other, &input);
