@@ -105,7 +105,7 @@ impl Bench {
             }
         }
         for named in &clusters {
-            named.cluster.clean().await?;
+            named.cluster.clean(self.keys).await?;
         }
         let page = || draw::gallery("Latency under load", &charts, &Options::default());
         let written = self.chart.as_ref().map_or(Ok(()), |path| file::write(path, page()));

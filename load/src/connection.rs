@@ -5,6 +5,7 @@ use std::future::poll_fn;
 use bytes::{BufMut, Bytes, BytesMut};
 use h2::client::SendRequest;
 use http::{HeaderMap, Request};
+use percent_encoding::percent_decode_str;
 use tokio::net::TcpStream;
 
 /// The number of bytes that a server may send before a client has read them.
@@ -51,7 +52,8 @@ impl Connection {
             Some(b"0") => Ok(()),
             _ => {
                 let message = status.get("grpc-message").and_then(|text| text.to_str().ok());
-                Err(Failure::Refused(message.unwrap_or("the response has no status").into()))
+                let message = percent_decode_str(message.unwrap_or("the response has no status"));
+                Err(Failure::Refused(message.decode_utf8_lossy().into()))
             }
         }
     }

@@ -105,10 +105,12 @@ impl Cluster {
     /// Deletes all keys that were written.
     ///
     /// # Errors
-    /// Fails if the request does.
-    pub async fn clean(&self) -> Result<(), String> {
-        let (method, message) = Operation::clean();
-        self.connection(0).call(method, &message).await.map_err(text)
+    /// Fails if a request does.
+    pub async fn clean(&self, keys: u64) -> Result<(), String> {
+        for (method, message) in Operation::clean(keys) {
+            self.connection(0).call(method, &message).await.map_err(text)?;
+        }
+        Ok(())
     }
 
     /// Measures a load.

@@ -13,6 +13,9 @@ use prost::Message;
 /// The beginning of all keys that are written. They are deleted in the end.
 const PREFIX: &str = "synod-bench/";
 
+/// The number of keys that one request deletes. Millions would exceed its time limit.
+const DELETED_AT_ONCE: u64 = 100_000;
+
 /// The keys that a range has.
 const RANGE: u64 = 100;
 const LARGE_RANGE: u64 = 10_000;
@@ -90,13 +93,15 @@ impl Operation {
         }
     }
 
-    /// Returns the method and the message of a request that deletes all keys.
-    pub(crate) fn clean() -> (&'static str, Vec<u8>) {
-        // The byte after the last one of the prefix ends the range.
-        let range_end = PREFIX.replace('/', "0").into();
-        let request =
-            DeleteRangeRequest { key: PREFIX.into(), range_end, ..DeleteRangeRequest::default() };
-        ("DeleteRange", request.encode_to_vec())
+    /// Returns the methods and the messages of requests that delete all keys.
+    pub(crate) fn clean(keys: u64) -> impl Iterator<Item = (&'static str, Vec<u8>)> {
+        (0..keys.max(1)).step_by(DELETED_AT_ONCE as usize).map(move |first| {
+            let end = first + DELETED_AT_ONCE;
+            // The byte after the last one of the prefix ends the last range.
+            let range_end = if end < keys { key(end) } else { PREFIX.replace('/', "0").into() };
+            let request = DeleteRangeRequest { key: key(first), range_end, prev_kv: false };
+            ("DeleteRange", request.encode_to_vec())
+        })
     }
 }
 
