@@ -72,9 +72,12 @@ class Operations(unittest.TestCase):
                 return {other for other, member in members(name).items() if not member.get("isLearner")} == set(names)
             except OSError:
                 return False
+        self.wait_until(lambda: all(map(agrees, names)), f"{names} do not become the voters")
+
+    def wait_until(self, holds, failure):
         deadline = time.monotonic() + TIMEOUT
-        while not all(map(agrees, names)):
-            self.assertLess(time.monotonic(), deadline, f"{names} do not become the voters")
+        while not holds():
+            self.assertLess(time.monotonic(), deadline, failure)
             time.sleep(0.02)
 
     def found(self, names):
@@ -112,10 +115,21 @@ class Operations(unittest.TestCase):
         self.start("a", founders("a"), f"--rejoin={clients('b')}")
         self.assert_serves("abc")
 
+    def test_a_learner_without_its_disk_stays_a_learner(self):
+        self.found("a")
+        post("a", "cluster/member/add", {"peerURLs": [peers("b")], "isLearner": True})
+        known = {None}
+        for _ in range(2):
+            self.start("b", f"--join={clients('a')}")
+            self.wait_until(lambda: members("a").get("b", {}).get("ID") not in known, "b does not join")
+            known.add(members("a")["b"]["ID"])
+            for _ in range(50):  # A promotion would take a few entries of the log.
+                post("a", "kv/put", KEY)
+            self.assertTrue(members("a")["b"].get("isLearner"))
+            self.wipe("b")
+
     def test_removed_nodes_stop_even_if_they_were_down(self):
         self.found("abc")
-        for _ in range(3):  # A node saves its commit index together with later entries.
-            post("c", "kv/put", KEY)
         self.kill("c")
         post("a", "cluster/member/remove", {"ID": members("a")["c"]["ID"]})
         self.assertEqual(self.start("c", founders("abc")).wait(TIMEOUT), 0)

@@ -19,7 +19,7 @@ const DEPENDENCIES: &[(&str, &[&str])] = &[
     ("simulator", &["model", "monitors", "serde", "serde_json"]),
     ("checker", &["model", "monitors", "simulator", "serde", "crc32c"]),
     ("specifications", &["model", "checker", "serde"]),
-    ("store", &["model", "serde", "bytes", "postcard"]),
+    ("store", &["model", "serde", "serde_bytes", "bytes", "postcard"]),
     (
         "api",
         &[
@@ -118,7 +118,7 @@ const DEPENDENCIES: &[(&str, &[&str])] = &[
             "serde_json",
         ],
     ),
-    ("load", &["model", "api", "bytes", "h2", "http", "prost", "tokio"]),
+    ("load", &["model", "api", "bytes", "h2", "http", "percent-encoding", "prost", "tokio"]),
     (
         "synod",
         &[

@@ -63,9 +63,10 @@ pub struct Serve {
     /// multi-paxos, the members are fixed
     #[arg(long, default_value_t, value_parser = order())]
     order: OrderProtocol,
-    /// Reach a member at another address, such as that of a proxy: NODE=ADDRESS. Can be repeated
+    /// Reach a member at another address, such as that of a proxy: MEMBER=ADDRESS, where MEMBER is
+    /// its number or its address for peers. Can be repeated
     #[arg(long, value_parser = route)]
-    route: Vec<(NodeId, SocketAddr)>,
+    route: Vec<(String, SocketAddr)>,
     /// Serve linearizable reads without asking the other members whether this node still leads, for
     /// three quarters of an election timeout after they have answered. A clock that stands still or
     /// jumps, as in a suspended virtual machine, can then make a read stale
@@ -147,6 +148,9 @@ pub struct Serve {
 impl Serve {
     /// Runs the node until it is asked to stop.
     pub fn run(self) -> Result<(), Failure> {
+        if !server::log::exists(&self.data()).unwrap_or(false) {
+            memory::use_small_pages(); // There is no store to load.
+        }
         let (sender, events) = mpsc::channel();
         let (with_parent, level) = (self.with_parent, self.log_level);
         let json = self.json || self.log_format == "json";
@@ -364,11 +368,14 @@ fn addresses(text: &str) -> Result<Addresses, String> {
 }
 
 /// Parses the other address of a member.
-fn route(text: &str) -> Result<(NodeId, SocketAddr), String> {
+fn route(text: &str) -> Result<(String, SocketAddr), String> {
     let invalid = || format!("{text} is not a node with an address, like 1=127.0.0.1:2380");
     let (node, address) = text.split_once('=').ok_or_else(invalid)?;
-    let node = node.parse().map_err(|_| invalid())?;
-    Ok((NodeId(node), address.parse().map_err(|_| invalid())?))
+    let node = match node.parse::<u16>() {
+        Ok(number) => number.to_string(),
+        Err(_) => node.parse::<Address>().map_err(|_| invalid())?.to_string(),
+    };
+    Ok((node, address.parse().map_err(|_| invalid())?))
 }
 
 /// Parses the name and the password of a user.

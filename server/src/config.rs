@@ -73,7 +73,8 @@ pub struct Config {
     /// The keys with which the nodes sign tokens, if other programs must be able to check them.
     pub jwt: Option<JwtKeys>,
     /// Other addresses at which this node reaches some peers, such as those of a proxy.
-    pub routes: BTreeMap<NodeId, SocketAddr>,
+    /// A peer is named by its number, or by its own address.
+    pub routes: BTreeMap<String, SocketAddr>,
     /// The folder of this node's log.
     pub data: PathBuf,
     /// Which of the two ports use TLS.

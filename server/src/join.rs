@@ -35,6 +35,10 @@ const FILE: &str = "member.json";
 /// The time limit of each request: an election and the commit of a change.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The header with which a list of members names each one that is to remain a learner. The list
+/// itself also shows a future voter as a learner, until it has caught up.
+pub(crate) const LEARNER_HEADER: &str = "synod-learner";
+
 /// The members through which a node joins.
 #[derive(Clone)]
 pub struct JoinVia {
@@ -153,18 +157,20 @@ async fn ask(
         }
         Ok(request)
     });
-    let all = cluster.member_list(MemberListRequest { linearizable: true }).await?.into_inner();
+    let all = cluster.member_list(MemberListRequest { linearizable: true }).await?;
+    let (headers, all, _) = all.into_parts();
     let is_own = |url: &String| Address::from_url(url).as_ref() == Some(&own.peers);
+    let mut is_learner = false;
     for member in all.members.iter().filter(|member| member.peer_ur_ls.iter().any(is_own)) {
         if member.name.is_empty() {
             // An operator has added it, perhaps as a learner, and no node has started as it yet.
             let place = place_of(all.header.as_ref(), Some(member), &all.members);
             return place.ok_or_else(|| Status::internal("the list of members is incomplete"));
         }
+        is_learner = headers.get_all(LEARNER_HEADER).iter().any(|id| *id == member.id.to_string());
         cluster.member_remove(MemberRemoveRequest { id: member.id }).await?;
     }
-    let request =
-        MemberAddRequest { peer_ur_ls: vec![tls.peer_url(&own.peers)], is_learner: false };
+    let request = MemberAddRequest { peer_ur_ls: vec![tls.peer_url(&own.peers)], is_learner };
     let added = cluster.member_add(request).await?.into_inner();
     let place = place_of(added.header.as_ref(), added.member.as_ref(), &added.members);
     place.ok_or_else(|| Status::internal("the member's reply has no place in it"))

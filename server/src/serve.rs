@@ -5,7 +5,7 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::etcd::Header;
 use mio::{Poll, Token, Waker};
@@ -24,6 +24,7 @@ use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;
 use crate::event_loop::{Checkpoints, EventLoop, Members};
+use crate::log::Log;
 use crate::order::OrderProtocol;
 use crate::peers::Peers;
 use crate::ports::Ports;
@@ -134,7 +135,7 @@ where
     let _ = events.send(NodeEvent::Listening { clients, peers: config.peer_port(&own) });
 
     let status = Arc::new(Status::default());
-    let runtime = start_runtime()?;
+    let (runtime, start) = (start_runtime()?, start_time(config.order, &log));
     let checkpoints = Checkpoints::start(replica.machine().size(), config.checkpoint_bytes)
         .map_err(Error::System)?;
     let watches = Arc::new(start_watches(&config, status.clone())?);
@@ -152,7 +153,7 @@ where
         status.clone(),
         events,
         observe,
-        seed(),
+        start,
     )?;
     let (end_sender, mut end_receiver) = oneshot::channel::<()>();
     let thread = thread::Builder::new()
@@ -229,8 +230,16 @@ fn start_watches(config: &Config, status: Arc<Status>) -> Result<Watches, Error>
     Watches::start(config.watch_progress_interval, header).map_err(Error::System)
 }
 
-/// Returns a seed that differs between nodes and between starts, so that election timeouts do too.
-fn seed() -> u64 {
-    use std::hash::{BuildHasher, RandomState};
-    RandomState::new().hash_one(std::process::id())
+/// Returns the time from which the first election timeout counts. With Raft it includes the
+/// recovery, because a pre-vote that comes early disturbs no leader. The random part of the
+/// timeout remains, or nodes would split their votes.
+///
+/// The node respects the last leader's lease from this time, too. That is safe, because an earlier
+/// process made all its promises before this one got the lock.
+fn start_time(order: OrderProtocol, log: &Log) -> Instant {
+    let now = Instant::now();
+    match order {
+        OrderProtocol::Raft => now - (now - log.locked_at()).min(ELECTION_TIMEOUT.start),
+        OrderProtocol::MultiPaxos => now,
+    }
 }

@@ -98,6 +98,11 @@ impl Directory {
         self.next == 0
     }
 
+    /// Returns how many more members the cluster can number.
+    pub fn numbers_left(&self) -> usize {
+        NodeSet::CAPACITY.saturating_sub(self.next.into())
+    }
+
     /// Returns the members whose states differ from those of the others.
     pub fn corrupt(&self) -> NodeSet {
         self.corrupt
@@ -130,8 +135,9 @@ impl Directory {
 
     /// Executes a change, and returns the number of the member.
     ///
-    /// # Errors Fails if there is no such member, if another one has the URL, or if the change
-    /// would leave no voter.
+    /// # Errors
+    /// Fails if there is no such member, if another one has the URL, or if the change would leave
+    /// no voter.
     pub fn apply(&mut self, change: MemberChange) -> Result<NodeId, MemberError> {
         let node = self.change(change)?;
         self.changes += 1;
@@ -149,7 +155,7 @@ impl Directory {
             MemberChange::Add(member) => {
                 self.check_urls(&member.peers, None)?;
                 let node = NodeId(self.next);
-                if node.index() >= NodeSet::CAPACITY {
+                if self.numbers_left() == 0 {
                     return Err(MemberError::TooMany);
                 }
                 self.next += 1;

@@ -190,16 +190,11 @@ impl Cluster {
             return vec![join, format!("--listen={}", member(node))];
         }
         let members: Vec<String> = self.founders.iter().map(member).collect();
-        let routes = others
-            .filter(|to| self.founders.contains(*to))
-            .map(|to| format!("--route={}={}", to.0, self.network.address(node, to)));
-        let mut arguments = vec![
+        vec![
             format!("--node={}", node.0),
             format!("--cluster={:016x}", self.number),
             format!("--members={}", members.join(",")),
-        ];
-        arguments.extend(routes);
-        arguments
+        ]
     }
 
     /// Returns the next notice of a node, or `None` if there is none before the deadline. Skips
@@ -248,8 +243,15 @@ impl Target for Cluster {
         }
         arguments.extend(self.membership(node));
         let program = &self.programs[self.processes.incarnation(node).min(1) as usize];
+        let is_current = *program == self.programs[1];
+        for to in self.processes.nodes().filter(|to| *to != node) {
+            // A member that joins again keeps its address. An older program knows only numbers.
+            let name =
+                if is_current { self.peers[to.index()].to_string() } else { to.0.to_string() };
+            arguments.push(format!("--route={name}={}", self.network.address(node, to)));
+        }
         // Short runs must reach checkpoints, too. An older program may not know this flag.
-        if *program == self.programs[1] {
+        if is_current {
             arguments.push(format!("--checkpoint-bytes={}", 16 << 20));
         }
         self.processes.start(node, program, &arguments)

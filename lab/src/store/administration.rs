@@ -66,10 +66,10 @@ impl Grammar<'_> {
     /// revision of the permissions with which it was checked.
     pub(super) fn on_behalf(&mut self, command: Command) -> Command {
         match self.random.below(if self.focus == Focus::Leases { 3 } else { 16 }) {
-            0 => Command::OfUser { user: self.name(), command: Box::new(command) },
+            0 => Command::OfUser { user: self.name(), command: command.into() },
             1 => {
                 let revision = self.random.below(MAX_REVISION);
-                Command::Authorized { revision, command: Box::new(command) }
+                Command::Authorized { revision, command: command.into() }
             }
             _ => command,
         }

@@ -233,7 +233,7 @@ impl<'a> RecordingClients<'a> {
         let operation = match self.draw(planned.count) {
             Operation::Update(command) if next_node.is_some() && random.chance(1, 2) => {
                 let key = planned.count.to_string().into();
-                Operation::Update(Command::Once { key, command: Box::new(command) })
+                Operation::Update(Command::Once { key, command: command.into() })
             }
             operation => operation,
         };

@@ -152,7 +152,7 @@ pub fn check_release(etcd: &Etcd, reference: &Reference) {
     // A command with an idempotency key removes expired replies, even if it is refused.
     let mut etcd = etcd.clone();
     for _ in 0..reference.kept_replies() {
-        let command = Box::new(Command::Compact(Compact { revision: i64::MAX }));
+        let command = Command::Compact(Compact { revision: i64::MAX }).into();
         etcd.apply(Command::Once { key: "last".into(), command }, FAR_FUTURE);
     }
     for command in revocations.chain([delete(Keys::From("\0".into())), put]) {

@@ -45,7 +45,7 @@ fn commands_with_idempotency_keys_get_the_replies_of_the_reference() {
     for seed in 0..100 {
         let (mut random, mut machine) = (Random::new(seed), Compared::default());
         for step in 0..100 {
-            let command = Box::new(Grammar::new(&mut random, step as i64, step).command());
+            let command = Grammar::new(&mut random, step as i64, step).command().into();
             let key = vec![random.below(40) as u8].into();
             machine.apply(Command::Once { key, command }, step * 2000);
         }
@@ -211,7 +211,7 @@ fn an_update_without_a_reply_takes_effect_once_or_never() {
 fn attempts_with_one_idempotency_key_take_effect_once() {
     for forgets in [false, true] {
         let (mut script, mut machine) = (Script::default(), Etcd::default());
-        let once = Command::Once { key: "k".into(), command: Box::new(put("a", "1")) };
+        let once = Command::Once { key: "k".into(), command: std::sync::Arc::new(put("a", "1")) };
         script.request(0, Operation::Update(once.clone()));
         machine.apply(once.clone(), 0);
         script.read(1, &machine, false);

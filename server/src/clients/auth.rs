@@ -75,11 +75,11 @@ impl EtcdService {
                 });
                 let command = match names_lease {
                     Err(()) if auth.check_root(user).is_err() => {
-                        Command::OfUser { user: user.to_string(), command: Box::new(command) }
+                        Command::OfUser { user: user.to_string(), command: command.into() }
                     }
                     _ => command,
                 };
-                let (revision, command) = (auth.revision, Box::new(command));
+                let (revision, command) = (auth.revision, command.into());
                 Operation::Update(Command::Authorized { revision, command })
             }
             Operation::Read(query) => Operation::Read(self.authorize_query(user, query)?),

@@ -16,6 +16,7 @@ use tonic::{Request, Response, Status};
 
 use super::service::EtcdService;
 use crate::address::Address;
+use crate::join::LEARNER_HEADER;
 
 /// The time that a request waits for a new voter or a connection, and the interval at which it
 /// checks. A member that has caught up votes after two commits.
@@ -93,7 +94,11 @@ impl Cluster for EtcdService {
             self.revision().await?;
         }
         let (header, members) = self.members().await?;
-        Ok(Response::new(MemberListResponse { header, members }))
+        let mut response = Response::new(MemberListResponse { header, members });
+        for node in self.status.directory().learners().iter() {
+            response.metadata_mut().append(LEARNER_HEADER, self.config.member_id(node).into());
+        }
+        Ok(response)
     }
 }
 

@@ -132,7 +132,7 @@ impl KvRequest {
                     hash.update(part);
                 }
                 let key = Bytes::copy_from_slice(&hash.finalize()[..16]);
-                Operation::Update(Command::Once { key, command: Box::new(command) })
+                Operation::Update(Command::Once { key, command: command.into() })
             }
             (operation, _) => operation,
         })

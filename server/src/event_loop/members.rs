@@ -34,7 +34,7 @@ pub struct Members {
     /// The other members in the configuration. They count until the replicated state has any.
     configured: Vec<(NodeId, Member)>,
     /// Other addresses at which this node reaches some peers.
-    routes: BTreeMap<NodeId, SocketAddr>,
+    routes: BTreeMap<String, SocketAddr>,
     /// The number of the cluster, if this node has drawn it; see `sole_founder.rs`.
     sole_founder_of: Option<u64>,
     resolver: Resolver,
@@ -104,7 +104,8 @@ impl Members {
         let configured = configured.filter(|_| at_start.is_none_or(is_unchanged));
         let urls = &configured.unwrap_or(member).peers;
         urls.iter().filter_map(|url| Address::from_url(url)).find_map(|address| {
-            let route = self.routes.get(&node).copied();
+            let names = [node.0.to_string(), address.to_string()];
+            let route = names.iter().find_map(|name| self.routes.get(name)).copied();
             let found = route.or_else(|| self.resolver.resolve(&address))?;
             Some(Target { address: found, host: address.host })
         })
@@ -196,7 +197,7 @@ where
     fn check_own_place(&self) -> Result<(), Error> {
         let (replica, peers) = (self.host.process(), &self.environment.peers);
         if let Some(by) = peers.removed_by().filter(|_| replica.leader().1.is_none()) {
-            return Err(if replica.applied() == 0 {
+            return Err(if replica.order().last_slot() == 0 {
                 Error::LostData { by }
             } else {
                 Error::Removed

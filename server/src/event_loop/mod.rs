@@ -101,7 +101,8 @@ where
             Timer = store::Timer<O::Timer>,
         >,
 {
-    /// Creates the event loop of a node whose replica has recovered from `log`.
+    /// Creates the event loop of a node whose replica has recovered from `log`. Its clock and its
+    /// first timers count from `start`.
     ///
     /// # Errors
     /// Fails if the operating system cannot start a thread.
@@ -118,9 +119,9 @@ where
         status: Arc<Status>,
         events: Sender<NodeEvent>,
         observe: Box<dyn Fn(&M) + Send>,
-        seed: u64,
+        start: Instant,
     ) -> Result<Self, Error> {
-        let now = Instant::now();
+        let (now, seed) = (start, seed());
         let random = Random::child(seed, "timers");
         let choices = Choices::Seeded(Random::child(seed, "choices"));
         let (timers, indications) = (Timers::new(), Vec::new());
@@ -147,7 +148,7 @@ where
             status,
             events,
             observe,
-            start: now,
+            start,
             gate,
             unprocessed: VecDeque::new(),
             first_pending: 1,
@@ -415,4 +416,10 @@ where
         // The receiver may be gone; ignore the error.
         let _ = self.events.send(event);
     }
+}
+
+/// Returns a seed that differs between nodes and between starts, so that election timeouts do too.
+fn seed() -> u64 {
+    use std::hash::{BuildHasher, RandomState};
+    RandomState::new().hash_one(std::process::id())
 }

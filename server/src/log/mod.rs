@@ -27,6 +27,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Instant;
 
 pub use checkpoint::{PendingCheckpoint, write_checkpoint};
 pub use error::LogError;
@@ -63,6 +64,7 @@ pub struct Log {
     dir: PathBuf,
     /// Keeps the folder locked.
     _lock: File,
+    locked_at: Instant,
     preparer: SegmentPreparer,
     segment_size: u64,
     /// The segment that is being written, and its number.
@@ -115,7 +117,7 @@ impl Log {
         mut on_frame: impl FnMut(&[u8]) -> Result<(), String>,
     ) -> Result<(Log, Opened), LogError> {
         let segment_size = segment_size.max(1).next_multiple_of(PAGE as u64);
-        let lock = lock(dir)?;
+        let (lock, locked_at) = (lock(dir)?, Instant::now());
         let from = checkpoint::latest(dir)?;
         if let Some(next) = from {
             checkpoint::read(dir, identity, next, &mut on_frame)?;
@@ -136,6 +138,7 @@ impl Log {
         let log = Log {
             dir: dir.to_owned(),
             _lock: lock,
+            locked_at,
             preparer,
             segment_size,
             segment: recovered.header.number,
@@ -218,6 +221,11 @@ impl Log {
             self.is_poisoned = false;
         }
         Ok(())
+    }
+
+    /// Returns the time at which this process locked the folder.
+    pub fn locked_at(&self) -> Instant {
+        self.locked_at
     }
 
     /// Lets a test stall syncs, or make them fail.

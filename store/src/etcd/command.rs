@@ -1,7 +1,7 @@
 //! The commands and queries of the store. Names and semantics are those of etcd's API.
 
-use alloc::boxed::Box;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
@@ -37,15 +37,15 @@ pub enum Command {
     Authorized {
         /// The revision of the users and roles.
         revision: u64,
-        /// The command.
-        command: Box<Command>,
+        /// The command. The log, its records and the messages to all followers share it.
+        command: Arc<Command>,
     },
     /// Executes a command that names leases, if a user may use all keys of these.
     OfUser {
         /// The name of the user.
         user: String,
         /// The command.
-        command: Box<Command>,
+        command: Arc<Command>,
     },
     /// Executes a command unless one with the same key has taken effect within
     /// [`REPLY_TTL`](super::REPLY_TTL). In that case it returns the earlier reply.
@@ -53,7 +53,7 @@ pub enum Command {
         /// The idempotency key.
         key: Bytes,
         /// The command.
-        command: Box<Command>,
+        command: Arc<Command>,
     },
 }
 

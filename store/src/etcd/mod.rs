@@ -30,6 +30,7 @@ mod text;
 mod transfer;
 mod txn;
 mod version;
+mod version_list;
 mod weight;
 
 use alloc::vec::Vec;
@@ -186,7 +187,7 @@ impl Etcd {
         previous.filter(Version::is_live).map(Version::to_kv)
     }
 
-    fn change(&mut self, command: Command, time: u64) -> Result<Reply, Error> {
+    fn change(&mut self, command: &Command, time: u64) -> Result<Reply, Error> {
         command.check_shape()?;
         match command {
             Command::Put(put) => {
@@ -198,7 +199,7 @@ impl Etcd {
             }
             Command::DeleteRange(delete) => {
                 let mut write = self.store.write();
-                let reply = write.delete(&delete);
+                let reply = write.delete(delete);
                 write.commit();
                 Ok(Reply::DeleteRange(reply))
             }
@@ -207,32 +208,32 @@ impl Etcd {
                 self.store.compact(compact.revision)?;
                 Ok(Reply::Compact(self.store.revision()))
             }
-            Command::Lease(command) => self.change_lease(command, time).map(Reply::Lease),
+            Command::Lease(command) => self.change_lease(*command, time).map(Reply::Lease),
             Command::Expire => Ok(Reply::Lease(self.expire(time))),
             Command::Auth(change) => {
-                self.auth.apply(change).map_err(Error::Auth)?;
+                self.auth.apply(change.clone()).map_err(Error::Auth)?;
                 Ok(Reply::Auth(self.store.revision()))
             }
             Command::Authorized { revision, command } => {
-                if self.auth.is_enabled && revision < self.auth.revision {
+                if self.auth.is_enabled && *revision < self.auth.revision {
                     return Err(Error::Auth(AuthError::OldRevision));
                 }
-                self.change(*command, time)
+                self.change(command, time)
             }
             Command::OfUser { user, command } => {
-                command.visit_leases(&mut |lease, write| self.check_lease(&user, lease, write))?;
-                self.change(*command, time)
+                command.visit_leases(&mut |lease, write| self.check_lease(user, lease, write))?;
+                self.change(command, time)
             }
             Command::Once { key, command } => {
-                if let Some(reply) = self.store.replies.find(&key, time)? {
+                if let Some(reply) = self.store.replies.find(key, time)? {
                     return Ok(reply);
                 }
-                let reply = self.change(*command, time)?;
-                self.store.replies.keep(key, &reply, time);
+                let reply = self.change(command, time)?;
+                self.store.replies.keep(key.clone(), &reply, time);
                 Ok(reply)
             }
             Command::Member(change) => {
-                self.directory.apply(change).map(Reply::Member).map_err(Error::Member)
+                self.directory.apply(change.clone()).map(Reply::Member).map_err(Error::Member)
             }
         }
     }
@@ -315,7 +316,7 @@ impl Machine for Etcd {
     }
 
     fn apply(&mut self, command: Command, time: u64) -> Reply {
-        self.change(command, time).unwrap_or_else(Reply::Refused)
+        self.change(&command, time).unwrap_or_else(Reply::Refused)
     }
 
     fn query(&self, query: &Query) -> Reply {

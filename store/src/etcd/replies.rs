@@ -102,7 +102,6 @@ impl Replies {
 
 #[cfg(test)]
 mod tests {
-    use alloc::boxed::Box;
     use alloc::vec;
 
     use super::*;
@@ -111,7 +110,7 @@ mod tests {
 
     fn put(etcd: &mut Etcd, key: u8, size: usize, time: u64) -> Reply {
         let put = Put { prev_kv: true, ..Put::new("a".into(), vec![0; size].into()) };
-        let command = Box::new(Command::Put(put));
+        let command = Command::Put(put).into();
         etcd.apply(Command::Once { key: vec![key].into(), command }, time)
     }
 

@@ -2,7 +2,6 @@
 
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::changes::Changes;
@@ -20,7 +19,7 @@ mod tests;
 
 /// The maximum size of a block of versions in bytes. Every write copies a block, so it should be
 /// small; but each takes about 80 bytes in addition to its content.
-const BLOCK_SIZE: usize = if cfg!(test) { 64 } else { 4096 };
+pub(super) const BLOCK_SIZE: usize = if cfg!(test) { 64 } else { 4096 };
 
 /// The number of changes that a compaction processes at once. The following commands process the
 /// rest. Each takes about a microsecond, or three if the tree is far larger than the caches: 10 ms
@@ -176,7 +175,7 @@ impl Store {
         }
         let changes = self.changes.from(after.saturating_add(1));
         let changes = changes.take_while(move |change| change.revision <= until);
-        Ok(changes.filter_map(|change| self.find(change.key, change.revision)))
+        Ok(changes.filter_map(|change| self.find(&change.key, change.revision)))
     }
 
     /// Returns the number of versions of the keys in the range, at most `limit`.
@@ -246,7 +245,7 @@ impl Store {
         let mut next = None;
         for change in compacted.by_ref().take(limit) {
             next = Some((change.revision, change.index + 1));
-            let changed = Position { name: change.key, revision: change.revision };
+            let changed = Position { name: &change.key, revision: change.revision };
             let mut entries = versions.from(changed).take_while(|entry| entry.name == change.key);
             let is_live = entries.next().is_some_and(|entry| Version::from(entry).is_live());
             let previous = entries.next().map(|entry| entry.revision);
@@ -319,10 +318,10 @@ impl Write<'_> {
     }
 
     /// Writes one key.
-    pub fn put(&mut self, put: Put) -> Result<PutReply, Error> {
+    pub fn put(&mut self, put: &Put) -> Result<PutReply, Error> {
         let revision = self.store.revision + 1;
         let (mut create_revision, mut version) = (revision, 1);
-        let (mut value, mut lease, mut prev_kv) = (put.value, put.lease, None);
+        let (mut kept_value, mut lease, mut prev_kv) = (None, put.lease, None);
         let mut previous_lease = 0;
         match self.store.find(&put.key, i64::MAX).filter(Version::is_live) {
             None if put.ignore_value || put.ignore_lease => return Err(Error::KeyNotFound),
@@ -330,9 +329,7 @@ impl Write<'_> {
             Some(previous) => {
                 (create_revision, version) = (previous.create_revision, previous.version + 1);
                 previous_lease = previous.lease;
-                if put.ignore_value {
-                    value = previous.to_kv().value;
-                }
+                kept_value = put.ignore_value.then(|| previous.to_kv().value);
                 if put.ignore_lease {
                     lease = previous.lease;
                 }
@@ -341,7 +338,7 @@ impl Write<'_> {
         }
         let numbers = encode_numbers(create_revision, revision, version, lease, self.changes);
         self.move_key(&put.key, previous_lease, lease);
-        self.insert(put.key, &numbers, &value);
+        self.insert(&put.key, &numbers, kept_value.as_ref().unwrap_or(&put.value));
         Ok(PutReply { revision, prev_kv })
     }
 
@@ -356,7 +353,7 @@ impl Write<'_> {
             let found: Vec<_> = live.map(Version::to_kv).collect();
             for kv in &found {
                 self.move_key(&kv.key, kv.lease, 0);
-                self.insert_tombstone(kv.key.clone());
+                self.insert_tombstone(&kv.key);
             }
             deleted += found.len() as i64;
             let next = found.last().filter(|_| found.len() == at_once);
@@ -382,7 +379,7 @@ impl Write<'_> {
             }
             for key in keys {
                 self.store.leases.move_key(&key, lease.id, 0);
-                self.insert_tombstone(key);
+                self.insert_tombstone(&key);
             }
         }
     }
@@ -404,28 +401,26 @@ impl Write<'_> {
         self.store.revision
     }
 
-    /// Reverts all changes, the last one first.
+    /// Reverts all changes.
     pub fn undo(self) {
         let revision = self.store.revision + 1;
-        for index in (0..self.changes).rev() {
-            let key = self.store.changes.pop(revision, index);
-            let key = key.expect("Every change was recorded.");
-            self.store.versions.remove(Position { name: &key, revision });
+        for change in self.store.changes.take_latest(revision) {
+            self.store.versions.remove(Position { name: &change.key, revision });
         }
         if let Some(leases) = self.leases_before {
             self.store.leases = leases;
         }
     }
 
-    fn insert_tombstone(&mut self, key: Bytes) {
+    fn insert_tombstone(&mut self, key: &[u8]) {
         let numbers = encode_numbers(0, self.store.revision + 1, 0, 0, self.changes);
         self.insert(key, &numbers, &[]);
     }
 
     /// Inserts a version of a key. It replaces an earlier one of the same revision.
-    fn insert(&mut self, key: Bytes, attributes: &[u8], value: &[u8]) {
+    fn insert(&mut self, key: &[u8], attributes: &[u8], value: &[u8]) {
         let revision = self.store.revision + 1;
-        let entry = NewEntry { name: &key, revision, attributes, value };
+        let entry = NewEntry { name: key, revision, attributes, value };
         let is_replaced = self.store.versions.insert(entry);
         if !is_replaced {
             self.store.changes.push(revision, self.changes, key);

@@ -14,8 +14,9 @@ use super::replies::KeptReply;
 use super::reply::KeyValue;
 use super::store::{Steps, Store};
 use super::version::{Version, encode_numbers};
+use super::version_list::{IndexedVersionList, VersionList};
 use crate::Directory;
-use crate::tree::{NewEntry, Position};
+use crate::tree::{NewEntry, Position, RunWriter};
 
 /// The size at which a part is complete, in bytes. The item that reaches it is still included. On a
 /// network of 1 Gbit/s, a part takes 2 ms, so that it hardly delays a heartbeat.
@@ -47,15 +48,14 @@ pub(super) struct StorePart {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 enum Content {
     /// Versions of keys, including deletions.
-    Versions(Vec<KeyValue>),
+    Versions(VersionList),
     /// Changes since the last compaction: the revision, the index within it, and the key.
     Changes(Vec<(i64, i64, Bytes)>),
     /// Leases: the id, the time for which it was granted, and the time at which it expires. Their
     /// keys are known from the versions.
     Leases(Vec<(i64, i64, i64)>),
-    /// Versions, and the positions of those that were not the first change of their revision, each
-    /// with the number of changes before it.
-    IndexedVersions(Vec<KeyValue>, Vec<(u32, i64)>),
+    /// Versions of which some were not the first change of their revision.
+    IndexedVersions(IndexedVersionList),
     /// The replies to commands with idempotency keys.
     Replies(Vec<KeptReply>),
 }
@@ -159,43 +159,40 @@ impl Store {
             value,
         });
         if !is_compacted {
-            self.changes.push(mod_revision, index, kv.key.clone());
+            self.changes.push(mod_revision, index, &kv.key);
         }
     }
 
     fn versions_from(&self, position: Position<'_>, limit: usize) -> (Content, Option<Bytes>) {
-        let (mut versions, mut indices, mut size) = (Vec::new(), Vec::new(), 0);
+        let (mut versions, mut has_indices, mut size) = (RunWriter::default(), false, 0);
         let mut next = place(1, 0, &[]);
-        for version in self.versions.from(position).map(Version::from) {
+        for entry in self.versions.from(position) {
+            let version = Version::from(entry);
             if size >= limit {
                 next = place(0, version.mod_revision, version.key);
                 break;
             }
             size += ITEM_SIZE + version.key.len() + version.value.len();
-            if version.index != 0 {
-                indices.push((versions.len() as u32, version.index));
-            }
-            versions.push(version.to_kv());
+            has_indices |= version.index != 0;
+            versions.push(entry.into());
         }
-        let content = match indices.is_empty() {
-            true => Content::Versions(versions),
-            false => Content::IndexedVersions(versions, indices),
+        let versions = VersionList(versions.finish());
+        let content = match has_indices {
+            true => Content::IndexedVersions(IndexedVersionList(versions)),
+            false => Content::Versions(versions),
         };
         (content, Some(next))
     }
 
     fn changes_from(&self, revision: i64, index: i64, limit: usize) -> (Content, Option<Bytes>) {
         let (mut changes, mut size) = (Vec::new(), 0);
-        for change in self.changes.from(revision) {
-            if (change.revision, change.index) < (revision, index) {
-                continue;
-            }
+        for change in self.changes.starting_at(revision, index) {
             if size >= limit {
                 let next = place(1, change.revision, &change.index.to_be_bytes());
                 return (Content::Changes(changes), Some(next));
             }
             size += ITEM_SIZE + change.key.len();
-            changes.push((change.revision, change.index, Bytes::copy_from_slice(change.key)));
+            changes.push((change.revision, change.index, change.key.into()));
         }
         let has_leases = self.leases.from(0).next().is_some();
         (Content::Changes(changes), has_leases.then(|| place(2, 0, &[])).or(self.first_reply()))
@@ -230,11 +227,11 @@ impl Store {
     pub fn add_part(&mut self, part: StorePart) {
         (self.revision, self.compacted, self.steps) = (part.revision, part.compacted, part.steps);
         match part.content {
-            Content::Versions(versions) => self.insert_versions(&versions, &[]),
-            Content::IndexedVersions(versions, indices) => {
-                self.insert_versions(&versions, &indices);
+            Content::Versions(versions)
+            | Content::IndexedVersions(IndexedVersionList(versions)) => {
+                self.insert_versions(versions)
             }
-            Content::Changes(changes) => self.changes.extend(changes),
+            Content::Changes(changes) => self.changes.extend(&changes),
             Content::Leases(leases) => leases.into_iter().for_each(|(id, ttl, expires_at)| {
                 self.leases.insert(Lease { id, ttl, expires_at });
             }),
@@ -244,24 +241,12 @@ impl Store {
         self.is_compacting = oldest.is_some_and(|change| change.revision < self.compacted);
     }
 
-    /// Inserts the versions of a part. Those without an index were the first change of their
-    /// revision.
-    fn insert_versions(&mut self, versions: &[KeyValue], indices: &[(u32, i64)]) {
-        let mut indices = indices.iter().copied().peekable();
-        let numbers = versions.iter().enumerate().map(|(position, kv)| {
-            let index = indices.next_if(|(indexed, _)| *indexed as usize == position);
-            let index = index.map_or(0, |(_, index)| index);
-            encode_numbers(kv.create_revision, kv.mod_revision, kv.version, kv.lease, index)
-        });
-        let numbers: Vec<_> = numbers.collect();
-        let entries = versions.iter().zip(&numbers).map(|(kv, attributes)| NewEntry {
-            name: &kv.key,
-            revision: kv.mod_revision,
-            attributes,
-            value: &kv.value,
-        });
-        self.versions.extend(&entries.collect::<Vec<_>>());
-        for kv in versions.iter().filter(|kv| kv.lease != 0) {
+    /// Inserts the versions of a part.
+    fn insert_versions(&mut self, versions: VersionList) {
+        let leased: Vec<_> =
+            versions.iter().filter(|kv| kv.lease != 0).map(Version::to_kv).collect();
+        self.versions.extend(versions.0);
+        for kv in leased {
             // The latest version of a key comes first, so no later part has it.
             let latest = self.find(&kv.key, i64::MAX).map(|latest| latest.mod_revision);
             if latest == Some(kv.mod_revision) {
@@ -274,8 +259,9 @@ impl Store {
 impl Display for Part {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.store.content {
-            Content::Versions(versions) | Content::IndexedVersions(versions, _) => {
-                write!(f, "{} versions", versions.len())?
+            Content::Versions(versions)
+            | Content::IndexedVersions(IndexedVersionList(versions)) => {
+                write!(f, "{} versions", versions.0.len())?
             }
             Content::Changes(changes) => write!(f, "{} changes", changes.len())?,
             Content::Leases(leases) => write!(f, "{} leases", leases.len())?,

@@ -22,9 +22,9 @@ struct Plan {
 }
 
 /// Executes a transaction. If one operation fails, the transaction changes nothing.
-pub(super) fn apply(store: &mut Store, txn: Txn) -> Result<TxnReply, Error> {
+pub(super) fn apply(store: &mut Store, txn: &Txn) -> Result<TxnReply, Error> {
     let mut plan = Vec::new();
-    let succeeded = decide(store, &txn, &mut plan)?;
+    let succeeded = decide(store, txn, &mut plan)?;
     let mut write = store.write();
     match execute(&mut write, txn, succeeded, &mut Plan::new(plan)) {
         Ok(responses) => Ok(TxnReply { revision: write.commit(), succeeded, responses }),
@@ -76,16 +76,16 @@ fn check_put(store: &Store, put: &Put) -> Result<(), Error> {
 
 fn execute(
     write: &mut Write<'_>,
-    txn: Txn,
+    txn: &Txn,
     succeeded: bool,
     plan: &mut Plan,
 ) -> Result<Vec<OperationReply>, Error> {
-    let branch = if succeeded { txn.success } else { txn.failure };
-    let steps = branch.into_iter().map(|operation| {
+    let branch = if succeeded { &txn.success } else { &txn.failure };
+    let steps = branch.iter().map(|operation| {
         Ok(match operation {
-            Operation::Range(read) => plan.range(write.store(), write.revision(), &read)?,
+            Operation::Range(read) => plan.range(write.store(), write.revision(), read)?,
             Operation::Put(put) => OperationReply::Put(write.put(put)?),
-            Operation::DeleteRange(delete) => OperationReply::DeleteRange(write.delete(&delete)),
+            Operation::DeleteRange(delete) => OperationReply::DeleteRange(write.delete(delete)),
             Operation::Txn(nested) => {
                 let succeeded = plan.next_result();
                 let responses = execute(write, nested, succeeded, plan)?;

@@ -40,6 +40,7 @@ impl Version<'_> {
 /// Encodes the numbers of a version as the attributes of an entry. The revision of the entry is
 /// `mod_revision`; the time since the creation takes fewer bytes than its revision. Nearly all
 /// indices are 0, and take none.
+#[inline(always)]
 pub fn encode_numbers(
     create_revision: i64,
     mod_revision: i64,
@@ -47,7 +48,7 @@ pub fn encode_numbers(
     lease: i64,
     index: i64,
 ) -> Numbers {
-    let age = mod_revision - create_revision;
+    let age = mod_revision.wrapping_sub(create_revision);
     match index {
         0 => Numbers::from([age, version, lease]),
         _ => Numbers::from([age, version, lease, index]),
@@ -62,7 +63,7 @@ impl<'a> From<Entry<'a>> for Version<'a> {
         let (version, lease) = (take_number(&mut numbers), take_number(&mut numbers));
         let index = take_number(&mut numbers);
         let (key, value, mod_revision) = (entry.name, entry.value, entry.revision);
-        let create_revision = mod_revision - age;
+        let create_revision = mod_revision.wrapping_sub(age);
         Self { key, value, create_revision, mod_revision, version, lease, index, entry }
     }
 }

@@ -13,7 +13,7 @@ use core::ops::Range;
 
 use bytes::Bytes;
 
-use super::numbers::{Numbers, number_size, take_number};
+use super::numbers::{number_size, push_number, take_number};
 
 /// A place in the order of all entries: by name, and for the same name the latest revision first.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -43,8 +43,17 @@ pub struct NewEntry<'a> {
 }
 
 /// Sorted entries in one allocation, which never change.
-#[derive(Clone, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Block(Bytes);
+
+/// Builds blocks of less than 64 KiB, entry by entry.
+#[derive(Default)]
+pub struct BlockWriter {
+    /// The content and the starts of each region.
+    content: [Vec<u8>; 2],
+    starts: [Vec<u8>; 2],
+    len: usize,
+}
 
 /// The entries of a block, ready to be read.
 #[derive(Clone, Copy)]
@@ -84,7 +93,7 @@ impl<'a> Position<'a> {
 
 impl Ord for Position<'_> {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.name.cmp(other.name).then(other.revision.cmp(&self.revision))
+        compare_names(self.name, other.name).then(other.revision.cmp(&self.revision))
     }
 }
 
@@ -102,8 +111,7 @@ impl<'a> Entry<'a> {
 
     /// Returns the number of bytes that the entry takes in a block, without its starts.
     pub fn size(&self) -> usize {
-        let Self { name, revision, attributes, value, .. } = *self;
-        NewEntry { name, revision, attributes, value }.size()
+        NewEntry::from(*self).size()
     }
 
     /// Returns a part of the name or the value without copying it. It keeps the block in memory.
@@ -115,6 +123,12 @@ impl<'a> Entry<'a> {
 impl Debug for Entry<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         (self.name, self.revision, self.attributes, self.value).fmt(f)
+    }
+}
+
+impl<'a> From<Entry<'a>> for NewEntry<'a> {
+    fn from(Entry { name, revision, attributes, value, .. }: Entry<'a>) -> Self {
+        NewEntry { name, revision, attributes, value }
     }
 }
 
@@ -145,12 +159,13 @@ impl<'a> NewEntry<'a> {
         }
     }
 
+    #[inline(always)]
     fn write(&self, region: Region, bytes: &mut Vec<u8>) {
         match region {
             Region::Heads => {
-                bytes.extend_from_slice(&Numbers::from([self.name.len() as i64]));
+                push_number(bytes, self.name.len() as i64);
                 bytes.extend_from_slice(self.name);
-                bytes.extend_from_slice(&Numbers::from([self.revision]));
+                push_number(bytes, self.revision);
                 bytes.extend_from_slice(self.attributes);
             }
             Region::Values => bytes.extend_from_slice(self.value),
@@ -176,6 +191,36 @@ impl Part<'_> {
             Part::Old(_, _, content) => content[region as usize].len(),
             Part::New(entry) => entry.region_size(region),
         }
+    }
+}
+
+impl BlockWriter {
+    /// Returns the size of the block in bytes with one more entry of this size.
+    pub fn size_with(&self, size: usize) -> usize {
+        Block::size_with(self.len + 1, self.content[0].len() + self.content[1].len() + size)
+    }
+
+    #[inline]
+    pub fn push(&mut self, entry: NewEntry<'_>) {
+        for region in [Region::Heads, Region::Values] {
+            let content = &mut self.content[region as usize];
+            write_fixed(&mut self.starts[region as usize], 2, content.len());
+            entry.write(region, content);
+        }
+        self.len += 1;
+    }
+
+    /// Returns the block unless it is empty, and begins the next one.
+    pub fn take(&mut self) -> Option<Block> {
+        let Self { content: [heads, values], starts: [head_starts, value_starts], len } = self;
+        if *len == 0 {
+            return None;
+        }
+        write_fixed(head_starts, 2, heads.len());
+        write_fixed(value_starts, 2, core::mem::take(len));
+        let bytes = [&heads[..], values, head_starts, value_starts].concat();
+        self.content.iter_mut().chain(&mut self.starts).for_each(Vec::clear);
+        Some(Block(bytes.into()))
     }
 }
 
@@ -230,7 +275,7 @@ impl Block {
     }
 
     /// Returns the size in bytes of a block of `len` entries that take `size` bytes.
-    pub fn size_with(len: usize, size: usize) -> usize {
+    fn size_with(len: usize, size: usize) -> usize {
         let short = size + 2 * (2 * len + 2);
         if width(short) == 2 { short } else { size + 4 * (2 * len + 2) }
     }
@@ -250,6 +295,17 @@ impl Block {
         let lines = self.0[..heads.min(self.0.len())].iter().step_by(CACHE_LINE);
         core::hint::black_box(lines.fold(0, |all, byte| all | byte));
         self.view()
+    }
+
+    /// Iterates over the entries.
+    pub fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
+        let view = self.view();
+        (0..).map_while(move |index| view.get(index))
+    }
+
+    /// Returns whether the only entry of the block [`is_large`].
+    pub fn holds_large_entry(&self, max_size: usize) -> bool {
+        self.len() == 1 && is_large(self.view().part(0..1).size(), max_size)
     }
 
     /// Returns the number of entries.
@@ -282,6 +338,7 @@ impl<'a> View<'a> {
     }
 
     /// Returns the entry with an index, if there is one.
+    #[inline]
     pub fn get(&self, index: usize) -> Option<Entry<'a>> {
         if index >= self.len {
             return None;
@@ -292,9 +349,15 @@ impl<'a> View<'a> {
         Some(Entry { name, revision, attributes, value, block: self.bytes })
     }
 
+    /// Returns the position of the entry with an index.
+    #[inline]
+    pub fn position(&self, index: usize) -> Position<'a> {
+        self.head(index).0
+    }
+
     /// Returns the position of the last entry, if there is one.
     pub fn last(&self) -> Option<Position<'a>> {
-        Some(self.head(self.len.checked_sub(1)?).0)
+        Some(self.position(self.len.checked_sub(1)?))
     }
 
     /// Returns the number of entries before a position.
@@ -303,7 +366,14 @@ impl<'a> View<'a> {
         if self.len == 0 || self.compare(self.len - 1, position).is_lt() {
             return self.len;
         }
-        partition_point(self.len - 1, |index| self.compare(index, position).is_lt())
+        self.search(0..self.len - 1, position)
+    }
+
+    /// Returns the first of `indices` whose entry is not before a position, or `indices.end`.
+    #[inline]
+    pub fn search(&self, indices: Range<usize>, position: Position<'_>) -> usize {
+        let is_before = |offset| self.compare(indices.start + offset, position).is_lt();
+        indices.start + partition_point(indices.len(), is_before)
     }
 
     /// Returns the indices of the entries that a new entry replaces: that with the same position,
@@ -404,10 +474,16 @@ impl<'a> View<'a> {
     }
 }
 
+/// Returns whether an entry of this size has a block of its own. Both halves of a full block with
+/// smaller entries have room for another one.
+pub fn is_large(size: usize, max_size: usize) -> bool {
+    size >= max_size / 4
+}
+
 /// Compares two names, eight bytes at a time. For usual names, this is faster than a call of
 /// `memcmp`.
 #[inline(always)]
-fn compare_names(mut one: &[u8], mut other: &[u8]) -> Ordering {
+pub fn compare_names(mut one: &[u8], mut other: &[u8]) -> Ordering {
     while let Some((first, rest)) = one.split_first_chunk()
         && let Some((other_first, other_rest)) = other.split_first_chunk()
     {
@@ -438,6 +514,7 @@ fn width(size: usize) -> usize {
     if size <= usize::from(u16::MAX) { 2 } else { 4 }
 }
 
+#[inline(always)]
 fn write_fixed(bytes: &mut Vec<u8>, width: usize, number: usize) {
     match width {
         2 => bytes.extend_from_slice(&(number as u16).to_le_bytes()),

@@ -11,8 +11,10 @@
 //! a thread that must not wait passes the clone to another one.
 
 mod block;
+mod bounds;
 mod node;
 mod numbers;
+mod run;
 
 use core::fmt::{self, Debug};
 use core::hash::{Hash, Hasher};
@@ -20,7 +22,9 @@ use core::hash::{Hash, Hasher};
 use node::{Leaf, Node};
 
 pub use block::{Entry, NewEntry, Position};
-pub use numbers::{Numbers, take_number};
+pub use bounds::shared_len;
+pub use numbers::{Numbers, push_number, take_number};
+pub use run::{Run, RunWriter};
 
 /// The approximate memory of an entry in bytes, in addition to its content: 4 for its starts,
 /// and its share of a block's costs.
@@ -71,21 +75,15 @@ impl<const SIZE: usize> Tree<SIZE> {
         replaced.is_some()
     }
 
-    /// Appends entries that come after all others.
-    pub fn append(&mut self, entries: &[NewEntry<'_>]) {
-        self.size += entries.iter().map(NewEntry::size).sum::<usize>();
-        self.len += entries.len();
-        self.root.append(entries);
-    }
-
-    /// Inserts entries. This is much faster if they are in order and come after all others.
-    pub fn extend(&mut self, entries: &[NewEntry<'_>]) {
-        let is_last = |entry: &NewEntry<'_>| self.from(entry.position()).next().is_none();
-        let is_sorted = entries.is_sorted_by(|one, next| one.position() < next.position());
-        match is_sorted && entries.first().is_some_and(is_last) {
-            true => self.append(entries),
-            false => entries.iter().for_each(|entry| _ = self.insert(*entry)),
+    /// Inserts entries. This is much faster if they come after all others.
+    pub fn extend(&mut self, run: Run<SIZE>) {
+        let first = run.entries().next();
+        if first.is_some_and(|first| self.from(first.position()).next().is_some()) {
+            return run.entries().for_each(|entry| _ = self.insert(entry.into()));
         }
+        self.size += run.blocks.iter().map(|block| block.view().part_from(0).size()).sum::<usize>();
+        self.len += run.len();
+        self.root.append(run.blocks);
     }
 
     /// Removes the entry at a position. Returns whether there was one.

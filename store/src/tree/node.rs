@@ -9,11 +9,16 @@
 //!
 //! There is no minimum size. A node that a write has made small is merged with a neighbour if both
 //! fit into one node.
+//!
+//! Splits leave half-empty blocks of many sizes behind, on which the allocator wastes memory. So
+//! the blocks of an inner node are packed into full ones once the writes have moved elsewhere.
 
 use alloc::sync::Arc;
-use alloc::vec::Vec;
+use alloc::vec::{self, Vec};
 
-use super::block::{Block, NewEntry, Part, Position, View};
+use super::block::{Block, NewEntry, Part, Position, View, is_large};
+use super::bounds::Bounds;
+use super::run::RunWriter;
 
 #[cfg(test)]
 mod tests;
@@ -21,6 +26,17 @@ mod tests;
 /// The maximum number of nodes in an inner node. A write while a clone lives copies one inner node
 /// on each level.
 const MAX_NODES: usize = if cfg!(test) { 4 } else { 64 };
+
+/// The number of writes to its siblings after which an inner node counts as idle. With random
+/// keys, a node misses that many with a probability of e^-8.
+const IDLE_WRITES: u64 = 8 * MAX_NODES as u64;
+
+/// The number of writes after which an inner node checks whether the next of its nodes is idle.
+const WRITES_PER_CHECK: u64 = 4;
+
+/// The number of splits after which an idle node is packed. That copies at most eight blocks for
+/// each split.
+const MIN_SPLITS: usize = MAX_NODES.div_ceil(8);
 
 #[derive(Clone)]
 pub enum Node<const SIZE: usize> {
@@ -31,8 +47,19 @@ pub enum Node<const SIZE: usize> {
 /// An inner node. It has one bound less than nodes.
 #[derive(Clone)]
 pub struct Inner<const SIZE: usize> {
-    bounds: Block,
+    bounds: Bounds,
     nodes: Vec<Node<SIZE>>,
+    usage: Usage,
+}
+
+/// The counts that decide when an inner node is packed.
+#[derive(Clone, Copy, Default)]
+struct Usage {
+    writes: u64,
+    /// The parent's `writes` at the last write to this node.
+    written_at: u64,
+    /// The number of splits since it was packed. Large entries cannot be packed, and do not count.
+    splits: usize,
 }
 
 /// A leaf, and the way to the next one.
@@ -40,8 +67,8 @@ pub struct Leaf<'a, const SIZE: usize> {
     pub block: View<'a>,
     /// The leaves on its right with the same parent.
     pub siblings: &'a [Node<SIZE>],
-    /// The block and the index of the bound after the parent.
-    parent_bound: Option<(&'a Block, usize)>,
+    /// The bound after the parent, as an index into the bounds of an ancestor.
+    parent_bound: Option<(&'a Bounds, usize)>,
 }
 
 impl<'a, const SIZE: usize> Leaf<'a, SIZE> {
@@ -60,10 +87,15 @@ pub struct Split<const SIZE: usize> {
 }
 
 impl<const SIZE: usize> Split<SIZE> {
-    /// Returns a leaf that follows another one.
-    fn after(left: &Block, block: Block) -> Self {
-        let Position { name, revision } = left.view().last().expect("The block is not empty.");
-        Split { name: name.to_vec(), revision, node: Node::Leaf(block) }
+    /// Returns leaves that follow another one. No block may be empty.
+    fn after(first: &Block, blocks: impl Iterator<Item = Block>) -> Vec<Self> {
+        let mut splits: Vec<Self> = Vec::new();
+        for block in blocks {
+            let left = splits.last().and_then(|split| split.node.block()).unwrap_or(first);
+            let Position { name, revision } = left.view().last().expect("The block is not empty.");
+            splits.push(Split { name: name.to_vec(), revision, node: Node::Leaf(block) });
+        }
+        splits
     }
 }
 
@@ -77,11 +109,11 @@ impl<const SIZE: usize> Node<SIZE> {
                     return Leaf { block: block.view_for_search(SIZE / 8), siblings, parent_bound };
                 }
                 Self::Inner(inner) => {
-                    let bounds = inner.bounds.view_for_search(SIZE / 2);
+                    let bounds = &inner.bounds;
                     let index = bounds.count_before(position);
                     (node, siblings) = (&inner.nodes[index], &inner.nodes[index + 1..]);
                     parent_bound = bound;
-                    bound = (index < bounds.len).then_some((&inner.bounds, index)).or(bound);
+                    bound = (index < bounds.len()).then_some((bounds, index)).or(bound);
                 }
             }
         }
@@ -90,39 +122,32 @@ impl<const SIZE: usize> Node<SIZE> {
     /// Inserts an entry, or replaces the one at the same position. Returns the size of the replaced
     /// entry.
     pub fn insert(&mut self, entry: NewEntry<'_>) -> Option<usize> {
-        let (replaced, splits) = self.insert_below(entry);
+        let (replaced, splits) = self.insert_below(entry, 0);
         self.raise(splits);
         replaced
     }
 
-    /// Appends entries that come after all others. It fills each block with one copy.
-    pub fn append(&mut self, mut entries: &[NewEntry<'_>]) {
-        while !entries.is_empty() {
-            let splits = self.append_below(&mut entries);
+    /// Appends blocks whose entries come after all others.
+    pub fn append(&mut self, blocks: Vec<Block>) {
+        let mut blocks = blocks.into_iter();
+        if self.is_empty() {
+            *self = Self::Leaf(blocks.next().unwrap_or_default());
+        }
+        while blocks.len() > 0 {
+            let splits = self.append_below(&mut blocks);
             self.raise(splits);
         }
     }
 
-    /// Takes the first entries: those that fit into the last block, and into a few new ones.
-    fn append_below(&mut self, entries: &mut &[NewEntry<'_>]) -> Vec<Split<SIZE>> {
+    /// Appends the first few blocks.
+    fn append_below(&mut self, blocks: &mut vec::IntoIter<Block>) -> Vec<Split<SIZE>> {
         match self {
-            Self::Leaf(block) => {
-                *block = fill(block, entries, SIZE);
-                let mut splits = Vec::new();
-                // Both halves of the parent must have room after one split.
-                while !entries.is_empty() && splits.len() < MAX_NODES / 2 {
-                    let left = match splits.last() {
-                        Some(Split { node: Self::Leaf(left), .. }) => left,
-                        _ => &*block,
-                    };
-                    splits.push(Split::after(left, fill(&Block::default(), entries, SIZE)));
-                }
-                splits
-            }
+            // Both halves of the parent must have room after one split.
+            Self::Leaf(last) => Split::after(last, blocks.take(MAX_NODES / 2)),
             Self::Inner(inner) => {
                 let inner = Arc::make_mut(inner);
                 let last = inner.nodes.len() - 1;
-                let splits = inner.nodes[last].append_below(entries);
+                let splits = inner.nodes[last].append_below(blocks);
                 inner.add(last, splits);
                 inner.split().into_iter().collect()
             }
@@ -132,14 +157,15 @@ impl<const SIZE: usize> Node<SIZE> {
     /// Adds a level above the root if it was split.
     fn raise(&mut self, splits: Vec<Split<SIZE>>) {
         if !splits.is_empty() {
-            let nodes = Vec::from([core::mem::take(self)]);
-            let mut root = Inner { bounds: Block::default(), nodes };
-            root.add(0, splits);
-            *self = Self::Inner(Arc::new(root));
+            *self = Self::Inner(Arc::new(Inner::new(core::mem::take(self), splits)));
         }
     }
 
-    fn insert_below(&mut self, entry: NewEntry<'_>) -> (Option<usize>, Vec<Split<SIZE>>) {
+    fn insert_below(
+        &mut self,
+        entry: NewEntry<'_>,
+        parent_writes: u64,
+    ) -> (Option<usize>, Vec<Split<SIZE>>) {
         match self {
             Self::Leaf(block) => {
                 let at = block.view().replaced_by(entry.position());
@@ -149,14 +175,18 @@ impl<const SIZE: usize> Node<SIZE> {
             }
             Self::Inner(inner) => {
                 let inner = Arc::make_mut(inner);
-                let index = inner.bounds.view().count_before(entry.position());
-                let (replaced, splits) = inner.nodes[index].insert_below(entry);
+                let index = inner.bounds.count_before(entry.position());
+                inner.usage.written_at = parent_writes;
+                inner.usage.writes += 1;
+                let (replaced, splits) = inner.nodes[index].insert_below(entry, inner.usage.writes);
+                inner.pack_idle_node();
                 if splits.is_empty() {
                     return (replaced, splits);
                 }
                 let last = index + splits.len();
                 inner.add(index, splits);
                 inner.merge_around(last);
+                inner.usage.splits += usize::from(!is_large(entry.size(), SIZE));
                 (replaced, inner.split().into_iter().collect())
             }
         }
@@ -174,7 +204,7 @@ impl<const SIZE: usize> Node<SIZE> {
             }
             Self::Inner(inner) => {
                 let inner = Arc::make_mut(inner);
-                let index = inner.bounds.view().count_before(position);
+                let index = inner.bounds.count_before(position);
                 let removed = inner.nodes[index].remove(position);
                 inner.merge_around(index);
                 removed
@@ -191,8 +221,8 @@ impl<const SIZE: usize> Node<SIZE> {
             }
             Self::Inner(inner) => {
                 let inner = Arc::make_mut(inner);
-                let index = inner.bounds.view().count_before(position);
-                inner.bounds = Block::build(&[inner.bounds.view().part_from(index)]);
+                let index = inner.bounds.count_before(position);
+                inner.bounds = Bounds::build(&[inner.bounds.view().part_from(index)]);
                 inner.nodes.drain(..index);
                 inner.nodes[0].remove_before(position);
                 inner.merge_around(0);
@@ -214,6 +244,10 @@ impl<const SIZE: usize> Node<SIZE> {
         }
     }
 
+    fn block(&self) -> Option<&Block> {
+        if let Self::Leaf(block) = self { Some(block) } else { None }
+    }
+
     fn is_empty(&self) -> bool {
         match self {
             Self::Leaf(block) => block.len() == 0,
@@ -233,8 +267,8 @@ impl<const SIZE: usize> Node<SIZE> {
         match (self, right) {
             (Self::Leaf(left), Self::Leaf(right)) => {
                 let parts = [left.view().part_from(0), right.view().part_from(0)];
-                let fits = !holds_large_entry(left, SIZE)
-                    && !holds_large_entry(right, SIZE)
+                let fits = !left.holds_large_entry(SIZE)
+                    && !right.holds_large_entry(SIZE)
                     && Block::size_of(&parts) <= SIZE;
                 fits.then(|| Self::Leaf(Block::build(&parts)))
             }
@@ -242,13 +276,13 @@ impl<const SIZE: usize> Node<SIZE> {
                 if left.nodes.len() + right.nodes.len() > MAX_NODES {
                     return None;
                 }
-                let bounds = Block::build(&[
+                let bounds = Bounds::build(&[
                     left.bounds.view().part_from(0),
                     Part::New(NewEntry::bound(bound)),
                     right.bounds.view().part_from(0),
                 ]);
                 let nodes = left.nodes.iter().chain(&right.nodes).cloned().collect();
-                Some(Self::Inner(Arc::new(Inner { bounds, nodes })))
+                Some(Self::Inner(Arc::new(Inner { bounds, nodes, usage: left.usage })))
             }
             _ => unreachable!("All leaves have the same depth."),
         }
@@ -262,6 +296,41 @@ impl<const SIZE: usize> Default for Node<SIZE> {
 }
 
 impl<const SIZE: usize> Inner<SIZE> {
+    fn new(first: Node<SIZE>, others: Vec<Split<SIZE>>) -> Self {
+        let (bounds, usage) = Default::default();
+        let mut inner = Inner { bounds, nodes: Vec::from([first]), usage };
+        inner.add(0, others);
+        inner
+    }
+
+    /// Packs the next node in round-robin order, if it is idle and has leaves.
+    fn pack_idle_node(&mut self) {
+        let writes = self.usage.writes;
+        if !writes.is_multiple_of(WRITES_PER_CHECK) {
+            return;
+        }
+        let index = (writes / WRITES_PER_CHECK) as usize % MAX_NODES;
+        if let Some(Node::Inner(node)) = self.nodes.get_mut(index)
+            && node.usage.splits >= MIN_SPLITS
+            && writes.abs_diff(node.usage.written_at) >= IDLE_WRITES
+            && let Some(packed) = node.packed()
+        {
+            *node = Arc::new(packed);
+        }
+    }
+
+    /// Returns a node with the same entries in as few blocks as possible, if this one has leaves.
+    fn packed(&self) -> Option<Self> {
+        let mut writer = RunWriter::<SIZE>::default();
+        for node in &self.nodes {
+            writer.push_block(node.block()?);
+        }
+        let mut blocks = writer.finish().blocks.into_iter();
+        let first = blocks.next()?;
+        let others = Split::after(&first, blocks);
+        Some(Inner::new(Node::Leaf(first), others))
+    }
+
     /// Adds nodes after the one with an index.
     fn add(&mut self, index: usize, splits: Vec<Split<SIZE>>) {
         if splits.is_empty() {
@@ -272,7 +341,7 @@ impl<const SIZE: usize> Inner<SIZE> {
             Part::New(NewEntry::bound(Position { name, revision: *revision }))
         });
         let parts = [old.part_before(index)].into_iter().chain(new).chain([old.part_from(index)]);
-        self.bounds = Block::build(&parts.collect::<Vec<_>>());
+        self.bounds = Bounds::build(&parts.collect::<Vec<_>>());
         self.nodes.splice(index + 1..index + 1, splits.into_iter().map(|split| split.node));
     }
 
@@ -283,13 +352,14 @@ impl<const SIZE: usize> Inner<SIZE> {
         }
         let middle = self.nodes.len() / 2;
         let nodes = self.nodes.split_off(middle);
-        self.nodes.shrink_to_fit();
+        // mimalloc ignores a request to shrink an allocation by less than half.
+        self.nodes = self.nodes.drain(..).collect();
         let right = self.bounds.view().part_from(middle);
-        let right = Self { bounds: Block::build(&[right]), nodes };
+        let right = Self { bounds: Bounds::build(&[right]), nodes, usage: self.usage };
         let bound =
             self.bounds.view().get(middle - 1).expect("There is a bound between two nodes.");
         let (name, revision) = (bound.name.to_vec(), bound.revision);
-        self.bounds = Block::build(&[self.bounds.view().part_before(middle - 1)]);
+        self.bounds = Bounds::build(&[self.bounds.view().part_before(middle - 1)]);
         Some(Split { name, revision, node: Node::Inner(Arc::new(right)) })
     }
 
@@ -315,7 +385,7 @@ impl<const SIZE: usize> Inner<SIZE> {
 
     fn remove_bound(&mut self, index: usize) {
         if index < self.bounds.len() {
-            self.bounds = Block::build(&[
+            self.bounds = Bounds::build(&[
                 self.bounds.view().part_before(index),
                 self.bounds.view().part_from(index + 1),
             ]);
@@ -334,18 +404,18 @@ fn insert_into_block<const SIZE: usize>(
     let new = Part::New(entry);
     let view = block.view();
     let (before, after) = (view.part_before(begin), view.part_from(end));
-    let is_beside_large = begin == end && holds_large_entry(block, SIZE);
-    let parts = [before.clone(), new.clone(), after.clone()];
+    let is_beside_large = begin == end && block.holds_large_entry(SIZE);
     if is_large(entry.size(), SIZE) || is_beside_large {
         let (first, rest) = build(&[&[before], &[new], &[after]]);
         *block = first;
         return rest;
     }
+    let parts = [before, new, after];
     if Block::size_of(&parts) <= SIZE {
         *block = Block::build(&parts);
         return Vec::new();
     }
-    let middle = view.middle();
+    let ([before, new, after], middle) = (parts, view.middle());
     let (first, rest) = if begin == block.len() {
         // Entries in ascending order fill their blocks.
         build(&[&[before], &[new]])
@@ -363,36 +433,6 @@ fn insert_into_block<const SIZE: usize>(
 fn build<const SIZE: usize>(blocks: &[&[Part<'_>]]) -> (Block, Vec<Split<SIZE>>) {
     let mut blocks = blocks.iter().map(|parts| Block::build(parts)).filter(|block| block.len() > 0);
     let first = blocks.next().unwrap_or_default();
-    let mut last = first.clone();
-    let splits =
-        blocks.map(|block| Split::after(&core::mem::replace(&mut last, block.clone()), block));
-    let splits = splits.collect();
+    let splits = Split::after(&first, blocks);
     (first, splits)
-}
-
-/// Takes the first entries that fit, and returns the block with them at its end. An empty block
-/// takes at least one.
-fn fill(block: &Block, entries: &mut &[NewEntry<'_>], max_size: usize) -> Block {
-    let old = block.view().part_from(0);
-    let (mut len, mut size) = (block.len(), old.size());
-    let mut has_large = holds_large_entry(block, max_size);
-    let fitting = entries.iter().map(NewEntry::size).take_while(|entry| {
-        (len, size) = (len + 1, size + entry);
-        has_large |= is_large(*entry, max_size);
-        len == 1 || (!has_large && Block::size_with(len, size) <= max_size)
-    });
-    let (taken, rest) = entries.split_at(fitting.count());
-    *entries = rest;
-    let parts: Vec<_> = [old].into_iter().chain(taken.iter().copied().map(Part::New)).collect();
-    Block::build(&parts)
-}
-
-fn holds_large_entry(block: &Block, max_size: usize) -> bool {
-    block.len() == 1 && is_large(block.view().part(0..1).size(), max_size)
-}
-
-/// Returns whether an entry of this size has a block of its own. Both halves of a full block with
-/// smaller entries have room for another one.
-fn is_large(size: usize, max_size: usize) -> bool {
-    size >= max_size / 4
 }

@@ -4,6 +4,7 @@
 //! bits are the number, the highest first, in as few bytes as possible: 7 bits take 1 byte, 14 bits
 //! take 2, and 64 bits take 9.
 
+use alloc::vec::Vec;
 use core::ops::Deref;
 
 /// The maximum number of bytes of a number.
@@ -17,28 +18,29 @@ pub struct Numbers {
 }
 
 impl<const N: usize> From<[i64; N]> for Numbers {
+    #[inline(always)]
     fn from(numbers: [i64; N]) -> Self {
         const { assert!(N <= 4) };
         let mut encoded = Self { bytes: [0; _], len: 0 };
         for number in numbers {
-            encoded.push(number as u64);
+            encode(number as u64, |byte| {
+                encoded.bytes[encoded.len] = byte;
+                encoded.len += 1;
+            });
         }
         encoded
     }
 }
 
-impl Numbers {
-    fn push(&mut self, number: u64) {
-        let size = number_size(number);
-        // A copy of fixed size is one instruction. It leaves zeros after the number.
-        let bytes = &mut self.bytes[self.len..][..MAX_SIZE];
-        match size {
-            MAX_SIZE => bytes[1..].copy_from_slice(&number.to_be_bytes()),
-            _ => bytes[..8].copy_from_slice(&(number << (64 - 8 * size)).to_be_bytes()),
-        }
-        bytes[0] |= !(0xff_u16 >> (size - 1)) as u8;
-        self.len += size;
+/// Passes the bytes of a number to `push`.
+#[inline(always)]
+fn encode(number: u64, mut push: impl FnMut(u8)) {
+    if number < 0x80 {
+        return push(number as u8);
     }
+    let following = number_size(number) as u32 - 1;
+    push(!0xff_u8.unbounded_shr(following) | number.unbounded_shr(8 * following) as u8);
+    (0..following).rev().for_each(|index| push((number >> (8 * index)) as u8));
 }
 
 impl Deref for Numbers {
@@ -47,6 +49,12 @@ impl Deref for Numbers {
     fn deref(&self) -> &[u8] {
         &self.bytes[..self.len]
     }
+}
+
+/// Appends a number to `bytes`.
+#[inline(always)]
+pub fn push_number(bytes: &mut Vec<u8>, number: i64) {
+    encode(number as u64, |byte| bytes.push(byte));
 }
 
 /// Removes a number from the front of `bytes` and returns it.

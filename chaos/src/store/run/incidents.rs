@@ -12,6 +12,7 @@ use api::etcd::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest};
 use model::{NodeId, NodeSet, Random};
 use server::DiskState;
 use server::log::damage;
+use simulator::timed::Fault;
 
 use super::{DAMAGED_LOG, FAILED, Run, describe_start_error};
 use crate::fault_injector::Target;
@@ -35,10 +36,13 @@ const LARGE_VALUE: usize = 64 << 10;
 /// The size of a clock's jump in nanoseconds. An idempotency key outlasts it and all retries.
 const CLOCK_JUMP: i64 = 10_000_000_000;
 
+/// The time for which a write waits at a node that is cut off: many times what it would take.
+const ISOLATED_WRITE: Duration = Duration::from_millis(500);
+
 /// An incident at one node. It fails with a sentence if the cluster does not react as it must.
 type Incident = fn(&mut Incidents<'_, '_>, NodeId) -> Result<(), String>;
 
-const INCIDENTS: [(&str, Incident); 11] = [
+const INCIDENTS: [(&str, Incident); 12] = [
     ("rolling restart", |run, _| run.restart_in_turn()),
     ("crash of all nodes, twice", |run, _| run.crash_all()),
     ("crashes during and after a state transfer", |run, node| run.fall_behind(node)),
@@ -49,6 +53,7 @@ const INCIDENTS: [(&str, Incident); 11] = [
     ("damaged files on two nodes", |run, node| run.damage_two(node)),
     ("wiped disk", |run, node| run.wipe(node)),
     ("replaced member, while another one crashes", |run, node| run.replace(node)),
+    ("partitions during and after a replacement", |run, node| run.partition_new_member(node)),
     ("clock that jumps forward and back", |run, node| run.jump_clock(node)),
 ];
 
@@ -123,7 +128,7 @@ impl Incidents<'_, '_> {
 
     fn stall_disk(&mut self, node: NodeId) -> Result<(), String> {
         self.run.cluster.change_gate(node, |gate| gate.stall(true))?;
-        self.serve(self.all.iter().filter(|other| *other != node).collect())?;
+        self.serve(self.others(node))?;
         self.run.cluster.change_gate(node, |gate| gate.stall(false))
     }
 
@@ -197,6 +202,37 @@ impl Incidents<'_, '_> {
         self.crash_soon(other)
     }
 
+    /// Cuts off an old member while a new one joins, and then the new one.
+    fn partition_new_member(&mut self, node: NodeId) -> Result<(), String> {
+        self.wipe(node)?;
+        self.wait_briefly()?;
+        self.while_isolated(self.next(node), Self::wait_briefly)?;
+        self.serve(self.all)?;
+        self.while_isolated(node, |this| {
+            this.serve(this.others(node))?;
+            let address = this.run.cluster.clients()[node.index()];
+            let write = async {
+                Client::new(address, ISOLATED_WRITE).transact(vec![put(0, 1)], None).await
+            };
+            match runtime().map_err(describe_start_error)?.block_on(write) {
+                Ok(_) => Err(format!("{node} acknowledges a write although it is cut off")),
+                Err(_) => Ok(()),
+            }
+        })
+    }
+
+    fn while_isolated(
+        &mut self,
+        node: NodeId,
+        act: impl FnOnce(&mut Self) -> Result<(), String>,
+    ) -> Result<(), String> {
+        let (from, to) = (NodeSet::from_iter([node]), self.others(node));
+        let fault = Fault::Partition { from, to, both: true, span: u64::MAX };
+        self.run.faults.inject(&mut self.run.cluster, &fault, true)?;
+        act(self)?;
+        self.run.faults.inject(&mut self.run.cluster, &fault, false).map(drop)
+    }
+
     fn jump_clock(&mut self, node: NodeId) -> Result<(), String> {
         self.run.cluster.change_gate(node, |gate| gate.move_clock(CLOCK_JUMP))?;
         self.serve(self.all)?;
@@ -207,6 +243,17 @@ impl Incidents<'_, '_> {
         NodeId((node.0 + 1) % self.all.len() as u16)
     }
 
+    fn others(&self, node: NodeId) -> NodeSet {
+        self.all.iter().filter(|other| *other != node).collect()
+    }
+
+    /// Waits for up to half a second.
+    fn wait_briefly(&mut self) -> Result<(), String> {
+        let due = Instant::now() + Duration::from_millis(self.random.below(500));
+        while self.run.receive(due)? {}
+        Ok(())
+    }
+
     fn empty_folder(&mut self, node: NodeId) -> Result<(), String> {
         self.run.cluster.kill(node);
         std::fs::remove_dir_all(self.run.cluster.log(node)).map_err(|error| error.to_string())
@@ -214,8 +261,7 @@ impl Incidents<'_, '_> {
 
     /// Kills a node within the next half second, and starts it again.
     fn crash_soon(&mut self, node: NodeId) -> Result<(), String> {
-        let due = Instant::now() + Duration::from_millis(self.random.below(500));
-        while self.run.receive(due)? {}
+        self.wait_briefly()?;
         self.run.cluster.kill(node);
         self.run.cluster.restart(node)
     }

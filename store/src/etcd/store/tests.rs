@@ -14,7 +14,7 @@ fn versions(store: &Store) -> Vec<(&[u8], i64, bool)> {
     entries.map(|entry| (entry.name, entry.revision, Version::from(entry).is_live())).collect()
 }
 
-fn changes(store: &Store) -> Vec<(i64, &[u8])> {
+fn changes(store: &Store) -> Vec<(i64, Vec<u8>)> {
     store.changes.from(0).map(|change| (change.revision, change.key)).collect()
 }
 
@@ -22,7 +22,7 @@ fn check(store: &Store) {
     let (versions, changes) = (versions(store), changes(store));
     assert!(versions.iter().all(|(_, revision, _)| *revision <= store.revision));
     assert!(changes.is_sorted_by_key(|(revision, _)| revision), "The changes are in order.");
-    let changed: BTreeSet<_> = changes.iter().copied().collect();
+    let changed: BTreeSet<_> = changes.iter().map(|(at, key)| (*at, &key[..])).collect();
     for (index, &(key, revision, is_live)) in versions.iter().enumerate() {
         if changed.contains(&(revision, key)) {
             continue;
@@ -34,6 +34,9 @@ fn check(store: &Store) {
     }
     let versions: BTreeSet<_> = versions.iter().map(|(key, at, _)| (*at, *key)).collect();
     assert!(changed.is_subset(&versions), "Every change has a version.");
+    let mut copy = Changes::default();
+    store.changes.from(0).for_each(|change| copy.push(change.revision, change.index, &change.key));
+    assert_eq!(copy.size(), store.changes.size(), "The size depends only on the changes.");
 }
 
 fn bytes(text: &'static str) -> Bytes {
@@ -134,9 +137,9 @@ fn compaction_visits_only_changed_keys() {
         etcd.apply(Command::Put(put(key, "1")), 0);
     }
     etcd.apply(Command::Compact(Compact { revision: 4 }), 0);
-    assert_eq!(changes(&etcd.store), [(4, &b"c"[..])], "All earlier changes are processed.");
+    assert_eq!(changes(&etcd.store), [(4, b"c".to_vec())], "All earlier changes are processed.");
     etcd.apply(Command::Put(put("b", "2")), 0);
-    assert_eq!(changes(&etcd.store), [(4, &b"c"[..]), (5, &b"b"[..])]);
+    assert_eq!(changes(&etcd.store), [(4, b"c".to_vec()), (5, b"b".to_vec())]);
     etcd.apply(Command::Put(put("c", "2")), 0);
     etcd.apply(Command::Compact(Compact { revision: 6 }), 0);
     let left: Vec<_> = versions(&etcd.store).into_iter().map(|(_, revision, _)| revision).collect();
@@ -168,4 +171,13 @@ fn a_transaction_that_reads_too_much_changes_nothing() {
     let mut etcd = Etcd::default();
     let reply = etcd.apply(Command::Txn(Txn { success, ..Txn::default() }), 0);
     assert_eq!((reply, etcd), (Reply::Refused(Error::ReplyTooLarge), Etcd::default()));
+}
+
+#[test]
+fn changes_of_another_node_are_ignored_unless_they_are_in_order() {
+    let mut changes = Changes::default();
+    for places in [[(2, 0), (4, 0)], [(6, 0), (5, 0)], [(3, 0), (7, 0)], [(8, -1), (8, 0)]] {
+        changes.extend(&places.map(|(revision, index)| (revision, index, bytes("key"))));
+        assert!(changes.from(0).map(|change| change.revision).eq([2, 4]), "{places:?}");
+    }
 }

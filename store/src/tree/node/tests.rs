@@ -139,14 +139,50 @@ fn appending_entries_equals_inserting_them() {
         let (mut appended, mut inserted, mut expected) = <(Tree, Tree, Expected)>::default();
         let names: Vec<_> = (0..200_u8).map(|number| [number]).collect();
         for batch in names.chunks(1 + random(&mut seed, 60)) {
-            let mut entries = Vec::new();
+            let mut entries = RunWriter::default();
             for name in batch {
                 let value = &[7; 70][..[0, 1, 1, 5, 9, 70][random(&mut seed, 6)]];
                 insert(&mut inserted, &mut expected, name, 1, value);
                 entries.push(NewEntry { name, revision: 1, attributes: &[], value });
             }
-            appended.append(&entries);
+            appended.extend(entries.finish());
             check(&appended, &expected);
+        }
+    }
+}
+
+#[test]
+fn blocks_are_packed_once_the_writes_have_moved_elsewhere() {
+    fn blocks(node: &Node<SIZE>) -> usize {
+        if let Node::Inner(inner) = node { inner.nodes.iter().map(blocks).sum() } else { 1 }
+    }
+    let (mut tree, mut expected) = (Tree::default(), Expected::new());
+    (0..40).rev().for_each(|name| insert(&mut tree, &mut expected, &[name], 1, b""));
+    let clone = tree.clone();
+    (0..2 * IDLE_WRITES).for_each(|_| insert(&mut tree, &mut expected, &[0], 1, b""));
+    assert!(blocks(&tree.root) < blocks(&clone.root));
+    check(&tree, &expected);
+    check(&clone, &expected);
+}
+
+#[test]
+fn hints_find_the_same_bound_as_a_plain_search() {
+    // Names differ in their length, in zeros, and before or after the bytes that a hint covers.
+    let draw = |seed: &mut u64, prefix: usize| {
+        let mut name = vec![1; prefix];
+        name.extend((0..random(seed, 11)).map(|_| [0, 0, 0, 0, 0, 1, 255][random(seed, 7)]));
+        (name, !(random(seed, 4) as i64))
+    };
+    for mut seed in 0..300 {
+        let (prefix, count) = (random(&mut seed, 12), random(&mut seed, 70));
+        let sorted: BTreeSet<_> = (0..count).map(|_| draw(&mut seed, prefix)).collect();
+        let positions = sorted.iter().map(|(name, order)| Position { name, revision: !order });
+        let parts: Vec<_> = positions.map(NewEntry::bound).map(Part::New).collect();
+        let bounds = Bounds::build(&parts);
+        for round in 0..100 {
+            let wanted = draw(&mut seed, prefix.saturating_sub(round % 2));
+            let count = bounds.count_before(Position { name: &wanted.0, revision: !wanted.1 });
+            assert_eq!(count, sorted.range(..&wanted).count(), "{wanted:?} in {sorted:?}");
         }
     }
 }
