@@ -38,6 +38,17 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
     /// Executes a query on the current state.
     fn query(&self, query: &Self::Query) -> Self::Reply;
 
+    /// Loads the memory that the next commands will need into the processor's cache. A large state
+    /// is rarely there, and several commands can wait for it at the same time.
+    fn prefetch<'a>(&self, commands: impl Iterator<Item = &'a Self::Command>) {
+        let _ = commands;
+    }
+
+    /// Does the same for queries.
+    fn prefetch_reads<'a>(&self, queries: impl Iterator<Item = &'a Self::Query>) {
+        let _ = queries;
+    }
+
     /// Returns whether a command may take so long that others should not wait for it: more than
     /// about a millisecond.
     fn is_long(&self, command: &Self::Command) -> bool {

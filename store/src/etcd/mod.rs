@@ -20,6 +20,7 @@ mod check;
 mod checksum;
 mod command;
 mod duration;
+mod first_key;
 mod keys;
 mod leases;
 mod range;
@@ -317,6 +318,14 @@ impl Machine for Etcd {
 
     fn apply(&mut self, command: Command, time: u64) -> Reply {
         self.change(&command, time).unwrap_or_else(Reply::Refused)
+    }
+
+    fn prefetch<'a>(&self, commands: impl Iterator<Item = &'a Command>) {
+        self.store.versions.prefetch(commands.filter_map(Command::first_key), true);
+    }
+
+    fn prefetch_reads<'a>(&self, queries: impl Iterator<Item = &'a Query>) {
+        self.store.versions.prefetch(queries.filter_map(Query::first_key), false);
     }
 
     fn query(&self, query: &Query) -> Reply {

@@ -21,6 +21,7 @@ use model::order::Order;
 use super::transfer::Sessions;
 use super::{Command, Indication, Origin, Replica, Timer, Update};
 use crate::Machine;
+use crate::tree::PREFETCHED_AT_ONCE;
 
 /// The number of commands that a replica executes before it handles messages again. A put takes
 /// about 3 µs, so these take 3 ms: a fraction of the interval between two heartbeats.
@@ -214,6 +215,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         while !self.execution.is_lent && count < self.limits.commands_at_once {
             let Some(command) = self.execution.commands.front() else { break };
             let machine = &self.state.machine;
+            if count % PREFETCHED_AT_ONCE == 0 {
+                let next = self.execution.commands.iter().take(PREFETCHED_AT_ONCE);
+                machine.prefetch(next.flatten().map(|command| &command.body));
+            }
             let is_long = command.as_ref().is_some_and(|command| machine.is_long(&command.body));
             if is_long && !(must_execute && count == 0) {
                 break;
@@ -264,7 +269,13 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     /// Replies to reads from the current state. Those that may take long wait.
     pub(super) fn reply_to_reads(&mut self, reads: Vec<(u64, M::Query)>, out: &mut Out<Self>) {
         let mut items = 0;
-        for (id, query) in reads {
+        let mut reads = reads.into_iter();
+        for count in 0.. {
+            if count % PREFETCHED_AT_ONCE == 0 && items < self.limits.items_at_once {
+                let next = reads.as_slice().iter().take(PREFETCHED_AT_ONCE);
+                self.state.machine.prefetch_reads(next.map(|(_, query)| query));
+            }
+            let Some((id, query)) = reads.next() else { break };
             if items >= self.limits.items_at_once || self.state.machine.is_long_read(&query) {
                 self.execution.reads.push_back((id, query));
                 continue;

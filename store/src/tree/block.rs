@@ -291,10 +291,16 @@ impl Block {
     /// processor then waits for memory once, instead of at every step of the search.
     #[inline]
     pub fn view_for_search(&self, heads: usize) -> View<'_> {
-        const CACHE_LINE: usize = 64;
-        let lines = self.0[..heads.min(self.0.len())].iter().step_by(CACHE_LINE);
-        core::hint::black_box(lines.fold(0, |all, byte| all | byte));
+        core::hint::black_box(self.touch(heads));
         self.view()
+    }
+
+    /// Reads a byte of each cache line of the first `bytes`, and of the last one.
+    #[inline]
+    pub fn touch(&self, bytes: usize) -> u8 {
+        const CACHE_LINE: usize = 64;
+        let lines = self.0[..bytes.min(self.0.len())].iter().step_by(CACHE_LINE);
+        lines.fold(self.0.last().copied().unwrap_or_default(), |all, byte| all | byte)
     }
 
     /// Iterates over the entries.

@@ -48,6 +48,12 @@ impl Bounds {
         self.hints.len()
     }
 
+    /// Reads a byte of each cache line that most searches need.
+    pub fn touch(&self) -> u64 {
+        let first = self.prefix.first().copied().unwrap_or_default();
+        self.hints.iter().step_by(8).chain(self.hints.last()).fold(first.into(), |all, hint| all | hint)
+    }
+
     /// Returns the number of bounds before a position.
     #[inline]
     pub fn count_before(&self, position: Position<'_>) -> usize {

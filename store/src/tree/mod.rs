@@ -16,10 +16,12 @@ mod node;
 mod numbers;
 mod run;
 
+use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::hash::{Hash, Hasher};
 
 use node::{Leaf, Node};
+pub use node::PREFETCHED_AT_ONCE;
 
 pub use block::{Entry, NewEntry, Position};
 pub use bounds::shared_len;
@@ -62,6 +64,15 @@ impl<const SIZE: usize> Tree<SIZE> {
     pub fn get(&self, position: Position<'_>) -> Option<Entry<'_>> {
         let block = self.root.find(position).block;
         block.get(block.replaced_by(position).next()?)
+    }
+
+    /// Loads the blocks with the latest entries of some names into the processor's cache: as much
+    /// as a search needs, or all of each if it `will_write`.
+    pub fn prefetch<'a>(&self, names: impl Iterator<Item = &'a [u8]>, will_write: bool) {
+        let names = Vec::from_iter(names.take(PREFETCHED_AT_ONCE));
+        if names.len() > 1 {
+            self.root.prefetch(&names, if will_write { SIZE } else { SIZE / 8 });
+        }
     }
 
     /// Inserts an entry. Returns whether it replaces one at the same position.

@@ -15,6 +15,7 @@
 
 use alloc::sync::Arc;
 use alloc::vec::{self, Vec};
+use core::hint::black_box;
 
 use super::block::{Block, NewEntry, Part, Position, View, is_large};
 use super::bounds::Bounds;
@@ -37,6 +38,10 @@ const WRITES_PER_CHECK: u64 = 4;
 /// The number of splits after which an idle node is packed. That copies at most eight blocks for
 /// each split.
 const MIN_SPLITS: usize = MAX_NODES.div_ceil(8);
+
+/// The number of searches that are prefetched together. A core waits for about that many cache
+/// lines at once, and their leaves take a small part of its cache.
+pub const PREFETCHED_AT_ONCE: usize = 32;
 
 #[derive(Clone)]
 pub enum Node<const SIZE: usize> {
@@ -117,6 +122,27 @@ impl<const SIZE: usize> Node<SIZE> {
                 }
             }
         }
+    }
+
+    /// Reads the memory that searches for some names need, and the first `bytes` of their leaves.
+    /// All searches take each step together, so their cache misses overlap.
+    pub fn prefetch(&self, names: &[&[u8]], bytes: usize) {
+        let mut nodes = [self; PREFETCHED_AT_ONCE];
+        let nodes = &mut nodes[..names.len()];
+        // All leaves have the same depth.
+        while let Some(Self::Inner(_)) = nodes.first() {
+            let inner = || nodes.iter().filter_map(|node| node.inner());
+            black_box(inner().fold(0, |all, inner| all | inner.nodes.len() | inner.bounds.len()));
+            black_box(inner().fold(0, |all, inner| all | inner.bounds.touch()));
+            for (node, &name) in nodes.iter_mut().zip(names) {
+                let Some(inner) = node.inner() else { return };
+                let position = Position { name, revision: i64::MAX };
+                *node = &inner.nodes[inner.bounds.count_before(position)];
+            }
+        }
+        let blocks = || nodes.iter().filter_map(|node| node.block());
+        black_box(blocks().fold(0, |all, block| all | block.touch(1)));
+        black_box(blocks().fold(0, |all, block| all | block.touch(bytes)));
     }
 
     /// Inserts an entry, or replaces the one at the same position. Returns the size of the replaced
@@ -242,6 +268,10 @@ impl<const SIZE: usize> Node<SIZE> {
                 _ => return,
             }
         }
+    }
+
+    fn inner(&self) -> Option<&Inner<SIZE>> {
+        if let Self::Inner(inner) = self { Some(inner) } else { None }
     }
 
     fn block(&self) -> Option<&Block> {
