@@ -31,10 +31,10 @@ const TIMEOUT_CHECKS: usize = 15;
 
 /// The number of requests in flight from which new ones wait for a batch. With fewer, batches are
 /// too small to make up for the delay.
-const MIN_BUSY: usize = 4;
+pub(crate) const MIN_BUSY: usize = 4;
 
 /// The time that a request waits for a batch at most: the resolution of the event loop's timers.
-const MAX_BATCH_DELAY: Duration = Duration::from_millis(1);
+pub(crate) const MAX_BATCH_DELAY: Duration = Duration::from_millis(1);
 
 /// The reason why a request failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,10 +3,11 @@
 //! One iteration processes the available input (messages of peers, expired timers, requests) and
 //! flushes the process. It then sends messages and responses, writes and syncs the log, and sends
 //! what had to wait for the sync. The next batch of input accumulates during the sync, so a busier
-//! node covers more requests with each sync, and there is no batching timer to tune. With a slow
-//! disk, iterations go on during the sync: see `disk.rs`.
+//! node covers more requests with each sync; see also `batching.rs`. With a slow disk, iterations
+//! go on during the sync: see `disk.rs`.
 
 mod address_book;
+mod batching;
 mod checkpoints;
 mod commit_notices;
 mod disk;
@@ -34,6 +35,7 @@ use crate::peers::Peers;
 use crate::recovery::encode_summary;
 use crate::request_queue::{RequestError, RequestQueue, Response};
 use crate::status::Status;
+use batching::Batching;
 pub use checkpoints::{Checkpoints, one_per_frame, write_records};
 use commit_notices::CommitNotices;
 use disk::Disk;
@@ -70,6 +72,7 @@ pub struct EventLoop<O: Order<Command = store::Command<M::Command>>, M: Machine>
     host: Host<Replica<O, M>>,
     out: Out<Replica<O, M>>,
     environment: Environment<Replica<O, M>>,
+    batching: Batching,
     checkpoints: Checkpoints,
     workers: Workers<M>,
     members: Members,
@@ -143,6 +146,7 @@ where
             host,
             out: Out::new(choices),
             environment,
+            batching: Batching::default(),
             checkpoints,
             queue,
             status,
@@ -252,8 +256,9 @@ where
     fn wait(&mut self, poll_events: &mut Events) -> Result<(), Error> {
         let now = Instant::now();
         let next_tick = self.environment.peers.tick(now);
+        let Environment { timers, notices, .. } = &self.environment;
         let deadlines =
-            [next_tick, self.environment.timers.next_expiry(), self.environment.notices.next_due()];
+            [next_tick, timers.next_expiry(), notices.next_due(), self.batching.next_due()];
         let for_requests = match self.unprocessed.is_empty() {
             true => self.queue.prepare_to_sleep(self.host.process().requests_in_flight()),
             false => Some(Duration::ZERO),
@@ -320,7 +325,7 @@ where
     /// Does the same. With `must_wait`, it returns only when all frames are durable.
     fn flush_and_sync(&mut self, must_wait: bool) -> Result<(), Error> {
         loop {
-            self.host.settle(&mut self.out, &mut self.environment);
+            self.settle(must_wait);
             if let Some(error) = self.environment.log_error.take() {
                 return Err(Error::Log(error));
             }
@@ -338,6 +343,19 @@ where
             }
             self.tracer.sync();
             self.host.synced(frames, &mut self.environment);
+        }
+    }
+
+    /// Calls [`Host::settle`], unless this node gathers a batch and may go on with that.
+    fn settle(&mut self, must_flush: bool) {
+        let EventLoop { host, out, environment, batching, .. } = self;
+        while host.step_loopback(out, environment) {}
+        if must_flush || !batching.must_wait(host.process().delivered(), environment.now) {
+            host.settle(out, environment);
+            let replica = host.process();
+            let open = replica.order().last_slot().saturating_sub(replica.delivered());
+            let is_leader = replica.leader().1 == Some(self.me);
+            batching.note_flush(replica.delivered(), if is_leader { open } else { 0 });
         }
     }
 

@@ -176,7 +176,7 @@ impl<M: Machine> Execution<M> {
 
 impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     /// Returns the last slot that the order has delivered.
-    pub(super) fn delivered(&self) -> u64 {
+    pub fn delivered(&self) -> u64 {
         self.state.slot + self.execution.commands.len() as u64
     }
 
