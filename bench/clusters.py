@@ -35,6 +35,7 @@ class Cluster:
         self.ports = [first_port + 10 * node for node in range(nodes)]
         self.endpoints = ",".join(f"127.0.0.1:{port}" for port in self.ports)
         self.nodes = {}
+        self.flags = lambda node: []
 
     def __enter__(self):
         self.start_all()
@@ -49,7 +50,8 @@ class Cluster:
         client, peer = (f"http://127.0.0.1:{self.ports[node] + offset}" for offset in (0, 1))
         command = [*self.program, f"--name=n{node}", f"--data-dir={self.folder}/n{node}", f"--initial-cluster={members}",
                    f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
-                   f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}", "--log-level=error"]
+                   f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}", "--log-level=error",
+                   *self.flags(node)]
         self.nodes[node] = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def start_all(self):

@@ -4,10 +4,12 @@
 Prints one line for each figure. Values have 256 bytes.
 """
 
+import fcntl
 import glob
 import re
 import statistics
 import subprocess
+import threading
 import time
 
 from clusters import Cluster, arguments, peers
@@ -64,6 +66,38 @@ def failover(cluster):
     yield f"leader killed to the next write: {sorted(times)} ms"
 
 
+def rolling(cluster):
+    """Stops the leader with SIGTERM ten times, while a client of another node writes."""
+    times = []
+    for _ in range(10):
+        leader = cluster.leader()
+        other = cluster.endpoints.split(",")[(leader + 1) % 3]
+        threading.Timer(0.5, cluster.nodes[leader].terminate).start()
+        run = cluster.load("put", endpoints=other, conns=1, pids=None, warmup=0, seconds=1.5)
+        times.append((round(run["max_us"] / 1000), run["errors"]))
+        cluster.nodes[leader].wait()
+        cluster.start(leader)
+        cluster.wait(leader)
+    yield f"longest write: {sorted(time for time, _ in times)} ms; {sum(errors for _, errors in times)} errors"
+
+
+def stall(cluster):
+    """Lets the disk of the leader hang ten times, while another node gets a write. Only Synod can do that."""
+    cluster.kill_all()
+    cluster.flags = lambda node: [f"--disk-gate={cluster.folder}/gate{node}"]
+    cluster.start_all()
+    times = []
+    for _ in range(10):
+        leader = cluster.leader()
+        with open(f"{cluster.folder}/gate{leader}") as gate:
+            fcntl.flock(gate, fcntl.LOCK_EX)
+            began = time.monotonic()
+            cluster.call("kv/put", {"key": "YQ=="}, (leader + 1) % 3)
+            times.append(round(1000 * (time.monotonic() - began)))
+        cluster.wait(leader)
+    yield f"hung disk to the next write: {sorted(times)} ms"
+
+
 def elections(cluster):
     """Counts the elections while 256 clients keep all cores busy for two minutes."""
     first = int(cluster.wait(0)["raft_term"])
@@ -83,7 +117,7 @@ def check_perf(cluster):
 
 
 def main():
-    cases = {case.__name__: case for case in (million, checkpoint, overwrites, failover, elections, check_perf)}
+    cases = {case.__name__: case for case in (million, checkpoint, overwrites, failover, rolling, stall, elections, check_perf)}
     parser = arguments(__doc__ + "".join(f"\n{name:12}{case.__doc__}" for name, case in cases.items()))
     parser.add_argument("cases", nargs="+", choices=cases)
     options = parser.parse_args()

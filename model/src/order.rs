@@ -119,6 +119,12 @@ pub trait Order:
         None
     }
 
+    /// Returns the last slot that another node is known to have in its log. Only a leader knows.
+    fn last_slot_of(&self, node: NodeId) -> u64 {
+        let _ = node;
+        0
+    }
+
     /// Returns whether a message only announces a commit. No other node waits for its receiver, so
     /// a driver may send it together with the next message.
     fn is_commit_notice(message: &Self::Message) -> bool {

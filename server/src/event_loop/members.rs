@@ -265,8 +265,10 @@ where
         let replica = self.host.process();
         let voters = replica.machine().directory().map(Directory::voters).unwrap_or_default();
         let peers = &self.environment.peers;
-        let mut others = voters.iter().filter(|node| peers.is_connected(*node));
-        let (true, Some(successor)) = (replica.leader().1 == Some(self.me), others.next()) else {
+        let others = voters.iter().filter(|node| peers.is_connected(*node));
+        // In a rolling restart, the node before this one may still be catching up.
+        let successor = others.max_by_key(|node| replica.order().last_slot_of(*node));
+        let (true, Some(successor)) = (replica.leader().1 == Some(self.me), successor) else {
             return false;
         };
         self.step(Event::Request(Request::Transfer(successor)));

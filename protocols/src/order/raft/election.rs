@@ -209,6 +209,7 @@ impl<V: Value> Raft<V> {
             contacts: NodeSet::EMPTY,
             heartbeats: 0,
             successor: None,
+            has_asked_successor: false,
             commit_at_election: self.commit,
         };
         self.role = Role::Leader(leader);
@@ -246,13 +247,14 @@ impl<V: Value> Raft<V> {
     }
 
     /// Prepares to hand the leadership over: this leader accepts no more commands, and `successor`
-    /// starts an election as soon as it has the whole log.
+    /// starts an election as soon as it has the whole log. Commands must wait during that election,
+    /// too: one more entry at the voters would make them refuse the successor.
     pub(super) fn transfer_to(&mut self, successor: NodeId) {
         let can_lead = self.members().voters.contains(successor) && successor != self.me();
         if let Role::Leader(leader) = &mut self.role
             && can_lead
         {
-            leader.successor = Some(successor);
+            (leader.successor, leader.has_asked_successor) = (Some(successor), false);
             leader.lease.waive();
             leader.heartbeats = 0;
         }

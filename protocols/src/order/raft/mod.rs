@@ -253,6 +253,8 @@ struct Leader {
     heartbeats: u32,
     /// The node that is to lead next.
     successor: Option<NodeId>,
+    /// Whether it was asked to start its election since the last heartbeat.
+    has_asked_successor: bool,
     /// The commit index at its election. Only an invariant reads it.
     commit_at_election: u64,
 }

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use model::order::Order;
-use model::{NodeSet, Out, Value};
+use model::{NodeId, NodeSet, Out, Value};
 
 use super::{APPEND_WEIGHT, AppendResult, Base, Message, Raft, Record, Role, replication};
 
@@ -34,6 +34,10 @@ impl<V: Value> Order for Raft<V> {
     fn settled_voters(&self) -> Option<NodeSet> {
         let members = self.members();
         (self.log.members_index() <= self.commit && !members.is_joint()).then_some(members.voters)
+    }
+
+    fn last_slot_of(&self, node: NodeId) -> u64 {
+        self.leadership().and_then(|leader| leader.members.get(&node)).map_or(0, |it| it.matched)
     }
 
     fn is_commit_notice(message: &Message<V>) -> bool {

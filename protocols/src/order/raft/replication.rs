@@ -93,8 +93,9 @@ impl<V: Value> Raft<V> {
             if node == self.setup.me {
                 continue;
             }
-            if leader.successor == Some(node) && progress.matched == last {
-                leader.successor = None;
+            let is_ready = leader.successor == Some(node) && progress.matched == last;
+            if is_ready && !leader.has_asked_successor {
+                leader.has_asked_successor = true;
                 // Harmless to forget: the receiver may start an election at any time.
                 out.send(node, Message::TimeoutNow { term });
             }
@@ -303,6 +304,7 @@ impl<V: Value> Raft<V> {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
+        leader.has_asked_successor = false; // The message may be lost.
         for progress in leader.members.values_mut() {
             if progress.is_up_to_date() {
                 progress.silent_heartbeats = 0;

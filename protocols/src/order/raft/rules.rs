@@ -42,7 +42,7 @@ impl<V: Value> Raft<V> {
         Rule { name: "the summary alone keeps all promises", holds: summary_keeps_promises },
     ];
 
-    fn leadership(&self) -> Option<&Leader> {
+    pub(super) fn leadership(&self) -> Option<&Leader> {
         match &self.role {
             Role::Leader(leader) => Some(leader),
             _ => None,
@@ -173,9 +173,9 @@ fn hands_over<V: Value>(step: &Step<V>) -> bool {
         Event::Flush => {
             let has_log =
                 |to: &NodeId| new.members.get(to).is_some_and(|m| m.matched == last.index);
-            let ready = old.successor.filter(has_log);
+            let ready = old.successor.filter(|to| has_log(to) && !old.has_asked_successor);
             let asked = step.sent().filter(|(_, sent)| matches!(sent, Message::TimeoutNow { .. }));
-            asked.map(|(to, _)| to).eq(ready) && (ready.is_none() || new.successor.is_none())
+            asked.map(|(to, _)| to).eq(ready) && new.successor == old.successor
         }
         _ => true,
     }
