@@ -28,6 +28,8 @@ parameters! {
         entries: u64 = 2,
         /// The highest number of heartbeat rounds in a term that is explored.
         rounds: u64 = u64::MAX,
+        /// How many nodes stay voters in the one change that is explored; 0 for no change.
+        voters: usize = 0,
         /// Whether clients of random runs also change the members and hand leadership over.
         changes: bool = false => [true],
         /// How many delivered entries a node keeps in its log. Nodes that lack others receive a
@@ -120,6 +122,10 @@ impl Exhibit for Raft<u64> {
             (3, "quick", 212_265, 31),
             // A single node needs no special case.
             (1, "proposals=2 entries=4 timeouts=3 free-flush", 1_145, 15),
+            // A change of the members, snapshots, and pre-votes.
+            (3, "voters=1 terms=1 entries=3 proposals=0 rounds=0 crashes=0 timeouts=1", 12_269, 0),
+            (3, "kept_entries=0 terms=1 rounds=0", 188_054, 0),
+            (3, "pre_vote=true entries=1 proposals=0 rounds=0 crashes=0", 535_598, 0),
         ],
         steps: &[
             // RequestVote reveals the term. If it leaves before the term is durable, its sender can
@@ -135,6 +141,8 @@ impl Exhibit for Raft<u64> {
                 18,
             ),
             ("vote-not-saved", 3, "terms=1 entries=1 proposals=0", 6),
+            ("count-learners", 3, "voters=1 terms=1 proposals=0 rounds=0 crashes=0", 14),
+            ("mixed-quorum", 3, "voters=1 proposals=0 rounds=0 crashes=0", 18),
         ],
         runs: &[
             ("early-request-vote", 20),
@@ -183,6 +191,18 @@ impl Exhibit for Raft<u64> {
         })
     }
 
+    fn requests(lab: &Lab<Self>, node: NodeId) -> Vec<Request<u64>> {
+        let mut requests = <TotalOrder as Family<Self>>::requests(lab, node);
+        if lab.own.0.voters > 0 && node == NodeId(0) {
+            // The first nodes become learners, so the leader that gets the request must step down.
+            let learners = NodeSet::first(lab.nodes.saturating_sub(lab.own.0.voters));
+            let voters =
+                NodeId::first(lab.nodes).filter(|node| !learners.contains(*node)).collect();
+            requests.push(Request::Change { voters, learners });
+        }
+        requests
+    }
+
     fn request(
         lab: &Lab<Self>,
         node: NodeId,
@@ -202,6 +222,9 @@ impl Exhibit for Raft<u64> {
     }
 
     fn symmetry(lab: &Lab<Self>) -> Option<Symmetry<Lab<Self>>> {
+        if lab.own.0.voters > 0 {
+            return None; // The change gives the nodes different roles.
+        }
         let symmetry = interchangeable_nodes(lab, NodeSet::first(lab.nodes))?;
         Some(symmetry.restoring(Raft::restore_weight_of))
     }
