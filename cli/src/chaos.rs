@@ -9,7 +9,7 @@ use lab::Settings;
 use model::{NodeId, NodeSet};
 use server::OrderProtocol;
 use simulator::timed::{Conditions, CrashPoint, Fault};
-use simulator::{Plan, ScheduledFault};
+use simulator::{Plan, Scale, ScheduledFault};
 
 use crate::failure::Failure;
 use crate::variant::Saved;
@@ -58,8 +58,8 @@ pub struct Chaos {
     /// any other fault. The leader is among those that leave
     #[arg(long, conflicts_with_all = ["plan", "nodes", "upgrade_from", "order"])]
     resize: bool,
-    /// Cause ten incidents in a random order instead of the faults of a plan: stalled, full,
-    /// failing, lying and wiped disks, clock jumps, restarts, state transfers and a replaced member
+    /// Cause incidents in a random order instead of the faults of a plan: stalled, full, failing,
+    /// lying and wiped disks, clock jumps, restarts, state transfers and replaced members
     #[arg(long, conflicts_with_all = ["plan", "resize", "upgrade_from", "order"])]
     incidents: bool,
     /// The protocol that puts the commands of the store into one order
@@ -170,6 +170,9 @@ impl Chaos {
         let nodes = Some(self.nodes.unwrap_or(usual));
         let settings = Settings { nodes, ..Settings::default() };
         let plan = runs.plan(&settings, self.seed).map_err(Failure::new)?;
+        // Some simulations destroy so much that they check only safety. Real logs are never damaged
+        // that way, so the nodes must always recover, and are then searched for lost writes.
+        let plan = Plan { settle: Scale::default().settle, ..plan };
         Ok(match self.upgrade_from {
             Some(_) => upgrade(plan),
             None if self.resize => Plan { core: remaining_nodes(), ..without_faults(plan) },
@@ -222,5 +225,22 @@ fn upgrade(plan: Plan) -> Plan {
         faults: NodeId::first(plan.nodes).map(restart).collect(),
         heal: PAUSE * (plan.nodes as u64 + 2),
         ..without_faults(plan)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Command, FromArgMatches};
+
+    use super::*;
+
+    #[test]
+    fn every_drawn_plan_ends_with_the_search_for_lost_writes() {
+        for seed in 0..300 {
+            let arguments = ["chaos".to_string(), format!("--seed={seed}")];
+            let flags = Chaos::augment_args(Command::new("chaos")).get_matches_from(arguments);
+            let plan = Chaos::from_arg_matches(&flags).unwrap().plan();
+            assert!(plan.is_ok_and(|plan| plan.settle > 0), "seed {seed}");
+        }
     }
 }

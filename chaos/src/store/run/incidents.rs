@@ -214,10 +214,11 @@ impl Incidents<'_, '_> {
             let write = async {
                 Client::new(address, ISOLATED_WRITE).transact(vec![put(0, 1)], None).await
             };
-            match runtime().map_err(describe_start_error)?.block_on(write) {
-                Ok(_) => Err(format!("{node} acknowledges a write although it is cut off")),
-                Err(_) => Ok(()),
+            if runtime().map_err(describe_start_error)?.block_on(write).is_ok() {
+                let text = format!("{node} acknowledges a write although it is cut off");
+                this.run.add_violation(Class::Safety, text);
             }
+            Ok(())
         })
     }
 
