@@ -14,6 +14,7 @@ use etcd_client::{
 
 /// gRPC's status codes.
 const INVALID_ARGUMENT: i32 = 3;
+const RESOURCE_EXHAUSTED: i32 = 8;
 const OUT_OF_RANGE: i32 = 11;
 const UNAVAILABLE: i32 = 14;
 
@@ -251,6 +252,9 @@ async fn large_values(clients: &mut [Client], node: usize) {
     // The transport rejects a request far above the limit before it has read all of it.
     let error = clients[node].put(key.as_str(), vec![0; 8 << 20], None).await.unwrap_err();
     assert!(error.to_string().contains("too large"), "{error}");
+    assert!(
+        matches!(error, Error::GRpcStatus(status) if status.code() as i32 == RESOURCE_EXHAUSTED)
+    );
     assert_eq!(clients[node].get(key.as_str(), None).await.unwrap().kvs()[0].version(), 1);
     clients[node].delete(key, None).await.unwrap();
 }

@@ -127,9 +127,9 @@ fn ask_for_place(
     if via.members.is_empty() {
         return Err(Error::Join("the log is gone: name some members with --rejoin".into()));
     }
-    let mut reasons = Vec::new();
+    let (mut reasons, mut is_learner) = (Vec::new(), false);
     for contact in &via.members {
-        match runtime.block_on(ask(own, contact, via, tls)) {
+        match runtime.block_on(ask(own, contact, via, tls, &mut is_learner)) {
             Ok(place) => return Ok(place),
             Err(status) if status.message().ends_with("user name is empty") => {
                 reasons.push(format!("{contact} checks users: add --join-user root:PASSWORD"));
@@ -141,12 +141,14 @@ fn ask_for_place(
 }
 
 /// Asks one member for a place. A member with the same address that has started is an earlier life
-/// of this node, which has lost its data.
+/// of this node, which has lost its data. `is_learner` keeps its role for the next member, in case
+/// this one fails after the removal.
 async fn ask(
     own: &Addresses,
     contact: &Address,
     via: &JoinVia,
     tls: &Tls,
+    is_learner: &mut bool,
 ) -> Result<Place, Status> {
     let channel = tls.channel(&tls.client_url(contact), TIMEOUT);
     let channel = channel.map_err(|error| Status::internal(error.to_string()))?;
@@ -160,17 +162,17 @@ async fn ask(
     let all = cluster.member_list(MemberListRequest { linearizable: true }).await?;
     let (headers, all, _) = all.into_parts();
     let is_own = |url: &String| Address::from_url(url).as_ref() == Some(&own.peers);
-    let mut is_learner = false;
     for member in all.members.iter().filter(|member| member.peer_ur_ls.iter().any(is_own)) {
         if member.name.is_empty() {
             // An operator has added it, perhaps as a learner, and no node has started as it yet.
             let place = place_of(all.header.as_ref(), Some(member), &all.members);
             return place.ok_or_else(|| Status::internal("the list of members is incomplete"));
         }
-        is_learner = headers.get_all(LEARNER_HEADER).iter().any(|id| *id == member.id.to_string());
+        *is_learner = headers.get_all(LEARNER_HEADER).iter().any(|id| *id == member.id.to_string());
         cluster.member_remove(MemberRemoveRequest { id: member.id }).await?;
     }
-    let request = MemberAddRequest { peer_ur_ls: vec![tls.peer_url(&own.peers)], is_learner };
+    let request =
+        MemberAddRequest { peer_ur_ls: vec![tls.peer_url(&own.peers)], is_learner: *is_learner };
     let added = cluster.member_add(request).await?.into_inner();
     let place = place_of(added.header.as_ref(), added.member.as_ref(), &added.members);
     place.ok_or_else(|| Status::internal("the member's reply has no place in it"))

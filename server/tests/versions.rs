@@ -32,6 +32,16 @@ fn folder(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/logs").join(version)
 }
 
+/// Copies the folder of a version, because opening a log can change it.
+fn copy_of(version: &str) -> tempfile::TempDir {
+    let copy = tempfile::tempdir().expect("A folder can be created.");
+    for file in fs::read_dir(folder(version)).expect("The log is in the project.") {
+        let file = file.expect("The folder can be read.");
+        fs::copy(file.path(), copy.path().join(file.file_name())).expect("It can be copied.");
+    }
+    copy
+}
+
 /// Returns records of every kind, as a node writes them.
 fn records() -> Vec<Vec<StoreRecord>> {
     let commands = [
@@ -94,17 +104,32 @@ fn the_logs_of_every_version_are_readable() {
             fs::read_dir(&dir).expect("The folder exists.").map(|file| file.unwrap().path());
         files.filter(|path| !is_log(path)).for_each(|path| fs::remove_file(path).unwrap());
     }
-    // Opening a log can change it, so the test opens a copy.
     for (version, frames) in VERSIONS {
-        let copy = tempfile::tempdir().expect("A folder can be created.");
-        for file in fs::read_dir(folder(version)).expect("The log is in the project.") {
-            let file = file.expect("The folder can be read.");
-            fs::copy(file.path(), copy.path().join(file.file_name())).expect("It can be copied.");
-        }
         let mut read = Vec::new();
-        drop(open(copy.path(), &mut read));
+        drop(open(copy_of(version).path(), &mut read));
         assert_eq!(read, records()[..frames], "{version}");
     }
+}
+
+/// A served node wrote this folder: a checkpoint with history, a lease, a user and the reply to a
+/// command with an idempotency key, and then a put in the log. The unused zeros are cut off.
+#[test]
+fn the_checkpoint_of_an_earlier_version_is_readable() {
+    let mut read = Vec::new();
+    drop(open(copy_of("v3-checkpoint").path(), &mut read));
+    let mut store = new_store();
+    read.into_iter().flatten().for_each(|record| store.recover(record));
+    let etcd = store.machine();
+    let changes = etcd.changes(2, i64::MAX).expect("The store was compacted at revision 3.");
+    let changes = changes.map(|kv| {
+        let key = String::from_utf8_lossy(&kv.key);
+        format!("{}:{key}/{}/{}/{}", kv.mod_revision, kv.version, kv.value.len(), kv.lease)
+    });
+    let expected = "3:a/2/1/0 4:b/1/1/0 5:b/0/0/0 6:c/1/1/7 7:e/1/1/0 7:d/1/1/0 8:f/1/1/0 \
+                    9:large/1/4000/0 10:g/1/1/0";
+    assert_eq!(changes.collect::<Vec<_>>().join(" "), expected);
+    assert_eq!((etcd.compacted(), etcd.first_to_expire()), (3, Some(7)));
+    assert!(etcd.auth().users.contains_key("alice"));
 }
 
 /// After a restart, the whole log waits to be applied. A checkpoint once put it into one frame,

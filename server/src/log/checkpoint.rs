@@ -39,7 +39,7 @@ impl PendingCheckpoint {
     pub fn write(self, encode: impl FnMut(&mut Vec<u8>) -> bool) -> Result<(), LogError> {
         write_checkpoint(&self.dir, self.identity, self.next, encode)?;
         recover::remove_segments_before(&self.dir, self.segment)?;
-        remove_obsolete(&self.dir)
+        obsolete(&self.dir)?.try_for_each(|path| segment::remove_gradually(&path))
     }
 }
 
@@ -48,17 +48,20 @@ pub(super) fn latest(dir: &Path) -> Result<Option<u64>, LogError> {
     Ok(segment::list_numbers(dir, SUFFIX)?.pop())
 }
 
-/// Removes the checkpoints before the latest one, and incomplete ones.
+/// Removes obsolete files at once, while the log is not in use. Removing them in steps would delay
+/// a restart by a sync for each MiB.
 pub(super) fn remove_obsolete(dir: &Path) -> Result<(), LogError> {
+    obsolete(dir)?
+        .try_for_each(|path| fs::remove_file(&path).map_err(LogError::io("remove", &path)))
+}
+
+/// Returns the checkpoints before the latest one, and incomplete ones.
+fn obsolete(dir: &Path) -> Result<impl Iterator<Item = PathBuf>, LogError> {
     let mut numbers = segment::list_numbers(dir, SUFFIX)?;
     numbers.pop();
     let incomplete = segment::list_numbers(dir, ".incomplete")?;
     let paths = numbers.into_iter().map(|number| path(dir, number));
-    let paths = paths.chain(incomplete.into_iter().map(|number| incomplete_path(dir, number)));
-    for path in paths {
-        segment::remove_gradually(&path)?;
-    }
-    Ok(())
+    Ok(paths.chain(incomplete.into_iter().map(|number| incomplete_path(dir, number))))
 }
 
 pub(super) fn path(dir: &Path, next: u64) -> PathBuf {

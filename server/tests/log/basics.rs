@@ -1,6 +1,7 @@
 //! Tests of regular use: appending, reopening, segments, checkpoints and common errors.
 
 use std::fs;
+use std::time::UNIX_EPOCH;
 
 use server::log::{Identity, Log, LogError, MAX_FRAME};
 
@@ -169,4 +170,18 @@ fn the_log_is_unusable_after_a_failed_write() {
     assert!(matches!(error, LogError::Io { .. }), "{error}");
     assert!(matches!(log.write(), Err(LogError::Poisoned)));
     assert!(matches!(log.sync(), Err(LogError::Poisoned)));
+}
+
+/// After a failed sync, the system may hold frames in memory that it will never write.
+#[test]
+fn recovery_writes_the_frames_of_the_last_segment_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut log, ..) = open(dir.path()).unwrap();
+    append(&mut log, b"not synced");
+    log.write().unwrap();
+    drop(log);
+    let file = fs::File::open(segment(dir.path(), 1)).unwrap();
+    file.set_modified(UNIX_EPOCH).unwrap();
+    assert_eq!(open(dir.path()).unwrap().2, [b"not synced"]);
+    assert_ne!(file.metadata().unwrap().modified().unwrap(), UNIX_EPOCH);
 }

@@ -61,8 +61,8 @@ impl Changes {
         }
     }
 
-    /// Appends changes of another node, each with its revision, its index and its key. Only a faulty
-    /// node sends them out of order. They are ignored then, because a compaction would never end.
+    /// Appends changes of another node, each with its revision, its index and its key. Only a
+    /// faulty node sends them out of order. They are ignored, or a compaction would never end.
     pub fn extend(&mut self, changes: &[(i64, i64, Bytes)]) {
         let mut places = changes.iter().map(|(revision, index, _)| (*revision, *index));
         if places.clone().all(|(revision, index)| revision >= 0 && index >= 0)

@@ -51,7 +51,11 @@ impl Bounds {
     /// Reads a byte of each cache line that most searches need.
     pub fn touch(&self) -> u64 {
         let first = self.prefix.first().copied().unwrap_or_default();
-        self.hints.iter().step_by(8).chain(self.hints.last()).fold(first.into(), |all, hint| all | hint)
+        self.hints
+            .iter()
+            .step_by(8)
+            .chain(self.hints.last())
+            .fold(first.into(), |all, hint| all | hint)
     }
 
     /// Returns the number of bounds before a position.

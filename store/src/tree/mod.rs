@@ -20,8 +20,8 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::hash::{Hash, Hasher};
 
-use node::{Leaf, Node};
 pub use node::PREFETCHED_AT_ONCE;
+use node::{Leaf, Node};
 
 pub use block::{Entry, NewEntry, Position};
 pub use bounds::shared_len;

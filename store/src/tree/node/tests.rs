@@ -118,6 +118,7 @@ fn equals_an_ordered_map_and_clones_stay_unchanged() {
                 _ => remove(&mut tree, &mut expected, name, revision),
             }
             check(&tree, &expected);
+            tree.prefetch([&b""[..], name, b"z"].into_iter().cycle(), true);
             let position = Position { name, revision };
             let found = tree.get(position).map(value_of);
             assert_eq!(found.as_ref(), expected.get(&(name.to_vec(), !revision)));
