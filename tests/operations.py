@@ -5,6 +5,8 @@ SYNOD=target/release/synod tests/operations.py [Operations.test_name]
 """
 
 import base64
+import concurrent.futures
+import fcntl
 import json
 import os
 import shutil
@@ -41,6 +43,15 @@ def post(name, path, request):
 def members(name):
     listed = json.loads(post(name, "cluster/member/list", {"linearizable": True}))["members"]
     return {member.get("name", ""): member for member in listed}
+
+
+def status(name):
+    return json.loads(post(name, "maintenance/status", {}))
+
+
+def leader(names):
+    """Returns the one of these nodes that leads, if there is one."""
+    return next((name for name in names if (it := status(name)).get("leader") == it["header"]["member_id"]), None)
 
 
 class Operations(unittest.TestCase):
@@ -127,6 +138,52 @@ class Operations(unittest.TestCase):
                 post("a", "kv/put", KEY)
             self.assertTrue(members("a")["b"].get("isLearner"))
             self.wipe("b")
+
+    def test_a_leader_with_a_hung_disk_is_replaced(self):
+        for name in "abc":
+            self.start(name, founders("abc"), f"--disk-gate={name}.gate")
+        self.wait_for_voters("abc")
+        old = leader("abc")
+        others = "abc".replace(old, "")
+        with open(f"{self.folder}/{old}.gate") as gate:
+            fcntl.flock(gate, fcntl.LOCK_EX)
+            post(others[0], "kv/put", KEY)
+            self.wait_until(lambda: leader(others), f"{old} still leads")
+        self.assert_serves("abc")
+
+    def test_long_transactions_cause_no_election(self):
+        self.found("abc")
+        for first in range(0, 10_000, 125):
+            keys = (base64.b64encode(b"k%05d" % key).decode() for key in range(first, first + 125))
+            post("a", "kv/txn", {"success": [{"requestPut": {"key": key}} for key in keys]})
+        count = {"requestRange": {**KEY, "range_end": "bA==", "count_only": True}}
+        term, name = status("a")["raftTerm"], leader("abc")
+        with concurrent.futures.ThreadPoolExecutor(150) as pool:
+            # A slow machine may not answer all of them in time.
+            requests = [pool.submit(post, name, "kv/txn", {"success": [count] * 128}) for _ in range(150)]
+        self.assertTrue(any(request.exception() is None for request in requests))
+        self.assertEqual([status(name)["raftTerm"] for name in "abc"], [term] * 3)
+
+    def test_bench_measures_a_cluster_with_tls_and_users(self):
+        def run(*command):
+            return subprocess.run(command, cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+        self.found("a")
+        for path, request in [("user/add", {"name": "root", "password": "secret"}), ("role/add", {"name": "root"}),
+                              ("user/grant", {"user": "root", "role": "root"}), ("enable", {})]:
+            post("a", f"auth/{path}", request)
+        self.kill("a")
+        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=nobody", "-out", "crt", "-keyout", "key",
+            "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=critical,CA:FALSE").check_returncode()
+        self.start("a", founders("a"), "--cert-file=crt", "--key-file=key", "--trusted-ca-file=crt", "--client-cert-auth")
+        bench = [SYNOD, "bench", "put", "--endpoints", clients("a").replace("http", "https"), "--cacert=crt", "--cert=crt",
+                 "--key=key", "--clients=4", "--rate=100", "--keys=10", "--seconds=1", "--json", "--chart=chart.html"]
+        self.wait_until(lambda: "refused" not in run(*bench).stdout, "a does not start")
+        self.assertIn("permission denied", run(*bench).stdout)
+        result = json.loads(run(*bench, "--user=root:secret").stdout)
+        self.assertEqual((result["errors"], result["rate"]), (0, 100))
+        self.assertGreater(result["requests"], 0)
+        with open(f"{self.folder}/chart.html") as chart:
+            self.assertIn("<svg", chart.read())
 
     def test_removed_nodes_stop_even_if_they_were_down(self):
         self.found("abc")

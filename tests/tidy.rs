@@ -60,6 +60,7 @@ const DEPENDENCIES: &[(&str, &[&str])] = &[
             "serde_json",
             "postcard",
             "crc32c",
+            "libc",
             "mio",
             "socket2",
             "tokio",
@@ -118,7 +119,20 @@ const DEPENDENCIES: &[(&str, &[&str])] = &[
             "serde_json",
         ],
     ),
-    ("load", &["model", "api", "bytes", "h2", "http", "percent-encoding", "prost", "tokio"]),
+    (
+        "load",
+        &[
+            "model",
+            "api",
+            "bytes",
+            "h2",
+            "http",
+            "percent-encoding",
+            "prost",
+            "tokio",
+            "tokio-rustls",
+        ],
+    ),
     (
         "synod",
         &[

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use draw::{Options, Series, Shape};
-use load::{Cluster, Load, Measurement, Operation};
+use load::{Access, Cluster, Load, Measurement, Operation};
 use serde_json::json;
 
 use crate::failure::Failure;
@@ -20,6 +20,7 @@ the cluster is too slow, requests wait, and their latency includes that time.
   synod bench                                   puts and gets with 1 and 64 clients
   synod bench put --clients 256 --value-size 4096
   synod bench put --rate 5000 --clients 512 --chart latency.html
+  synod bench --endpoints https://db1:2379 --cacert ca.crt --user root:secret
   synod bench --endpoints synod=127.0.0.1:2379,127.0.0.1:2389 --endpoints etcd=10.0.0.1:2379
 
 Clusters are measured in turns, round by round, so that a change of the machine affects all of them.
@@ -38,6 +39,20 @@ pub struct Bench {
     /// compare clusters
     #[arg(long, value_name = "ADDRESSES", default_value = "127.0.0.1:2379")]
     endpoints: Vec<String>,
+    /// Connect with TLS, and trust the certificates in this file. Addresses that begin with http://
+    /// stay without TLS
+    #[arg(long, value_name = "FILE")]
+    cacert: Option<PathBuf>,
+    /// The certificate of the clients, if the cluster requires one
+    #[arg(long, value_name = "FILE", requires_all = ["cacert", "key"])]
+    cert: Option<PathBuf>,
+    /// The key of that certificate
+    #[arg(long, value_name = "FILE", requires = "cert")]
+    key: Option<PathBuf>,
+    /// Log in as this user
+    #[arg(long, value_name = "NAME:PASSWORD", env = "ETCDCTL_USER", hide_env_values = true,
+        value_parser = crate::serve::user)]
+    user: Option<(String, String)>,
     /// How many clients there are; several numbers are measured one after the other
     #[arg(long, value_delimiter = ',', default_values_t = [1, 64])]
     clients: Vec<usize>,
@@ -80,11 +95,15 @@ impl Bench {
     }
 
     async fn measure_all(&self) -> Result<(), String> {
+        let mut access = Access::new(self.user.clone());
+        if let Some(trusted) = &self.cacert {
+            access = access.with_tls(trusted, self.cert.as_deref().zip(self.key.as_deref()))?;
+        }
         let mut clusters = Vec::new();
         for endpoints in &self.endpoints {
             let (name, addresses) = endpoints.split_once('=').unwrap_or((endpoints, endpoints));
             let addresses: Vec<String> = addresses.split(',').map(str::to_owned).collect();
-            let cluster = Cluster::connect(&addresses).await?;
+            let cluster = Cluster::connect(&addresses, &access).await?;
             cluster.fill(self.keys, self.value_size).await?;
             clusters.push(Named { name: name.into(), cluster });
         }

@@ -379,7 +379,7 @@ fn route(text: &str) -> Result<(String, SocketAddr), String> {
 }
 
 /// Parses the name and the password of a user.
-fn user(text: &str) -> Result<(String, String), &'static str> {
+pub fn user(text: &str) -> Result<(String, String), &'static str> {
     let (name, password) = text.split_once(':').ok_or("expected NAME:PASSWORD")?;
     Ok((name.into(), password.into()))
 }

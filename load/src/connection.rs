@@ -2,11 +2,18 @@
 
 use std::future::poll_fn;
 
+use api::etcd::MESSAGE_HEADER;
+use api::etcd::etcdserverpb::{AuthenticateRequest, AuthenticateResponse};
 use bytes::{BufMut, Bytes, BytesMut};
 use h2::client::SendRequest;
-use http::{HeaderMap, Request};
+use http::{HeaderMap, HeaderValue, Request};
 use percent_encoding::percent_decode_str;
+use prost::Message;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
+use tokio_rustls::rustls::pki_types::ServerName;
+
+use crate::Access;
 
 /// The number of bytes that a server may send before a client has read them.
 const WINDOW: u32 = 8 << 20;
@@ -14,8 +21,10 @@ const WINDOW: u32 = 8 << 20;
 /// A connection in HTTP/2.
 #[derive(Clone)]
 pub struct Connection {
-    address: String,
+    /// The URL of the server, without a path.
+    origin: String,
     requests: SendRequest<Bytes>,
+    token: Option<HeaderValue>,
 }
 
 /// Why a request failed.
@@ -28,25 +37,64 @@ pub enum Failure {
 }
 
 impl Connection {
-    pub async fn open(address: &str) -> Result<Connection, Failure> {
+    /// Connects to `HOST:PORT` or to a URL, and logs in if there is a user.
+    pub async fn open(endpoint: &str, access: &Access) -> Result<Connection, Failure> {
         let broken = |error: &dyn std::fmt::Display| {
-            Failure::Broken(format!("cannot connect to {address}: {error}"))
+            Failure::Broken(format!("cannot connect to {endpoint}: {error}"))
+        };
+        let (tls, address) = match endpoint.split_once("://") {
+            None => (access.tls.as_ref(), endpoint),
+            Some(("http", address)) => (None, address),
+            Some(("https", address)) if access.tls.is_some() => (access.tls.as_ref(), address),
+            Some(("https", _)) => return Err(broken(&"name a trusted certificate with --cacert")),
+            Some(_) => return Err(broken(&"a URL must begin with http or https")),
         };
         let stream = TcpStream::connect(address).await.map_err(|error| broken(&error))?;
         stream.set_nodelay(true).map_err(|error| broken(&error))?;
-        let mut builder = h2::client::Builder::new();
-        builder.initial_window_size(WINDOW).initial_connection_window_size(WINDOW);
-        let opened = builder.handshake(stream).await;
-        let (requests, connection) = opened.map_err(|error| broken(&error))?;
-        // The requests that fail report its error.
-        tokio::spawn(connection);
-        Ok(Connection { address: address.into(), requests })
+        let requests = match tls {
+            None => begin_http2(stream).await,
+            Some(tls) => {
+                let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+                let name = ServerName::try_from(host.trim_matches(['[', ']']).to_string());
+                let stream = tls.connect(name.map_err(|error| broken(&error))?, stream).await;
+                begin_http2(stream.map_err(|error| broken(&error))?).await
+            }
+        };
+        let requests = requests.map_err(|error| broken(&error))?;
+        let origin = format!("{}://{address}", if tls.is_some() { "https" } else { "http" });
+        let mut connection = Connection { origin, requests, token: None };
+        if let Some((name, password)) = access.user.clone() {
+            connection.log_in(AuthenticateRequest { name, password }).await?;
+        }
+        Ok(connection)
     }
 
     /// Calls a method of the KV service, and waits until its whole response has arrived.
     pub async fn call(&self, method: &str, message: &[u8]) -> Result<(), Failure> {
-        let status = self.exchange(method, message).await.map_err(|error| {
-            Failure::Broken(format!("the connection to {} broke: {error}", self.address))
+        self.call_service("KV", method, message, |_| {}).await
+    }
+
+    async fn log_in(&mut self, request: AuthenticateRequest) -> Result<(), Failure> {
+        let (request, mut response) = (request.encode_to_vec(), Vec::new());
+        let keep = |piece: &[u8]| response.extend_from_slice(piece);
+        self.call_service("Auth", "Authenticate", &request, keep).await?;
+        let message = response.get(MESSAGE_HEADER..).unwrap_or_default();
+        let token = AuthenticateResponse::decode(message).ok().and_then(|it| it.token.parse().ok());
+        self.token = Some(token.ok_or(Failure::Refused("the response has no token".into()))?);
+        Ok(())
+    }
+
+    /// Calls a method, and passes the pieces of its response to `receive`.
+    async fn call_service(
+        &self,
+        service: &str,
+        method: &str,
+        message: &[u8],
+        receive: impl FnMut(&[u8]),
+    ) -> Result<(), Failure> {
+        let url = format!("{}/etcdserverpb.{service}/{method}", self.origin);
+        let status = self.exchange(url, message, receive).await.map_err(|error| {
+            Failure::Broken(format!("the connection to {} broke: {error}", self.origin))
         })?;
         match status.get("grpc-status").map(|status| status.as_bytes()) {
             Some(b"0") => Ok(()),
@@ -59,24 +107,45 @@ impl Connection {
     }
 
     /// Returns the headers that hold the status.
-    async fn exchange(&self, method: &str, message: &[u8]) -> Result<HeaderMap, h2::Error> {
+    async fn exchange(
+        &self,
+        url: String,
+        message: &[u8],
+        mut receive: impl FnMut(&[u8]),
+    ) -> Result<HeaderMap, h2::Error> {
         let mut requests = self.requests.clone().ready().await?;
-        let request = Request::post(format!("http://{}/etcdserverpb.KV/{method}", self.address))
+        let mut request = Request::post(url)
             .header("content-type", "application/grpc")
             .header("te", "trailers")
             .body(())
             .expect("The address was connected to, so it is valid.");
+        if let Some(token) = &self.token {
+            request.headers_mut().insert("token", token.clone());
+        }
         let (response, mut stream) = requests.send_request(request, false)?;
-        let mut body = BytesMut::with_capacity(5 + message.len());
+        let mut body = BytesMut::with_capacity(MESSAGE_HEADER + message.len());
         body.put_u8(0); // It is not compressed.
         body.put_u32(message.len() as u32);
         body.put_slice(message);
         stream.send_data(body.freeze(), true)?;
         let (head, mut body) = response.await?.into_parts();
         while let Some(piece) = body.data().await {
-            body.flow_control().release_capacity(piece?.len())?;
+            let piece = piece?;
+            receive(&piece);
+            body.flow_control().release_capacity(piece.len())?;
         }
         let trailers = poll_fn(|context| body.poll_trailers(context)).await?;
         Ok(trailers.unwrap_or(head.headers))
     }
+}
+
+async fn begin_http2(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+) -> Result<SendRequest<Bytes>, h2::Error> {
+    let mut builder = h2::client::Builder::new();
+    builder.initial_window_size(WINDOW).initial_connection_window_size(WINDOW);
+    let (requests, connection) = builder.handshake(stream).await?;
+    // The requests that fail report its error.
+    tokio::spawn(connection);
+    Ok(requests)
 }

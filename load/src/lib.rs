@@ -4,11 +4,13 @@
 //! machine to the servers beside them. Each measurement has a [`Load`]: what the clients do, how
 //! many there are, and whether they wait for each other's responses.
 
+mod access;
 mod connection;
 mod histogram;
 mod measurement;
 mod operation;
 
+pub use access::Access;
 pub use histogram::Histogram;
 pub use measurement::{Cluster, Load, Measurement};
 pub use operation::Operation;

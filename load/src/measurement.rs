@@ -9,7 +9,7 @@ use model::Random;
 use tokio::task::{JoinSet, LocalSet};
 
 use crate::connection::{Connection, Failure};
-use crate::{Histogram, Operation};
+use crate::{Access, Histogram, Operation};
 
 /// The number of clients that write all keys before a measurement.
 const WRITERS: usize = 64;
@@ -73,10 +73,10 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if a server cannot be reached.
-    pub async fn connect(addresses: &[String]) -> Result<Cluster, String> {
+    pub async fn connect(addresses: &[String], access: &Access) -> Result<Cluster, String> {
         let mut connections = Vec::new();
         for address in addresses {
-            connections.push(Connection::open(address).await.map_err(text)?);
+            connections.push(Connection::open(address, access).await.map_err(text)?);
         }
         Ok(Cluster { connections })
     }

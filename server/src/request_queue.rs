@@ -261,12 +261,13 @@ impl<O, R> RequestQueue<O, R> {
     }
 
     /// Delivers responses to clients, forever. It runs on the thread of their connections, so that
-    /// waking these needs no system call.
-    pub async fn deliver_responses(&self) {
+    /// waking these needs no system call. `on_batch` gets the size of each batch.
+    pub async fn deliver_responses(&self, mut on_batch: impl FnMut(usize)) {
         let mut responses = Vec::new();
         loop {
             self.has_responses.notified().await;
             std::mem::swap(&mut *lock(&self.responses), &mut responses);
+            on_batch(responses.len());
             for (number, response) in responses.drain(..) {
                 self.deliver(number, response);
             }

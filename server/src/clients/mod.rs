@@ -26,6 +26,7 @@ mod output;
 mod range_stream;
 mod readiness;
 mod response_memory;
+mod scheduling;
 mod service;
 mod tokens;
 mod watch;
@@ -42,6 +43,7 @@ pub use tokens::JwtKeys;
 
 use authority::Connection;
 use connections::{ClientConnection, Listener};
+use scheduling::Scheduling;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
@@ -84,7 +86,9 @@ pub async fn serve(ports: Ports, service: EtcdService) -> Result<(), Error> {
     // Every batch of requests wakes these two. As tasks, they do not poll the others each time.
     let (requests, responses) = (service.queue.clone(), service.queue.clone());
     tokio::spawn(async move { requests.announce_requests().await });
-    tokio::spawn(async move { responses.deliver_responses().await });
+    let mut scheduling = Scheduling::new();
+    let note_batch = move |size| scheduling.note_batch(size);
+    tokio::spawn(async move { responses.deliver_responses(note_batch).await });
     tokio::select! {
         () = service.watches.deliver_responses() => Ok(()),
         () = service.queue.expire_requests() => Ok(()),
