@@ -9,7 +9,7 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
-/// What a cluster requires of its clients.
+/// The credentials of the clients, for a cluster that requires TLS or a user.
 #[derive(Clone, Default)]
 pub struct Access {
     pub(crate) tls: Option<TlsConnector>,
