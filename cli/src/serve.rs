@@ -68,8 +68,8 @@ pub struct Serve {
     #[arg(long, value_parser = route)]
     route: Vec<(String, SocketAddr)>,
     /// Serve linearizable reads without asking the other members whether this node still leads, for
-    /// three quarters of an election timeout after they have answered. A clock that stands still or
-    /// jumps, as in a suspended virtual machine, can then make a read stale
+    /// three quarters of an election timeout after they have answered. Pauses, suspends and changes
+    /// of the date do no harm, but a read can be stale if a hypervisor stops the machine's clock
     #[arg(long)]
     leader_leases: bool,
     /// The size of the store in bytes above which the node refuses to write keys. Reads, deletes

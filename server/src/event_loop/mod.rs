@@ -9,6 +9,7 @@
 mod address_book;
 mod batching;
 mod checkpoints;
+mod clock;
 mod commit_notices;
 mod disk;
 mod environment;
@@ -24,12 +25,11 @@ use std::time::{Duration, Instant};
 
 use mio::{Events, Poll};
 use model::order::Order;
-use model::{Choices, Event, Host, Moment, NodeId, Out, Process, Random};
+use model::{Choices, Event, Host, NodeId, Out, Process, Random};
 use store::{Indication, Machine, Operation, Replica, Request};
 
 use crate::error::Error;
 use crate::event::NodeEvent;
-use crate::gate::Gate;
 use crate::log::{Log, LogError};
 use crate::peers::Peers;
 use crate::recovery::encode_summary;
@@ -37,6 +37,7 @@ use crate::request_queue::{RequestError, RequestQueue, Response};
 use crate::status::Status;
 use batching::Batching;
 pub use checkpoints::{Checkpoints, one_per_frame, write_records};
+use clock::Clock;
 use commit_notices::CommitNotices;
 use disk::Disk;
 use environment::Environment;
@@ -81,8 +82,7 @@ pub struct EventLoop<O: Order<Command = store::Command<M::Command>>, M: Machine>
     events: Sender<NodeEvent>,
     /// Sees every new state before the clients that caused it get their responses.
     observe: Box<dyn Fn(&M) + Send>,
-    start: Instant,
-    gate: Option<Arc<Gate>>,
+    clock: Clock,
     /// The requests that no iteration has processed yet.
     unprocessed: VecDeque<(u64, ClientOperation<M>)>,
     /// The replica has dropped all requests below this number.
@@ -128,7 +128,7 @@ where
         let random = Random::child(seed, "timers");
         let choices = Choices::Seeded(Random::child(seed, "choices"));
         let (timers, indications) = (Timers::new(), Vec::new());
-        let (waker, gate) = (queue.clone(), log.gate());
+        let (waker, clock) = (queue.clone(), Clock::new(start, log.gate()));
         let wake = move || waker.wake();
         let disk = Disk::start(log, status.clone(), wake.clone()).map_err(Error::System)?;
         let notices = CommitNotices::new(
@@ -152,8 +152,7 @@ where
             status,
             events,
             observe,
-            start,
-            gate,
+            clock,
             unprocessed: VecDeque::new(),
             first_pending: 1,
             refused_by: None,
@@ -230,9 +229,7 @@ where
 
     fn read_clock(&mut self) {
         self.environment.now = Instant::now();
-        let elapsed = (self.environment.now - self.start).as_nanos() as u64;
-        let offset = self.gate.as_deref().map_or(0, Gate::clock_offset);
-        self.out.set_now(Moment(elapsed.saturating_add_signed(offset)));
+        self.out.set_now(self.clock.now());
     }
 
     /// Returns whether the node must go on: nobody has asked it to stop, or it still leads and has

@@ -6,9 +6,8 @@
 //!
 //! Assumption: no clock runs more than a tenth faster or slower than real time. The lease takes
 //! three quarters of the timeout, which is less than 0.9 / 1.1. Pauses do no harm if a driver reads
-//! the clock after it has received the request. But a clock that jumps back, or that stands still
-//! while a virtual machine is suspended, makes a lease too long, and a read stale. So leases are an
-//! option.
+//! the clock after it has received the request. But a clock that jumps back, or that a hypervisor
+//! stops, makes a lease too long, and a read stale. So leases are an option.
 //!
 //! Three events could cut a promise short:
 //! - A voter restarts and has forgotten its promise. So it promises again when it starts.

@@ -1,0 +1,39 @@
+//! The clock that the replica reads.
+//!
+//! A leader's lease is safe only if this clock keeps up with real time. `Instant` stands still
+//! while the machine is suspended, and the wall clock jumps when somebody sets it. The time since
+//! boot does neither.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use model::Moment;
+use rustix::time::{ClockId, clock_gettime};
+
+use crate::gate::Gate;
+
+/// The time since the start of a node.
+#[derive(Debug)]
+pub struct Clock {
+    /// The start, as a time since boot.
+    origin: Duration,
+    gate: Option<Arc<Gate>>,
+}
+
+impl Clock {
+    /// Creates a clock that counts from `start`. A test can move it through the gate.
+    pub fn new(start: Instant, gate: Option<Arc<Gate>>) -> Clock {
+        let elapsed = start.elapsed();
+        Clock { origin: since_boot().saturating_sub(elapsed), gate }
+    }
+
+    /// Returns the current time.
+    pub fn now(&self) -> Moment {
+        let elapsed = since_boot().saturating_sub(self.origin).as_nanos() as u64;
+        Moment(elapsed.saturating_add_signed(self.gate.as_deref().map_or(0, Gate::clock_offset)))
+    }
+}
+
+fn since_boot() -> Duration {
+    clock_gettime(ClockId::Boottime).try_into().expect("The time since boot is not negative.")
+}
