@@ -6,7 +6,10 @@
 
 use std::fs::{self, OpenOptions};
 use std::io::Read;
+use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, SyncSender};
+use std::thread;
 
 use super::error::LogError;
 use super::format::{
@@ -18,6 +21,10 @@ use super::{new_header, recover, segment};
 /// The suffix of a checkpoint, whose name is the number of the first frame that it does not
 /// include.
 const SUFFIX: &str = ".checkpoint";
+
+/// The number of frames that wait for recovery at most. Most have 256 KiB, so these hold one read
+/// from the disk.
+const FRAMES_AHEAD: usize = 4;
 
 /// A checkpoint that has begun, but is not written yet.
 #[derive(Debug)]
@@ -124,21 +131,43 @@ pub fn write_checkpoint(
     Ok(written)
 }
 
-/// Passes the payloads of the checkpoint before frame `next` to `on_frame`, in order.
+/// Passes the payloads of the checkpoint before frame `next` to `on_frame`, in order. Another
+/// thread reads and checks the next frames meanwhile.
 pub(super) fn read(
     dir: &Path,
     identity: Identity,
     next: u64,
     on_frame: &mut dyn FnMut(&[u8]) -> Result<(), String>,
 ) -> Result<(), LogError> {
-    let path = path(dir, next);
+    let path = &path(dir, next);
+    thread::scope(|scope| {
+        let (sender, frames) = mpsc::sync_channel(FRAMES_AHEAD);
+        let reader = thread::Builder::new().name("read-ahead".into());
+        let reader = reader.spawn_scoped(scope, move || read_frames(path, identity, next, &sender));
+        let reader = reader.map_err(LogError::io("start a thread for", path))?;
+        for (sequence, (offset, payload)) in (1..).zip(frames) {
+            let rejected =
+                |reason| LogError::Rejected { file: path.clone(), offset, sequence, reason };
+            on_frame(&payload).map_err(rejected)?;
+        }
+        reader.join().unwrap_or_else(|panic| resume_unwind(panic))
+    })
+}
+
+/// Sends the offset and the payload of each frame, until the receiver is gone.
+fn read_frames(
+    path: &Path,
+    identity: Identity,
+    next: u64,
+    frames: &SyncSender<(u64, Vec<u8>)>,
+) -> Result<(), LogError> {
     let damaged = |offset: u64, found: &str, expected: &str| LogError::Damaged {
-        file: path.clone(),
+        file: path.to_owned(),
         offset,
         found: found.to_string(),
         expected: expected.to_string(),
     };
-    let mut file = PageReader::open(&path).map_err(LogError::io("open", &path))?;
+    let mut file = PageReader::open(path).map_err(LogError::io("open", path))?;
     let mut bytes = [0; SEGMENT_HEADER];
     let read = file.read_exact(&mut bytes);
     read.map_err(|_| damaged(0, "the end of the file", "a header"))?;
@@ -147,13 +176,13 @@ pub(super) fn read(
         header.map_err(|bad| damaged(0, &bad.to_string(), "the header of a checkpoint"))?;
     if header.identity != identity {
         let (found, expected) = (header.identity, identity);
-        return Err(LogError::WrongOwner { file: path.clone(), found, expected });
+        return Err(LogError::WrongOwner { file: path.to_owned(), found, expected });
     }
     if (header.number, header.first) != (0, next) {
         return Err(damaged(0, "the header of another file", "that of this checkpoint"));
     }
     let codec = FrameCodec::new(&header);
-    let (mut offset, mut body) = (SEGMENT_HEADER as u64, Vec::new());
+    let mut offset = SEGMENT_HEADER as u64;
     for sequence in 1.. {
         let expected = "the next frame of the checkpoint";
         let mut chunk = [0; FRAME_HEADER];
@@ -163,22 +192,17 @@ pub(super) fn read(
         let frame = frame.filter(|frame| frame.sequence == sequence);
         let frame = frame.filter(|frame| frame.length as usize <= MAX_FRAME);
         let frame = frame.ok_or_else(|| damaged(offset, "an invalid frame header", expected))?;
-        body.resize(frame_size(frame.length as usize) - FRAME_HEADER, 0);
+        let mut body = vec![0; frame_size(frame.length as usize) - FRAME_HEADER];
         let read = file.read_exact(&mut body);
         read.map_err(|_| damaged(offset, "the end of the file", expected))?;
         if crc32c::crc32c(&body) != frame.body_checksum {
             return Err(damaged(offset, "a frame with a wrong checksum of its body", expected));
         }
-        if frame.length == 0 {
+        codec.apply_mask(&mut body);
+        body.truncate(frame.length as usize);
+        if body.is_empty() || frames.send((offset, body)).is_err() {
             return Ok(());
         }
-        codec.apply_mask(&mut body);
-        on_frame(&body[..frame.length as usize]).map_err(|reason| LogError::Rejected {
-            file: path.clone(),
-            offset,
-            sequence,
-            reason,
-        })?;
         offset += frame_size(frame.length as usize) as u64;
     }
     unreachable!("The loop ends with the last frame or an error.")
