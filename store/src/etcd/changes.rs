@@ -8,8 +8,7 @@
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use bytes::Bytes;
-
+use super::change_list::ChangeList;
 use crate::tree::{NewEntry, Numbers, Position, Tree, push_number, shared_len, take_number};
 
 /// The maximum size of a block in bytes.
@@ -56,21 +55,21 @@ impl Changes {
         self.recent.push(revision, index, key);
         self.size += self.recent.last.cost();
         if self.recent.bytes.len() >= GROUP_SIZE {
-            let next = Group { bytes: Vec::with_capacity(2 * GROUP_SIZE), ..Group::default() };
-            core::mem::replace(&mut self.recent, next).insert_into(&mut self.older);
+            self.recent.insert_into(&mut self.older);
+            self.recent.clear();
         }
     }
 
-    /// Appends changes of another node, each with its revision, its index and its key. Only a
-    /// faulty node sends them out of order. They are ignored, or a compaction would never end.
-    pub fn extend(&mut self, changes: &[(i64, i64, Bytes)]) {
-        let mut places = changes.iter().map(|(revision, index, _)| (*revision, *index));
+    /// Appends changes of another node. Only a faulty node sends them out of order. They are
+    /// ignored, or a compaction would never end.
+    pub fn extend(&mut self, changes: &ChangeList) {
+        let mut places = changes.iter().map(|(revision, index, _)| (revision, index));
         if places.clone().all(|(revision, index)| revision >= 0 && index >= 0)
             && places.clone().is_sorted_by(|one, next| one < next)
             && let Some((revision, index)) = places.next()
             && self.starting_at(revision, index).next().is_none()
         {
-            changes.iter().for_each(|(revision, index, key)| self.push(*revision, *index, key));
+            changes.iter().for_each(|(revision, index, key)| self.push(revision, index, key));
         }
     }
 
@@ -145,8 +144,15 @@ impl Group {
         last.key.extend_from_slice(key);
     }
 
+    /// Removes all changes, and keeps the buffers.
+    fn clear(&mut self) {
+        self.bytes.clear();
+        self.last.key.clear();
+        (self.last.revision, self.last.index) = (0, 0);
+    }
+
     /// Inserts the group into a tree. It replaces a group with the same last change.
-    fn insert_into(self, tree: &mut Tree<BLOCK_SIZE>) {
+    fn insert_into(&self, tree: &mut Tree<BLOCK_SIZE>) {
         tree.insert(NewEntry {
             value: &self.bytes,
             ..NewEntry::bound(position(&self.last.name()))

@@ -15,6 +15,7 @@
 //!
 
 mod auth;
+mod change_list;
 mod changes;
 mod check;
 mod checksum;

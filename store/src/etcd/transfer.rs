@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Etcd;
 use super::auth::Auth;
+use super::change_list::ChangeList;
 use super::leases::Lease;
 use super::replies::KeptReply;
 use super::reply::KeyValue;
@@ -49,8 +50,8 @@ pub(super) struct StorePart {
 enum Content {
     /// Versions of keys, including deletions.
     Versions(VersionList),
-    /// Changes since the last compaction: the revision, the index within it, and the key.
-    Changes(Vec<(i64, i64, Bytes)>),
+    /// Changes since the last compaction.
+    Changes(ChangeList),
     /// Leases: the id, the time for which it was granted, and the time at which it expires. Their
     /// keys are known from the versions.
     Leases(Vec<(i64, i64, i64)>),
@@ -185,14 +186,14 @@ impl Store {
     }
 
     fn changes_from(&self, revision: i64, index: i64, limit: usize) -> (Content, Option<Bytes>) {
-        let (mut changes, mut size) = (Vec::new(), 0);
+        let (mut changes, mut size) = (ChangeList::default(), 0);
         for change in self.changes.starting_at(revision, index) {
             if size >= limit {
                 let next = place(1, change.revision, &change.index.to_be_bytes());
                 return (Content::Changes(changes), Some(next));
             }
             size += ITEM_SIZE + change.key.len();
-            changes.push((change.revision, change.index, change.key.into()));
+            changes.push(change.revision, change.index, &change.key);
         }
         let has_leases = self.leases.from(0).next().is_some();
         (Content::Changes(changes), has_leases.then(|| place(2, 0, &[])).or(self.first_reply()))
@@ -263,7 +264,7 @@ impl Display for Part {
             | Content::IndexedVersions(IndexedVersionList(versions)) => {
                 write!(f, "{} versions", versions.0.len())?
             }
-            Content::Changes(changes) => write!(f, "{} changes", changes.len())?,
+            Content::Changes(changes) => write!(f, "{} changes", changes.iter().len())?,
             Content::Leases(leases) => write!(f, "{} leases", leases.len())?,
             Content::Replies(replies) => write!(f, "{} replies", replies.len())?,
         }

@@ -5,12 +5,18 @@
 //! man's normalized keys": "B-tree Indexes and CPU Caches", 2001).
 
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use super::block::{Block, Part, Position, View, compare_names};
+use super::block::{Block, Part};
+use super::entry::{NewEntry, Position, compare_names};
+use super::view::View;
 
 /// The number of bytes of a name in its hint. The eighth byte holds a length.
 const HINTED: usize = 7;
+
+/// The step in which the block of the bounds grows, in bytes: about ten bounds.
+const GROWTH_STEP: usize = 256;
 
 /// Positions in ascending order.
 #[derive(Clone, Default)]
@@ -19,7 +25,7 @@ pub struct Bounds {
     /// The bytes with which all names begin.
     prefix: Box<[u8]>,
     /// The [`hint`] of each name without the prefix.
-    hints: Box<[u64]>,
+    hints: Vec<u64>,
     /// The highest revision of all bounds.
     latest: i64,
 }
@@ -38,6 +44,18 @@ impl Bounds {
             hint(&bound.name[prefix.len()..])
         });
         Bounds { hints: hints.collect(), block, prefix, latest }
+    }
+
+    /// Inserts a bound before the one with an index.
+    pub fn insert(&mut self, index: usize, bound: Position<'_>) {
+        self.block.insert(index, NewEntry::bound(bound), GROWTH_STEP);
+        match bound.name.strip_prefix(&*self.prefix).filter(|_| self.len() > 0) {
+            Some(rest) => {
+                self.hints.insert(index, hint(rest));
+                self.latest = self.latest.max(bound.revision);
+            }
+            None => *self = Bounds::build(&[self.view().part_from(0)]),
+        }
     }
 
     pub fn view(&self) -> View<'_> {
@@ -85,9 +103,11 @@ impl Bounds {
 /// equal, or if both are longer than `HINTED` bytes.
 #[inline]
 fn hint(name: &[u8]) -> u64 {
-    let bytes = name.iter().take(HINTED).enumerate();
-    let len = name.len().min(HINTED + 1) as u64;
-    bytes.fold(len, |hint, (index, byte)| hint | u64::from(*byte) << (56 - 8 * index))
+    if let Some(first) = name.first_chunk() {
+        return u64::from_be_bytes(*first) & !0xff | (HINTED + 1) as u64;
+    }
+    let bytes = name.iter().enumerate();
+    bytes.fold(name.len() as u64, |hint, (index, byte)| hint | u64::from(*byte) << (56 - 8 * index))
 }
 
 /// Returns the length of the common prefix of two names.

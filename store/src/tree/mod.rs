@@ -1,9 +1,9 @@
 //! An ordered map whose clones share its nodes (a persistent B+tree).
 //!
-//! A clone takes constant time. A write copies the block of its entry and, while a clone lives, the
-//! nodes above it that the clone still shares; so neither sees the writes of the other. The tree
-//! needs few allocations, because a block holds about ten entries of 300 bytes. Replies share the
-//! bytes of a block instead of copying them.
+//! A clone takes constant time. A write first copies the block of its entry and the nodes above it,
+//! as far as a clone shares them; so neither sees the writes of the other. The tree needs few
+//! allocations, because a block holds about ten entries of 300 bytes. Replies share the bytes of a
+//! block instead of copying them.
 //!
 //! Entries are ordered by name; of several with the same name, the latest revision comes first.
 //!
@@ -12,9 +12,11 @@
 
 mod block;
 mod bounds;
+mod entry;
 mod node;
 mod numbers;
 mod run;
+mod view;
 
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
@@ -23,12 +25,12 @@ use core::hash::{Hash, Hasher};
 pub use node::PREFETCHED_AT_ONCE;
 use node::{Leaf, Node};
 
-pub use block::{Entry, NewEntry, Position};
 pub use bounds::shared_len;
+pub use entry::{Entry, NewEntry, Position};
 pub use numbers::{Numbers, push_number, take_number};
 pub use run::{Run, RunWriter};
 
-/// The approximate memory of an entry in bytes, in addition to its content: 4 for its starts,
+/// The approximate memory of an entry in bytes, in addition to its content: 6 for its row,
 /// and its share of a block's costs.
 const ENTRY_COST: usize = 16;
 
@@ -67,11 +69,11 @@ impl<const SIZE: usize> Tree<SIZE> {
     }
 
     /// Loads the blocks with the latest entries of some names into the processor's cache: as much
-    /// as a search needs, or all of each if it `will_write`.
+    /// as a search needs, and what an insertion needs if it `will_write`.
     pub fn prefetch<'a>(&self, names: impl Iterator<Item = &'a [u8]>, will_write: bool) {
         let names = Vec::from_iter(names.take(PREFETCHED_AT_ONCE));
         if names.len() > 1 {
-            self.root.prefetch(&names, if will_write { SIZE } else { SIZE / 8 });
+            self.root.prefetch(&names, will_write);
         }
     }
 

@@ -4,7 +4,7 @@
 //! block of its own, so that a write beside it does not copy it. An inner node holds nodes and,
 //! between each two of them, a bound: entries up to and including the bound are on its left.
 //!
-//! `SIZE` is the maximum size of a block of several entries in bytes. Every write copies a block,
+//! `SIZE` is the maximum size of a block of several entries in bytes. Some writes copy a block,
 //! and every block costs about 80 bytes in addition to its entries.
 //!
 //! There is no minimum size. A node that a write has made small is merged with a neighbour if both
@@ -17,9 +17,11 @@ use alloc::sync::Arc;
 use alloc::vec::{self, Vec};
 use core::hint::black_box;
 
-use super::block::{Block, NewEntry, Part, Position, View, is_large};
+use super::block::{Block, Part, is_large};
 use super::bounds::Bounds;
+use super::entry::{NewEntry, Position};
 use super::run::RunWriter;
+use super::view::View;
 
 #[cfg(test)]
 mod tests;
@@ -42,6 +44,10 @@ const MIN_SPLITS: usize = MAX_NODES.div_ceil(8);
 /// The number of searches that are prefetched together. A core waits for about that many cache
 /// lines at once, and their leaves take a small part of its cache.
 pub const PREFETCHED_AT_ONCE: usize = 32;
+
+/// The number of steps in which a block grows to its maximum size. The writes between two steps use
+/// its free space.
+const GROWTH_STEPS: usize = 4;
 
 #[derive(Clone)]
 pub enum Node<const SIZE: usize> {
@@ -92,6 +98,10 @@ pub struct Split<const SIZE: usize> {
 }
 
 impl<const SIZE: usize> Split<SIZE> {
+    fn bound(&self) -> Position<'_> {
+        Position { name: &self.name, revision: self.revision }
+    }
+
     /// Returns leaves that follow another one. No block may be empty.
     fn after(first: &Block, blocks: impl Iterator<Item = Block>) -> Vec<Self> {
         let mut splits: Vec<Self> = Vec::new();
@@ -124,9 +134,9 @@ impl<const SIZE: usize> Node<SIZE> {
         }
     }
 
-    /// Reads the memory that searches for some names need, and the first `bytes` of their leaves.
+    /// Reads the memory that searches for some names need, and insertions if it `will_write`.
     /// All searches take each step together, so their cache misses overlap.
-    pub fn prefetch(&self, names: &[&[u8]], bytes: usize) {
+    pub fn prefetch(&self, names: &[&[u8]], will_write: bool) {
         let mut nodes = [self; PREFETCHED_AT_ONCE];
         let nodes = &mut nodes[..names.len()];
         // All leaves have the same depth.
@@ -141,8 +151,11 @@ impl<const SIZE: usize> Node<SIZE> {
             }
         }
         let blocks = || nodes.iter().filter_map(|node| node.block());
-        black_box(blocks().fold(0, |all, block| all | block.touch(1)));
-        black_box(blocks().fold(0, |all, block| all | block.touch(bytes)));
+        black_box(blocks().fold(0, |all, block| all | block.touch_end(1)));
+        black_box(blocks().fold(0, |all, block| all | block.touch_end(SIZE / 8)));
+        if will_write {
+            black_box(blocks().fold(0, |all, block| all | block.touch_for_insertion()));
+        }
     }
 
     /// Inserts an entry, or replaces the one at the same position. Returns the size of the replaced
@@ -224,9 +237,9 @@ impl<const SIZE: usize> Node<SIZE> {
             Self::Leaf(block) => {
                 let view = block.view();
                 let at = view.replaced_by(position);
-                let size = (!at.is_empty()).then(|| view.part(at.clone()).size());
-                *block = Block::build(&[view.part_before(at.start), view.part_from(at.end)]);
-                size
+                let size = (!at.is_empty()).then(|| view.part(at.clone()).size())?;
+                block.remove(at.start, SIZE / GROWTH_STEPS);
+                Some(size)
             }
             Self::Inner(inner) => {
                 let inner = Arc::make_mut(inner);
@@ -363,15 +376,16 @@ impl<const SIZE: usize> Inner<SIZE> {
 
     /// Adds nodes after the one with an index.
     fn add(&mut self, index: usize, splits: Vec<Split<SIZE>>) {
-        if splits.is_empty() {
-            return;
+        match &splits[..] {
+            [] => return,
+            [split] => self.bounds.insert(index, split.bound()),
+            _ => {
+                let old = self.bounds.view();
+                let new = splits.iter().map(|split| Part::New(NewEntry::bound(split.bound())));
+                let parts = [old.part_before(index)].into_iter().chain(new);
+                self.bounds = Bounds::build(&Vec::from_iter(parts.chain([old.part_from(index)])));
+            }
         }
-        let old = self.bounds.view();
-        let new = splits.iter().map(|Split { name, revision, .. }| {
-            Part::New(NewEntry::bound(Position { name, revision: *revision }))
-        });
-        let parts = [old.part_before(index)].into_iter().chain(new).chain([old.part_from(index)]);
-        self.bounds = Bounds::build(&parts.collect::<Vec<_>>());
         self.nodes.splice(index + 1..index + 1, splits.into_iter().map(|split| split.node));
     }
 
@@ -431,12 +445,17 @@ fn insert_into_block<const SIZE: usize>(
     end: usize,
     entry: NewEntry<'_>,
 ) -> Vec<Split<SIZE>> {
+    let is_beside_large = begin == end && block.holds_large_entry(SIZE);
+    let is_alone = is_large(entry.size(), SIZE) || is_beside_large;
+    if !is_alone && begin == end && block.size_with(entry.size()) <= SIZE {
+        block.insert(begin, entry, SIZE / GROWTH_STEPS);
+        return Vec::new();
+    }
     let new = Part::New(entry);
     let view = block.view();
     let (before, after) = (view.part_before(begin), view.part_from(end));
-    let is_beside_large = begin == end && block.holds_large_entry(SIZE);
-    if is_large(entry.size(), SIZE) || is_beside_large {
-        let (first, rest) = build(&[&[before], &[new], &[after]]);
+    if is_alone {
+        let (first, rest) = build(&[&[before], &[new], &[after]], 1);
         *block = first;
         return rest;
     }
@@ -446,13 +465,14 @@ fn insert_into_block<const SIZE: usize>(
         return Vec::new();
     }
     let ([before, new, after], middle) = (parts, view.middle());
+    let step = SIZE / GROWTH_STEPS;
     let (first, rest) = if begin == block.len() {
         // Entries in ascending order fill their blocks.
-        build(&[&[before], &[new]])
+        build(&[&[before], &[new]], step)
     } else if begin < middle {
-        build(&[&[before, new, view.part(end..middle)], &[view.part_from(middle)]])
+        build(&[&[before, new, view.part(end..middle)], &[view.part_from(middle)]], step)
     } else {
-        build(&[&[view.part_before(middle)], &[view.part(middle..begin), new, after]])
+        build(&[&[view.part_before(middle)], &[view.part(middle..begin), new, after]], step)
     };
     *block = first;
     rest
@@ -460,8 +480,9 @@ fn insert_into_block<const SIZE: usize>(
 
 /// Builds a block from each list of parts that is not empty. Returns the first, and the others as
 /// nodes that follow it.
-fn build<const SIZE: usize>(blocks: &[&[Part<'_>]]) -> (Block, Vec<Split<SIZE>>) {
-    let mut blocks = blocks.iter().map(|parts| Block::build(parts)).filter(|block| block.len() > 0);
+fn build<const SIZE: usize>(blocks: &[&[Part<'_>]], step: usize) -> (Block, Vec<Split<SIZE>>) {
+    let blocks = blocks.iter().map(|parts| Block::build_in_steps(parts, step));
+    let mut blocks = blocks.filter(|block| block.len() > 0);
     let first = blocks.next().unwrap_or_default();
     let splits = Split::after(&first, blocks);
     (first, splits)

@@ -57,6 +57,17 @@ pub fn push_number(bytes: &mut Vec<u8>, number: i64) {
     encode(number as u64, |byte| bytes.push(byte));
 }
 
+/// Writes a number to the front of `bytes`, and returns the rest of them.
+#[inline(always)]
+pub fn write_number(bytes: &mut [u8], number: i64) -> &mut [u8] {
+    let mut len = 0;
+    encode(number as u64, |byte| {
+        bytes[len] = byte;
+        len += 1;
+    });
+    &mut bytes[len..]
+}
+
 /// Removes a number from the front of `bytes` and returns it.
 #[inline]
 pub fn take_number(bytes: &mut &[u8]) -> i64 {

@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::block::{Block, BlockWriter, Entry, NewEntry, Part, is_large};
+use super::block::{Block, BlockWriter, Part, is_large};
+use super::entry::{Entry, NewEntry};
 
 /// Entries in ascending order. Equal entries result in equal blocks.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]

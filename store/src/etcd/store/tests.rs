@@ -6,6 +6,7 @@ use bytes::Bytes;
 
 use super::*;
 use crate::Machine;
+use crate::etcd::change_list::ChangeList;
 use crate::etcd::{Command, Compact, Etcd, Operation, Reply, Txn};
 
 /// Returns the versions of all keys: the key, the revision, and whether the key exists.
@@ -177,7 +178,9 @@ fn a_transaction_that_reads_too_much_changes_nothing() {
 fn changes_of_another_node_are_ignored_unless_they_are_in_order() {
     let mut changes = Changes::default();
     for places in [[(2, 0), (4, 0)], [(6, 0), (5, 0)], [(3, 0), (7, 0)], [(8, -1), (8, 0)]] {
-        changes.extend(&places.map(|(revision, index)| (revision, index, bytes("key"))));
+        let mut list = ChangeList::default();
+        places.into_iter().for_each(|(revision, index)| list.push(revision, index, b"key"));
+        changes.extend(&list);
         assert!(changes.from(0).map(|change| change.revision).eq([2, 4]), "{places:?}");
     }
 }

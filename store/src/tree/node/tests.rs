@@ -179,11 +179,18 @@ fn hints_find_the_same_bound_as_a_plain_search() {
         let sorted: BTreeSet<_> = (0..count).map(|_| draw(&mut seed, prefix)).collect();
         let positions = sorted.iter().map(|(name, order)| Position { name, revision: !order });
         let parts: Vec<_> = positions.map(NewEntry::bound).map(Part::New).collect();
-        let bounds = Bounds::build(&parts);
+        let built = Bounds::build(&parts);
+        let (mut inserted, mut rest) = (Bounds::default(), Vec::from_iter(&sorted));
+        while !rest.is_empty() {
+            let (name, order) = rest.swap_remove(random(&mut seed, rest.len()));
+            let bound = Position { name, revision: !order };
+            inserted.insert(inserted.count_before(bound), bound);
+        }
         for round in 0..100 {
             let wanted = draw(&mut seed, prefix.saturating_sub(round % 2));
-            let count = bounds.count_before(Position { name: &wanted.0, revision: !wanted.1 });
-            assert_eq!(count, sorted.range(..&wanted).count(), "{wanted:?} in {sorted:?}");
+            let position = Position { name: &wanted.0, revision: !wanted.1 };
+            let counts = [&built, &inserted].map(|bounds| bounds.count_before(position));
+            assert_eq!(counts, [sorted.range(..&wanted).count(); 2], "{wanted:?} in {sorted:?}");
         }
     }
 }
@@ -247,6 +254,38 @@ fn a_write_copies_only_the_path_to_its_entry() {
 }
 
 #[test]
+fn a_block_changes_in_place_only_while_nothing_shares_it() {
+    let content = |block: &Block| Vec::from_iter(block.entries().map(value_of));
+    let mut moves = [0, 0];
+    for mut seed in 0..200 {
+        let (mut block, mut expected) = (Block::default(), Vec::new());
+        for number in 0..40 {
+            let value = vec![number; random(&mut seed, 80).saturating_sub(20)];
+            let (attributes, rest) = value.split_at(value.len() / 8);
+            let entry = NewEntry { name: rest, revision: 1 << number, attributes, value: rest };
+            let index = random(&mut seed, expected.len() + 1);
+            let clone = (random(&mut seed, 4) == 0).then(|| block.clone());
+            let address = block.view().bytes.as_ptr();
+            let before = expected.clone();
+            if index < expected.len() && random(&mut seed, 3) == 0 {
+                block.remove(index, 512);
+                expected.remove(index);
+            } else {
+                block.insert(index, entry, 512);
+                expected.insert(index, value.clone());
+            }
+            clone.inspect(|clone| assert_eq!(content(clone), before));
+            assert_eq!(content(&block), expected);
+            assert!(block.entries().all(|entry| entry.name == entry.value));
+            let sizes = block.entries().map(|entry| entry.size());
+            assert_eq!(block.view().content_size(), sizes.sum());
+            moves[usize::from(address != block.view().bytes.as_ptr())] += 1;
+        }
+    }
+    assert!(moves[0] > moves[1], "Most writes copy nothing: {moves:?}");
+}
+
+#[test]
 fn equality_and_order_do_not_depend_on_how_a_tree_was_built() {
     let entry = |name| NewEntry { name, revision: 1, attributes: &[], value: b"value" };
     let names: Vec<_> = (0..100_u8).map(|number| [number]).collect();
@@ -263,10 +302,10 @@ fn equality_and_order_do_not_depend_on_how_a_tree_was_built() {
 }
 
 #[test]
-fn a_block_of_more_than_64_kib_has_wide_starts() {
+fn a_block_of_more_than_64_kib_has_a_wide_table() {
     let (mut tree, mut expected) = (Tree::default(), Expected::new());
-    for (name, size) in [(b"b", 70_000), (b"a", 3), (b"c", 65_500), (b"b", 65_527), (b"d", 1)] {
-        for size in size..size + 10 {
+    for (name, size) in [(b"b", 70_000), (b"a", 3), (b"c", 65_500), (b"b", 65_510), (b"d", 1)] {
+        for size in size..size + 30 {
             insert(&mut tree, &mut expected, name, 1, &vec![7; size]);
             check(&tree, &expected);
         }
