@@ -9,7 +9,9 @@ import concurrent.futures
 import fcntl
 import json
 import os
+import select
 import shutil
+import socket
 import subprocess
 import tempfile
 import time
@@ -52,6 +54,17 @@ def status(name):
 def leader(names):
     """Returns the one of these nodes that leads, if there is one."""
     return next((name for name in names if (it := status(name)).get("leader") == it["header"]["member_id"]), None)
+
+
+def relay_while(listener, name, holds):
+    """Passes one connection on to a node, and closes it at the first bytes for which a condition is false."""
+    with listener.accept()[0] as client, socket.create_connection(("127.0.0.1", 19000 + ord(name))) as node:
+        while True:
+            source = select.select([client, node], [], [], TIMEOUT)[0][0]
+            received = source.recv(1 << 16)
+            if not received or not holds():
+                return
+            (node if source is client else client).sendall(received)
 
 
 class Operations(unittest.TestCase):
@@ -130,7 +143,14 @@ class Operations(unittest.TestCase):
         self.found("a")
         post("a", "cluster/member/add", {"peerURLs": [peers("b")], "isLearner": True})
         known = {None}
-        for _ in range(2):
+        for is_interrupted in (False, False, True):
+            if is_interrupted:  # The node stops after it has removed its old self.
+                with socket.create_server(("127.0.0.1", 0)) as relay:
+                    relay.settimeout(TIMEOUT)
+                    node = self.start("b", f"--join=http://127.0.0.1:{relay.getsockname()[1]}")
+                    relay_while(relay, "a", lambda: "b" in members("a"))
+                self.assertNotEqual(node.wait(TIMEOUT), 0)
+                self.assertEqual(set(members("a")), {"a"})
             self.start("b", f"--join={clients('a')}")
             self.wait_until(lambda: members("a").get("b", {}).get("ID") not in known, "b does not join")
             known.add(members("a")["b"]["ID"])

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::Write;
+use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -31,6 +31,10 @@ use crate::tls::Tls;
 
 /// The file in the data folder that holds the node's place in its cluster.
 const FILE: &str = "member.json";
+
+/// An empty file that exists while a learner has left the cluster and has not joined again. The
+/// cluster no longer knows its role then.
+const LEARNER_FILE: &str = "learner";
 
 /// The time limit of each request: an election and the commit of a change.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -62,8 +66,8 @@ pub fn has_joined(data: &Path) -> bool {
     data.join(FILE).exists()
 }
 
-/// Asks for a new place, which [`join`] uses from then on. The folder stays unchanged unless the
-/// cluster grants one.
+/// Asks for a new place, which [`join`] uses from then on. The old files stay where they are
+/// unless the cluster grants one.
 ///
 /// # Errors
 /// Fails if no member accepts the node, or if the data folder cannot be used.
@@ -75,9 +79,27 @@ pub fn join_again(
     tls: &Tls,
 ) -> Result<(), Error> {
     let _lock = log::lock(data).map_err(Error::Log)?;
-    let place = ask_for_place(own, listen.peers.unwrap_or_else(|| own.peers.listen()), via, tls)?;
-    let saved = move_old_files(data).and_then(|()| save(data, &data.join(FILE), &place));
-    saved.map_err(|error| Error::Join(format!("cannot write to {}: {error}", data.display())))
+    let listen = listen.peers.unwrap_or_else(|| own.peers.listen());
+    let place = ask_for_place(data, own, listen, via, tls)?;
+    let saved = set_learner(data, false)
+        .and_then(|()| move_old_files(data))
+        .and_then(|()| save(data, &data.join(FILE), &place));
+    saved.map_err(|error| Error::Join(cannot_write(data, &error)))
+}
+
+fn cannot_write(data: &Path, error: &io::Error) -> String {
+    format!("cannot write to {}: {error}", data.display())
+}
+
+/// Creates or removes the [`LEARNER_FILE`], durably.
+fn set_learner(data: &Path, is_learner: bool) -> io::Result<()> {
+    let file = data.join(LEARNER_FILE);
+    if is_learner {
+        File::create(file)?;
+    } else if file.exists() {
+        fs::remove_file(file)?;
+    }
+    File::open(data)?.sync_all()
 }
 
 /// Returns the configuration of a node that joins a running cluster, or has joined it earlier.
@@ -114,6 +136,7 @@ pub fn join(
 
 /// Asks the members one after the other until one has added this node.
 fn ask_for_place(
+    data: &Path,
     own: &Addresses,
     listen: SocketAddr,
     via: &JoinVia,
@@ -127,9 +150,9 @@ fn ask_for_place(
     if via.members.is_empty() {
         return Err(Error::Join("the log is gone: name some members with --rejoin".into()));
     }
-    let (mut reasons, mut is_learner) = (Vec::new(), false);
+    let mut reasons = Vec::new();
     for contact in &via.members {
-        match runtime.block_on(ask(own, contact, via, tls, &mut is_learner)) {
+        match runtime.block_on(ask(data, own, contact, via, tls)) {
             Ok(place) => return Ok(place),
             Err(status) if status.message().ends_with("user name is empty") => {
                 reasons.push(format!("{contact} checks users: add --join-user root:PASSWORD"));
@@ -141,14 +164,13 @@ fn ask_for_place(
 }
 
 /// Asks one member for a place. A member with the same address that has started is an earlier life
-/// of this node, which has lost its data. `is_learner` keeps its role for the next member, in case
-/// this one fails after the removal.
+/// of this node, which has lost its data.
 async fn ask(
+    data: &Path,
     own: &Addresses,
     contact: &Address,
     via: &JoinVia,
     tls: &Tls,
-    is_learner: &mut bool,
 ) -> Result<Place, Status> {
     let channel = tls.channel(&tls.client_url(contact), TIMEOUT);
     let channel = channel.map_err(|error| Status::internal(error.to_string()))?;
@@ -168,11 +190,13 @@ async fn ask(
             let place = place_of(all.header.as_ref(), Some(member), &all.members);
             return place.ok_or_else(|| Status::internal("the list of members is incomplete"));
         }
-        *is_learner = headers.get_all(LEARNER_HEADER).iter().any(|id| *id == member.id.to_string());
+        let mut learners = headers.get_all(LEARNER_HEADER).iter();
+        set_learner(data, learners.any(|id| *id == member.id.to_string()))
+            .map_err(|error| Status::internal(cannot_write(data, &error)))?;
         cluster.member_remove(MemberRemoveRequest { id: member.id }).await?;
     }
-    let request =
-        MemberAddRequest { peer_ur_ls: vec![tls.peer_url(&own.peers)], is_learner: *is_learner };
+    let is_learner = data.join(LEARNER_FILE).exists();
+    let request = MemberAddRequest { peer_ur_ls: vec![tls.peer_url(&own.peers)], is_learner };
     let added = cluster.member_add(request).await?.into_inner();
     let place = place_of(added.header.as_ref(), added.member.as_ref(), &added.members);
     place.ok_or_else(|| Status::internal("the member's reply has no place in it"))
@@ -205,7 +229,7 @@ fn place_of(
 
 /// Moves the files of an earlier member of a cluster to a folder beside the new ones. They may be
 /// damaged, or the beginning of a log that the other members have refused.
-fn move_old_files(data: &Path) -> std::io::Result<()> {
+fn move_old_files(data: &Path) -> io::Result<()> {
     let entries: Vec<_> = fs::read_dir(data)?.collect::<Result<_, _>>()?;
     let is_old =
         |path: PathBuf| path.is_file() && !path.ends_with(log::LOCK) && !path.ends_with(FILE);
@@ -221,7 +245,7 @@ fn move_old_files(data: &Path) -> std::io::Result<()> {
 }
 
 /// Writes the file atomically: under another name first.
-fn save(data: &Path, file: &Path, place: &Place) -> std::io::Result<()> {
+fn save(data: &Path, file: &Path, place: &Place) -> io::Result<()> {
     let temporary = data.join("member.json.new");
     let mut new = File::create(&temporary)?;
     new.write_all(serde_json::to_string(place)?.as_bytes())?;
