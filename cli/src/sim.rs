@@ -34,8 +34,8 @@ pub struct Sim {
     all: bool,
     #[command(flatten)]
     variant: Variant,
-    /// Drop one assumption of the protocol's system model: links, order, faults, disk, count,
-    /// timing or clocks
+    /// Drop one assumption of the protocol's system model: links, order, faults, disk, rewrite,
+    /// count, timing or clocks
     #[arg(long, value_name = "ASSUMPTION")]
     without: Option<String>,
     /// Make only the runs of one shard, so that several machines share a campaign: 0/4 to 3/4 are

@@ -6,7 +6,7 @@ use model::{NodeId, NodeSet, Random};
 use crate::Failures;
 use crate::timed::{Conditions, CrashPoint, Fault, MILLIS, SECONDS};
 
-use crate::plan::{Scale, ScheduledFault, log_uniform};
+use crate::plan::{Operation, Scale, ScheduledFault, log_uniform};
 
 /// One run in this many has a given bias.
 const RARITY: u64 = 4;
@@ -16,6 +16,9 @@ const MAX_POWER_FAILURES: u64 = 4;
 
 /// The maximum number of periods in which messages are held back.
 const MAX_HOLDS: u64 = 16;
+
+/// The maximum number of failed syncs that a power cut follows.
+const MAX_FAILED_SYNCS: u64 = 8;
 
 /// Adds the biases of a seed to the faults of a plan.
 pub(crate) fn add(
@@ -136,6 +139,27 @@ fn fail_power(mut random: Random, nodes: usize, scale: &Scale, faults: &mut Vec<
                 },
                 at_leader: false,
             });
+        }
+    }
+}
+
+/// Lets syncs fail when clients make requests, and cuts the power of the same node soon after its
+/// restart. Only a recovery that trusts the page cache needs this sequence to do harm.
+pub(crate) fn fail_syncs(
+    seed: u64,
+    failures: &Failures,
+    operations: &[Operation],
+    faults: &mut Vec<ScheduledFault>,
+) {
+    let mut random = Random::child(seed, "failed syncs");
+    for _ in 0..log_uniform(&mut random, 1, MAX_FAILED_SYNCS) {
+        let node = NodeId(random.below(failures.crashes as u64) as u16);
+        let at = operations[random.below(operations.len() as u64) as usize].at;
+        let down = log_uniform(&mut random, MILLIS, 100 * MILLIS);
+        let cut = at + down + log_uniform(&mut random, 10 * MILLIS, 2 * SECONDS);
+        for (at, point) in [(at, CrashPoint::Sync), (cut, CrashPoint::Now)] {
+            let fault = Fault::Crash { node, down, point, keep: u8::MAX, compacted: false };
+            faults.push(ScheduledFault { at, fault, at_leader: false });
         }
     }
 }

@@ -12,6 +12,8 @@ pub struct Failures {
     pub recovery: bool,
     /// Whether a disk may lose data that it had reported as durable.
     pub amnesia: bool,
+    /// Whether recovery trusts the page cache after a failed sync, instead of rewriting its frames.
+    pub trusts_page_cache: bool,
     /// Whether a node may lose its whole disk. It then stays out for good.
     pub wipes: bool,
     /// The number of nodes that must be up and connected to each other for liveness.
@@ -46,6 +48,7 @@ impl Failures {
             crashes: nodes,
             recovery: true,
             amnesia: false,
+            trusts_page_cache: false,
             wipes: false,
             core: NodeSet::first(nodes).majority(),
             omission: false,
@@ -66,6 +69,7 @@ impl Failures {
             crashes: 0,
             recovery: false,
             amnesia: false,
+            trusts_page_cache: false,
             wipes: false,
             core: nodes,
             omission: false,

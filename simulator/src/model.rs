@@ -58,6 +58,9 @@ pub enum Faults {
     /// They crash, and may recover with an older state of their disks: a disk may lose data that it
     /// had reported as durable.
     Amnesia,
+    /// They crash, and may recover with what they read from their logs, without writing it again.
+    /// After a failed sync, that includes frames which are only in the page cache.
+    TrustedPageCache,
     /// They crash, and lose some of the messages that they send or receive.
     Omission,
     /// They behave arbitrarily. Links are authenticated, so a faulty node cannot impersonate
@@ -137,7 +140,7 @@ impl SystemModel {
     }
 
     /// Returns the models with one assumption less, each with the name of the dropped assumption:
-    /// `links`, `order`, `faults`, `disk`, `count`, `timing` or `clocks`.
+    /// `links`, `order`, `faults`, `disk`, `rewrite`, `count`, `timing` or `clocks`.
     pub fn weaker(&self, nodes: usize) -> Vec<(&'static str, SystemModel)> {
         let mut list = Vec::new();
         match self.links {
@@ -161,13 +164,16 @@ impl SystemModel {
             Faults::CrashStop => {
                 list.push(("faults", with_faults(Faults::CrashRecovery, self.most.max(1))));
             }
-            Faults::CrashRecovery | Faults::LostDisks | Faults::Amnesia | Faults::Omission => {
-                list.push(("faults", with_faults(Faults::Byzantine, 1)));
-            }
+            Faults::CrashRecovery
+            | Faults::LostDisks
+            | Faults::Amnesia
+            | Faults::TrustedPageCache
+            | Faults::Omission => list.push(("faults", with_faults(Faults::Byzantine, 1))),
             Faults::Byzantine => {}
         }
         if matches!(self.faults, Faults::CrashRecovery | Faults::LostDisks) {
             list.push(("disk", SystemModel { faults: Faults::Amnesia, ..*self }));
+            list.push(("rewrite", SystemModel { faults: Faults::TrustedPageCache, ..*self }));
         }
         if self.faults != Faults::None && self.most < nodes {
             list.push(("count", with_faults(self.faults, self.most + 1)));
@@ -212,10 +218,14 @@ impl SystemModel {
             crashes: if self.faults == Faults::None { 0 } else { crashes },
             recovery: matches!(
                 self.faults,
-                Faults::CrashRecovery | Faults::LostDisks | Faults::Amnesia
+                Faults::CrashRecovery
+                    | Faults::LostDisks
+                    | Faults::Amnesia
+                    | Faults::TrustedPageCache
             ),
             wipes: self.faults == Faults::LostDisks,
             amnesia: self.faults == Faults::Amnesia,
+            trusts_page_cache: self.faults == Faults::TrustedPageCache,
             omission: self.faults == Faults::Omission,
             byzantine: if self.faults == Faults::Byzantine { self.most } else { 0 },
             core: self.core,
@@ -239,6 +249,9 @@ impl Display for SystemModel {
             Faults::CrashRecovery => write!(f, "crash-recovery of {most}")?,
             Faults::LostDisks => write!(f, "crash-recovery of {most}, lost disks")?,
             Faults::Amnesia => write!(f, "crash-recovery of {most} with disks that forget")?,
+            Faults::TrustedPageCache => {
+                write!(f, "crash-recovery of {most} that trusts the page cache")?;
+            }
             Faults::Omission => write!(f, "omission of {most}")?,
             Faults::Byzantine => write!(f, "Byzantine faults of {most}")?,
         }

@@ -94,6 +94,7 @@ impl Plan {
         let mut swarm = Random::child(seed, "swarm");
         let conditions = Conditions {
             crash_loses_in_flight: draw_crash_losses(seed, failures),
+            trusts_page_cache: failures.trusts_page_cache,
             ..draw_conditions(&mut swarm, failures)
         };
         let faults = FaultMix::draw(&mut swarm, nodes, failures, scale);
@@ -103,6 +104,9 @@ impl Plan {
         let mut core = draw_core(&mut swarm, nodes, failures, &faults);
         draw_disks(seed, failures, scale, &mut faults, &mut core);
         draw_clocks(seed, failures, &mut faults);
+        if failures.trusts_page_cache {
+            biases::fail_syncs(seed, failures, &operations, &mut faults);
+        }
         biases::add(seed, nodes, failures, &conditions, scale, &mut faults);
         let can_recover = draw_repairs(seed, failures, core, &mut faults);
         faults.retain(|scheduled| scheduled.at < scale.faults);

@@ -1,5 +1,7 @@
 //! Performs one run: a phase with faults, healing, and the final checks.
 
+use std::slice;
+
 use crate::timed::{Conditions, Fault, FaultCounts, MILLIS, Notes, Simulation, Stop};
 use crate::trace::Trace;
 use crate::{AnySubject, AnyValue, Failures, SystemModel, Violation};
@@ -121,6 +123,12 @@ fn draw_parameters(subject: &AnySubject, seed: u64, options: &Options) -> Vec<(S
     }
     let mut parameters = subject.draw_parameters(&mut random);
     parameters.retain(|(name, _)| !options.fixed.contains(name));
+    if options.model.is_some() {
+        // The given model does not adapt to parameters. One that needs further assumptions, such as
+        // steady clocks for leases, would fail for another reason than the dropped assumption.
+        let model = subject.model();
+        parameters.retain(|one| subject.with_parameters(slice::from_ref(one)).model() == model);
+    }
     parameters
 }
 
@@ -334,9 +342,9 @@ impl PlannedRun<'_> {
             return self.check_history(Ok(()));
         }
         self.faults = &[];
-        // Whether nodes block on disk syncs is part of the environment, not a fault, so it stays as
-        // it is.
-        let calm = Conditions { blocking: plan.conditions.blocking, ..Conditions::calm() };
+        // How nodes sync and recover is part of the environment, not a fault, so it stays as it is.
+        let Conditions { blocking, trusts_page_cache, .. } = plan.conditions;
+        let calm = Conditions { blocking, trusts_page_cache, ..Conditions::calm() };
         // Nodes that wait for all others could not begin if some stayed down.
         let remaining = match self.simulation.is_joining() {
             true => NodeSet::first(plan.nodes),

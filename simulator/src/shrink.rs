@@ -420,7 +420,10 @@ impl Shrinking<'_> {
     /// Removes adverse conditions that the violation does not need.
     fn calm_conditions(&mut self) {
         let changes: [fn(&mut Conditions); 10] = [
-            |conditions| *conditions = Conditions::calm(),
+            |conditions| {
+                let trusts_page_cache = conditions.trusts_page_cache;
+                *conditions = Conditions { trusts_page_cache, ..Conditions::calm() };
+            },
             |conditions| conditions.loss_ppm = 0,
             |conditions| conditions.duplicate_ppm = 0,
             |conditions| conditions.crash_loses_in_flight = false,

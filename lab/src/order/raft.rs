@@ -116,7 +116,7 @@ impl Exhibit for Raft<u64> {
         ..Card::USUAL
     };
     const GROWING: &'static [&'static str] = &["terms", "entries"];
-    const NEEDS: &'static [&'static str] = &["disk"];
+    const NEEDS: &'static [&'static str] = &["disk", "rewrite"];
     const PINNED: Pinned = Pinned {
         states: &[
             (3, "quick", 212_265, 31),

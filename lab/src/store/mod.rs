@@ -155,6 +155,7 @@ impl Exhibit for Store {
         source: "Schneider 1990; etcd v3",
         ..Card::USUAL
     };
+    const NEEDS: &'static [&'static str] = &["rewrite"];
     /// The store has too many states. The Raft protocol below it is explored separately.
     const EXPLORED: bool = false;
     const PINNED: Pinned = Pinned {

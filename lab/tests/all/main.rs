@@ -13,6 +13,7 @@ mod extremes;
 mod flp;
 mod link;
 mod liveness_stories;
+mod page_cache;
 mod paxos;
 mod phase_king;
 mod pinned;

@@ -42,3 +42,19 @@ fn a_parameter_that_is_set_is_not_drawn() {
     assert!(draws(Vec::new()) > 0);
     assert_eq!(draws(vec![("append_weight".into(), "7".into())]), 0);
 }
+
+/// Raft with leases or with changes of the members needs further assumptions. Runs that drop one
+/// assumption once drew these parameters, and then failed for lack of the others.
+#[test]
+fn a_run_without_an_assumption_draws_no_parameter_that_needs_another() {
+    let runs = find("raft").and_then(|entry| entry.runs()).expect("It has runs.");
+    let draws = |without: Option<&str>, parameter: &str| {
+        let settings = Settings { without: without.map(String::from), ..Settings::default() };
+        let mut plans = (1..40).map(|seed| runs.plan(&settings, seed).expect("It needs a disk."));
+        plans.any(|plan| plan.parameters.iter().any(|(name, _)| name == parameter))
+    };
+    for parameter in ["leases", "changes"] {
+        assert!(draws(None, parameter) && !draws(Some("disk"), parameter), "{parameter}");
+    }
+    assert!(draws(Some("disk"), "append_weight"));
+}

@@ -62,6 +62,10 @@ pub struct Conditions {
     pub slow_sync: Spread,
     /// Whether a node waits for its disk instead of processing input during a sync.
     pub blocking: bool,
+    /// Whether recovery trusts the page cache: it does not write the frames again that it has read.
+    /// After a failed sync, some of them are not on the disk, and the next power cut loses them.
+    #[serde(default)]
+    pub trusts_page_cache: bool,
     /// The largest clock drift of a node, in either direction.
     pub drift_ppm: u32,
 }
@@ -84,6 +88,7 @@ impl Conditions {
             slow_sync_ppm: 0,
             slow_sync: Spread { least: 0, most: 0 },
             blocking: false,
+            trusts_page_cache: false,
             drift_ppm: 0,
         }
     }

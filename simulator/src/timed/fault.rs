@@ -24,7 +24,8 @@ pub enum CrashPoint {
     /// have forgotten.
     Indications(u32),
     /// At the end of the next sync, which fails, so that the saved frames are not durable. After a
-    /// failed sync a node cannot know what is on its disk, so it stops.
+    /// failed sync a node cannot know what is on its disk, so it stops. Its machine stays up, and
+    /// the frames that survive are only in the page cache. Every other crash is a power cut.
     Sync,
 }
 

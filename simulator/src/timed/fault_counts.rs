@@ -74,6 +74,12 @@ pub struct FaultCounts {
     /// Messages that were held back until the cluster changed.
     #[serde(default)]
     pub held: u64,
+    /// Frames that were only in the page cache, and that recovery wrote again.
+    #[serde(default)]
+    pub frames_rewritten: u64,
+    /// Frames that a power cut lost because they, or earlier ones, were only in the page cache.
+    #[serde(default)]
+    pub frames_lost_with_cache: u64,
 }
 
 impl FaultCounts {
@@ -101,6 +107,10 @@ impl FaultCounts {
                 failures.asynchrony && (failures.reordering || failures.duplication)
             }
             "a sync fails" => crash && failures.recovery,
+            "recovery rewrites frames from the page cache" => {
+                crash && failures.recovery && !failures.trusts_page_cache
+            }
+            "a power cut loses frames in the page cache" => failures.trusts_page_cache,
             "a node refuses its damaged log" => failures.may_damage_log(),
             "a node repairs its damaged log" => failures.wipes && failures.may_damage_log(),
             "a disk loses durable frames" => failures.amnesia || failures.wipes,
@@ -114,7 +124,7 @@ impl FaultCounts {
     }
 
     /// Returns the phrase and the count of each kind of fault.
-    pub fn each(&self) -> [(&'static str, u64); 28] {
+    pub fn each(&self) -> [(&'static str, u64); 30] {
         [
             ("a node crashes", self.crashes),
             ("a node crashes between two events of a wake-up", self.crashes_during_wakes),
@@ -144,6 +154,8 @@ impl FaultCounts {
             ("a disk loses durable frames", self.frames_lost_by_disks),
             ("a message waits for a restart or an election", self.held),
             ("a node repairs its damaged log", self.repairs),
+            ("recovery rewrites frames from the page cache", self.frames_rewritten),
+            ("a power cut loses frames in the page cache", self.frames_lost_with_cache),
         ]
     }
 }

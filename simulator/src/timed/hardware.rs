@@ -6,6 +6,7 @@ use model::{NodeId, Random};
 
 use super::conditions::Conditions;
 use super::fault::CrashPoint;
+use super::page_cache::WrittenLog;
 use super::timers::Timers;
 use crate::any::{AnyTimer, AnyValue, BoxedProcess};
 
@@ -20,8 +21,10 @@ pub(super) enum Input {
 /// The hardware of one node, and its place in the simulation's schedule.
 pub(super) struct Hardware {
     pub(super) me: NodeId,
-    /// The content of the disk, as the process that recovers from it.
+    /// The log as a read returns it, through the page cache, as the process that recovers from it.
     pub(super) disk: BoxedProcess,
+    /// The log before the first frame that is only in the page cache, if there is such a frame.
+    pub(super) written: Option<WrittenLog>,
     /// The durable frames; kept only if the disk may lose some of them.
     pub(super) log: Option<Vec<Vec<AnyValue>>>,
     /// The number of durable frames.
@@ -60,6 +63,7 @@ impl Hardware {
         Hardware {
             me,
             disk,
+            written: None,
             log: None,
             durable: 0,
             damaged: None,
@@ -99,7 +103,7 @@ impl Hardware {
 
     /// Replaces the content of the disk by these frames.
     pub(super) fn rewrite(&mut self, fresh: BoxedProcess, frames: Vec<Vec<AnyValue>>) {
-        self.disk = fresh;
+        (self.disk, self.written) = (fresh, None);
         self.durable = 0;
         self.log = self.log.take().map(|_| Vec::new());
         frames.into_iter().for_each(|frame| self.append(frame));

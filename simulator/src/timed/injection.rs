@@ -195,21 +195,26 @@ impl Simulation<'_> {
     /// Stops the node and schedules its restart. Checks the invariants at once, because a disk that
     /// has forgotten what other nodes rely on may soon learn it again.
     pub(super) fn crash(&mut self, index: usize, crash: PendingCrash) {
-        self.stop(index, crash.keep, crash.compacted);
+        self.stop(index, crash.point, crash.keep, crash.compacted);
         let wakes = self.wakes;
         self.check_invariants();
         self.wakes = wakes; // The regular checks keep their pace.
         self.end_after(crash.down, FaultEnd::Downtime { node: NodeId(index as u16) });
     }
 
-    /// Stops the node. Of its frames that are not yet durable, `keep` 256ths survive.
-    pub(super) fn stop(&mut self, index: usize, keep: u8, compacted: bool) {
-        let Node { host, choices, hardware } = &mut self.nodes[index];
+    /// Stops the node. Of its frames that are not yet durable, `keep` 256ths survive: in the
+    /// page cache after a failed sync, and on the disk after a power cut.
+    pub(super) fn stop(&mut self, index: usize, point: CrashPoint, keep: u8, compacted: bool) {
+        let Node { host, hardware, .. } = &mut self.nodes[index];
         let kept = (usize::from(keep) * (hardware.frames.len() + 1)) >> 8;
         self.env.fault_counts.frames_kept += kept as u64;
         self.env.fault_counts.frames_lost += (hardware.frames.len() - kept) as u64;
         let node = hardware.me;
         let frames: Vec<_> = hardware.frames.drain(..).take(kept).collect();
+        let is_power_cut = point != CrashPoint::Sync;
+        if !is_power_cut && kept > 0 {
+            hardware.begin_gap();
+        }
         for frame in frames {
             hardware.append(frame);
             self.env.note_step(|| Step::Sync { node });
@@ -226,6 +231,10 @@ impl Simulation<'_> {
                 self.env.violate(DISK, why);
             }
         }
+        if is_power_cut {
+            self.lose_page_cache(index);
+        }
+        let Node { host, choices, hardware } = &mut self.nodes[index];
         if let Some(mut host) = host.take() {
             std::mem::swap(choices, host.choices());
         }
@@ -239,13 +248,15 @@ impl Simulation<'_> {
 
     /// Recovers and starts a node that is down. A node with a damaged log refuses to start.
     pub(super) fn start(&mut self, index: usize) {
-        let Node { host, choices, hardware } = &mut self.nodes[index];
+        let hardware = &self.nodes[index].hardware;
         if let Some(frame) = hardware.damaged {
             let (me, total) = (hardware.me, hardware.durable);
             let what = format_args!("{me} refuses to start: frame {frame} of {total} is damaged");
             self.env.fault_counts.refusals += 1;
             return self.env.record_event(None, EventKind::Fault, what);
         }
+        self.rewrite_cached_frames(index);
+        let Node { host, choices, hardware } = &mut self.nodes[index];
         let choices = std::mem::replace(choices, Choices::Seeded(Random::new(0)));
         *host = Some(self.subject.host(hardware.me, &*hardware.disk, choices));
         let me = hardware.me;

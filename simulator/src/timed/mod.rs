@@ -14,6 +14,7 @@ mod hardware;
 mod held;
 mod injection;
 mod network;
+mod page_cache;
 mod queue;
 mod rest;
 mod rule_sample;
@@ -309,7 +310,7 @@ impl<'a> Simulation<'a> {
                 // misbehave.
                 match core.contains(node) || simulation.env.is_byzantine(node) {
                     true if !is_up => simulation.start(index),
-                    false if is_up => simulation.stop(index, 0, false),
+                    false if is_up => simulation.stop(index, CrashPoint::Now, 0, false),
                     _ => {}
                 }
             }

@@ -358,3 +358,31 @@ fn a_failed_sync_crashes_the_node_and_loses_the_frames() {
     simulation.run(3 * SECONDS);
     assert_eq!((simulation.up(), simulation.violation()), (NodeSet::first(2), None));
 }
+
+/// The sync of a value fails. After its restart, n1 finds the value in its log, and acknowledges
+/// the next copy of the request without saving it again.
+#[test]
+fn a_power_cut_loses_the_frames_of_a_failed_sync_unless_recovery_rewrites_them() {
+    let toy = AnySubject::from(Toy::new(2, Mutant::None));
+    let (node, down, keep) = (NodeId(1), 10 * MILLIS, u8::MAX);
+    let crash = |point| Fault::Crash { node, down, point, keep, compacted: false };
+    for (trusts_page_cache, second, is_lost) in [
+        (false, CrashPoint::Now, false),
+        (true, CrashPoint::Now, true),
+        // The page cache outlives the process.
+        (true, CrashPoint::Sync, false),
+    ] {
+        let conditions = Conditions { trusts_page_cache, ..Conditions::calm() };
+        let mut simulation = Simulation::new(&toy, 1, conditions, 1, 0);
+        for (value, point) in [(1, CrashPoint::Sync), (2, second)] {
+            simulation.inject(&crash(point));
+            put(&mut simulation, value..value + 1);
+            simulation.run(value * SECONDS);
+        }
+        let counts = simulation.fault_counts();
+        assert_eq!(counts.restarts, 2);
+        assert_eq!(counts.frames_rewritten, u64::from(!trusts_page_cache));
+        assert_eq!(counts.frames_lost_with_cache, u64::from(is_lost));
+        assert_eq!(simulation.violation().is_some(), is_lost, "{:?}", simulation.violation());
+    }
+}
