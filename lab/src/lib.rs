@@ -36,6 +36,7 @@ mod pinned;
 mod pinned_tests;
 mod register;
 mod registry;
+mod replica;
 mod requests_at_start;
 mod schedule;
 mod settings;

@@ -5,8 +5,8 @@
 //! results of the functions that the commands use.
 
 /// The results that tests expect of a protocol. Settings are written as on the command line:
-/// `stays=2` sets a parameter, and `quick`, `crashes=1` and `timeouts=2` are options of `synod
-/// check`.
+/// `stays=2` sets a parameter, and `quick`, `crashes=1`, `timeouts=2`, `free-flush` and `fifo` are
+/// options of `synod check`.
 #[derive(Clone, Copy, Debug)]
 pub struct Pinned {
     /// Explorations that find no violation and reach every mark: nodes, settings, distinct states,

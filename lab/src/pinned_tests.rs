@@ -2,7 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
-use checker::{Report, Verdict};
+use checker::{Network, Report, Verdict};
 use simulator::{Campaign, Failure, Options};
 
 use crate::entry::Entry;
@@ -111,6 +111,7 @@ pub fn explored(entry: &Entry, nodes: usize, settings: &str, mutant: Option<&str
             "crashes" => check.crashes = Some(number()),
             "timeouts" => check.timeouts = Some(number()),
             "free-flush" => check.free_flush = true,
+            "fifo" => check.network = Some(Network::Fifo { copies: 1 }),
             _ => check.settings.parameters.push((name.to_string(), value.to_string())),
         }
     }

@@ -42,6 +42,7 @@ const FAMILIES: &[&[Entry]] = &[
     crate::crdt::PROTOCOLS,
     crate::partition::PROTOCOLS,
     crate::order::PROTOCOLS,
+    crate::replica::PROTOCOLS,
     crate::store::PROTOCOLS,
     crate::watches::PROTOCOLS,
 ];

@@ -156,7 +156,7 @@ impl Exhibit for Store {
         ..Card::USUAL
     };
     const NEEDS: &'static [&'static str] = &["rewrite"];
-    /// The store has too many states. The Raft protocol below it is explored separately.
+    /// The machine has too many states. `replica` explores the same replica with a smaller one.
     const EXPLORED: bool = false;
     const PINNED: Pinned = Pinned {
         runs: &[

@@ -18,6 +18,7 @@ mod paxos;
 mod phase_king;
 mod pinned;
 mod registry;
+mod replica;
 mod rules;
 mod seeds;
 mod store;

@@ -66,6 +66,14 @@ impl Introducing {
 }
 
 impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
+    /// Returns the same replica with this identity instead of a random one, for explorations: they
+    /// would try every identity that a node can draw. The identity must not be 0.
+    #[must_use]
+    pub fn with_identity(mut self, identity: u64) -> Self {
+        self.introductions.identity = identity;
+        self
+    }
+
     /// Returns whether this node takes part: it is not a founder, or all founders have welcomed it.
     pub(super) fn is_introduced(&self) -> bool {
         self.introductions.is_welcome
