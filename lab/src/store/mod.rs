@@ -155,7 +155,8 @@ impl Exhibit for Store {
         source: "Schneider 1990; etcd v3",
         ..Card::USUAL
     };
-    /// The store has too many states. The Raft protocol below it is explored separately.
+    const NEEDS: &'static [&'static str] = &["rewrite"];
+    /// The machine has too many states. `replica` explores the same replica with a smaller one.
     const EXPLORED: bool = false;
     const PINNED: Pinned = Pinned {
         runs: &[
