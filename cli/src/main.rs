@@ -1,7 +1,7 @@
 //! The program `synod`.
 
-/// A put allocates several blocks of the store's tree on every node, and simulations allocate all
-/// the time. docs/performance.md compares allocators.
+/// A put needs several allocations on every node, and simulations allocate all the time.
+/// docs/performance.md compares allocators.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
