@@ -264,8 +264,8 @@ impl Block {
         self.0.iter().rev().take(bytes).step_by(CACHE_LINE).fold(0, |all, byte| all | byte)
     }
 
-    /// Reads a byte of each cache line that the insertion of an entry of average size needs, besides
-    /// those at the end.
+    /// Reads a byte of each cache line that the insertion of an entry of average size needs,
+    /// besides those at the end.
     #[inline]
     pub fn touch_for_insertion(&self) -> u8 {
         let view = self.view();
