@@ -1,14 +1,12 @@
 //! The served store while its nodes are killed and their logs are damaged: no acknowledged write is
 //! lost, and the history of its clients stays linearizable.
 
-mod cluster;
-
 use std::fs::{self, File, OpenOptions};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use crate::cluster::{CLIENT_TIMEOUT, Cluster, DEADLINE, run_until_exit};
 use chaos::store::{History, WorkloadConfig, check, read_everything};
-use cluster::{CLIENT_TIMEOUT, Cluster, DEADLINE, run_until_exit};
 use model::NodeSet;
 use server::log::damage;
 

@@ -1,12 +1,10 @@
 //! Tests the served store with a real etcd client, through every endpoint.
 
-mod cluster;
-
 use std::net::TcpListener;
 use std::path::Path;
 use std::time::Instant;
 
-use cluster::{Cluster, DEADLINE};
+use crate::cluster::{self, Cluster, DEADLINE};
 use etcd_client::{
     Client, CompactionOptions, Compare, CompareOp, DeleteOptions, Error, GetOptions, KeyValue,
     PutOptions, SortOrder, SortTarget, Txn, TxnOp, TxnOpResponse,

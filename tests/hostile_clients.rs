@@ -1,8 +1,6 @@
 //! Garbage on any port, from a stranger or a broken client, harms no other client: the nodes keep
 //! running, leak no sockets, and serve every well-behaved client.
 
-mod cluster;
-
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::Arc;
@@ -10,8 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
+use crate::cluster::{Cluster, DEADLINE};
 use bytes::Bytes;
-use cluster::{Cluster, DEADLINE};
 use h2::client::SendRequest;
 use model::Random;
 use rustix::net::sockopt::set_socket_linger;

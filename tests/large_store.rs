@@ -1,11 +1,9 @@
 //! Stores that are large enough for checkpoints, long transfers and huge responses.
 
-mod cluster;
-
 use std::fs;
 use std::time::{Duration, Instant};
 
-use cluster::{Cluster, DEADLINE};
+use crate::cluster::{Cluster, DEADLINE};
 use etcd_client::{Client, GetOptions, Txn, TxnOp};
 
 /// Writes this many keys of 64 KiB each.

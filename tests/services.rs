@@ -1,12 +1,10 @@
 //! Tests the services that are built on keys and leases, and backups, with real clients and
 //! processes.
 
-mod cluster;
-
 use std::fs;
 use std::process::Command;
 
-use cluster::{Cluster, DEADLINE};
+use crate::cluster::{Cluster, DEADLINE};
 use etcd_client::{
     Client, Compare, CompareOp, ConnectOptions, GetOptions, LockOptions, Permission, PutOptions,
     ResignOptions, Txn, TxnOp,

@@ -1,12 +1,10 @@
 //! Tests watches, leases, and the JSON form of the API with real clients and processes.
 
-mod cluster;
-
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use cluster::{Cluster, DEADLINE};
+use crate::cluster::{Cluster, DEADLINE};
 use etcd_client::{
     Client, CompactionOptions, DeleteOptions, EventType, GetOptions, LeaseTimeToLiveOptions,
     PutOptions, WatchFilterType, WatchOptions, WatchStream,

@@ -1,7 +1,8 @@
 //! Writes examples of all pictures and pages into a folder:
 //! `cargo run -p draw --example pictures -- FOLDER`.
 
-#[path = "../tests/runs/mod.rs"]
+#[path = "../tests/all/runs.rs"]
+#[allow(dead_code, reason = "the tests use the rest")]
 mod runs;
 
 use std::fs;

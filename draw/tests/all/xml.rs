@@ -1,7 +1,5 @@
 //! A small XML parser that rejects malformed documents.
 
-#![allow(dead_code)]
-
 use std::collections::BTreeMap;
 
 /// An element with its attributes and the text directly within it.

@@ -1,14 +1,12 @@
 //! Histories, charts, galleries and logs for ShiViz.
 
-mod runs;
-mod xml;
-
 use std::collections::BTreeMap;
 
+use crate::runs;
+use crate::xml::{Element, read};
 use draw::{Bar, Figure, Options, Palette, Series, Shape};
 use model::Random;
 use simulator::trace::{Causality, EventKind};
-use xml::{Element, read};
 
 fn elements(svg: &str) -> Vec<Element> {
     read(svg).unwrap_or_else(|fault| panic!("not well-formed: {fault}"))

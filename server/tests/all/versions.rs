@@ -1,7 +1,7 @@
 //! Logs of earlier versions stay readable. `tests/logs` has one for each version of the format.
 //!
 //! After a change of the format, give it a new version, keep reading the old one, and write the log
-//! of the new version: `SYNOD_BLESS=1 cargo test -p server --test versions`.
+//! of the new version: `SYNOD_BLESS=1 cargo test -p server versions`.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,13 +1,11 @@
 //! Compares diagrams and pages with the runs that they show.
 
-mod runs;
-mod xml;
-
 use std::collections::BTreeMap;
 
+use crate::runs;
+use crate::xml::{Element, read};
 use draw::{Direction, Options, Spacing, Theme};
 use simulator::trace::{Clock, EventKind, Fate, Recorder, Trace};
-use xml::{Element, read};
 
 /// The height of a row in the diagrams.
 const ROW: f64 = 22.0;
@@ -218,7 +216,7 @@ fn distances_to_scale_are_proportional_to_time_and_long_gaps_are_shortened() {
 
 #[test]
 fn the_golden_diagram_is_current() {
-    let golden = include_str!("golden/small.svg");
+    let golden = include_str!("../golden/small.svg");
     let instructions = "To accept the change, run cargo run -p draw --example pictures -- FOLDER, \
                         check small.svg in both themes, and copy it to draw/tests/golden.";
     assert!(draw::svg(&runs::small(), &Options::default()) == golden, "{instructions}");

@@ -1,7 +1,5 @@
 //! Runs to draw: a small one written by hand, and long ones of a simplified Raft.
 
-#![allow(dead_code)]
-
 use std::collections::BTreeMap;
 
 use model::{NodeId, Random};

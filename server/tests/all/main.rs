@@ -1,0 +1,7 @@
+//! Tests of the server. They form one program, which is linked once.
+
+mod log;
+mod members;
+mod peers;
+mod serve;
+mod versions;
