@@ -18,6 +18,8 @@ mod failure;
 mod file;
 #[cfg(feature = "program")]
 mod flag_file;
+#[cfg(feature = "program")]
+mod founders;
 mod http;
 #[cfg(feature = "program")]
 mod impossible;

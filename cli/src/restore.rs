@@ -8,7 +8,8 @@ use model::NodeId;
 use server::{Addresses, Config, Founder, OrderProtocol};
 
 use crate::failure::Failure;
-use crate::named::{Founders, local};
+use crate::founders::Founders;
+use crate::named::local;
 use crate::up;
 
 /// The maximum number of nodes, with the type that clap expects.

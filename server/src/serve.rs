@@ -25,6 +25,7 @@ use crate::error::Error;
 use crate::event::NodeEvent;
 use crate::event_loop::{Checkpoints, EventLoop, Members};
 use crate::log::Log;
+use crate::options::Options;
 use crate::order::OrderProtocol;
 use crate::peers::Peers;
 use crate::ports::Ports;
@@ -60,7 +61,20 @@ pub fn serve(
     events: Sender<NodeEvent>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error> {
-    serve_until(config, events, pin!(stop))
+    serve_with(config, Options::default(), events, stop)
+}
+
+/// Runs a node as [`serve`] does, with further settings.
+///
+/// # Errors
+/// Fails as [`serve`] does.
+pub fn serve_with(
+    config: Config,
+    options: Options,
+    events: Sender<NodeEvent>,
+    stop: impl Future<Output = ()>,
+) -> Result<(), Error> {
+    serve_until(config, options, events, pin!(stop))
 }
 
 /// Runs a node. This function must not be generic: the event loop and the connections would then be
@@ -68,12 +82,13 @@ pub fn serve(
 #[inline(never)]
 fn serve_until(
     config: Config,
+    options: Options,
     events: Sender<NodeEvent>,
     stop: Pin<&mut dyn Future<Output = ()>>,
 ) -> Result<(), Error> {
     match config.order {
-        OrderProtocol::Raft => run(raft(&config), config, events, stop),
-        OrderProtocol::MultiPaxos => run(multi_paxos(&config)?, config, events, stop),
+        OrderProtocol::Raft => run(raft(&config), config, options, events, stop),
+        OrderProtocol::MultiPaxos => run(multi_paxos(&config)?, config, options, events, stop),
     }
 }
 
@@ -113,6 +128,7 @@ fn weight(command: &Ordered) -> usize {
 fn run<O>(
     order: O,
     config: Config,
+    options: Options,
     events: Sender<NodeEvent>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error>
@@ -163,7 +179,8 @@ where
             event_loop.run()
         })
         .map_err(Error::System)?;
-    let service = EtcdService::new(queue.clone(), status, watches, states, config);
+    let service =
+        EtcdService::new(queue.clone(), status, watches, states, config).with_options(options);
     let (served, is_running) = runtime.block_on(async {
         tokio::select! {
             _ = stop => (Ok(()), true),

@@ -17,12 +17,11 @@ use tonic::codegen::http::Request;
 use super::call::{Call, IncomingMessage};
 use super::output::{Gate, Output};
 use super::{ClientStream, EtcdService, other_services};
+use crate::options::Options;
 use crate::request_queue::MAX_PENDING_REQUESTS;
 
-/// The interval of pings, and the time that a client has to respond. The connection of a client
-/// that has disappeared is closed within a minute and a half.
-const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(60);
-const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time that a client has to send its settings.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The number of streams that one connection may open. A client library may share one connection
 /// among all its callers, so one connection may use the whole request queue.
@@ -44,10 +43,10 @@ pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
         .initial_connection_window_size(WINDOW)
         .max_header_list_size(MAX_HEADER_BYTES);
     let (output, gate) = Output::new(stream);
-    let Ok(Ok(mut connection)) = timeout(KEEPALIVE_TIMEOUT, builder.handshake(output)).await else {
+    let Ok(Ok(mut connection)) = timeout(HANDSHAKE_TIMEOUT, builder.handshake(output)).await else {
         return;
     };
-    let mut client_is_gone = pin!(ping(connection.ping_pong()));
+    let mut client_is_gone = pin!(ping(connection.ping_pong(), &service.options));
     loop {
         let request = tokio::select! {
             biased;
@@ -85,11 +84,15 @@ fn accept(
 }
 
 /// Pings the client, and returns when it does not respond.
-async fn ping(pings: Option<PingPong>) {
+async fn ping(pings: Option<PingPong>, options: &Options) {
+    let Some(interval) = options.keepalive_interval else { return std::future::pending().await };
     let mut pings = pings.expect("Nothing else has taken the pings of this connection.");
     loop {
-        sleep(KEEPALIVE_INTERVAL).await;
-        if !matches!(timeout(KEEPALIVE_TIMEOUT, pings.ping(Ping::opaque())).await, Ok(Ok(_))) {
+        sleep(interval).await;
+        if !matches!(
+            timeout(options.keepalive_timeout, pings.ping(Ping::opaque())).await,
+            Ok(Ok(_))
+        ) {
             return;
         }
     }

@@ -16,6 +16,7 @@ use super::tokens::Tokens;
 use crate::config::Config;
 use crate::event_loop::{ClientOperation, ClientQueue};
 use crate::gate::DiskState;
+use crate::options::Options;
 use crate::request_queue::RequestError;
 use crate::states::States;
 use crate::status::Status;
@@ -39,6 +40,7 @@ pub struct EtcdService {
     pub(super) queue: Arc<ClientQueue<Etcd>>,
     pub(super) status: Arc<Status>,
     pub(super) config: Arc<Config>,
+    pub(super) options: Arc<Options>,
     pub(super) watches: Arc<Watches>,
     pub(super) handled: Arc<Handled>,
     pub(super) history: Arc<History>,
@@ -66,6 +68,7 @@ impl EtcdService {
             queue,
             status,
             config,
+            options: Arc::default(),
             watches,
             handled,
             history,
@@ -75,6 +78,11 @@ impl EtcdService {
             certificate_user: None,
             header,
         }
+    }
+
+    /// Returns these services with other settings than the usual ones.
+    pub(crate) fn with_options(self, options: Options) -> EtcdService {
+        EtcdService { options: Arc::new(options), ..self }
     }
 
     /// Returns the services for a new connection, whose certificate may name a user.

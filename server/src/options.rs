@@ -1,0 +1,43 @@
+//! The settings of a node that most operators leave at their defaults.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The settings of a node beside its [`Config`](crate::Config). Later versions add fields, so a
+/// program begins with [`Options::default`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Options {
+    /// The folder of the log's segments, if it is not the data folder.
+    pub wal_folder: Option<PathBuf>,
+    /// Whether this node becomes the only member of its cluster, and keeps its data.
+    pub forces_new_cluster: bool,
+    /// Whether the clients' port also serves the API as JSON.
+    pub has_gateway: bool,
+    /// The origins of pages that may call this node from a browser. `*` allows all.
+    pub cors_origins: Vec<String>,
+    /// The host names under which clients without TLS may call this node. `*` allows all.
+    pub allowed_hosts: Vec<String>,
+    /// The interval at which this node pings a client, or `None` for no pings.
+    pub keepalive_interval: Option<Duration>,
+    /// The time that a client has to respond to a ping.
+    pub keepalive_timeout: Duration,
+    /// The number of streams that one connection may open, if it is less than the node's limit.
+    pub max_streams: Option<u32>,
+}
+
+impl Default for Options {
+    fn default() -> Options {
+        Options {
+            wal_folder: None,
+            forces_new_cluster: false,
+            has_gateway: true,
+            cors_origins: vec!["*".into()],
+            allowed_hosts: vec!["*".into()],
+            // The connection of a client that has disappeared is closed within a minute and a half.
+            keepalive_interval: Some(Duration::from_secs(60)),
+            keepalive_timeout: Duration::from_secs(30),
+            max_streams: None,
+        }
+    }
+}
