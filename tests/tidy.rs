@@ -1,9 +1,10 @@
 //! Checks the rules of STYLE.md that a program can check, and the allowed dependencies between
 //! crates.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 const FILE_LINES: usize = 600;
 const FUNCTION_LINES: usize = 70;
@@ -335,6 +336,42 @@ fn crates_have_only_allowed_dependencies() {
         }
     }
     report(&violations);
+}
+
+/// Otherwise each command compiles its own copy of our crates; see `features/`.
+#[test]
+fn the_tests_of_every_crate_use_the_same_features() {
+    let all = features(&["--workspace"]);
+    let mut violations = Vec::new();
+    for (package, _) in DEPENDENCIES {
+        for (library, own) in features(&["--package", package]) {
+            // A library that derives or build scripts use as well has two sets.
+            if own.is_disjoint(&all[&library]) {
+                violations.push(format!(
+                    "the tests of {package} use {library} with {own:?}, those of the workspace \
+                     with {:?}: add the difference to features/Cargo.toml",
+                    all[&library]
+                ));
+            }
+        }
+    }
+    report(&violations);
+}
+
+/// Returns the sets of features with which the tests of some crates use each library.
+fn features(crates: &[&str]) -> BTreeMap<String, BTreeSet<String>> {
+    let mut tree = Command::new(env!("CARGO"));
+    tree.args(["tree", "--locked", "--prefix=none", "--format={p}|{f}"]).args(crates);
+    let tree = tree.current_dir(root()).output().expect("Cargo is installed.");
+    assert!(tree.status.success(), "{}", String::from_utf8_lossy(&tree.stderr));
+    let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for line in String::from_utf8_lossy(&tree.stdout).replace(" (*)", "").lines() {
+        // Our own crates are printed with their paths.
+        if let Some((library, set)) = line.split_once('|').filter(|_| !line.contains(" (/")) {
+            found.entry(library.into()).or_default().insert(set.into());
+        }
+    }
+    found
 }
 
 #[test]
