@@ -37,7 +37,6 @@ def measure(options, case):
     up.terminate()
     up.wait()
     shutil.rmtree(folder, ignore_errors=True)
-    # The figures count even if the final delete of millions of keys times out.
     measured = [result for result in results if "requests_per_second" in result]
     if done.returncode:
         print("synod bench has failed:", *results[len(measured):], file=sys.stderr)

@@ -18,6 +18,7 @@ mod guarded;
 mod histogram;
 mod join;
 pub mod log;
+mod long_commands;
 mod options;
 mod order;
 pub mod peers;

@@ -5,12 +5,14 @@
 //! requests. So every request gets a response, even if the event loop hangs or has failed.
 
 use std::collections::VecDeque;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use std::{error, fmt, io};
 
 use tokio::sync::{Notify, oneshot};
+
+use crate::long_commands::{LongCommands, Observation};
 
 /// The number of requests that may wait for a response. A client library opens about a hundred
 /// streams on a connection, so this serves more than a hundred busy connections. At 50,000 requests
@@ -82,6 +84,7 @@ pub struct RequestQueue<O, R> {
     is_stopping: AtomicBool,
     /// The number of requests that got no response in time.
     failed: AtomicU64,
+    pub(crate) long_commands: Arc<LongCommands>,
 }
 
 /// The requests that the event loop has not taken yet.
@@ -131,6 +134,7 @@ impl<O, R> RequestQueue<O, R> {
             first_pending: AtomicU64::new(1),
             is_stopping: AtomicBool::new(false),
             failed: AtomicU64::new(0),
+            long_commands: Arc::default(),
         }
     }
 
@@ -276,8 +280,12 @@ impl<O, R> RequestQueue<O, R> {
 
     /// Fails requests that get no response in time, forever.
     pub async fn expire_requests(&self) {
+        let mut observed = Observation::default();
         loop {
             tokio::time::sleep(TIMEOUT_CHECK_INTERVAL).await;
+            if self.long_commands.delay_check(&mut observed) {
+                continue;
+            }
             let expired = lock(&self.pending).take_expired();
             if let Some((first, expired)) = expired {
                 self.first_pending.store(first, Ordering::Release);

@@ -171,14 +171,7 @@ where
         observe,
         start,
     )?;
-    let (end_sender, mut end_receiver) = oneshot::channel::<()>();
-    let thread = thread::Builder::new()
-        .name("event-loop".into())
-        .spawn(move || {
-            let _end_sender = end_sender; // Dropped when the loop returns or panics.
-            event_loop.run()
-        })
-        .map_err(Error::System)?;
+    let (thread, mut end_receiver) = start_thread(move || event_loop.run())?;
     let service =
         EtcdService::new(queue.clone(), status, watches, states, config).with_options(options);
     let (served, is_running) = runtime.block_on(async {
@@ -196,6 +189,20 @@ where
         finish_responses(&queue).await;
     });
     thread.join().unwrap_or(Err(Error::Panicked)).and(served).and(stopped)
+}
+
+/// The thread of the event loop, and a channel that is closed when it returns or panics.
+type LoopThread = (thread::JoinHandle<Result<(), Error>>, oneshot::Receiver<()>);
+
+fn start_thread(
+    run: impl FnOnce() -> Result<(), Error> + Send + 'static,
+) -> Result<LoopThread, Error> {
+    let (end_sender, end_receiver) = oneshot::channel();
+    let thread = thread::Builder::new().name("event-loop".into()).spawn(move || {
+        let _end_sender = end_sender;
+        run()
+    });
+    Ok((thread.map_err(Error::System)?, end_receiver))
 }
 
 /// Delivers the responses that the event loop has left, and fails all other requests.

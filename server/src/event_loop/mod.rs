@@ -137,7 +137,7 @@ where
         let (sent, log_error) = (status.traffic.sent.clone(), None);
         let environment =
             Environment { disk, peers, sent, notices, timers, random, indications, now, log_error };
-        let workers = Workers::start(wake).map_err(Error::System)?;
+        let workers = Workers::start(queue.long_commands.clone(), wake).map_err(Error::System)?;
         Ok(EventLoop {
             me,
             members,

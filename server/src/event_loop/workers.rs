@@ -7,6 +7,8 @@ use std::{io, mem};
 
 use store::{Machine, Work};
 
+use crate::long_commands::LongCommands;
+
 /// The maximum number of long reads at a time. A reply with a million keys takes 100 MB.
 const MAX_READERS: usize = 4;
 
@@ -29,7 +31,10 @@ where
     ///
     /// # Errors
     /// Fails if the operating system does.
-    pub fn start(wake: impl Fn() + Clone + Send + 'static) -> io::Result<Workers<M>> {
+    pub fn start(
+        long: Arc<LongCommands>,
+        wake: impl Fn() + Clone + Send + 'static,
+    ) -> io::Result<Workers<M>> {
         let (results_sender, results) = mpsc::channel();
         let mut threads = Vec::new();
         let mut spawn = |name: &str, count: usize| {
@@ -37,7 +42,8 @@ where
             let tasks = Arc::new(Mutex::new(tasks));
             for _ in 0..count {
                 let (tasks, results, wake) = (tasks.clone(), results_sender.clone(), wake.clone());
-                let work = move || execute(&tasks, &results, &wake);
+                let long = long.clone();
+                let work = move || execute(&tasks, &results, &long, &wake);
                 threads.push(thread::Builder::new().name(name.into()).spawn(work)?);
             }
             io::Result::Ok(Some(sender))
@@ -74,12 +80,16 @@ where
 fn execute<M: Machine>(
     tasks: &Mutex<Receiver<Work<M>>>,
     results: &Sender<Work<M>>,
+    long: &LongCommands,
     wake: &impl Fn(),
 ) {
     loop {
         let next = tasks.lock().unwrap_or_else(PoisonError::into_inner).recv();
         let Ok(mut work) = next else { return };
-        work.run();
+        match work.has_commands() {
+            true => long.execute(|| work.run()),
+            false => work.run(),
+        }
         // A state that the replica no longer needs is only dropped here, which can take long.
         if work.has_results() {
             if results.send(work).is_err() {
