@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::timing::Timing;
+
 /// The settings of a node beside its [`Config`](crate::Config). Later versions add fields, so a
 /// program begins with [`Options::default`].
 #[derive(Clone, Debug)]
@@ -24,6 +26,8 @@ pub struct Options {
     pub keepalive_timeout: Duration,
     /// The number of streams that one connection may open, if it is less than the node's limit.
     pub max_streams: Option<u32>,
+    /// The timers of the order protocol, if they are not its usual ones.
+    pub timing: Option<Timing>,
 }
 
 impl Default for Options {
@@ -38,6 +42,7 @@ impl Default for Options {
             keepalive_interval: Some(Duration::from_secs(60)),
             keepalive_timeout: Duration::from_secs(30),
             max_streams: None,
+            timing: None,
         }
     }
 }
