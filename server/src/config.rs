@@ -14,7 +14,9 @@ use crate::address::Address;
 use crate::clients::{JwtKeys, Retention};
 use crate::error::Error;
 use crate::gate::Gate;
+use crate::options::Options;
 use crate::order::OrderProtocol;
+use crate::timing::Timing;
 use crate::tls::Tls;
 
 /// The usual quota in bytes, as in etcd: 2 GiB.
@@ -138,6 +140,29 @@ impl Config {
         }
     }
 
+    /// Checks that the settings agree with each other, without opening a port or a file.
+    ///
+    /// # Errors
+    /// Fails with the reason for which a node would not start.
+    pub fn check(&self, options: &Options) -> Result<(), Error> {
+        self.own_addresses()?;
+        let is_paxos = self.order == OrderProtocol::MultiPaxos;
+        let why = if is_paxos && self.has_joined {
+            "a node cannot join a cluster whose order is that of Multi-Paxos, because its members \
+             are fixed"
+        } else if is_paxos && self.uses_leases {
+            "leader leases need the order raft"
+        } else if self.uses_leases
+            && options.election_timeout().start > Timing::MIN_ELECTION_TIMEOUT
+        {
+            "--leader-leases needs an --election-timeout of at most 175 ms, because a member with \
+             a shorter one could elect another leader during a lease: remove one of the two"
+        } else {
+            return Ok(());
+        };
+        Err(Error::Config(why.into()))
+    }
+
     /// Returns this node's own addresses.
     ///
     /// # Errors
@@ -201,18 +226,51 @@ impl Config {
     }
 }
 
-/// Parses a duration in the notation of etcd's flags: a number with a unit, such as 10m or 500ms.
+/// Parses a duration in Go's notation, as etcd's flags have it: numbers with units, such as 10m,
+/// 1.5s or 1h30m, or 0.
 ///
 /// # Errors
-/// Returns what is wrong.
+/// Returns what is wrong. A duration cannot be negative.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000)];
-    let parse = |(unit, millis): &(&str, u64)| {
-        let number: u64 = text.strip_suffix(unit)?.parse().ok()?;
-        Some(Duration::from_millis(number.checked_mul(*millis)?))
+    let mut rest = text.strip_prefix('+').unwrap_or(text);
+    if rest == "0" {
+        return Ok(Duration::ZERO);
+    }
+    let invalid = || "it must be a number with a unit, such as 10m, 30s, 500ms or 1h30m";
+    let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
+    let mut total = 0;
+    loop {
+        let (number, after) = rest.split_at(rest.find(|c| !is_numeric(c)).unwrap_or(rest.len()));
+        let (unit, after) = after.split_at(after.find(is_numeric).unwrap_or(after.len()));
+        total += nanoseconds(number, unit).ok_or_else(invalid)?;
+        // Go has the same limit. It keeps the sum of a time and a duration from overflowing.
+        let total = i64::try_from(total).map_err(|_| "it must be less than 292 years")?;
+        if after.is_empty() {
+            return Ok(Duration::from_nanos(total.unsigned_abs()));
+        }
+        rest = after;
+    }
+}
+
+/// Returns the nanoseconds in a decimal number of a unit.
+fn nanoseconds(number: &str, unit: &str) -> Option<u128> {
+    let unit: u128 = match unit {
+        "ns" => 1,
+        "us" | "\u{b5}s" | "\u{3bc}s" => 1_000,
+        "ms" => 1_000_000,
+        "s" => 1_000_000_000,
+        "m" => 60_000_000_000,
+        "h" => 3_600_000_000_000,
+        _ => return None,
     };
-    let duration = units.iter().find_map(parse);
-    duration.ok_or_else(|| "it must be a number with a unit, such as 10m, 30s or 500ms".into())
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    if number.is_empty() || number == "." || fraction.contains('.') {
+        return None;
+    }
+    let parse = |digits: &str| if digits.is_empty() { Some(0) } else { digits.parse::<u64>().ok() };
+    let fraction = &fraction[..fraction.len().min(18)];
+    let part = u128::from(parse(fraction)?) * unit / 10_u128.pow(fraction.len() as u32);
+    Some(u128::from(parse(whole)?) * unit + part)
 }
 
 /// Returns the node of a cluster with this id in etcd's API.

@@ -1,6 +1,5 @@
 //! Runs one node: recovers it from its log, serves clients, and stops it.
 
-use std::ops::Range;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
@@ -33,6 +32,7 @@ use crate::recovery::recover;
 use crate::request_queue::RequestQueue;
 use crate::states::States;
 use crate::status::Status;
+pub use crate::timing::ELECTION_TIMEOUT;
 use crate::watches::Watches;
 
 /// The commands that are put into order.
@@ -40,13 +40,6 @@ type Ordered = Command<<Etcd as Machine>::Command>;
 
 /// The poll token of the request queue. The tokens of the peers follow it.
 const QUEUE_TOKEN: Token = Token(0);
-
-/// The range of election timeouts. A follower considers the leader dead after the shortest one,
-/// which is three heartbeats and a half, and asks for pre-votes within the rest. A busy machine may
-/// delay heartbeats for longer: such an election fails at the pre-votes unless a majority noticed
-/// it.
-pub const ELECTION_TIMEOUT: Range<Duration> =
-    Duration::from_millis(175)..Duration::from_millis(250);
 
 /// The time that clients have to receive their last responses when the node stops.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
@@ -86,38 +79,44 @@ fn serve_until(
     events: Sender<NodeEvent>,
     stop: Pin<&mut dyn Future<Output = ()>>,
 ) -> Result<(), Error> {
+    config.check(&options)?;
     match config.order {
-        OrderProtocol::Raft => run(raft(&config), config, options, events, stop),
-        OrderProtocol::MultiPaxos => run(multi_paxos(&config)?, config, options, events, stop),
+        OrderProtocol::Raft => run(raft(&config, &options), config, options, events, stop),
+        OrderProtocol::MultiPaxos => {
+            run(multi_paxos(&config, &options), config, options, events, stop)
+        }
     }
 }
 
-fn raft(config: &Config) -> Raft<Ordered> {
-    Raft::new(Setup {
+fn raft(config: &Config, options: &Options) -> Raft<Ordered> {
+    let mut setup = Setup {
         weight_of: weight,
         has_pre_vote: true,
         leases: if config.uses_leases { Leases::Used } else { Leases::Respected },
         saves_commit: true,
-        election_timeout: ELECTION_TIMEOUT,
+        election_timeout: options.election_timeout(),
         members: config.founders(),
         ..Setup::new(config.me, config.members.len())
-    })
+    };
+    if let Some(timing) = options.timing {
+        setup.heartbeat_interval = timing.heartbeat_interval();
+        // An Append on a slow link is not lost before half an election timeout has passed.
+        let heartbeats =
+            setup.election_timeout.start.as_millis() / setup.heartbeat_interval.as_millis();
+        let half = u8::try_from(heartbeats / 2).unwrap_or(u8::MAX);
+        setup.max_silent_heartbeats = setup.max_silent_heartbeats.max(half);
+    }
+    Raft::new(setup)
 }
 
-/// Fails if the node has joined a running cluster, because Multi-Paxos has fixed members.
-fn multi_paxos(config: &Config) -> Result<MultiPaxos<Ordered>, Error> {
-    if config.has_joined {
-        return Err(Error::Config(
-            "a node cannot join a cluster whose order is that of Multi-Paxos, because its members \
-             are fixed"
-                .into(),
-        ));
-    }
-    if config.uses_leases {
-        return Err(Error::Config("leader leases need the order raft".into()));
-    }
+fn multi_paxos(config: &Config, options: &Options) -> MultiPaxos<Ordered> {
     let usual = multi_paxos::Setup::new(config.me, config.members.len());
-    Ok(MultiPaxos::new(multi_paxos::Setup { weight_of: weight, ..usual }))
+    let mut setup = multi_paxos::Setup { weight_of: weight, ..usual };
+    if let Some(timing) = options.timing {
+        setup.heartbeat_interval = timing.heartbeat_interval();
+        setup.scout_timeout = timing.election_timeout();
+    }
+    MultiPaxos::new(setup)
 }
 
 fn weight(command: &Ordered) -> usize {
@@ -151,7 +150,7 @@ where
     let _ = events.send(NodeEvent::Listening { clients, peers: config.peer_port(&own) });
 
     let status = Arc::new(Status::default());
-    let (runtime, start) = (start_runtime()?, start_time(config.order, &log));
+    let (runtime, start) = (start_runtime()?, start_time(config.order, &options, &log));
     let checkpoints = Checkpoints::start(replica.machine().size(), config.checkpoint_bytes)
         .map_err(Error::System)?;
     let watches = Arc::new(start_watches(&config, status.clone())?);
@@ -170,7 +169,8 @@ where
         events,
         observe,
         start,
-    )?;
+    )?
+    .with_election_timeout(options.election_timeout().end);
     let (thread, mut end_receiver) = start_thread(move || event_loop.run())?;
     let service =
         EtcdService::new(queue.clone(), status, watches, states, config).with_options(options);
@@ -260,10 +260,10 @@ fn start_watches(config: &Config, status: Arc<Status>) -> Result<Watches, Error>
 ///
 /// The node respects the last leader's lease from this time, too. That is safe, because an earlier
 /// process made all its promises before this one got the lock.
-fn start_time(order: OrderProtocol, log: &Log) -> Instant {
-    let now = Instant::now();
+fn start_time(order: OrderProtocol, options: &Options, log: &Log) -> Instant {
+    let (now, timeout) = (Instant::now(), options.election_timeout().start);
     match order {
-        OrderProtocol::Raft => now - (now - log.locked_at()).min(ELECTION_TIMEOUT.start),
+        OrderProtocol::Raft => now - (now - log.locked_at()).min(timeout),
         OrderProtocol::MultiPaxos => now,
     }
 }

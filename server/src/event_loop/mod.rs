@@ -35,6 +35,7 @@ use crate::peers::Peers;
 use crate::recovery::encode_summary;
 use crate::request_queue::{RequestError, RequestQueue, Response};
 use crate::status::Status;
+use crate::timing::ELECTION_TIMEOUT;
 use batching::Batching;
 pub use checkpoints::{Checkpoints, one_per_frame, write_records};
 use clock::Clock;
@@ -56,9 +57,9 @@ const MAX_POLL_EVENTS: usize = 256;
 /// wait for the next iteration.
 const REQUEST_TIME_SLICE: Duration = Duration::from_millis(5);
 
-/// The time that a leader has to hand its role over before it stops. A transfer takes two round
-/// trips and two syncs; without it, the others would notice only after an election timeout.
-const HANDOVER_TIMEOUT: Duration = Duration::from_millis(250);
+/// The longest time that a leader has to hand its role over before it stops: half of the 10 s after
+/// which Docker kills a process.
+const MAX_HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An operation that a client of the machine `M` requests.
 pub type ClientOperation<M> = Operation<<M as Machine>::Command, <M as Machine>::Query>;
@@ -91,6 +92,9 @@ pub struct EventLoop<O: Order<Command = store::Command<M::Command>>, M: Machine>
     refused_by: Option<NodeId>,
     responses: Vec<Response<M::Reply>>,
     tracer: Tracer,
+    /// The time that a leader has to hand its role over before it stops. A transfer takes two round
+    /// trips and two syncs; without it, the others would notice only after an election timeout.
+    handover_timeout: Duration,
 }
 
 impl<M, O> EventLoop<O, M>
@@ -158,7 +162,13 @@ where
             refused_by: None,
             responses: Vec::new(),
             tracer: Tracer::new(now),
+            handover_timeout: ELECTION_TIMEOUT.end,
         })
+    }
+
+    /// Returns this event loop for a cluster whose longest election timeout is not the usual one.
+    pub(crate) fn with_election_timeout(self, longest: Duration) -> Self {
+        EventLoop { handover_timeout: longest.min(MAX_HANDOVER_TIMEOUT), ..self }
     }
 
     /// Runs until [`RequestQueue::stop`] is called.
@@ -241,7 +251,7 @@ where
         let now = Instant::now();
         match *stop_at {
             None => {
-                *stop_at = Some(now + HANDOVER_TIMEOUT);
+                *stop_at = Some(now + self.handover_timeout);
                 self.hand_over()
             }
             Some(limit) => self.host.process().leader().1 == Some(self.me) && now < limit,
