@@ -161,7 +161,6 @@ const DEPENDENCIES: &[(&str, &[&str])] = &[
             "time",
             "toml",
             "yaml-rust2",
-            "sd-notify",
             "strsim",
             "tokio",
             "tracing",

@@ -25,6 +25,8 @@ mod http;
 mod impossible;
 #[cfg(feature = "program")]
 mod learn;
+#[cfg(feature = "program")]
+mod limits;
 mod list;
 #[cfg(feature = "program")]
 mod log;
@@ -38,6 +40,8 @@ mod migrate;
 mod named;
 #[cfg(feature = "program")]
 mod no_effect;
+#[cfg(feature = "program")]
+mod preflight;
 mod print;
 #[cfg(feature = "program")]
 mod program;
@@ -48,15 +52,21 @@ mod restore;
 mod run;
 #[cfg(feature = "program")]
 mod serve;
+#[cfg(feature = "program")]
+mod settings;
 mod sharding;
 mod sim;
 mod story;
+#[cfg(feature = "program")]
+mod systemd;
 mod theory;
 #[cfg(feature = "program")]
 mod tls;
 #[cfg(feature = "program")]
 mod top;
 mod trace;
+#[cfg(feature = "program")]
+mod tuning;
 #[cfg(feature = "program")]
 mod up;
 mod variant;

@@ -14,6 +14,8 @@ pub struct Options {
     pub wal_folder: Option<PathBuf>,
     /// Whether this node becomes the only member of its cluster, and keeps its data.
     pub forces_new_cluster: bool,
+    /// The number of members that may be learners, if it is limited.
+    pub max_learners: Option<usize>,
     /// Whether the clients' port also serves the API as JSON.
     pub has_gateway: bool,
     /// The origins of pages that may call this node from a browser. `*` allows all.
@@ -35,6 +37,7 @@ impl Default for Options {
         Options {
             wal_folder: None,
             forces_new_cluster: false,
+            max_learners: None,
             has_gateway: true,
             cors_origins: vec!["*".into()],
             allowed_hosts: vec!["*".into()],
