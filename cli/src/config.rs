@@ -1,84 +1,87 @@
-//! Configuration files for `synod serve`, and `synod config check`.
-//!
-//! A file in TOML has the flags of `synod serve` without their dashes. It is read before the flags
-//! are: each of its lines becomes a flag, unless the command line has the same one.
+//! `synod config`: checks the settings of `synod serve`, and lists the flags of etcd.
 
 use std::ffi::OsString;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, Subcommand};
+use serde_json::{Map, Value, json};
 
 use crate::failure::Failure;
-use crate::flag_file;
 use crate::print::print_line;
 use crate::serve::Serve;
-
-const FLAG: &str = "--config-file";
+use crate::settings::{Settings, reference};
 
 /// The arguments of `synod config`.
 #[derive(Args)]
 pub struct Config {
     #[command(subcommand)]
     action: Action,
+    /// Print JSON
+    #[arg(long, global = true)]
+    json: bool,
 }
 
 #[derive(Subcommand)]
 enum Action {
-    /// Check a configuration file of `synod serve`, and the files that it names
+    /// Check the settings of `synod serve` and the files that they name, without writing anything
     Check {
-        /// The file
-        file: PathBuf,
+        /// The configuration file: TOML, or etcd's YAML
+        #[arg(required_unless_present = "flags", env = "ETCD_CONFIG_FILE")]
+        file: Option<PathBuf>,
+        /// Flags of `synod serve`. Its variables count, too
+        #[arg(last = true)]
+        flags: Vec<OsString>,
     },
-}
-
-/// The flags of `synod serve` alone.
-#[derive(Parser)]
-#[command(name = "synod serve")]
-struct Flags {
-    #[command(flatten)]
-    serve: Serve,
+    /// List all flags of etcd, and what Synod does with each
+    Flags,
 }
 
 impl Config {
     pub fn run(self) -> Result<(), Failure> {
-        let Action::Check { file } = self.action;
-        let name = file.display().to_string();
-        let wrong = |why: String| Failure::new(format!("{name}: {why}"));
-        let flags = read(&file, &[]).map_err(&wrong)?;
-        let arguments = [OsString::from("synod serve")].into_iter().chain(flags);
-        let flags = Flags::try_parse_from(arguments).map_err(|error| {
-            let text = error.to_string();
-            let why = text.split("\n\n").next().unwrap_or_default();
-            wrong(why.trim_start_matches("error: ").replace('\n', " "))
-        })?;
-        let summary = flags.serve.check().map_err(|failure| wrong(failure.to_string()))?;
-        print_line(format!("{name} is valid. {summary}"));
+        match self.action {
+            Action::Check { file, flags } => return check(file, flags, self.json),
+            Action::Flags if self.json => reference::rows().for_each(print_line),
+            Action::Flags => print_line(reference::page()),
+        }
         Ok(())
     }
 }
 
-/// Replaces the flag of a configuration file by the flags in the file.
-///
-/// # Errors
-/// Returns why the file cannot be read.
-pub fn expand(arguments: Vec<OsString>) -> Result<Vec<OsString>, String> {
-    let texts: Vec<&str> = arguments.iter().map(|a| a.to_str().unwrap_or_default()).collect();
-    if texts.get(1) != Some(&"serve") {
-        return Ok(arguments);
-    }
-    let position = texts.iter().position(|text| text.split('=').next() == Some(FLAG));
-    let Some(position) = position else { return Ok(arguments) };
-    let file = match texts[position].split_once('=') {
-        Some((_, file)) => file,
-        None => texts.get(position + 1).copied().unwrap_or_default(),
+fn check(file: Option<PathBuf>, flags: Vec<OsString>, as_json: bool) -> Result<(), Failure> {
+    let name = file.as_ref().map(|file| file.display().to_string());
+    let named = |why: String| match &name {
+        Some(name) if !why.contains(name) => Failure::new(format!("{name}: {why}")),
+        _ => Failure::new(why),
     };
-    let flags = read(Path::new(file), &texts).map_err(|why| format!("{file}: {why}"))?;
-    Ok(arguments.iter().take(2).cloned().chain(flags).chain(arguments[2..].to_vec()).collect())
+    let file = file.into_iter().flat_map(|file| ["--config-file".into(), file.into_os_string()]);
+    let arguments: Vec<OsString> = file.chain(flags).collect();
+    let settings = Settings::read::<Serve>(&arguments).map_err(named)?;
+    let serve: Serve = settings.parse().map_err(named)?;
+    let mut warnings = settings.warnings.clone();
+    let summary = serve.check(&mut warnings).map_err(|failure| named(failure.to_string()))?;
+    if as_json {
+        print_line(json!({
+            "valid": true, "file": name, "summary": summary, "warnings": warnings,
+            "settings": obeyed(&settings),
+        }));
+        return Ok(());
+    }
+    warnings.iter().for_each(|warning| print_line(format_args!("warning: {warning}")));
+    let name = name.as_deref().unwrap_or("The configuration");
+    print_line(format_args!("{name} is valid. {summary}"));
+    Ok(())
 }
 
-/// Returns the flags in a file, without those that the command line has.
-fn read(file: &Path, given: &[&str]) -> Result<Vec<OsString>, String> {
-    let text = fs::read_to_string(file).map_err(|error| format!("cannot be read: {error}"))?;
-    flag_file::flags(&text, given)
+/// Returns the value and the origin of each setting that counts, without passwords.
+fn obeyed(settings: &Settings) -> Map<String, Value> {
+    let mut obeyed = Map::new();
+    for (name, value, origin) in settings.obeyed() {
+        let value = if name == "join-user" { "(hidden)".into() } else { value.to_string_lossy() };
+        let value = match obeyed.get(name).and_then(|earlier: &Value| earlier["value"].as_str()) {
+            Some(earlier) => format!("{earlier},{value}"),
+            None => value.into(),
+        };
+        obeyed.insert(name.into(), json!({ "value": value, "origin": origin.to_string() }));
+    }
+    obeyed
 }

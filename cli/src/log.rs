@@ -1,14 +1,16 @@
-//! The log of a node: what happens, as lines of text or JSON on standard output.
+//! The log of a node: what happens, as lines of text or JSON on standard output or in files.
 //!
 //! The node and its libraries report events through `tracing`. A thread of its own writes them, so
 //! that a slow reader delays nothing. If it falls far behind, lines are lost.
 
 use std::fmt::{self, Write as _};
-use std::io::Write as _;
+use std::io::Write;
+use std::path::PathBuf;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 
+use clap::Args;
 use model::NodeId;
 use serde_json::{Map, Value};
 use time::OffsetDateTime;
@@ -18,6 +20,9 @@ use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
+
+use crate::failure::Failure;
+use crate::{file, preflight, settings};
 
 /// The format of the time in messages: RFC 3339 in UTC.
 const TIME: StaticFormatDescription =
@@ -35,6 +40,101 @@ pub fn now() -> String {
     OffsetDateTime::now_utc().format(TIME).unwrap_or_default()
 }
 
+/// The flags for the log.
+#[derive(Args, Clone)]
+pub struct LogFlags {
+    /// Print events as JSON, one object per line
+    #[arg(long)]
+    json: bool,
+    /// The format of events: json, or console for plain text
+    #[arg(long, value_name = "FORMAT", default_value = "console",
+        value_parser = ["console", "json"])]
+    log_format: String,
+    /// The least important events that are printed: error, warn, info or debug
+    #[arg(long, value_name = "LEVEL", default_value = "info", value_parser = level)]
+    log_level: Level,
+    /// The same as --log-level debug
+    #[arg(long, hide = true)]
+    debug: bool,
+    /// Where events are printed: stdout, stderr, or files to which they are appended
+    #[arg(long, value_name = "OUTPUTS", default_value = "stdout", value_delimiter = ',',
+        value_parser = output)]
+    log_outputs: Vec<Output>,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Output {
+    Stdout,
+    Stderr,
+    File(PathBuf),
+}
+
+/// The open outputs of a log.
+pub struct Outputs(Vec<Box<dyn Write + Send>>);
+
+impl LogFlags {
+    pub fn is_json(&self) -> bool {
+        self.json || self.log_format == "json"
+    }
+
+    /// Returns an error if a file cannot be written. Creates none.
+    pub fn check(&self) -> Result<(), Failure> {
+        self.log_outputs.iter().try_for_each(|output| match output {
+            Output::File(file) => preflight::check_file(file),
+            Output::Stdout | Output::Stderr => Ok(()),
+        })
+    }
+
+    /// Opens each output once.
+    pub fn open(&self) -> Result<Outputs, Failure> {
+        let mut outputs = Vec::<Box<dyn Write + Send>>::new();
+        for output in self.log_outputs.iter().collect::<std::collections::BTreeSet<_>>() {
+            outputs.push(match output {
+                Output::Stdout => Box::new(std::io::stdout()),
+                Output::Stderr => Box::new(std::io::stderr()),
+                Output::File(path) => {
+                    let opened = server::private::options().create(true).append(true).open(path);
+                    let fail = |error| file::fail(path, format!("cannot be written: {error}"));
+                    Box::new(opened.map_err(fail)?)
+                }
+            });
+        }
+        Ok(Outputs(outputs))
+    }
+}
+
+impl Outputs {
+    /// Writes a line to every output.
+    pub fn write_line(&mut self, mut line: String) {
+        line.push('\n');
+        for output in &mut self.0 {
+            // The reader may be gone; the node continues to serve clients.
+            let _ = output.write_all(line.as_bytes()).and_then(|()| output.flush());
+        }
+    }
+}
+
+/// Parses a level, also those of etcd's logger.
+fn level(text: &str) -> Result<Level, &'static str> {
+    match text.to_lowercase().as_str() {
+        "dpanic" | "panic" | "fatal" => Ok(Level::ERROR),
+        "warning" => Ok(Level::WARN),
+        other => other.parse().map_err(|_| "it must be error, warn, info or debug"),
+    }
+}
+
+fn output(text: &str) -> Result<Output, String> {
+    match text {
+        "default" | "stdout" | "/dev/stdout" => Ok(Output::Stdout),
+        // systemd connects standard error to its journal.
+        "stderr" | "/dev/stderr" | "systemd/journal" => Ok(Output::Stderr),
+        file => {
+            let file = file.strip_prefix("file://").unwrap_or(file);
+            settings::check_path(file).map(|()| Output::File(file.into()))
+        }
+    }
+}
+
 /// The log of this process.
 pub struct Log {
     lines: Lines,
@@ -45,16 +145,13 @@ pub struct Log {
 type Lines = Arc<Mutex<Option<SyncSender<String>>>>;
 
 impl Log {
-    /// Writes all events of this process from now on, up to a level.
-    pub fn start(me: NodeId, level: Level, is_json: bool) -> Log {
+    /// Writes all events of this process from now on.
+    pub fn start(me: NodeId, flags: &LogFlags, mut outputs: Outputs) -> Log {
         let (sender, receiver) = sync_channel::<String>(MAX_WAITING);
-        let writer = thread::spawn(move || {
-            for line in receiver {
-                let mut out = std::io::stdout().lock();
-                // The reader may be gone; the node continues to serve clients.
-                let _ = writeln!(out, "{line}").and_then(|()| out.flush());
-            }
-        });
+        let writer =
+            thread::spawn(move || receiver.iter().for_each(|line| outputs.write_line(line)));
+        let level = if flags.debug { flags.log_level.max(Level::DEBUG) } else { flags.log_level };
+        let is_json = flags.is_json();
         let lines = Lines::new(Mutex::new(Some(sender)));
         let collector = Collector { me, level, is_json, lines: lines.clone() };
         // It fails only if the process has a log already.
@@ -95,6 +192,13 @@ impl Subscriber for Collector {
         let line = match self.is_json {
             true => {
                 let Fields { mut others, text } = fields;
+                if others.get("event").is_some_and(|event| event == "recovered") {
+                    // Programs also know the discarded bytes under this name.
+                    others.insert("cut".into(), others.get("discarded").cloned().into());
+                }
+                if others.get("event").is_some_and(|event| event == "leader") {
+                    others.entry("leader").or_insert(Value::Null);
+                }
                 others.insert("time".into(), time.into());
                 others.insert("level".into(), level.as_str().to_lowercase().into());
                 others.insert("node".into(), me.0.into());

@@ -1,11 +1,13 @@
 //! The command line of the program `synod`.
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
 use crate::failure::{CODES, Failure};
-use crate::{LabCommand, asks_for_json, finish, parse, print_error, run_lab};
+use crate::settings::Settings;
+use crate::{LabCommand, asks_for_json, finish, parse, run_lab};
 use crate::{
     bench, chaos, compare, config, impossible, learn, maelstrom, migrate, restore, serve, top, up,
     verify,
@@ -43,7 +45,7 @@ enum Command {
     Up(up::Up),
     /// Run one node of a cluster
     Serve(Box<serve::Serve>),
-    /// Check a configuration file
+    /// Check the settings of a node, or list etcd's flags
     Config(config::Config),
     /// Begin a new cluster with the content of a backup, also one of etcd
     Restore(restore::Restore),
@@ -73,20 +75,29 @@ enum Command {
 
 /// Runs the program `synod` with the arguments of this process.
 pub fn main() -> ExitCode {
-    let arguments = config::expand(std::env::args_os().collect()).unwrap_or_else(|why| {
-        print_error(why, asks_for_json());
-        std::process::exit(2);
-    });
+    let arguments: Vec<OsString> = std::env::args_os().collect();
+    if arguments.get(1).is_some_and(|command| command == "serve") {
+        return serve(&arguments[2..]);
+    }
     let program: Program = parse(arguments);
     // A server has no result to print as JSON, so its errors go to standard error.
-    let is_server = matches!(program.command, Command::Serve(_) | Command::Up(_));
+    let is_server = matches!(program.command, Command::Up(_));
     finish(run(program.command), asks_for_json() && !is_server)
+}
+
+/// Runs `synod serve`, which reads its arguments as etcd does.
+fn serve(arguments: &[OsString]) -> ExitCode {
+    let settings = Settings::read::<serve::Serve>(arguments);
+    match settings.and_then(|settings| Ok((settings.parse::<serve::Serve>()?, settings.warnings))) {
+        Ok((serve, warnings)) => finish(serve.run(warnings), false),
+        Err(why) => finish(Err(Failure::new(why)), asks_for_json()),
+    }
 }
 
 fn run(command: Command) -> Result<(), Failure> {
     match command {
         Command::Up(up) => up.run(),
-        Command::Serve(serve) => serve.run(),
+        Command::Serve(serve) => serve.run(Vec::new()),
         Command::Config(config) => config.run(),
         Command::Restore(restore) => restore.run(),
         Command::Migrate(migrate) => migrate.run(),

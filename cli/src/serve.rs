@@ -5,27 +5,26 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::mpsc;
 use std::thread;
-use std::time::Duration;
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use model::NodeId;
 use server::{
-    Address, Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, JoinVia, JwtKeys, Limits,
-    NodeEvent, OrderProtocol, Retention, Tls, parse_duration,
+    Address, Addresses, Config, JoinVia, JwtKeys, NodeEvent, Options, OrderProtocol, Tls,
 };
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
-use tracing::Level;
 
 use crate::failure::Failure;
-use crate::log::Log;
+use crate::limits::LimitFlags;
+use crate::log::{Log, LogFlags};
 use crate::memory;
 use crate::named::{self, Named};
-use crate::no_effect::NoEffect;
-use crate::print::print_line;
+use crate::preflight;
 use crate::rejoin::{self, has_lost_data};
+use crate::systemd::{Readiness, Systemd};
 use crate::tls::TlsFlags;
+use crate::tuning::Tuning;
 
 /// The arguments of `synod serve`. `synod up` starts each of its nodes with them.
 #[derive(Args)]
@@ -72,47 +71,8 @@ pub struct Serve {
     /// of the date do no harm, but a read can be stale if a hypervisor stops the machine's clock
     #[arg(long)]
     leader_leases: bool,
-    /// The size of the store in bytes above which the node refuses to write keys. Reads, deletes
-    /// and compactions go on
-    #[arg(long, env = "ETCD_QUOTA_BACKEND_BYTES", default_value_t = DEFAULT_QUOTA)]
-    quota_backend_bytes: u64,
-    /// The number of bytes that the log grows before a checkpoint is written to shorten restarts. A
-    /// large store waits longer, and a compaction can cause one earlier
-    #[arg(long, default_value_t = DEFAULT_CHECKPOINT_BYTES,
-        value_parser = clap::value_parser!(u64).range(4096..))]
-    checkpoint_bytes: u64,
-    /// The maximum size of a write in bytes, at most 10 MiB
-    #[arg(long, env = "ETCD_MAX_REQUEST_BYTES",
-        default_value_t = Limits::USUAL.request_bytes as u64,
-        value_parser = clap::value_parser!(u64).range(1..=Limits::MAX.request_bytes as u64))]
-    max_request_bytes: u64,
-    /// The maximum number of operations in a transaction
-    #[arg(long, env = "ETCD_MAX_TXN_OPS", default_value_t = Limits::USUAL.txn_operations as u64,
-        value_parser = clap::value_parser!(u64).range(1..=Limits::MAX.txn_operations as u64))]
-    max_txn_ops: u64,
-    /// What --auto-compaction-retention counts
-    #[arg(long, value_name = "MODE", env = "ETCD_AUTO_COMPACTION_MODE", default_value = "periodic",
-        value_parser = ["periodic", "revision"])]
-    auto_compaction_mode: String,
-    /// How much of the history remains readable: a time like 30m, a number of hours, or a number of
-    /// revisions. 0 keeps everything until a client compacts it
-    #[arg(
-        long,
-        value_name = "RETENTION",
-        env = "ETCD_AUTO_COMPACTION_RETENTION",
-        default_value = "0"
-    )]
-    auto_compaction_retention: String,
-    /// The interval at which idle watchers that want it hear of the revision: 10m, 30s or 500ms
-    #[arg(long, alias = "experimental-watch-progress-notify-interval", default_value = "10m",
-        env = "ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL", value_parser = duration)]
-    watch_progress_notify_interval: Duration,
-    /// The interval at which the leader compares the states of all members
-    #[arg(long, env = "ETCD_CORRUPT_CHECK_TIME", default_value = "5m", value_parser = duration)]
-    corrupt_check_time: Duration,
-    /// The seconds for which a token of a user is valid after its last use
-    #[arg(long, env = "ETCD_AUTH_TOKEN_TTL", default_value_t = 300)]
-    auth_token_ttl: u64,
+    #[command(flatten)]
+    limits: LimitFlags,
     /// How tokens are made: simple, or jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m so
     /// that other programs can check them
     #[arg(long, env = "ETCD_AUTH_TOKEN", default_value = "simple", value_parser = auth_token)]
@@ -120,53 +80,54 @@ pub struct Serve {
     #[command(flatten)]
     tls: TlsFlags,
     #[command(flatten)]
-    _no_effect: NoEffect,
+    tuning: Tuning,
+    #[command(flatten)]
+    _no_effect: crate::no_effect::NoEffect,
     /// The folder of this node's log; created if it does not exist. Without it: NAME.etcd
-    #[arg(long, alias = "data-dir", env = "ETCD_DATA_DIR")]
+    #[arg(long, visible_alias = "data-dir", value_name = "FOLDER")]
     data: Option<PathBuf>,
     /// A file through which a test injects faults into the disk and the clock of this node
     #[arg(long, hide = true)]
     disk_gate: Option<PathBuf>,
-    /// Read flags from a file in TOML, such as `name = "a"`. The command line counts more
+    /// Read flags from a file in TOML, such as `name = "a"`, or in etcd's YAML. The command line
+    /// overrides the file, which overrides variables
     #[arg(long, value_name = "FILE")]
     config_file: Option<PathBuf>,
-    /// Print events as JSON, one object per line
-    #[arg(long)]
-    json: bool,
-    /// The format of events: json, or console for plain text
-    #[arg(long, env = "ETCD_LOG_FORMAT", default_value = "console",
-        value_parser = ["console", "json"])]
-    log_format: String,
-    /// The least important events that are printed: error, warn, info or debug
-    #[arg(long, env = "ETCD_LOG_LEVEL", default_value = "info")]
-    log_level: Level,
+    #[command(flatten)]
+    log: LogFlags,
     /// Stop when standard input ends, because the parent process has exited
     #[arg(long, hide = true)]
     with_parent: bool,
 }
 
 impl Serve {
-    /// Runs the node until it is asked to stop.
-    pub fn run(self) -> Result<(), Failure> {
+    /// Runs the node until it is asked to stop. It logs the warnings about its settings first.
+    pub fn run(self, mut warnings: Vec<String>) -> Result<(), Failure> {
+        let options = self.options(&mut warnings)?;
         if !server::log::exists(&self.data()).unwrap_or(false) {
             memory::use_small_pages(); // There is no store to load.
         }
         let (sender, events) = mpsc::channel();
-        let (with_parent, level) = (self.with_parent, self.log_level);
-        let json = self.json || self.log_format == "json";
+        let (with_parent, log_flags) = (self.with_parent, self.log.clone());
+        let mut outputs = log_flags.open()?;
         let via = JoinVia { members: self.rejoin.clone(), user: self.join_user.clone() };
         let config = rejoin::resume(self.config()?, &via)?;
         let (me, own) = (config.me, config.clone());
-        if !json && config.names.len() > 1 {
+        if !log_flags.is_json() && config.names.len() > 1 {
             let names = config.names.iter().map(|(node, name)| format!("{node} is {name}"));
-            print_line(format!("In these messages, {}.", names.collect::<Vec<_>>().join(", ")));
+            let names = names.collect::<Vec<_>>().join(", ");
+            outputs.write_line(format!("In these messages, {names}."));
         }
-        let log = Log::start(me, level, json);
-        let reporter = thread::spawn(move || report(&events));
+        let log = Log::start(me, &log_flags, outputs);
+        warnings.iter().for_each(|warning| tracing::warn!(event = "setting", "{warning}"));
+        let systemd = Systemd::from_environment(with_parent);
+        let manager = systemd.clone();
+        let reporter = thread::spawn(move || report(&events, &manager));
         let stop = watch_for_stop(with_parent)?;
-        let served = server::serve(config, sender, async {
+        let served = server::serve_with(config, options, sender, async {
             // An error means that the sender was dropped, which also requests a stop.
             let _ = stop.await;
+            systemd.report_stopping();
         });
         let _ = reporter.join();
         // A service manager must not start a removed node again.
@@ -193,7 +154,11 @@ impl Serve {
     }
 
     /// Checks all flags and the files that they name. Returns what the node would do.
-    pub fn check(self) -> Result<String, Failure> {
+    pub fn check(self, warnings: &mut Vec<String>) -> Result<String, Failure> {
+        let options = self.options(warnings)?;
+        self.log.check()?;
+        let folders = [Some(self.data()), options.wal_folder.clone()];
+        folders.iter().flatten().try_for_each(|folder| preflight::check_folder(folder))?;
         if !self.join.is_empty() {
             self.load_tls()?;
             let contacts: Vec<String> = self.join.iter().map(Address::to_string).collect();
@@ -201,6 +166,10 @@ impl Serve {
         }
         let config = self.config()?;
         let own = config.own_addresses().map_err(|error| Failure::new(error.to_string()))?;
+        config.check(&options).map_err(|error| Failure::new(error.to_string()))?;
+        let ports = [config.client_ports(own), config.listen.metrics.clone()].concat();
+        let ports = ports.into_iter().chain([config.peer_port(own)]);
+        warnings.extend(ports.filter_map(preflight::port_warning));
         let (number, data) = (config.members.len(), config.data.display());
         let name = config.as_member(config.me, own).name;
         Ok(format!(
@@ -208,6 +177,17 @@ impl Serve {
              peers at {}. Its data is in {data}.",
             own.clients, own.peers
         ))
+    }
+
+    /// Returns the options, and adds the warnings about the values of flags.
+    fn options(&self, warnings: &mut Vec<String>) -> Result<Options, Failure> {
+        if self.order == OrderProtocol::MultiPaxos && !self.join.is_empty() {
+            return Err(Failure::new(
+                "--join needs the order raft: with multi-paxos, the members are fixed",
+            ));
+        }
+        warnings.extend([self.tuning.warnings(), self.limits.warnings()].concat());
+        self.tuning.options()
     }
 
     /// Returns the folder of the log.
@@ -244,54 +224,17 @@ impl Serve {
             self.named.founders.configure(own, Config { tls, listen, ..usual })?
         };
         let routes = self.route.into_iter().collect();
-        let retention = retention(&self.auto_compaction_mode, &self.auto_compaction_retention);
-        let retention = retention.map_err(|error| {
-            Failure::new(format!("invalid --auto-compaction-retention: {error}"))
-        })?;
-        let (quota, watch_progress_interval) =
-            (self.quota_backend_bytes, self.watch_progress_notify_interval);
-        let auth_token_ttl = Duration::from_secs(self.auth_token_ttl);
-        let limits = Limits {
-            request_bytes: self.max_request_bytes as usize,
-            txn_operations: self.max_txn_ops as usize,
-        };
         let jwt = self.auth_token.0;
-        let corrupt_check_interval = self.corrupt_check_time;
         let (uses_leases, order) = (self.leader_leases, self.order);
         let open = |path| server::Gate::open(path).map_err(|error| crate::file::fail(path, error));
         let disk_gate = self.disk_gate.as_deref().map(open).transpose()?.map(Into::into);
-        Ok(Config {
-            order,
-            quota,
-            checkpoint_bytes: self.checkpoint_bytes,
-            limits,
-            retention,
-            watch_progress_interval,
-            corrupt_check_interval,
-            auth_token_ttl,
-            jwt,
-            routes,
-            uses_leases,
-            disk_gate,
-            ..config
-        })
+        Ok(self.limits.apply(Config { order, jwt, routes, uses_leases, disk_gate, ..config }))
     }
 }
 
 /// Parses the name of the protocol that orders the commands.
 pub fn order() -> impl TypedValueParser<Value = OrderProtocol> {
     PossibleValuesParser::new(OrderProtocol::NAMES).try_map(|name| name.parse())
-}
-
-/// Returns how much of the history remains readable, in the notation of etcd.
-fn retention(mode: &str, text: &str) -> Result<Retention, String> {
-    match (text.parse::<u32>(), mode) {
-        (Ok(0), _) => Ok(Retention::Everything),
-        (Ok(revisions), "revision") => Ok(Retention::Revisions(i64::from(revisions))),
-        (Ok(hours), _) => Ok(Retention::Time(Duration::from_secs(3600 * u64::from(hours)))),
-        (Err(_), "revision") => Err("it must be a number of revisions".into()),
-        (Err(_), _) => duration(text).map(Retention::Time),
-    }
 }
 
 /// How tokens are made: with these keys, or with a secret of the cluster.
@@ -303,14 +246,6 @@ fn auth_token(text: &str) -> Result<AuthToken, String> {
         None if text == "simple" => Ok(AuthToken(None)),
         Some(("jwt", keys)) => keys.parse().map(|keys| AuthToken(Some(keys))),
         _ => Err("it must be simple, or jwt with its options".into()),
-    }
-}
-
-/// Parses a duration of at least 100 ms.
-fn duration(text: &str) -> Result<Duration, String> {
-    match parse_duration(text)? {
-        short if short < Duration::from_millis(100) => Err("it must be at least 100ms".into()),
-        duration => Ok(duration),
     }
 }
 
@@ -385,7 +320,8 @@ pub fn user(text: &str) -> Result<(String, String), &'static str> {
 }
 
 /// Logs the events of the node until it stops, and returns free memory between them.
-fn report(events: &mpsc::Receiver<NodeEvent>) {
+fn report(events: &mpsc::Receiver<NodeEvent>, systemd: &Systemd) {
+    let mut readiness = Readiness::default();
     loop {
         match events.recv_timeout(memory::RELEASE_INTERVAL) {
             Ok(event) => {
@@ -393,6 +329,11 @@ fn report(events: &mpsc::Receiver<NodeEvent>) {
                     memory::use_small_pages();
                 }
                 event.log();
+                if readiness.begins_with(&event)
+                    && let Err(error) = systemd.report_ready()
+                {
+                    tracing::warn!("cannot tell systemd that this node is ready: {error}");
+                }
             }
             Err(mpsc::RecvTimeoutError::Timeout) => memory::release(),
             Err(mpsc::RecvTimeoutError::Disconnected) => return,

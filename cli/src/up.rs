@@ -1,6 +1,7 @@
 //! `synod up`: runs a whole cluster on this machine, with each node in a child process.
 
 pub mod cluster_file;
+mod environment;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
@@ -19,6 +20,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::failure::{DAMAGED_LOG, Failure};
 use crate::print::print_or_continue;
+use crate::systemd::Systemd;
 
 /// The maximum number of nodes, with the type that clap expects.
 const MAX_NODES: i64 = store::MAX_NODES as i64;
@@ -71,6 +73,7 @@ impl Up {
                 self.nodes, self.base_port
             )));
         }
+        let has_tls = environment::check()? || self.tls.is_some();
         let cluster = cluster_file::open(&self.data, self.nodes, self.order)?;
         let (sender, events) = mpsc::channel();
         watch_signals(sender.clone())?;
@@ -82,7 +85,7 @@ impl Up {
                 let _ = sender.send(Event::Stop);
             });
         }
-        let mut running = RunningCluster::new(&self, cluster);
+        let mut running = RunningCluster::new(&self, cluster, has_tls);
         for node in 0..self.nodes {
             running.nodes.push(self.spawn(node, cluster, &sender)?);
         }
@@ -143,6 +146,9 @@ impl Up {
 struct RunningCluster<'a> {
     up: &'a Up,
     cluster: u64,
+    /// Whether clients connect with TLS.
+    has_tls: bool,
+    systemd: Systemd,
     nodes: Vec<Process>,
     /// The nodes that have opened their ports.
     listening: BTreeSet<u16>,
@@ -164,10 +170,12 @@ struct RunningCluster<'a> {
 }
 
 impl<'a> RunningCluster<'a> {
-    fn new(up: &'a Up, cluster: u64) -> RunningCluster<'a> {
+    fn new(up: &'a Up, cluster: u64, has_tls: bool) -> RunningCluster<'a> {
         RunningCluster {
             up,
             cluster,
+            has_tls,
+            systemd: Systemd::from_environment(up.with_parent),
             nodes: Vec::new(),
             listening: BTreeSet::new(),
             has_printed_nodes: false,
@@ -273,14 +281,18 @@ impl<'a> RunningCluster<'a> {
         let Some(&(term, leader)) = agreed.filter(|&&leader| self.leader != Some(leader)) else {
             return;
         };
-        self.leader = Some((term, leader));
+        if self.leader.replace((term, leader)).is_none()
+            && let Err(error) = self.systemd.report_ready()
+        {
+            eprintln!("synod: cannot tell systemd that the cluster is ready: {error}");
+        }
         let event = json!({ "event": "ready", "leader": leader, "term": term });
         self.report(event, &format!("n{leader} leads term {term}."));
         if !self.has_printed_help && !self.up.json {
             self.has_printed_help = true;
             let first = (0..self.up.nodes).find(|node| !self.removed.contains(node));
             let clients = self.up.clients(first.unwrap_or(0));
-            let (scheme, endpoints) = match self.up.tls.is_some() {
+            let (scheme, endpoints) = match self.has_tls {
                 true => ("https", format!("https://{clients} --insecure-skip-tls-verify")),
                 false => ("http", clients.to_string()),
             };
@@ -356,7 +368,7 @@ impl<'a> RunningCluster<'a> {
         let command = format!("{} {arguments}", program.display());
         let event = json!({
             "event": "ended", "node": node, "reason": reason, "left": self.running(),
-            "command": command,
+            "command": command, "why": reason,
         });
         let reason = reason.trim_start_matches("synod: ");
         let text = format!(
@@ -371,6 +383,7 @@ impl<'a> RunningCluster<'a> {
 
     /// Asks every node to stop, and waits until all have exited.
     fn stop(&mut self, events: &Receiver<Event>) {
+        self.systemd.report_stopping();
         for child in &mut self.nodes {
             child.close();
         }

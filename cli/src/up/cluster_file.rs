@@ -59,13 +59,13 @@ pub fn open(data: &Path, nodes: u16, order: OrderProtocol) -> Result<u64, Failur
 /// Creates the file atomically: writes it under another name, and renames it.
 fn create(data: &Path, file: &Path, nodes: u16, order: OrderProtocol) -> Result<u64, Failure> {
     let fail = |error| Failure::new(format!("cannot create {}: {error}", file.display()));
-    fs::create_dir_all(data).map_err(fail)?;
+    server::private::create_dir_all(data).map_err(fail)?;
     let number = RandomState::new().hash_one((std::process::id(), nodes));
     let order = Some(order).filter(|order| *order != OrderProtocol::default());
     let order = order.map(|order| order.to_string());
     let cluster = Cluster { cluster: format!("{number:016x}"), nodes, order };
     let temporary = data.join("cluster.json.new");
-    let mut new = fs::File::create(&temporary).map_err(fail)?;
+    let mut new = server::private::create(&temporary).map_err(fail)?;
     let text = serde_json::to_string(&cluster).map_err(|error| Failure::new(error.to_string()))?;
     new.write_all(text.as_bytes()).and_then(|()| new.sync_all()).map_err(fail)?;
     fs::rename(&temporary, file).map_err(fail)?;
