@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Tests the console of a cluster in a real browser: python3 tests/browser/console.py.
 
-It starts three nodes, writes a key, stops a node, and checks what the page shows. It needs Chromium.
+It starts three nodes, writes a key, stops a node, and checks what the page shows. Then it logs in to
+a cluster with users. It needs Chromium.
 
     --synod PATH            the program; by default that of the last release build
     --browser PATH          the browser; by default chromium from the path
@@ -10,6 +11,7 @@ It starts three nodes, writes a key, stops a node, and checks what the page show
 
 import argparse
 import base64
+import contextlib
 import json
 import os
 import signal
@@ -26,9 +28,10 @@ def encode(text):
     return base64.b64encode(text.encode()).decode()
 
 
-def call(path, request):
-    data = json.dumps(request).encode()
-    return urllib.request.urlopen(f"http://127.0.0.1:{PORT}/v3/{path}", data, timeout=10)
+def call(path, request, token=None):
+    data, headers = json.dumps(request).encode(), {"authorization": token} if token else {}
+    request = urllib.request.Request(f"http://127.0.0.1:{PORT}/v3/{path}", data, headers)
+    return urllib.request.urlopen(request, timeout=10)
 
 
 def put(key, value):
@@ -42,7 +45,9 @@ def watch(key):
     return stream
 
 
-def check_console(browser, options):
+@contextlib.contextmanager
+def cluster(options):
+    """Runs three nodes, and yields the process of the third."""
     folder = tempfile.TemporaryDirectory()
     program = subprocess.Popen(
         [options.synod, "up", "--base-port", str(PORT), "--data", folder.name + "/data"],
@@ -54,6 +59,20 @@ def check_console(browser, options):
                 third = int(line.split()[-1])
             if "leads" in line:
                 break
+        yield third
+    finally:
+        program.terminate()
+        program.wait()
+
+
+def leave(browser):
+    """Closes the page before its node stops, and forgets the requests that were meant to fail."""
+    browser.open("about:blank")
+    browser.errors[:] = [error for error in browser.errors if "status of 4" not in str(error)]
+
+
+def check_console(browser, options):
+    with cluster(options) as third:
         put("greeting", "<b>hello</b>")
         call("lease/grant", {"ID": 26, "TTL": 600})
         call("kv/put", {"key": encode("leased"), "lease": 26})
@@ -78,15 +97,65 @@ def check_console(browser, options):
         silent = "document.querySelector('#health').textContent.includes('n2 did not respond')"
         wait_for(browser, silent, True)
         watcher.close()
-    finally:
-        program.terminate()
-        program.wait()
+        browser.open("about:blank")
+
+
+def check_login(browser, options):
+    def text_of(selector):
+        return f"document.querySelector('{selector}')?.textContent"
+
+    def log_in(name, password):
+        for field, value in [("user", name), ("password", password)]:
+            browser.evaluate(f"document.getElementById('{field}').value = {json.dumps(value)}")
+        browser.click("#login button")
+
+    def expect_form(reason):
+        wait_for(browser, "document.querySelector('#login').checkVisibility()", True)
+        wait_for(browser, text_of("#refusal"), reason)
+        shown = browser.evaluate(text_of("main"))
+        expect([word for word in ["n0", "hello"] if word in shown], [], "what remains in the page")
+
+    name = "<i>ann</i>"
+    with cluster(options):
+        put("greeting", "hello")
+        permission = {"key": encode("g"), "range_end": encode("h")}
+        for path, request in [("user/add", {"name": "root", "password": "secret"}),
+                              ("user/grant", {"user": "root", "role": "root"}),
+                              ("user/add", {"name": name, "password": "first"}),
+                              ("role/add", {"name": "reader"}),
+                              ("role/grant", {"name": "reader", "perm": permission}),
+                              ("user/grant", {"user": name, "role": "reader"}), ("enable", {})]:
+            call(f"auth/{path}", request).read()
+        browser.resize(900, 1300)
+        browser.open(f"http://127.0.0.1:{PORT}/")
+        expect_form("")
+        log_in("root", "guess")
+        expect_form("The user or the password is wrong.")
+        browser.screenshot(options.screenshots, "console-login")
+        log_in("root", "secret")
+        wait_for(browser, text_of("#health") + ".startsWith('All members respond')", True)
+        wait_for(browser, text_of("#keys .value"), "hello")
+        browser.click("#logout")
+        expect_form("")
+        log_in(name, "first")
+        wait_for(browser, text_of("#name"), name)
+        wait_for(browser, text_of("#found") + ".startsWith('You may not read')", True)
+        browser.screenshot(options.screenshots, "console-user")
+        browser.evaluate("document.querySelector('#prefix').value = 'g';"
+                         "document.querySelector('#search').requestSubmit()")
+        wait_for(browser, text_of("#keys .value"), "hello")
+        root = json.load(call("auth/authenticate", {"name": "root", "password": "secret"}))["token"]
+        call("auth/user/changepw", {"name": name, "password": "second"}, root).read()
+        expect_form("The login has expired. Log in again.")
+        call("auth/disable", {}, root).read()
+        wait_for(browser, "document.querySelector('main').checkVisibility()", True)
+        leave(browser)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--synod", default=str(ROOT / "target" / "release" / "synod"))
-    run_checks(parse_options(parser), [check_console], "http://127.0.0.1:")
+    run_checks(parse_options(parser), [check_console, check_login], "http://127.0.0.1:")
 
 
 if __name__ == "__main__":

@@ -1,122 +1,172 @@
-//! etcd's Auth service, and the checks of all other services.
+//! Decides who sends a request, and whether that user may do it.
+//!
+//! A stream can outlive its token, so every check begins with the token again. The order of the
+//! checks is etcd's, because clients act on the error: some make them log in again.
 
-use std::pin::Pin;
+mod passwords;
+mod users;
 
-use api::etcd::authpb::{self, permission::Type};
-use api::etcd::etcdserverpb::auth_server::Auth as AuthService;
-use api::etcd::etcdserverpb::*;
-use api::etcd::{Error, Header};
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::etcd::Error;
 use store::Operation;
-use store::etcd::{
-    AuthChange, AuthError, Command, Error as StoreError, Keys, Permission, Query, ROOT, Reply,
-};
-use tonic::codegen::http::HeaderMap;
-use tonic::{Request, Response, Status};
+use store::etcd::{Auth, AuthError, Command, Error as StoreError, Etcd, Keys, Query, ROOT, Reply};
+use tokio::time::timeout;
+use tonic::codegen::http::header::AUTHORIZATION;
+use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
+use tonic::{Code, Request, Status};
 
 use super::service::EtcdService;
-use super::tokens;
+use super::tokens::{self, Identity};
 use crate::event_loop::ClientOperation;
-use store::etcd::Etcd;
 
-/// The user of a request. While authentication is disabled, nobody asks for it.
+pub(super) use users::visible_revision;
+
+/// etcd's response to a request that [`EtcdService::refuses_certificate`].
+pub const CERTIFICATE_REFUSAL: &str = "CommonName of client sending a request against gateway will \
+    be ignored and not used as expected\n";
+
+/// The header in which clients of gRPC send their token.
+static TOKEN: HeaderName = HeaderName::from_static("token");
+
+/// The header in which a member proves that it is one.
+const MEMBER: &str = "synod-member";
+
+/// The time that a node tries to catch up before it denies a request: enough for an election.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// A name that no user can have, and that therefore has no permission.
+const NOBODY: &str = "";
+
+/// The credentials of a request, which nobody has checked yet.
 #[derive(Clone, Debug, Default)]
 pub struct Caller {
-    /// The name, or an empty string if the request has no token.
-    pub(super) name: String,
+    token: Option<HeaderValue>,
+}
+
+impl Caller {
+    /// Returns the credentials in these headers.
+    pub(super) fn new(headers: &HeaderMap) -> Caller {
+        Caller { token: headers.get(&TOKEN).or_else(|| headers.get(AUTHORIZATION)).cloned() }
+    }
 }
 
 impl EtcdService {
-    /// Returns the user whose token a request has.
+    /// Returns the credentials of a request.
     ///
     /// # Errors
-    /// Returns `InvalidToken`, or `NoLeader` if the client requires a leader and there is none.
+    /// Returns `NoLeader` if the client requires a leader and there is none.
     pub(super) fn caller(&self, headers: &HeaderMap) -> Result<Caller, Error> {
         if self.status.leader().is_none() && requires_leader(headers) {
             return Err(Error::NoLeader);
         }
-        if !self.status.is_auth_enabled() {
-            return Ok(Caller::default());
-        }
-        let Some(token) = headers.get("token").or_else(|| headers.get("authorization")) else {
-            let name = self.certificate_user.as_deref().unwrap_or_default().to_string();
-            return Ok(Caller { name });
-        };
-        let user = self.tokens.user(&self.status.auth(), token.to_str().unwrap_or_default());
-        Ok(Caller { name: user.map_err(refused)? })
+        Ok(Caller::new(headers))
+    }
+
+    /// Returns the name of the user, or an empty one if there is none or nobody is checked.
+    pub(super) fn user_name(&self, caller: &Caller) -> String {
+        let user = self.enabled_auth().and_then(|auth| self.user(&auth, caller).ok());
+        user.map(|user| user.name).unwrap_or_default()
     }
 
     /// Checks that the user may execute an operation, and returns it in the form in which it is
     /// executed.
     ///
     /// # Errors
-    /// Returns `UserEmpty` if the request has no token, or `PermissionDenied`.
+    /// Returns `InvalidToken`, `UserEmpty`, `OldRevision` or `PermissionDenied`.
     pub(super) fn authorize(
         &self,
         caller: &Caller,
         operation: ClientOperation<Etcd>,
     ) -> Result<ClientOperation<Etcd>, Error> {
-        if !self.status.is_auth_enabled() {
-            // This node may lag. The store refuses revision 0 if it checks users by then.
-            return Ok(match operation {
-                Operation::Update(command) => {
-                    Operation::Update(Command::Authorized { revision: 0, command: command.into() })
-                }
-                read => read,
-            });
-        }
-        let auth = self.status.auth();
-        let user = caller.name()?;
-        Ok(match operation {
-            Operation::Update(command) => {
-                auth.check_command(user, &command).map_err(refused)?;
-                let names_lease = command.visit_leases(&mut |lease, _| match lease {
-                    0 => Ok(()),
-                    _ => Err(()),
-                });
-                let command = match names_lease {
-                    Err(()) if auth.check_root(user).is_err() => {
-                        Command::OfUser { user: user.to_string(), command: command.into() }
-                    }
-                    _ => command,
-                };
-                let (revision, command) = (auth.revision, command.into());
-                Operation::Update(Command::Authorized { revision, command })
+        let command = match operation {
+            Operation::Update(command) => command,
+            Operation::Read(ref query) | Operation::LocalRead(ref query) => {
+                return self.check_query(caller, query).map(|()| operation);
             }
-            Operation::Read(query) => Operation::Read(self.authorize_query(user, query)?),
-            Operation::LocalRead(query) => Operation::LocalRead(self.authorize_query(user, query)?),
+        };
+        let (revision, command) = match self.enabled_auth() {
+            // This node may lag. The store refuses revision 0 if it checks users by then.
+            None => (0, command),
+            Some(auth) => {
+                (auth.revision, self.authorize_command(&auth, caller, command).map_err(refused)?)
+            }
+        };
+        Ok(Operation::Update(Command::Authorized { revision, command: command.into() }))
+    }
+
+    /// Checks a command. The store alone knows the keys of a lease, so a command that names one is
+    /// returned with its user.
+    fn authorize_command(
+        &self,
+        auth: &Auth,
+        caller: &Caller,
+        command: Command,
+    ) -> Result<Command, AuthError> {
+        let user = self.identify(auth, caller)?;
+        match &command {
+            Command::Lease(_) => _ = user.as_ref().ok_or(AuthError::UserEmpty)?,
+            Command::Compact(_) => check_root(auth, user.as_ref())?,
+            _ => check_access(auth, user.as_ref(), |name| auth.check_command(name, &command))?,
+        }
+        let names_lease = command.visit_leases(&mut |lease, _| match lease {
+            0 => Ok(()),
+            _ => Err(()),
+        });
+        Ok(match user {
+            Some(user) if names_lease.is_err() && auth.check_root(&user.name).is_err() => {
+                // An outdated token can use only leases without keys.
+                let user =
+                    if user.check_revision(auth).is_ok() { user.name } else { NOBODY.into() };
+                Command::OfUser { user, command: command.into() }
+            }
+            _ => command,
         })
     }
 
-    fn authorize_query(&self, user: &str, query: Query) -> Result<Query, Error> {
-        self.status.auth().check_query(user, &query).map(|()| query).map_err(refused)
+    /// Returns the exact reason why the store has refused a command with a lease. The store does
+    /// not know that a token is outdated.
+    pub(super) fn explain_refusal(&self, caller: &Caller, error: Error) -> Error {
+        if error != refused(AuthError::PermissionDenied) {
+            return error;
+        }
+        let check = |auth: Arc<Auth>| self.user(&auth, caller)?.check_revision(&auth);
+        self.enabled_auth().and_then(|auth| check(auth).err()).map_or(error, refused)
+    }
+
+    fn check_query(&self, caller: &Caller, query: &Query) -> Result<(), Error> {
+        self.check(caller, |auth, user| {
+            check_access(auth, user, |name| auth.check_query(name, query))?;
+            // etcd compares the revisions again after a read, and then refuses a later one, too.
+            match user.and_then(|user| user.revision) {
+                Some(revision) if revision > auth.revision => Err(AuthError::OldRevision),
+                _ => Ok(()),
+            }
+        })
     }
 
     /// Checks that the user may read, or else write, these keys.
     ///
     /// # Errors
-    /// Returns `UserEmpty` if the request has no token, or `PermissionDenied`.
+    /// Returns `InvalidToken`, `UserEmpty`, `OldRevision` or `PermissionDenied`.
     pub(super) fn check_keys(
         &self,
         caller: &Caller,
         keys: &Keys,
         write: bool,
     ) -> Result<(), Error> {
-        if !self.status.is_auth_enabled() {
-            return Ok(());
-        }
-        self.status.auth().check_keys(caller.name()?, keys, write).map_err(refused)
+        self.check(caller, |auth, user| {
+            check_access(auth, user, |name| auth.check_keys(name, keys, write))
+        })
     }
 
-    /// Checks that the user of a request may do everything.
+    /// Checks that a request comes from a member, or from a user who may do everything.
     ///
     /// # Errors
-    /// Returns `InvalidToken`, `UserEmpty` or `PermissionDenied`.
+    /// Returns `InvalidToken`, `UserEmpty`, `UserNotFound` or `PermissionDenied`.
     pub(super) fn check_root<T>(&self, request: &Request<T>) -> Result<(), Status> {
-        if !self.status.is_auth_enabled() {
-            return Ok(());
-        }
-        let caller = self.caller(request.metadata().as_ref())?;
-        Ok(self.status.auth().check_root(caller.name()?).map_err(refused)?)
+        self.check_request(request.metadata().as_ref(), check_root)
     }
 
     /// Catches up, and then checks that the user of a request may do everything.
@@ -128,15 +178,30 @@ impl EtcdService {
         self.check_root(request)
     }
 
-    /// Checks that a request comes from a user.
+    /// Checks that a request comes from a member or a user.
     ///
     /// # Errors
     /// Returns `InvalidToken` or `UserEmpty`.
     pub(super) fn check_user<T>(&self, request: &Request<T>) -> Result<(), Status> {
-        if !self.status.is_auth_enabled() {
-            return Ok(());
+        let is_user =
+            |_: &Auth, user: Option<&Identity>| user.map(drop).ok_or(AuthError::UserEmpty);
+        self.check_request(request.metadata().as_ref(), is_user)
+    }
+
+    /// Runs a check, and again after catching up if it fails. The user or the permission may have
+    /// been added a moment ago, through another node.
+    ///
+    /// # Errors
+    /// Returns the error of the second check.
+    pub(super) async fn check_twice<T>(
+        &self,
+        check: impl Fn() -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        if let Ok(checked) = check() {
+            return Ok(checked);
         }
-        Ok(self.caller(request.metadata().as_ref())?.name().map(|_| ())?)
+        _ = timeout(CATCH_UP_TIMEOUT, self.revision()).await;
+        check()
     }
 
     /// Executes a command for the user of a request.
@@ -148,9 +213,21 @@ impl EtcdService {
         caller: &Caller,
         command: Command,
     ) -> Result<Reply, Status> {
-        match self.authorize(caller, Operation::Update(command))? {
-            Operation::Update(command) => self.update(command).await,
-            _ => Err(Error::UnexpectedReply.into()),
+        let authorize = || self.authorize(caller, Operation::Update(command.clone()));
+        loop {
+            let version = self.status.auth_version();
+            let Operation::Update(command) = self.check_twice(authorize).await? else {
+                return Err(Error::UnexpectedReply.into());
+            };
+            match self.update(command).await? {
+                // The users have changed in between, and nothing was executed.
+                Reply::Refused(StoreError::Auth(AuthError::OldRevision))
+                    if version != self.status.auth_version() => {}
+                Reply::Refused(error @ StoreError::Auth(_)) => {
+                    return Err(self.explain_refusal(caller, error.into()).into());
+                }
+                reply => return Ok(reply),
+            }
         }
     }
 
@@ -159,49 +236,96 @@ impl EtcdService {
     /// # Errors
     /// Fails if the user may not do this, and for all reasons for which a query can fail.
     pub(super) async fn query_as(&self, caller: &Caller, query: Query) -> Result<Reply, Status> {
-        match self.status.is_auth_enabled() {
-            true => self.query(self.authorize_query(caller.name()?, query)?).await,
-            false => self.query(query).await,
-        }
+        self.check_twice(|| self.check_query(caller, &query)).await?;
+        let reply = self.query(query.clone()).await?;
+        // A node that lagged may have learned only now that the permission was revoked.
+        self.check_query(caller, &query)?;
+        Ok(reply)
     }
 
     /// Checks that a user may see all leases.
     ///
     /// # Errors
-    /// Returns `UserEmpty` or `PermissionDenied`.
+    /// Returns `InvalidToken`, `UserEmpty`, `OldRevision` or `PermissionDenied`.
     pub(super) async fn check_all_leases(&self, caller: &Caller) -> Result<(), Status> {
-        if !self.status.is_auth_enabled() {
+        let Some(auth) = self.enabled_auth() else { return Ok(()) };
+        let user = self.user(&auth, caller).map_err(refused)?;
+        if auth.check_root(&user.name).is_ok() {
             return Ok(());
         }
-        let user = caller.name()?;
-        Ok(self.state().await?.check_all_leases(user).map_err(Error::Refused)?)
+        let name = if user.check_revision(&auth).is_ok() { &user.name } else { NOBODY };
+        let checked = self.state().await?.check_all_leases(name);
+        Ok(checked.map_err(|error| self.explain_refusal(caller, error.into()))?)
     }
 
-    /// Executes a change of the users and roles that a request asks for.
-    async fn change_auth<T>(
+    /// Returns a request of the cluster itself to another member.
+    ///
+    /// # Errors
+    /// Fails if a token is no valid header, which is a bug.
+    pub(super) fn as_root<T>(&self, message: T) -> Result<Request<T>, Status> {
+        let mut request = Request::new(message);
+        let Some(auth) = self.enabled_auth() else { return Ok(request) };
+        // Earlier versions know only the token of root, which some nodes cannot sign.
+        let of_root = self.tokens.create(&auth, ROOT).ok();
+        for (name, token) in [(MEMBER, Some(tokens::of_member(&auth))), ("token", of_root)] {
+            let Some(token) = token else { continue };
+            let token = token.parse().map_err(|_| Status::internal("a token is malformed"))?;
+            request.metadata_mut().insert(name, token);
+        }
+        Ok(request)
+    }
+
+    /// Returns whether a request of HTTP is refused because its certificate names a user. As in
+    /// etcd, that is no login at the gateway: a browser sends it with the requests of any site.
+    pub(super) fn refuses_certificate(&self, path: &str) -> bool {
+        let is_gateway = path.starts_with("/v3/") || path.starts_with("/v3beta/");
+        is_gateway && self.certificate_user.is_some() && self.status.is_auth_enabled()
+    }
+
+    /// Runs a check of a request that members may send, too.
+    fn check_request(
         &self,
-        request: &Request<T>,
-        change: AuthChange,
-    ) -> Result<Option<ResponseHeader>, Status> {
-        self.check_current_root(request).await?;
-        match self.update(Command::Auth(change)).await? {
-            Reply::Auth(revision) => Ok(Some(self.header().at(revision))),
-            Reply::Refused(error) => Err(Error::from(error).into()),
-            _ => Err(Error::UnexpectedReply.into()),
+        headers: &HeaderMap,
+        check: impl FnOnce(&Auth, Option<&Identity>) -> Result<(), AuthError>,
+    ) -> Result<(), Status> {
+        let Some(auth) = self.enabled_auth() else { return Ok(()) };
+        let caller = self.caller(headers)?;
+        match headers.get(MEMBER).and_then(|token| token.to_str().ok()) {
+            Some(token) if tokens::is_of_member(&auth, token) => Ok(()),
+            _ => Ok(self.check(&caller, check)?),
         }
     }
 
-    /// Returns a header once this node knows every earlier change of the users and roles.
-    async fn auth_header(&self) -> Result<Option<ResponseHeader>, Status> {
-        let revision = self.revision().await?;
-        let header: Header = self.header();
-        Ok(Some(header.at(revision)))
+    /// Runs a check with the user of a request, unless authentication is disabled.
+    fn check(
+        &self,
+        caller: &Caller,
+        check: impl FnOnce(&Auth, Option<&Identity>) -> Result<(), AuthError>,
+    ) -> Result<(), Error> {
+        let Some(auth) = self.enabled_auth() else { return Ok(()) };
+        let user = self.identify(&auth, caller).map_err(refused)?;
+        check(&auth, user.as_ref()).map_err(refused)
     }
-}
 
-impl Caller {
-    fn name(&self) -> Result<&str, Error> {
-        if self.name.is_empty() { Err(refused(AuthError::UserEmpty)) } else { Ok(&self.name) }
+    /// Returns the users and roles if requests are checked. Otherwise it takes no lock.
+    fn enabled_auth(&self) -> Option<Arc<Auth>> {
+        self.status.is_auth_enabled().then(|| self.status.auth())
+    }
+
+    /// Returns the user whom the token names, or else the certificate. A stranger has neither.
+    fn identify(&self, auth: &Auth, caller: &Caller) -> Result<Option<Identity>, AuthError> {
+        let Some(token) = &caller.token else {
+            let name = self.certificate_user.as_deref();
+            return Ok(name.map(|name| Identity { name: name.into(), revision: None }));
+        };
+        let token = token.to_str().ok().filter(|_| self.options.has_tokens);
+        let token = token.ok_or(AuthError::InvalidToken)?;
+        self.tokens.user(auth, token.strip_prefix("Bearer ").unwrap_or(token)).map(Some)
+    }
+
+    /// Does the same, but refuses a stranger.
+    fn user(&self, auth: &Auth, caller: &Caller) -> Result<Identity, AuthError> {
+        self.identify(auth, caller)?.ok_or(AuthError::UserEmpty)
     }
 }
 
@@ -210,216 +334,34 @@ pub(super) fn requires_leader(headers: &HeaderMap) -> bool {
     headers.get("hasleader").is_some_and(|value| value == "true")
 }
 
+/// Returns whether a request that failed may succeed with newer users and roles.
+pub(super) fn depends_on_users(status: &Status) -> bool {
+    matches!(status.code(), Code::PermissionDenied | Code::Unauthenticated)
+        || status.message() == refused(AuthError::OldRevision).to_string()
+}
+
+/// Checks that a user may do everything. As in etcd, the revision of a token does not count here,
+/// so that one token serves for several changes.
+fn check_root(auth: &Auth, user: Option<&Identity>) -> Result<(), AuthError> {
+    let user = user.filter(|user| user.name != NOBODY).ok_or(AuthError::UserEmpty)?;
+    auth.users.get(&user.name).ok_or(AuthError::UserNotFound)?;
+    auth.check_root(&user.name)
+}
+
+/// Checks a request for keys. `check` decides for the name of a user.
+fn check_access(
+    auth: &Auth,
+    user: Option<&Identity>,
+    check: impl Fn(&str) -> Result<(), AuthError>,
+) -> Result<(), AuthError> {
+    let user = user.ok_or(AuthError::UserEmpty);
+    match user.and_then(|user| user.check_revision(auth).map(|()| user)) {
+        Ok(user) => check(&user.name),
+        // A transaction that names no key needs no user.
+        Err(error) => check(NOBODY).map_err(|_| error),
+    }
+}
+
 fn refused(error: AuthError) -> Error {
     Error::Refused(StoreError::Auth(error))
-}
-
-/// Implements methods that only change the users and roles: their names, their messages, and the
-/// change for a request. The attribute of the other methods does not reach into macros, so these
-/// return their future in a box.
-macro_rules! changes {
-    ($($method:ident: $request:ty => $response:ident, $message:ident => $change:expr;)+) => {$(
-        fn $method<'s, 'f>(
-            &'s self,
-            request: Request<$request>,
-        ) -> Pin<Box<dyn Future<Output = Result<Response<$response>, Status>> + Send + 'f>>
-        where
-            's: 'f,
-            Self: 'f,
-        {
-            Box::pin(async move {
-                let $message = request.get_ref().clone();
-                let header = self.change_auth(&request, $change).await?;
-                Ok(Response::new($response { header }))
-            })
-        }
-    )+};
-}
-
-#[tonic::async_trait]
-impl AuthService for EtcdService {
-    changes! {
-        auth_disable: AuthDisableRequest => AuthDisableResponse, _message => AuthChange::Disable;
-        user_delete: AuthUserDeleteRequest => AuthUserDeleteResponse, message =>
-            AuthChange::DeleteUser { name: message.name };
-        user_grant_role: AuthUserGrantRoleRequest => AuthUserGrantRoleResponse, message =>
-            AuthChange::GrantRole { user: message.user, role: message.role };
-        user_revoke_role: AuthUserRevokeRoleRequest => AuthUserRevokeRoleResponse, message =>
-            AuthChange::RevokeRole { user: message.name, role: message.role };
-        role_add: AuthRoleAddRequest => AuthRoleAddResponse, message =>
-            AuthChange::AddRole { name: message.name };
-        role_delete: AuthRoleDeleteRequest => AuthRoleDeleteResponse, message =>
-            AuthChange::DeleteRole { name: message.role };
-        role_revoke_permission: AuthRoleRevokePermissionRequest =>
-            AuthRoleRevokePermissionResponse, message => AuthChange::RevokePermission {
-                role: message.role,
-                keys: Keys::new(message.key, message.range_end),
-            };
-    }
-
-    async fn auth_enable(
-        &self,
-        request: Request<AuthEnableRequest>,
-    ) -> Result<Response<AuthEnableResponse>, Status> {
-        let header = match self.status.is_auth_enabled() {
-            true => self.auth_header().await?,
-            false => {
-                self.change_auth(&request, AuthChange::Enable { secret: super::random() }).await?
-            }
-        };
-        Ok(Response::new(AuthEnableResponse { header }))
-    }
-
-    async fn auth_status(
-        &self,
-        request: Request<AuthStatusRequest>,
-    ) -> Result<Response<AuthStatusResponse>, Status> {
-        self.check_root(&request)?;
-        let (header, auth) = (self.auth_header().await?, self.status.auth());
-        let (enabled, auth_revision) = (auth.is_enabled, auth.revision);
-        Ok(Response::new(AuthStatusResponse { header, enabled, auth_revision }))
-    }
-
-    async fn authenticate(
-        &self,
-        request: Request<AuthenticateRequest>,
-    ) -> Result<Response<AuthenticateResponse>, Status> {
-        let AuthenticateRequest { name, password } = request.into_inner();
-        // A user that was added through another node a moment ago must exist here, too.
-        let revision = self.revision().await?;
-        let auth = self.status.auth();
-        if !auth.is_enabled {
-            return Err(refused(AuthError::NotEnabled).into());
-        }
-        let hash = auth.users.get(&name).map(|user| user.password.clone()).unwrap_or_default();
-        tokens::check(password, hash).await.map_err(refused)?;
-        let header = self.header().at(revision);
-        let token = self.tokens.create(&auth, &name).map_err(refused)?;
-        Ok(Response::new(AuthenticateResponse { header: Some(header), token }))
-    }
-
-    async fn user_add(
-        &self,
-        request: Request<AuthUserAddRequest>,
-    ) -> Result<Response<AuthUserAddResponse>, Status> {
-        self.check_root(&request)?; // A stranger must not cause an expensive hash.
-        let AuthUserAddRequest { name, password, options, .. } = request.get_ref().clone();
-        let has_password = !options.is_some_and(|options| options.no_password);
-        let password = match has_password {
-            true => tokens::hash(password).await.map_err(refused)?,
-            false => String::new(),
-        };
-        let header = self.change_auth(&request, AuthChange::AddUser { name, password }).await?;
-        Ok(Response::new(AuthUserAddResponse { header }))
-    }
-
-    async fn user_change_password(
-        &self,
-        request: Request<AuthUserChangePasswordRequest>,
-    ) -> Result<Response<AuthUserChangePasswordResponse>, Status> {
-        self.check_root(&request)?;
-        let AuthUserChangePasswordRequest { name, password, .. } = request.get_ref().clone();
-        let password = tokens::hash(password).await.map_err(refused)?;
-        let change = AuthChange::ChangePassword { name, password };
-        let header = self.change_auth(&request, change).await?;
-        Ok(Response::new(AuthUserChangePasswordResponse { header }))
-    }
-
-    async fn user_get(
-        &self,
-        request: Request<AuthUserGetRequest>,
-    ) -> Result<Response<AuthUserGetResponse>, Status> {
-        let name = &request.get_ref().name;
-        // Everybody may ask for their own roles.
-        let caller = self.caller(request.metadata().as_ref())?;
-        if caller.name != *name {
-            self.check_root(&request)?;
-        }
-        let header = self.auth_header().await?;
-        let auth = self.status.auth();
-        let user = auth.users.get(name).ok_or_else(|| refused(AuthError::UserNotFound))?;
-        let roles = user.roles.iter().cloned().collect();
-        Ok(Response::new(AuthUserGetResponse { header, roles }))
-    }
-
-    async fn user_list(
-        &self,
-        request: Request<AuthUserListRequest>,
-    ) -> Result<Response<AuthUserListResponse>, Status> {
-        self.check_root(&request)?;
-        let header = self.auth_header().await?;
-        let users = self.status.auth().users.keys().cloned().collect();
-        Ok(Response::new(AuthUserListResponse { header, users }))
-    }
-
-    async fn role_get(
-        &self,
-        request: Request<AuthRoleGetRequest>,
-    ) -> Result<Response<AuthRoleGetResponse>, Status> {
-        let role = &request.get_ref().role;
-        let caller = self.caller(request.metadata().as_ref())?;
-        let auth = self.status.auth();
-        let is_own = auth.users.get(&caller.name).is_some_and(|user| user.roles.contains(role));
-        if !is_own {
-            self.check_root(&request)?;
-        }
-        let header = self.auth_header().await?;
-        let auth = self.status.auth();
-        let permissions = auth.roles.get(role).ok_or_else(|| refused(AuthError::RoleNotFound))?;
-        // As in etcd, this role is shown with what it may do, whatever was granted to it.
-        let everything = Permission { keys: Keys::all(), read: true, write: true };
-        let perm = match role == ROOT {
-            true => vec![to_proto(&everything)],
-            false => permissions.iter().map(to_proto).collect(),
-        };
-        Ok(Response::new(AuthRoleGetResponse { header, perm }))
-    }
-
-    async fn role_list(
-        &self,
-        request: Request<AuthRoleListRequest>,
-    ) -> Result<Response<AuthRoleListResponse>, Status> {
-        self.check_root(&request)?;
-        let header = self.auth_header().await?;
-        let roles = self.status.auth().roles.keys().cloned().collect();
-        Ok(Response::new(AuthRoleListResponse { header, roles }))
-    }
-
-    async fn role_grant_permission(
-        &self,
-        request: Request<AuthRoleGrantPermissionRequest>,
-    ) -> Result<Response<AuthRoleGrantPermissionResponse>, Status> {
-        let AuthRoleGrantPermissionRequest { name: role, perm } = request.get_ref().clone();
-        let perm =
-            perm.ok_or_else(|| Status::invalid_argument("etcdserver: permission not given"))?;
-        let kind = Type::try_from(perm.perm_type).unwrap_or(Type::Read);
-        let permission = Permission {
-            keys: Keys::new(perm.key, perm.range_end),
-            read: kind != Type::Write,
-            write: kind != Type::Read,
-        };
-        let is_empty = matches!(&permission.keys, Keys::Between(first, end) if end <= first);
-        if is_empty || permission.keys.first().is_empty() {
-            // etcd has no other error for an empty range.
-            return Err(refused(AuthError::RootNeeded).into());
-        }
-        let change = AuthChange::GrantPermission { role, permission };
-        let header = self.change_auth(&request, change).await?;
-        Ok(Response::new(AuthRoleGrantPermissionResponse { header }))
-    }
-}
-
-fn to_proto(permission: &Permission) -> authpb::Permission {
-    let kind = match (permission.read, permission.write) {
-        (true, true) => Type::Readwrite,
-        (false, true) => Type::Write,
-        _ => Type::Read,
-    };
-    let range_end = match &permission.keys {
-        Keys::One(_) => Default::default(),
-        Keys::From(_) => bytes::Bytes::from_static(&[0]),
-        Keys::Between(_, end) => end.clone(),
-    };
-    let key = permission.keys.first().clone();
-    authpb::Permission { perm_type: kind as i32, key, range_end }
 }

@@ -7,6 +7,7 @@ use std::sync::{PoisonError, RwLock};
 use tonic::codegen::http::HeaderMap;
 
 use super::EtcdService;
+use super::auth::visible_revision;
 use super::call_metrics::CallMetrics;
 use super::maintenance::VERSION;
 
@@ -80,6 +81,7 @@ impl EtcdService {
             ("etcd_mvcc_db_total_size_in_use_in_bytes", status.size()),
             ("etcd_debugging_mvcc_current_revision", revision),
             ("etcd_debugging_mvcc_compact_revision", compacted),
+            ("etcd_debugging_auth_revision", visible_revision(&status.auth())),
         ];
         let counters = [
             ("etcd_server_leader_changes_seen_total", status.leader_changes()),

@@ -23,7 +23,7 @@ pub const ROOT: &str = "root";
 /// A user.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct User {
-    /// The hash of the password, or an empty string if the user cannot log in with one.
+    /// The hash of the password, or an empty string if the user was added without one.
     pub password: String,
     /// The names of the user's roles.
     pub roles: BTreeSet<String>,
@@ -112,7 +112,7 @@ impl Auth {
     /// # Errors
     /// Returns why it is not possible. Nothing changes then.
     pub fn apply(&mut self, change: AuthChange) -> Result<(), AuthError> {
-        // As in etcd, this does not count: tokens that other programs have made remain valid.
+        // Stored commands name revisions, so the way of counting can never change.
         let counts = !matches!(change, AuthChange::Enable { .. } | AuthChange::Disable);
         self.change(change)?;
         self.revision += u64::from(counts);
@@ -187,8 +187,10 @@ impl Auth {
             }
             AuthChange::GrantPermission { role, permission } => {
                 let permissions = self.roles.get_mut(&role).ok_or(RoleNotFound)?;
-                permissions.retain(|other| other.keys != permission.keys);
-                permissions.push(permission);
+                match permissions.iter_mut().find(|other| other.keys == permission.keys) {
+                    Some(other) => *other = permission,
+                    None => permissions.push(permission),
+                }
                 permissions.sort_by(|one, other| one.keys.first().cmp(other.keys.first()));
             }
             AuthChange::RevokePermission { role, keys } => {
@@ -218,7 +220,8 @@ impl Auth {
         if is_root { Ok(()) } else { Err(AuthError::PermissionDenied) }
     }
 
-    /// Checks that a user may read, or else write, all keys of a range.
+    /// Checks that a user may read, or else write, all keys of a range. As in etcd, an empty range
+    /// needs the permission for the key at which it starts.
     ///
     /// # Errors
     /// Returns `PermissionDenied`.
@@ -242,7 +245,7 @@ impl Auth {
                 Some(end) => covered = covered.max(end),
             }
         }
-        let is_covered = keys.end().is_some_and(|end| covered >= end);
+        let is_covered = covered > keys.first() && keys.end().is_some_and(|end| covered >= end);
         if is_covered { Ok(()) } else { Err(AuthError::PermissionDenied) }
     }
 

@@ -26,12 +26,16 @@ const time = (micros) => {
 };
 
 function showHealth(state) {
-  const silent = state.members.filter((member) => !member.report).map((member) => member.name);
+  const silent = state.members.filter((member) => !member.report && !member.refusal)
+    .map((member) => member.name);
+  const refusals = state.members.filter((member) => member.refusal)
+    .map((member) => `${member.name} refuses to report (${member.refusal})`);
   const alarms = state.members.flatMap((member) =>
     (member.report?.errors ?? [])
       .filter((error) => error.includes("alarm:"))
       .map((error) => `${member.name} has the alarm ${error.split("alarm:")[1]}`));
-  const problems = [...alarms];
+  const problems = [...alarms, ...refusals];
+  if (!state.is_ready) problems.push("this node waits for its state, and shows only itself");
   if (!state.leader) problems.push("no leader is known, so writes wait");
   if (silent.length) problems.push(`${silent.join(", ")} did not respond`);
   const health = element("health");
@@ -49,7 +53,7 @@ function showMembers(state) {
     const { report } = member;
     const numbers = report
       ? [report.term, count(report.applied), count(report.last - report.applied), bytes(report.size)]
-      : ["", "no response", "", ""];
+      : ["", member.refusal ? "refused" : "no response", "", ""];
     // Every member has this page.
     const pages = member.clients.map((url) =>
       /^https?:/.test(url) ? make("a", { href: url }, url) : url);
@@ -148,27 +152,80 @@ function showEvents(state) {
   element("events").replaceChildren(...lines);
 }
 
-async function refresh() {
-  try {
-    const state = await (await fetch("console")).json();
-    const parts = [showHealth, showMembers, showContacts, showPaths, showCharts, showEvents];
-    for (const show of parts) show(state);
-  } catch {
-    element("health").className = "error";
-    element("health").textContent = "This node does not respond.";
-  }
-  setTimeout(refresh, 2000);
-}
-
+/** The token of the user. It lives only in this page, and the password is not kept at all. */
 let token = "";
 
+/** The number of logins and logouts. A response from before the last one is dropped. */
+let session = 0;
+
+/** The errors after which a login helps, each with what the form says then. */
+const LOGIN_REASONS = new Map([
+  ["etcdserver: user name is empty", ""],
+  ["etcdserver: invalid auth token", "The login has expired. Log in again."],
+  ["etcdserver: revision of auth store is old", "The users have changed. Log in again."],
+]);
+
+/** An error that the node has returned. */
+class Refusal extends Error {}
+
+/** Gets a path below the console, or posts a request to it. */
 async function call(path, request) {
-  const headers = token ? { authorization: token } : {};
-  const body = JSON.stringify(request);
-  const response = await fetch(path, { method: "POST", headers, body });
+  const [headers, began] = [token ? { authorization: token } : {}, session];
+  const post = request && { method: "POST", body: JSON.stringify(request) };
+  const response = await fetch(`console${path}`, { headers, cache: "no-store", ...post });
   const reply = await response.json();
-  if (!response.ok) throw new Error(reply.message ?? response.statusText);
+  if (!response.ok && began === session && LOGIN_REASONS.has(reply.message)) {
+    askForLogin(LOGIN_REASONS.get(reply.message));
+  }
+  if (began !== session) throw new Refusal("");
+  if (!response.ok) throw new Refusal(reply.message ?? response.statusText);
   return reply;
+}
+
+/** Forgets the token and everything that it has shown, and shows the form. */
+function askForLogin(reason) {
+  const isAsking = !element("login").hidden && !token;
+  if (!isAsking) {
+    [token, session] = ["", session + 1];
+    for (const part of document.querySelectorAll("main :is(table, ol, div, p)[id], #name")) {
+      part.replaceChildren();
+    }
+    document.querySelector("main").hidden = element("session").hidden = true;
+    element("login").hidden = false;
+    element("refusal").textContent = reason;
+    element("user").focus();
+  }
+  element("health").className = "";
+  element("health").textContent = "This cluster needs a login.";
+  document.title = "Synod";
+}
+
+function showSession(state) {
+  element("login").hidden = true;
+  element("session").hidden = !state.user;
+  element("name").textContent = state.user ?? "";
+  // The browser sends a certificate with every request.
+  element("logout").hidden = !token;
+  if (document.querySelector("main").hidden) showContent();
+  document.querySelector("main").hidden = false;
+}
+
+async function showState() {
+  try {
+    const state = await call("");
+    const parts = [showHealth, showMembers, showContacts, showPaths, showCharts, showEvents];
+    for (const show of [showSession, ...parts]) show(state);
+  } catch (error) {
+    if (error instanceof Refusal && (!error.message || LOGIN_REASONS.has(error.message))) return;
+    element("health").className = "error";
+    element("health").textContent =
+      error instanceof Refusal ? error.message : "This node does not respond.";
+  }
+}
+
+async function refresh() {
+  await showState();
+  setTimeout(refresh, 2000);
 }
 
 const encode = (text) => btoa(String.fromCharCode(...new TextEncoder().encode(text)));
@@ -186,13 +243,16 @@ function endOf(prefix) {
   return btoa(String.fromCharCode(...end));
 }
 
+/** Returns the text of an error, or `denied` if the user lacks a permission. */
+const explain = (error, denied) =>
+  error.message === "etcdserver: permission denied" ? denied : error.message;
+
 async function showKeys() {
   const prefix = element("prefix").value;
   const range = { key: encode(prefix || "\0"), range_end: endOf(prefix), limit: 100 };
   try {
-    const reply = await call("v3/kv/range", range);
+    const reply = await call("/v3/kv/range", range);
     const found = reply.kvs ?? [];
-    element("login").hidden = true;
     const shown = reply.more ? `, of which these are the first ${found.length}` : "";
     const keys = Number(reply.count ?? 0);
     element("found").textContent = `${count(keys)} ${keys === 1 ? "key" : "keys"}${shown}.`;
@@ -203,8 +263,7 @@ async function showKeys() {
       heading("value"), heading("revision", "number"), heading("version", "number"),
       heading("lease"))] : []), ...rows);
   } catch (error) {
-    element("login").hidden = !/user name|token|permission/.test(error.message);
-    element("found").textContent = error.message;
+    element("found").textContent = explain(error, "You may not read all these keys. Try a longer prefix.");
     element("keys").replaceChildren();
   }
 }
@@ -214,10 +273,10 @@ const SHOWN_LEASES = 20;
 
 async function showLeases() {
   try {
-    const leases = (await call("v3/lease/leases", {})).leases ?? [];
+    const leases = (await call("/v3/lease/leases", {})).leases ?? [];
     const shown = leases.slice(0, SHOWN_LEASES);
     const all = await Promise.all(shown.map(({ ID }) =>
-      call("v3/lease/timetolive", { ID, keys: true })));
+      call("/v3/lease/timetolive", { ID, keys: true })));
     const rest = leases.length > shown.length ? `, of which ${shown.length} are shown` : "";
     element("leased").textContent =
       `${count(leases.length)} ${leases.length === 1 ? "lease" : "leases"}${rest}.`;
@@ -227,14 +286,14 @@ async function showLeases() {
     element("leases").replaceChildren(...(rows.length ? [make("tr", {}, heading("lease"),
       heading("time left", "number"), heading("keys"))] : []), ...rows);
   } catch (error) {
-    element("leased").textContent = error.message;
+    element("leased").textContent = explain(error, "You may not read the keys of all leases.");
     element("leases").replaceChildren();
   }
 }
 
 async function showWatchers() {
-  const response = await fetch("console/watchers", { headers: token ? { authorization: token } : {} });
-  const { keys = [], message } = await response.json();
+  const refused = (error) => ({ message: explain(error, "Only the role root sees the watchers.") });
+  const { keys = [], message } = await call("/watchers").catch(refused);
   element("watched").textContent = message ?? (keys.length ? "" : "Nobody watches keys here.");
   const rows = keys.map(([range, watchers, lagging]) => make("tr", {}, cell(range, "value"),
     cell(count(watchers), "number"), cell(count(lagging), "number")));
@@ -252,13 +311,18 @@ element("search").addEventListener("submit", (event) => {
 element("login").addEventListener("submit", async (event) => {
   event.preventDefault();
   const [name, password] = [element("user").value, element("password").value];
+  element("password").value = "";
   try {
-    token = (await call("v3/auth/authenticate", { name, password })).token;
-    showContent();
+    token = (await call("/v3/auth/authenticate", { name, password })).token;
+    session += 1;
+    showState();
   } catch (error) {
-    element("found").textContent = error.message;
+    element("refusal").textContent = error.message.includes("authentication failed")
+      ? "The user or the password is wrong."
+      : error.message;
   }
 });
 
+element("logout").addEventListener("click", () => askForLogin(""));
+
 refresh();
-showContent();
