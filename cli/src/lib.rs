@@ -5,6 +5,8 @@
 #![cfg_attr(not(feature = "program"), allow(dead_code, unused_imports))]
 
 #[cfg(feature = "program")]
+mod auth_flags;
+#[cfg(feature = "program")]
 mod bench;
 #[cfg(feature = "program")]
 mod chaos;

@@ -9,12 +9,11 @@ use std::thread;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use model::NodeId;
-use server::{
-    Address, Addresses, Config, JoinVia, JwtKeys, NodeEvent, Options, OrderProtocol, Tls,
-};
+use server::{Address, Addresses, Config, JoinVia, NodeEvent, Options, OrderProtocol, Tls};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 
+use crate::auth_flags::AuthFlags;
 use crate::failure::Failure;
 use crate::limits::LimitFlags;
 use crate::log::{Log, LogFlags};
@@ -73,10 +72,8 @@ pub struct Serve {
     leader_leases: bool,
     #[command(flatten)]
     limits: LimitFlags,
-    /// How tokens are made: simple, or jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m so
-    /// that other programs can check them
-    #[arg(long, env = "ETCD_AUTH_TOKEN", default_value = "simple", value_parser = auth_token)]
-    auth_token: AuthToken,
+    #[command(flatten)]
+    auth: AuthFlags,
     #[command(flatten)]
     tls: TlsFlags,
     #[command(flatten)]
@@ -187,7 +184,8 @@ impl Serve {
             ));
         }
         warnings.extend([self.tuning.warnings(), self.limits.warnings()].concat());
-        self.tuning.options()
+        warnings.extend(self.auth.warnings());
+        Ok(self.auth.apply(self.tuning.options()?))
     }
 
     /// Returns the folder of the log.
@@ -224,7 +222,7 @@ impl Serve {
             self.named.founders.configure(own, Config { tls, listen, ..usual })?
         };
         let routes = self.route.into_iter().collect();
-        let jwt = self.auth_token.0;
+        let jwt = self.auth.jwt();
         let (uses_leases, order) = (self.leader_leases, self.order);
         let open = |path| server::Gate::open(path).map_err(|error| crate::file::fail(path, error));
         let disk_gate = self.disk_gate.as_deref().map(open).transpose()?.map(Into::into);
@@ -235,18 +233,6 @@ impl Serve {
 /// Parses the name of the protocol that orders the commands.
 pub fn order() -> impl TypedValueParser<Value = OrderProtocol> {
     PossibleValuesParser::new(OrderProtocol::NAMES).try_map(|name| name.parse())
-}
-
-/// How tokens are made: with these keys, or with a secret of the cluster.
-#[derive(Clone)]
-struct AuthToken(Option<JwtKeys>);
-
-fn auth_token(text: &str) -> Result<AuthToken, String> {
-    match text.split_once(',') {
-        None if text == "simple" => Ok(AuthToken(None)),
-        Some(("jwt", keys)) => keys.parse().map(|keys| AuthToken(Some(keys))),
-        _ => Err("it must be simple, or jwt with its options".into()),
-    }
 }
 
 /// Returns a channel that receives a value on SIGINT, on SIGTERM and, with a parent, at the end of

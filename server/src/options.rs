@@ -16,6 +16,10 @@ pub struct Options {
     pub forces_new_cluster: bool,
     /// The number of members that may be learners, if it is limited.
     pub max_learners: Option<usize>,
+    /// The cost of the hashes of new passwords, from 4 to 31.
+    pub bcrypt_cost: u32,
+    /// Whether users can log in for a token. Otherwise only certificates name users.
+    pub has_tokens: bool,
     /// Whether the clients' port also serves the API as JSON.
     pub has_gateway: bool,
     /// The origins of pages that may call this node from a browser. `*` allows all.
@@ -38,6 +42,8 @@ impl Default for Options {
             wal_folder: None,
             forces_new_cluster: false,
             max_learners: None,
+            bcrypt_cost: 10,
+            has_tokens: true,
             has_gateway: true,
             cors_origins: vec!["*".into()],
             allowed_hosts: vec!["*".into()],

@@ -32,7 +32,6 @@ use crate::recovery::recover;
 use crate::request_queue::RequestQueue;
 use crate::states::States;
 use crate::status::Status;
-pub use crate::timing::ELECTION_TIMEOUT;
 use crate::watches::Watches;
 
 /// The commands that are put into order.

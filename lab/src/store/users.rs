@@ -155,7 +155,7 @@ impl Users {
         let own = self.permissions.iter().filter(|(role, _)| self.has_role(user, role));
         let own = || own.clone().map(|(_, permission)| permission).filter(|p| is_right(p));
         let ends = own().filter_map(|permission| permission.keys.end());
-        let mut tried = ends.chain([keys.first().clone()]).filter(|key| keys.contains(key));
+        let mut tried = ends.filter(|key| keys.contains(key)).chain([keys.first().clone()]);
         let is_permitted = |key: Bytes| own().any(|permission| permission.keys.contains(&key));
         self.has_role(user, ROOT) || tried.all(is_permitted)
     }

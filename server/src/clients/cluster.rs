@@ -29,9 +29,9 @@ impl Cluster for EtcdService {
         &self,
         request: Request<MemberAddRequest>,
     ) -> Result<Response<MemberAddResponse>, Status> {
+        check_urls(&request.get_ref().peer_ur_ls)?;
         self.check_current_root(&request).await?;
         let MemberAddRequest { peer_ur_ls: peers, is_learner } = request.into_inner();
-        check_urls(&peers)?;
         let member = store::Member { peers, is_learner, ..store::Member::default() };
         let node = self.change_members(MemberChange::Add(member)).await?;
         let (header, members) = self.members().await?;
@@ -89,10 +89,10 @@ impl Cluster for EtcdService {
         &self,
         request: Request<MemberListRequest>,
     ) -> Result<Response<MemberListResponse>, Status> {
-        self.check_user(&request)?;
-        if request.into_inner().linearizable {
+        if request.get_ref().linearizable {
             self.revision().await?;
         }
+        self.check_user(&request)?;
         let (header, members) = self.members().await?;
         let mut response = Response::new(MemberListResponse { header, members });
         for node in self.status.directory().learners().iter() {

@@ -11,11 +11,11 @@ use api::etcd::Error;
 use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use api::etcd::etcdserverpb::{HashKvRequest, HashKvResponse};
 use model::NodeId;
-use store::etcd::{Command, Etcd, ROOT};
+use store::etcd::{Command, Etcd};
 use store::{Member, MemberChange};
+use tonic::Status;
 use tonic::metadata::MetadataValue;
 use tonic::transport::Channel;
-use tonic::{Request, Status};
 use tracing::error;
 
 use super::service::EtcdService;
@@ -84,17 +84,5 @@ impl EtcdService {
         let channel = self.config.tls.channel(url, TIMEOUT);
         let channel = channel.map_err(|error| Status::internal(error.to_string()))?;
         Ok(MaintenanceClient::new(channel))
-    }
-
-    /// Returns a request of the cluster itself to another member.
-    pub(super) fn as_root<T>(&self, message: T) -> Result<Request<T>, Status> {
-        let mut request = Request::new(message);
-        if self.status.is_auth_enabled() {
-            let token = self.tokens.create(&self.status.auth(), ROOT);
-            let token = token.map_err(|error| Error::Refused(store::etcd::Error::Auth(error)))?;
-            let token = token.parse().map_err(|_| Status::internal("a token is malformed"))?;
-            request.metadata_mut().insert("token", token);
-        }
-        Ok(request)
     }
 }

@@ -20,7 +20,8 @@ use tonic::codegen::StdError;
 use tonic::codegen::tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
 
-use super::console::PAGE;
+use super::auth::CERTIFICATE_REFUSAL;
+use super::console::{self, PAGE};
 use super::kv::IDEMPOTENCY_KEY;
 use super::maintenance::VERSION;
 use super::{EtcdService, other_services};
@@ -63,13 +64,22 @@ where
     let has = |option: &str| options.split('&').any(|other| other == option);
     match (request.method(), path) {
         (&Method::GET, "/") => text(StatusCode::OK, "text/html; charset=utf-8", PAGE),
-        (&Method::GET, "/console") => json(StatusCode::OK, &service.console().await),
+        (&Method::GET, "/console") => match service.console(request.headers()).await {
+            Ok(state) => json(StatusCode::OK, &state),
+            Err(status) => failure(&status),
+        },
         (&Method::GET, "/console/watchers") => {
-            let token = request.headers().get("authorization");
-            match service.watched_keys(token.and_then(|token| token.to_str().ok())).await {
+            match service.watched_keys(request.headers()).await {
                 Ok(keys) => json(StatusCode::OK, &keys),
                 Err(status) => failure(&status),
             }
+        }
+        (&Method::POST, _) if path.starts_with("/console/") => match console::route(path) {
+            Some(route) => call(&route, request, service).await,
+            None => not_found(),
+        },
+        _ if service.refuses_certificate(path) => {
+            text(StatusCode::BAD_REQUEST, PLAIN, CERTIFICATE_REFUSAL)
         }
         (&Method::GET, "/health") => {
             let problem = service.problem(has("serializable=true"), has("exclude=NOSPACE")).await;

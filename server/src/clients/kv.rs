@@ -13,11 +13,11 @@ use store::Operation;
 use store::etcd::{Command, Error as StoreError, Etcd, Reply};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
+use tonic::Status;
 use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
-use tonic::{Code, Status};
 
 use super::EtcdService;
-use super::auth::Caller;
+use super::auth::{Caller, depends_on_users};
 use super::response_memory::Reservation;
 use crate::event_loop::ClientOperation;
 use crate::guarded::guarded;
@@ -65,8 +65,8 @@ impl KvRequest {
         let auth = self.service.status.auth_version();
         match self.operation(&message) {
             Ok(operation) => self.submit(operation, auth, message, respond),
-            // The permission may have been granted a moment ago, through another node.
-            Err(status) if status.code() == Code::PermissionDenied => {
+            // The user or the permission may have been added a moment ago, through another node.
+            Err(status) if depends_on_users(&status) => {
                 tokio::spawn(async move {
                     _ = timeout(CATCH_UP_TIMEOUT, self.service.revision()).await;
                     match self.operation(&message) {
@@ -127,7 +127,8 @@ impl KvRequest {
             (Operation::Update(command), Some(key)) => {
                 // The key covers the user and the request, so no other request gets this reply.
                 let mut hash = Sha256::new_with_prefix([self.method as u8]);
-                for part in [caller.name.as_bytes(), key.as_bytes(), message] {
+                let user = self.service.user_name(caller);
+                for part in [user.as_bytes(), key.as_bytes(), message] {
                     hash.update((part.len() as u64).to_le_bytes());
                     hash.update(part);
                 }

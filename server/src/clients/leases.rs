@@ -79,7 +79,7 @@ impl Lease for EtcdService {
         tokio::spawn(async move {
             while let Ok(Some(LeaseKeepAliveRequest { id })) = requests.message().await {
                 let Ok(responses) = responses.clone().reserve_owned().await else { return };
-                let service = service.clone();
+                let (service, caller) = (service.clone(), caller.clone());
                 let command = Command::Lease(LeaseCommand::KeepAlive { id });
                 let operation = match service.authorize(&caller, Operation::Update(command)) {
                     Ok(operation) => operation,
@@ -95,7 +95,7 @@ impl Lease for EtcdService {
                     });
                     let explain = |error| match (error, service.status.leader()) {
                         (Error::TimedOut, None) => Error::NoLeader.into(),
-                        _ => Status::from(error),
+                        _ => Status::from(service.explain_refusal(&caller, error)),
                     };
                     _ = responses.send(response.map_err(explain));
                 });

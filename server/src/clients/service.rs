@@ -47,6 +47,8 @@ pub struct EtcdService {
     pub(super) memory: ResponseMemory,
     states: Arc<States>,
     pub(super) tokens: Arc<Tokens>,
+    /// The lock that a change of the users and roles holds from its check to its reply.
+    pub(super) auth_turn: Arc<tokio::sync::Mutex<()>>,
     /// The user whom the certificate of the client names.
     pub(super) certificate_user: Option<Arc<str>>,
     header: Header,
@@ -75,6 +77,7 @@ impl EtcdService {
             memory: ResponseMemory::new(),
             states,
             tokens,
+            auth_turn: Arc::default(),
             certificate_user: None,
             header,
         }

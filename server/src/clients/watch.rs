@@ -141,7 +141,7 @@ async fn process_requests(
             }
             Some(RequestUnion::CreateRequest(request)) => {
                 let watch = Watch::from(request);
-                match service.check_keys(caller, &watch.keys, false) {
+                match service.check_twice(|| service.check_keys(caller, &watch.keys, false)).await {
                     Ok(()) => stream.create(watch),
                     // The text is that of a client library of Go.
                     Err(error) => stream

@@ -4,4 +4,5 @@ mod log;
 mod members;
 mod peers;
 mod serve;
+mod users;
 mod versions;

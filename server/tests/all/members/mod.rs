@@ -1,6 +1,6 @@
 //! Members that join, leave and lose their data, with real sockets and files.
 
-mod node;
+pub(crate) mod node;
 mod repair;
 mod tls;
 
