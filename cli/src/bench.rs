@@ -8,7 +8,9 @@ use clap::builder::PossibleValuesParser;
 use draw::{Options, Series, Shape};
 use load::{Access, Cluster, Load, Measurement, Operation};
 use serde_json::json;
+use server::Url;
 
+use crate::access::ClientTls;
 use crate::failure::Failure;
 use crate::file;
 
@@ -39,16 +41,8 @@ pub struct Bench {
     /// compare clusters
     #[arg(long, value_name = "ADDRESSES", default_value = "127.0.0.1:2379")]
     endpoints: Vec<String>,
-    /// Connect with TLS, and trust the certificates in this file. Addresses that begin with http://
-    /// stay without TLS
-    #[arg(long, value_name = "FILE")]
-    cacert: Option<PathBuf>,
-    /// The certificate of the clients, if the cluster requires one
-    #[arg(long, value_name = "FILE", requires_all = ["cacert", "key"])]
-    cert: Option<PathBuf>,
-    /// The key of that certificate
-    #[arg(long, value_name = "FILE", requires = "cert")]
-    key: Option<PathBuf>,
+    #[command(flatten)]
+    tls: ClientTls,
     /// Log in as this user
     #[arg(long, value_name = "NAME:PASSWORD", env = "ETCDCTL_USER", hide_env_values = true,
         value_parser = crate::serve::user)]
@@ -95,15 +89,10 @@ impl Bench {
     }
 
     async fn measure_all(&self) -> Result<(), String> {
-        let mut access = Access::new(self.user.clone());
-        if let Some(trusted) = &self.cacert {
-            access = access.with_tls(trusted, self.cert.as_deref().zip(self.key.as_deref()))?;
-        }
         let mut clusters = Vec::new();
         for endpoints in &self.endpoints {
             let (name, addresses) = endpoints.split_once('=').unwrap_or((endpoints, endpoints));
-            let addresses: Vec<String> = addresses.split(',').map(str::to_owned).collect();
-            let cluster = Cluster::connect(&addresses, &access).await?;
+            let cluster = self.connect(&Url::parse_list(addresses)?).await?;
             cluster.fill(self.keys, self.value_size).await?;
             clusters.push(Named { name: name.into(), cluster });
         }
@@ -129,6 +118,17 @@ impl Bench {
         let page = || draw::gallery("Latency under load", &charts, &Options::default());
         let written = self.chart.as_ref().map_or(Ok(()), |path| file::write(path, page()));
         written.map_err(|error| error.to_string())
+    }
+
+    async fn connect(&self, urls: &[Url]) -> Result<Cluster, String> {
+        let text = |failure: Failure| failure.to_string();
+        let has_flags = self.tls.load().map_err(text)?.clients.is_some();
+        let urls: Vec<Url> = urls.iter().map(|url| url.or_tls(has_flags)).collect();
+        let mut access = Access::new(self.user.clone());
+        if urls.iter().any(Url::is_secure) {
+            access = access.with_config(&self.tls.credentials().map_err(text)?.client());
+        }
+        Cluster::connect(&urls.iter().map(Url::to_string).collect::<Vec<_>>(), &access).await
     }
 
     fn load(&self, operation: Operation, clients: usize) -> Load {

@@ -1,9 +1,7 @@
 //! The flags with which etcd is started: nodes with names, and URLs.
 
-use std::path::PathBuf;
-
 use clap::Args;
-use server::{Address, Addresses, Listen};
+use server::{Address, Addresses, Listen, Location, Url, Urls};
 
 use crate::founders::Founders;
 
@@ -12,42 +10,60 @@ use crate::founders::Founders;
 pub struct Named {
     #[command(flatten)]
     pub founders: Founders,
-    /// Where this node listens for clients. Several URLs are possible, also unix://FILE for a Unix
-    /// socket
-    #[arg(long, value_name = "URL", env = "ETCD_LISTEN_CLIENT_URLS", value_delimiter = ',',
-        value_parser = client_url)]
-    listen_client_urls: Vec<ClientUrl>,
-    /// Where this node also answers probes and requests for metrics, without TLS
-    #[arg(long, value_name = "URL", env = "ETCD_LISTEN_METRICS_URLS", value_delimiter = ',',
-        value_parser = url)]
-    listen_metrics_urls: Vec<Address>,
-    /// The URL at which this node listens for peers
-    #[arg(long, value_name = "URL", env = "ETCD_LISTEN_PEER_URLS", value_parser = url)]
-    listen_peer_urls: Option<Address>,
-    /// The URL under which clients reach this node
-    #[arg(long, value_name = "URL", env = "ETCD_ADVERTISE_CLIENT_URLS", value_parser = url)]
-    advertise_client_urls: Option<Address>,
-    /// The URL under which peers reach this node
-    #[arg(long, value_name = "URL", env = "ETCD_INITIAL_ADVERTISE_PEER_URLS", value_parser = url)]
-    initial_advertise_peer_urls: Option<Address>,
+    /// Where this node listens for clients: http://, https://, or unix:// and unixs:// with the
+    /// file of a Unix socket. 0.0.0.0 includes IPv6
+    #[arg(long, value_name = "URLS", value_delimiter = ',')]
+    listen_client_urls: Vec<Url>,
+    /// Where this node serves JSON, probes and its page. --listen-client-urls are then for gRPC
+    #[arg(long, value_name = "URLS", value_delimiter = ',')]
+    listen_client_http_urls: Vec<Url>,
+    /// Where this node also answers probes and requests for metrics, and nothing else
+    #[arg(long, value_name = "URLS", value_delimiter = ',')]
+    listen_metrics_urls: Vec<Url>,
+    /// Where this node listens for peers
+    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = port)]
+    listen_peer_urls: Vec<Url>,
+    /// The URLs under which clients reach this node
+    #[arg(long, value_name = "URLS", value_delimiter = ',')]
+    advertise_client_urls: Vec<Url>,
+    /// The URLs under which peers reach this node
+    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = port)]
+    initial_advertise_peer_urls: Vec<Url>,
 }
 
-/// Parses an address, with or without the beginning of a URL.
-pub fn url(text: &str) -> Result<Address, String> {
-    Address::from_url(text).ok_or_else(|| format!("{text} is not a URL like http://host:2379"))
-}
-
-/// The address at which a node listens for clients.
+/// The two URLs of a member, written as CLIENTS/PEERS.
 #[derive(Clone)]
-enum ClientUrl {
-    Port(Address),
-    Socket(PathBuf),
+pub struct MemberUrls {
+    pub clients: Url,
+    pub peers: Url,
+    pub addresses: Addresses,
 }
 
-fn client_url(text: &str) -> Result<ClientUrl, String> {
-    match text.strip_prefix("unix://").or_else(|| text.strip_prefix("unixs://")) {
-        Some(file) => Ok(ClientUrl::Socket(file.into())),
-        None => url(text).map(ClientUrl::Port),
+/// Parses the two URLs of a member, with or without their schemes.
+pub fn member(text: &str) -> Result<MemberUrls, String> {
+    let split = |(at, _)| {
+        let (clients, peers) = (port(&text[..at]).ok()?, port(&text[at + 1..]).ok()?);
+        let addresses =
+            Addresses { clients: clients.address()?.clone(), peers: peers.address()?.clone() };
+        Some(MemberUrls { clients, peers, addresses })
+    };
+    let member = text.match_indices('/').find_map(split);
+    member.ok_or_else(|| "expected two addresses: CLIENTS/PEERS, like host:2379/host:2380".into())
+}
+
+/// Returns the hosts and ports in URLs.
+pub fn addresses(urls: &[Url]) -> Vec<Address> {
+    urls.iter().filter_map(Url::address).cloned().collect()
+}
+
+/// Parses the URL of a port, with or without a scheme.
+pub fn port(text: &str) -> Result<Url, String> {
+    let url: Url = text.parse()?;
+    match url.location {
+        Location::Port(_) => Ok(url),
+        Location::Socket(_) => {
+            Err("members cannot reach each other at a Unix socket: use http or https".into())
+        }
     }
 }
 
@@ -57,40 +73,75 @@ pub fn local(port: u16) -> Address {
 }
 
 impl Named {
-    /// Returns the addresses under which others reach this node.
+    /// Returns the first addresses under which others reach this node.
     pub fn own(&self) -> Addresses {
-        let listen = |port: Option<&Address>| port.filter(|port| !is_unspecified(port)).cloned();
-        let peers = self.initial_advertise_peer_urls.clone();
-        let peers = peers.or_else(|| listen(self.listen_peer_urls.as_ref()));
+        let peers = first_port(&self.initial_advertise_peer_urls);
+        let peers = peers.or(first_port(&self.listen_peer_urls).filter(|it| !is_unspecified(it)));
         let peers = peers.or_else(|| self.founders.own_url());
-        let clients = self.advertise_client_urls.clone();
-        let clients = clients.or_else(|| listen(self.client_ports().next()));
+        let reachable = |port: Address| if is_unspecified(&port) { local(port.port) } else { port };
+        let clients = first_port(&self.advertise_client_urls);
+        let clients = clients.or(first_port(&self.listen_client_urls).map(reachable));
         Addresses {
             clients: clients.unwrap_or_else(|| local(2379)),
             peers: peers.unwrap_or_else(|| local(2380)),
         }
     }
 
-    fn client_ports(&self) -> impl Iterator<Item = &Address> {
-        self.listen_client_urls.iter().filter_map(|url| match url {
-            ClientUrl::Port(port) => Some(port),
-            ClientUrl::Socket(_) => None,
-        })
-    }
-
     /// Returns where this node listens, if that was given.
     pub fn listen(&self) -> Listen {
-        let sockets = self.listen_client_urls.iter().filter_map(|url| match url {
-            ClientUrl::Port(_) => None,
-            ClientUrl::Socket(file) => Some(file.clone()),
+        let ports =
+            |urls: &[Url]| urls.iter().filter_map(Url::address).map(Address::listen).collect();
+        let sockets = self.listen_client_urls.iter().filter_map(|url| match &url.location {
+            Location::Port(_) => None,
+            Location::Socket(file) => Some(file.clone()),
         });
         Listen {
-            clients: self.client_ports().map(Address::listen).collect(),
+            clients: ports(&self.listen_client_urls),
             sockets: sockets.collect(),
-            metrics: self.listen_metrics_urls.iter().map(Address::listen).collect(),
-            peers: self.listen_peer_urls.as_ref().map(Address::listen),
+            metrics: ports(&self.listen_metrics_urls),
+            peers: first_port(&self.listen_peer_urls).map(|address| address.listen()),
         }
     }
+
+    /// Returns the URLs of a node with these addresses. A list that was not given follows from the
+    /// others. `known` are further URLs that other flags give, which may have its addresses.
+    pub fn urls(&self, own: &Addresses, known: &[Url]) -> Urls {
+        let advertised = |given: &[Url], listen: &[Url], own: &Address| {
+            let same = listen.iter().chain(known).find(|url| url.address() == Some(own));
+            let has_tls = same.or(listen.first()).and_then(|url| url.has_tls);
+            or_else(given, || vec![Url { has_tls, ..own.clone().into() }])
+        };
+        let mut urls = Urls::default();
+        urls.advertise_clients =
+            advertised(&self.advertise_client_urls, &self.listen_client_urls, &own.clients);
+        urls.advertise_peers =
+            advertised(&self.initial_advertise_peer_urls, &self.listen_peer_urls, &own.peers);
+        urls.listen_clients = or_else(&self.listen_client_urls, || behind(&urls.advertise_clients));
+        urls.listen_peers = or_else(&self.listen_peer_urls, || behind(&urls.advertise_peers));
+        urls.listen_http.clone_from(&self.listen_client_http_urls);
+        urls.listen_metrics = self.listen_metrics_urls.iter().map(|it| it.or_tls(false)).collect();
+        urls
+    }
+}
+
+fn or_else(given: &[Url], default: impl FnOnce() -> Vec<Url>) -> Vec<Url> {
+    if given.is_empty() { default() } else { given.to_vec() }
+}
+
+/// Returns where a node with these advertised URLs listens. A name needs all interfaces, which
+/// include the other addresses with its port.
+fn behind(advertised: &[Url]) -> Vec<Url> {
+    let listen = |url: &Url| {
+        let Some(address) = url.address() else { return url.clone() };
+        let mut same_port = advertised.iter().filter_map(Url::address).map(Address::listen);
+        let all = same_port.find(|it| it.port() == address.port && it.ip().is_unspecified());
+        Url { has_tls: url.has_tls, ..Address::from(all.unwrap_or(address.listen())).into() }
+    };
+    advertised.iter().map(listen).collect()
+}
+
+fn first_port(urls: &[Url]) -> Option<Address> {
+    urls.iter().find_map(Url::address).cloned()
 }
 
 /// Returns whether this is the address of all interfaces, to which others cannot connect.

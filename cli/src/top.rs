@@ -1,26 +1,33 @@
 //! `synod top`: what a cluster does, in the terminal.
 
+mod console;
+
 use std::fmt::Write as _;
-use std::io::{IsTerminal, Read, Write, stdout};
-use std::net::{SocketAddr, TcpStream};
+use std::io::{IsTerminal, stdout};
 use std::time::Duration;
 
 use clap::Args;
 use serde_json::Value;
+use server::Url;
 
+use crate::access::ClientTls;
 use crate::failure::Failure;
-
-/// The time that the node has to answer. It waits for a second for the other members.
-const TIMEOUT: Duration = Duration::from_secs(5);
+use console::Console;
 
 /// Which node to ask.
 #[derive(Args)]
 #[command(after_help = "The same is at http://127.0.0.1:2379/ for a browser, with charts, \
-    elections and keys. Use the page if clients connect with TLS.")]
+    elections and keys.")]
 pub struct Top {
-    /// The client address of any member
+    /// The client address or URL of any member. Of several, the first that answers is asked
     #[arg(default_value = "127.0.0.1:2379")]
-    address: SocketAddr,
+    address: Vec<String>,
+    #[command(flatten)]
+    tls: ClientTls,
+    /// Log in as this user
+    #[arg(long, value_name = "NAME:PASSWORD", env = "ETCDCTL_USER", hide_env_values = true,
+        value_parser = crate::serve::user)]
+    user: Option<(String, String)>,
     /// Print the state once, as JSON
     #[arg(long)]
     json: bool,
@@ -29,10 +36,13 @@ pub struct Top {
 impl Top {
     /// Prints the state every two seconds, or once if the output is not a terminal.
     pub fn run(self) -> Result<(), Failure> {
+        let urls = Url::parse_list(&self.address.join(",")).map_err(Failure::new)?;
+        let mut console = Console { tls: self.tls.load()?, user: self.user, token: None };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.map_err(|error| Failure::new(error.to_string()))?;
         let is_terminal = stdout().is_terminal() && !self.json;
         loop {
-            let state = ask(self.address)
-                .map_err(|reason| Failure::new(format!("cannot ask {}: {reason}", self.address)))?;
+            let state = runtime.block_on(console.ask_any(&urls)).map_err(Failure::new)?;
             if !is_terminal {
                 crate::print_line(if self.json { state.to_string() } else { describe(&state) });
                 return Ok(());
@@ -42,23 +52,6 @@ impl Top {
             std::thread::park_timeout(Duration::from_secs(2));
         }
     }
-}
-
-/// Asks a node for the state that its page shows.
-fn ask(address: SocketAddr) -> Result<Value, String> {
-    let exchange = || {
-        let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
-        stream.set_read_timeout(Some(TIMEOUT))?;
-        let request =
-            format!("GET /console HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n");
-        stream.write_all(request.as_bytes())?;
-        let mut response = String::new();
-        stream.read_to_string(&mut response)?;
-        std::io::Result::Ok(response)
-    };
-    let response = exchange().map_err(|error| error.to_string())?;
-    let body = response.split_once("\r\n\r\n").map_or("", |(_, body)| body);
-    serde_json::from_str(body).map_err(|_| "this is no node of Synod, or it uses TLS".into())
 }
 
 /// Returns the state as text.
@@ -89,6 +82,10 @@ fn describe(state: &Value) -> String {
         let clients = clients.collect::<Vec<_>>().join(" ");
         let name = text(&member["name"]);
         let report = &member["report"];
+        if let Some(refusal) = member["refusal"].as_str() {
+            _ = writeln!(lines, "{name:<8} refuses to report: {refusal}  {clients}");
+            continue;
+        }
         if report.is_null() {
             _ = writeln!(lines, "{name:<8} does not respond {clients:>34}");
             continue;

@@ -35,7 +35,7 @@ impl Access {
         let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
         let builder = builder.with_safe_default_protocol_versions();
         let builder = builder.map_err(|error| error.to_string())?.with_root_certificates(roots);
-        let mut config = match own {
+        let config = match own {
             None => builder.with_no_client_auth(),
             Some((certificate, key)) => {
                 let secret = PrivateKeyDer::from_pem_file(key).map_err(|why| unusable(key, why))?;
@@ -43,8 +43,15 @@ impl Access {
                 config.map_err(|error| unusable(key, error))?
             }
         };
+        Ok(self.with_config(&config))
+    }
+
+    /// Adds TLS with this configuration.
+    #[must_use]
+    pub fn with_config(self, config: &ClientConfig) -> Access {
+        let mut config = config.clone();
         config.alpn_protocols = vec![b"h2".to_vec()];
-        Ok(Access { tls: Some(Arc::new(config).into()), ..self })
+        Access { tls: Some(Arc::new(config).into()), ..self }
     }
 }
 

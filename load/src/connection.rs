@@ -1,6 +1,9 @@
 //! A connection to a server, shared by many clients.
 
+use std::fmt::Display;
 use std::future::poll_fn;
+use std::io;
+use std::time::Duration;
 
 use api::etcd::MESSAGE_HEADER;
 use api::etcd::etcdserverpb::{AuthenticateRequest, AuthenticateResponse};
@@ -10,13 +13,19 @@ use http::{HeaderMap, HeaderValue, Request};
 use percent_encoding::percent_decode_str;
 use prost::Message;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, UnixStream, lookup_host};
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;
+use tokio_rustls::rustls::{self, CertificateError};
 
 use crate::Access;
 
 /// The number of bytes that a server may send before a client has read them.
 const WINDOW: u32 = 8 << 20;
+
+/// The time after which the next address of a host is tried. It allows for one lost packet.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A connection in HTTP/2.
 #[derive(Clone)]
@@ -39,28 +48,31 @@ pub enum Failure {
 impl Connection {
     /// Connects to `HOST:PORT` or to a URL, and logs in if there is a user.
     pub async fn open(endpoint: &str, access: &Access) -> Result<Connection, Failure> {
-        let broken = |error: &dyn std::fmt::Display| {
-            Failure::Broken(format!("cannot connect to {endpoint}: {error}"))
+        let broken =
+            |error: &dyn Display| Failure::Broken(format!("cannot connect to {endpoint}: {error}"));
+        let (scheme, place) = endpoint.split_once("://").unwrap_or(("", endpoint));
+        let tls = match scheme {
+            "" => access.tls.as_ref(),
+            "http" | "unix" => None,
+            "https" | "unixs" if access.tls.is_some() => access.tls.as_ref(),
+            "https" | "unixs" => return Err(broken(&"name a trusted certificate with --cacert")),
+            _ => return Err(broken(&"a URL must begin with http, https, unix or unixs")),
         };
-        let (tls, address) = match endpoint.split_once("://") {
-            None => (access.tls.as_ref(), endpoint),
-            Some(("http", address)) => (None, address),
-            Some(("https", address)) if access.tls.is_some() => (access.tls.as_ref(), address),
-            Some(("https", _)) => return Err(broken(&"name a trusted certificate with --cacert")),
-            Some(_) => return Err(broken(&"a URL must begin with http or https")),
-        };
-        let stream = TcpStream::connect(address).await.map_err(|error| broken(&error))?;
-        stream.set_nodelay(true).map_err(|error| broken(&error))?;
-        let requests = match tls {
-            None => begin_http2(stream).await,
-            Some(tls) => {
-                let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-                let name = ServerName::try_from(host.trim_matches(['[', ']']).to_string());
-                let stream = tls.connect(name.map_err(|error| broken(&error))?, stream).await;
-                begin_http2(stream.map_err(|error| broken(&error))?).await
+        let is_socket = scheme.starts_with("unix");
+        let address = if is_socket { "localhost" } else { place.trim_end_matches('/') };
+        let open = async {
+            match is_socket {
+                true => begin(UnixStream::connect(place).await?, address, tls).await,
+                false => begin(connect(address).await?, address, tls).await,
             }
         };
-        let requests = requests.map_err(|error| broken(&error))?;
+        let requests =
+            open.await.map_err(|error| match error.get_ref().and_then(|it| it.downcast_ref()) {
+                Some(rustls::Error::InvalidCertificate(CertificateError::Other(why))) => {
+                    broken(why)
+                }
+                _ => broken(&error),
+            })?;
         let origin = format!("{}://{address}", if tls.is_some() { "https" } else { "http" });
         let mut connection = Connection { origin, requests, token: None };
         if let Some((name, password)) = access.user.clone() {
@@ -137,6 +149,32 @@ impl Connection {
         let trailers = poll_fn(|context| body.poll_trailers(context)).await?;
         Ok(trailers.unwrap_or(head.headers))
     }
+}
+
+/// Connects to the first address of a host that accepts the connection.
+async fn connect(host_and_port: &str) -> io::Result<TcpStream> {
+    let mut first_error = None;
+    for address in lookup_host(host_and_port).await? {
+        let connected = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
+        match connected.unwrap_or_else(|elapsed| Err(elapsed.into())) {
+            Ok(stream) => return stream.set_nodelay(true).map(|()| stream),
+            Err(error) => _ = first_error.get_or_insert(error),
+        }
+    }
+    Err(first_error.unwrap_or(io::Error::other("it has no address")))
+}
+
+/// Begins HTTP/2 on a new connection, within TLS if there is a connector.
+async fn begin(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    address: &str,
+    tls: Option<&TlsConnector>,
+) -> io::Result<SendRequest<Bytes>> {
+    let Some(tls) = tls else { return begin_http2(stream).await.map_err(io::Error::other) };
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    let name = ServerName::try_from(host.trim_matches(['[', ']']).to_string());
+    let stream = tls.connect(name.map_err(io::Error::other)?, stream).await?;
+    begin_http2(stream).await.map_err(io::Error::other)
 }
 
 async fn begin_http2(

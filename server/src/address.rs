@@ -3,11 +3,11 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::str::FromStr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
-use std::thread;
+use std::thread::{self, Thread};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -29,8 +29,9 @@ pub struct Address {
 impl Address {
     /// Returns the address in a URL such as `http://127.0.0.1:2380`.
     pub fn from_url(url: &str) -> Option<Address> {
-        let address = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
-        address.unwrap_or(url).trim_end_matches('/').parse().ok()
+        let (scheme, address) = url.trim().split_once("://").unwrap_or(("http", url.trim()));
+        let is_known = ["http", "https"].iter().any(|known| known.eq_ignore_ascii_case(scheme));
+        address.trim_end_matches('/').parse().ok().filter(|_| is_known)
     }
 
     /// Returns the address if it needs no look-up.
@@ -40,6 +41,12 @@ impl Address {
             host => host.parse().ok(),
         };
         ip.map(|ip| SocketAddr::new(ip, self.port))
+    }
+
+    /// Returns all addresses of the host if it needs no look-up. `localhost` has two.
+    pub(crate) fn all_known(&self) -> Option<Vec<SocketAddr>> {
+        let second = (self.host == "localhost").then(|| (Ipv6Addr::LOCALHOST, self.port).into());
+        Some([self.known()?].into_iter().chain(second).collect())
     }
 
     /// Returns where the node with this address listens: on all of its interfaces if it has a name,
@@ -97,12 +104,12 @@ impl fmt::Display for Address {
 
 /// Looks names up on a thread of its own, because that can take seconds.
 #[derive(Debug)]
-pub struct Resolver(Arc<Names>);
+pub struct Resolver(Arc<Names>, Thread);
 
 #[derive(Debug, Default)]
 struct Names {
-    /// The names that were asked for, each with its latest address.
-    known: Mutex<HashMap<Address, Option<SocketAddr>>>,
+    /// The names that were asked for, each with its latest addresses.
+    known: Mutex<HashMap<Address, Vec<SocketAddr>>>,
     /// The number of times that an address has changed.
     changes: AtomicU64,
 }
@@ -115,15 +122,20 @@ impl Resolver {
     pub fn start(wake: impl Fn() + Send + 'static) -> io::Result<Resolver> {
         let names = Arc::<Names>::default();
         let weak = Arc::downgrade(&names);
-        thread::Builder::new().name("resolver".into()).spawn(move || look_up(&weak, &wake))?;
-        Ok(Resolver(names))
+        let thread = thread::Builder::new().name("resolver".into());
+        let thread = thread.spawn(move || look_up(&weak, &wake))?;
+        Ok(Resolver(names, thread.thread().clone()))
     }
 
-    /// Returns the latest address of a node. A name that is new here has none until the thread has
-    /// looked it up.
-    pub fn resolve(&self, address: &Address) -> Option<SocketAddr> {
-        let known = address.known();
-        known.or_else(|| *self.0.lock().entry(address.clone()).or_default())
+    /// Returns the latest addresses of a node. A name that is new here has none until the thread
+    /// has looked it up.
+    pub fn resolve_all(&self, address: &Address) -> Vec<SocketAddr> {
+        let wake = || {
+            self.1.unpark();
+            Vec::new()
+        };
+        let known = address.all_known();
+        known.unwrap_or_else(|| self.0.lock().entry(address.clone()).or_insert_with(wake).clone())
     }
 
     /// Returns the number of times that an address has changed.
@@ -133,7 +145,7 @@ impl Resolver {
 }
 
 impl Names {
-    fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<Address, Option<SocketAddr>>> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<Address, Vec<SocketAddr>>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -144,13 +156,14 @@ fn look_up(names: &Weak<Names>, wake: &dyn Fn()) {
         let all: Vec<Address> = names.lock().keys().cloned().collect();
         for name in all {
             let found = (name.host.as_str(), name.port).to_socket_addrs();
-            let found: Vec<SocketAddr> = found.map(Iterator::collect).unwrap_or_default();
-            // Nodes with a name listen at IPv4 unless they are told otherwise.
-            let best = found.iter().find(|address| address.is_ipv4()).or(found.first());
-            let Some(found) = best.copied() else {
-                continue; // The last known address may still be right.
-            };
-            if names.lock().insert(name, Some(found)) != Some(Some(found)) {
+            let mut found: Vec<SocketAddr> = found.map(Iterator::collect).unwrap_or_default();
+            // A name server may rotate its answer, which is no change. IPv4 comes first.
+            found.sort();
+            found.dedup();
+            if found.is_empty() {
+                continue; // The last known addresses may still be right.
+            }
+            if names.lock().insert(name, found.clone()) != Some(found) {
                 names.changes.fetch_add(1, Ordering::Release);
                 wake();
             }

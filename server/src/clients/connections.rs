@@ -9,9 +9,12 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use rustix::process::{Resource, getrlimit};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use socket2::{SockRef, TcpKeepalive};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio_util::either::Either;
+
+use crate::ports::Socket;
 
 /// The number of file descriptors that clients may not use: 32 for unidentified connections at the
 /// peers' port, 16 for eight peers, 8 for the log, 8 for polls and the standard streams, and half
@@ -20,6 +23,10 @@ const RESERVED_FILES: u64 = 96;
 
 /// The delay before accepting again after the system has run out of file descriptors or memory.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// The silence after which the system probes a client, and the interval of its probes, as in etcd.
+/// HTTP/1.1 has no pings, so only these end the watches and locks of a client that has vanished.
+const KEEPALIVE: Duration = Duration::from_secs(30);
 
 /// A port or a Unix socket at which clients connect.
 #[derive(Debug)]
@@ -32,14 +39,11 @@ pub enum Listener {
 type Stream = Either<TcpStream, UnixStream>;
 
 impl Listener {
-    pub fn port(port: std::net::TcpListener) -> io::Result<Listener> {
-        port.set_nonblocking(true)?;
-        TcpListener::from_std(port).map(Listener::Port)
-    }
-
-    pub fn socket(socket: std::os::unix::net::UnixListener) -> io::Result<Listener> {
-        socket.set_nonblocking(true)?;
-        UnixListener::from_std(socket).map(Listener::Socket)
+    pub fn new(socket: Socket) -> io::Result<Listener> {
+        match socket {
+            Socket::Port(port) => TcpListener::from_std(port).map(Listener::Port),
+            Socket::Unix(socket) => UnixListener::from_std(socket).map(Listener::Socket),
+        }
     }
 
     async fn accept(&self) -> io::Result<Stream> {
@@ -66,7 +70,7 @@ pub async fn accept(listener: &Listener, open: &Arc<AtomicU64>) -> Option<Client
         }
     };
     let open_before = open.fetch_add(1, Ordering::Relaxed);
-    let connection = ClientConnection { stream, open: open.clone() };
+    let connection = ClientConnection { stream, peeked: None, open: open.clone() };
     // The limit can change while the process runs.
     let limit =
         getrlimit(Resource::Nofile).current.map(|files| files.saturating_sub(RESERVED_FILES));
@@ -76,6 +80,8 @@ pub async fn accept(listener: &Listener, open: &Arc<AtomicU64>) -> Option<Client
     // Without this option the system delays small responses, and a client waits for each of them.
     if let Either::Left(stream) = &connection.stream {
         stream.set_nodelay(true).ok()?;
+        let keepalive = TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE);
+        SockRef::from(stream).set_tcp_keepalive(&keepalive).ok()?;
     }
     Some(connection)
 }
@@ -84,7 +90,26 @@ pub async fn accept(listener: &Listener, open: &Arc<AtomicU64>) -> Option<Client
 #[derive(Debug)]
 pub struct ClientConnection {
     stream: Stream,
+    /// A byte that was received and not yet read.
+    peeked: Option<u8>,
     open: Arc<AtomicU64>,
+}
+
+impl ClientConnection {
+    /// Returns the next byte, which remains to be read.
+    pub async fn peek(&mut self) -> io::Result<u8> {
+        let byte = self.read_u8().await?;
+        self.peeked = Some(byte);
+        Ok(byte)
+    }
+
+    /// Returns who the client is, for the log.
+    pub fn origin(&self) -> String {
+        let Either::Left(stream) = &self.stream else { return "a local client".into() };
+        let Ok(mut address) = stream.peer_addr() else { return "a client".into() };
+        address.set_ip(address.ip().to_canonical());
+        format!("the client {address}")
+    }
 }
 
 impl Drop for ClientConnection {
@@ -99,6 +124,10 @@ impl AsyncRead for ClientConnection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        if let Some(byte) = self.peeked.take_if(|_| buffer.remaining() > 0) {
+            buffer.put_slice(&[byte]);
+            return Poll::Ready(Ok(()));
+        }
         Pin::new(&mut self.stream).poll_read(context, buffer)
     }
 }

@@ -15,6 +15,7 @@ mod connection;
 mod connections;
 mod consistency;
 mod console;
+mod handshake;
 mod health;
 mod http;
 mod kv;
@@ -43,21 +44,20 @@ pub use tokens::JwtKeys;
 
 use authority::Connection;
 use connections::{ClientConnection, Listener};
+use handshake::Acceptor;
 use scheduling::Scheduling;
 use tokio::time::timeout;
-use tokio_rustls::TlsAcceptor;
-use tokio_rustls::server::TlsStream;
-use tokio_util::either::Either;
-use tracing::{debug, warn};
+use tracing::warn;
 
 use crate::error::Error;
 use crate::ports::Ports;
+use crate::urls::Purpose;
 
 /// The time that a client has to begin with a request or the preface of HTTP/2.
 const PROTOCOL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A connection of a client, with or without TLS.
-type ClientStream = Connection<Either<ClientConnection, TlsStream<ClientConnection>>>;
+type ClientStream = Connection<handshake::Stream>;
 
 /// Serves clients until the runtime ends.
 ///
@@ -65,20 +65,15 @@ type ClientStream = Connection<Either<ClientConnection, TlsStream<ClientConnecti
 /// Fails if a listener cannot be used.
 pub async fn serve(ports: Ports, service: EtcdService) -> Result<(), Error> {
     let (service, open) = (Arc::new(service), Arc::default());
-    let clients = ports.clients.into_iter().map(|port| (Listener::port(port), false));
-    let sockets = ports.sockets.into_iter().map(|socket| (Listener::socket(socket), false));
-    let metrics = ports.metrics.into_iter().map(|port| (Listener::port(port), true));
-    for (listener, is_for_metrics) in clients.chain(sockets).chain(metrics) {
-        let listener = listener.map_err(Error::System)?;
+    for (socket, accepted) in ports.clients {
+        let listener = Listener::new(socket).map_err(Error::System)?;
+        let acceptor = Arc::new(Acceptor::new(accepted, service.config.tls.clients.clone()));
         let (service, open) = (service.clone(), Arc::clone(&open));
         // The task ends with the runtime.
         tokio::spawn(async move {
             loop {
                 if let Some(stream) = connections::accept(&listener, &open).await {
-                    match is_for_metrics {
-                        true => tokio::spawn(http::serve(stream, service.clone(), true)),
-                        false => tokio::spawn(serve_connection(stream, service.clone())),
-                    };
+                    tokio::spawn(serve_connection(stream, acceptor.clone(), service.clone()));
                 }
             }
         });
@@ -105,32 +100,27 @@ fn random() -> [u64; 4] {
     std::array::from_fn(|index| RandomState::new().hash_one(index))
 }
 
-/// Returns the common name in the certificate of the client, if it has one.
-fn certified_user(stream: &TlsStream<ClientConnection>) -> Option<String> {
-    let certificate = stream.get_ref().1.peer_certificates()?.first()?;
-    let (_, certificate) = x509_parser::parse_x509_certificate(certificate).ok()?;
-    let name = certificate.subject().iter_common_name().next()?;
-    name.as_str().ok().map(str::to_string)
-}
-
 /// Serves a connection in the protocol that the client speaks.
-async fn serve_connection(stream: ClientConnection, service: Arc<EtcdService>) {
-    let mut user = None;
-    let stream = match &service.config.tls.clients {
-        Some(credentials) => {
-            let acceptor = TlsAcceptor::from(credentials.server());
-            let stream = match timeout(PROTOCOL_TIMEOUT, acceptor.accept(stream)).await {
-                Ok(Ok(stream)) => stream,
-                Ok(Err(error)) => return debug!(event = "tls", "rejected a client: {error}"),
-                Err(_) => return debug!(event = "tls", "a client does not begin with TLS"),
-            };
-            user = certified_user(&stream);
-            Either::Right(stream)
-        }
-        None => Either::Left(stream),
+async fn serve_connection(
+    stream: ClientConnection,
+    acceptor: Arc<Acceptor>,
+    service: Arc<EtcdService>,
+) {
+    let Ok(Some((stream, user))) = timeout(PROTOCOL_TIMEOUT, acceptor.accept(stream)).await else {
+        return;
     };
     let opening = timeout(PROTOCOL_TIMEOUT, Connection::open(stream)).await;
     let Ok(Ok((stream, is_http2))) = opening else { return };
+    match (acceptor.listener.purpose, is_http2) {
+        (Purpose::Http | Purpose::Metrics, true) => {
+            return acceptor.log_refusal("a client", "gRPC is served at --listen-client-urls");
+        }
+        (Purpose::Grpc, false) => {
+            return acceptor.log_refusal("a client", "HTTP is served at --listen-client-http-urls");
+        }
+        (Purpose::Metrics, false) => return http::serve(stream, service, true).await,
+        _ => {}
+    }
     let service = Arc::new(service.for_connection(user));
     let memory = service.memory.clone();
     let mut served = match is_http2 {

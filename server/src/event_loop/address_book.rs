@@ -8,6 +8,11 @@ use std::{fs, io};
 
 use store::Directory;
 
+use crate::address::Address;
+use crate::private;
+use crate::url::Url;
+use crate::urls::Urls;
+
 /// The file in the data folder that holds the copy.
 #[derive(Debug)]
 pub struct AddressBook(PathBuf);
@@ -24,7 +29,22 @@ impl AddressBook {
 
     pub fn save(&self, directory: &Directory) -> io::Result<()> {
         let new = self.0.with_extension("new");
-        fs::write(&new, serde_json::to_vec(directory)?)?;
+        private::write(&new, serde_json::to_vec(directory)?)?;
         fs::rename(new, &self.0)
     }
+}
+
+/// Returns the URLs that the node with this data folder and this address for peers advertised when
+/// it last ran.
+pub fn saved_urls(data: &Path, peers: &Address) -> Option<Urls> {
+    let directory = AddressBook::new(data).load()?;
+    let parse = |urls: &[String]| urls.iter().filter_map(|url| url.parse().ok()).collect();
+    // A member gets its URLs for clients when it publishes its own.
+    let started = directory.members().filter(|(_, member)| !member.clients.is_empty());
+    let mut all = started.map(|(_, member)| Urls {
+        advertise_clients: parse(&member.clients),
+        advertise_peers: parse(&member.peers),
+        ..Urls::default()
+    });
+    all.find(|urls| urls.advertise_peers.iter().map(Url::address).any(|it| it == Some(peers)))
 }

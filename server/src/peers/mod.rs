@@ -13,19 +13,22 @@
 mod error;
 mod event;
 mod format;
+mod host_check;
 mod inbound;
+mod listeners;
 mod outbound;
+mod route;
 mod socket;
 mod stream;
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mio::event::Event;
-use mio::net::{TcpListener, TcpStream};
+use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
 use model::{NodeId, NodeSet};
 
@@ -34,11 +37,16 @@ use event::EventQueue;
 pub use event::PeerEvent;
 pub use format::{CloseReason, MAX_FRAME};
 use format::{Hello, NO_MEMBER};
+use host_check::HostCheck;
 use inbound::{InboundConnection, READ_SIZE, ReadResult};
+use listeners::Listeners;
 pub use outbound::MAX_QUEUED_BYTES;
 use outbound::{OutboundConnection, StateChange};
+pub(crate) use route::Route;
+pub use route::Target;
 use stream::PeerStream;
 
+use crate::bind;
 use crate::order::OrderProtocol;
 use crate::tls::Credentials;
 
@@ -56,9 +64,6 @@ pub const HELLO_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The maximum number of connections accepted before existing connections are served.
 const MAX_ACCEPTS: usize = 64;
-
-/// The delay before accepting again after the system has run out of file descriptors or memory.
-const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Decodes a hello and frames from the input, as it is and with correct checksums.
 #[cfg(feature = "fuzzing")]
@@ -93,21 +98,6 @@ pub struct Counters {
     pub rejected: u64,
 }
 
-/// Where a peer is.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Target {
-    /// The address to connect to.
-    pub address: SocketAddr,
-    /// The host that the peer's certificate must name, with TLS.
-    pub host: String,
-}
-
-impl From<SocketAddr> for Target {
-    fn from(address: SocketAddr) -> Target {
-        Target { address, host: address.ip().to_string() }
-    }
-}
-
 /// The connections of one node to its peers.
 #[derive(Debug)]
 pub struct Peers {
@@ -115,12 +105,12 @@ pub struct Peers {
     cluster: u64,
     /// The number of the protocol whose messages the frames carry.
     order: u16,
-    listener: TcpListener,
-    accept_retry: AcceptRetry,
+    listeners: Listeners,
     registry: Registry,
-    /// The port of the listener.
-    port: u16,
-    /// The listener's token. Those of the outbound connections follow, by the peer's number, and
+    /// Where the peers may be.
+    routes: Vec<(NodeId, Route)>,
+    host_check: HostCheck,
+    /// The listeners' token. Those of the outbound connections follow, by the peer's number, and
     /// then those of the inbound connections.
     first_token: usize,
     /// The nodes that were removed from the cluster.
@@ -136,18 +126,11 @@ pub struct Peers {
     events: EventQueue,
     /// The identity of this node, with TLS.
     credentials: Option<Arc<Credentials>>,
+    /// The time that every timeout lasts at least.
+    min_timeout: Duration,
     /// The frames received on closed connections.
     received: u64,
     rejected: u64,
-}
-
-/// Whether accepting connections failed and must be retried.
-#[derive(Debug)]
-enum AcceptRetry {
-    NotNeeded,
-    /// The next tick sets the time.
-    Unscheduled,
-    At(Instant),
 }
 
 impl Peers {
@@ -167,6 +150,20 @@ impl Peers {
         registry: Registry,
         tokens: Range<usize>,
     ) -> Result<Peers, PeersError> {
+        let port = bind::port(listen, &[]);
+        let port = port.map_err(|source| PeersError::Listen { address: listen, source })?;
+        Peers::with_ports(me, cluster, vec![(port, false)], peers, registry, tokens)
+    }
+
+    /// Prepares connections as [`Peers::new`] does, with open ports. Each says whether it has TLS.
+    pub(crate) fn with_ports(
+        me: NodeId,
+        cluster: u64,
+        ports: Vec<(TcpListener, bool)>,
+        peers: Vec<(NodeId, Target)>,
+        registry: Registry,
+        tokens: Range<usize>,
+    ) -> Result<Peers, PeersError> {
         let (given, needed) = (tokens.len(), Peers::REQUIRED_TOKENS);
         if given < needed {
             return Err(PeersError::TooFewTokens { given, needed });
@@ -177,24 +174,14 @@ impl Peers {
                 return Err(PeersError::InvalidPeer(*peer));
             }
         }
-        let bind = || {
-            let mut listener = TcpListener::bind(listen)?;
-            registry.register(&mut listener, Token(tokens.start), Interest::READABLE)?;
-            Ok(listener)
-        };
-        let listener = bind().map_err(|source| PeersError::Listen { address: listen, source })?;
-        let port = listener
-            .local_addr()
-            .map_err(|source| PeersError::Listen { address: listen, source })?
-            .port();
         let mut new = Peers {
             me,
             cluster,
             order: 0,
-            listener,
-            accept_retry: AcceptRetry::NotNeeded,
+            listeners: Listeners::new(ports, &registry, Token(tokens.start))?,
             registry,
-            port,
+            routes: peers.into_iter().map(|(peer, target)| (peer, target.into())).collect(),
+            host_check: HostCheck::default(),
             first_token: tokens.start,
             removed: NodeSet::EMPTY,
             removed_by: None,
@@ -205,15 +192,22 @@ impl Peers {
             read_buffer: vec![0; READ_SIZE],
             events: EventQueue::new(),
             credentials: None,
+            min_timeout: Duration::ZERO,
             received: 0,
             rejected: 0,
         };
-        peers.into_iter().for_each(|(peer, target)| new.add(peer, target));
+        new.renew_outbound();
         Ok(new)
     }
 
     /// Uses TLS for all connections. Must be called before the first tick.
     pub fn use_tls(&mut self, credentials: Arc<Credentials>) {
+        self.listeners.use_tls();
+        self.use_credentials(credentials);
+    }
+
+    /// Uses TLS where a port or a URL asks for it. Must be called before the first tick.
+    pub(crate) fn use_credentials(&mut self, credentials: Arc<Credentials>) {
         self.credentials = Some(credentials);
         self.renew_outbound();
     }
@@ -225,25 +219,33 @@ impl Peers {
         self.renew_outbound();
     }
 
+    /// Lets every timeout last at least this long. Must be called before the first tick.
+    pub(crate) fn use_min_timeout(&mut self, timeout: Duration) {
+        self.min_timeout = timeout;
+        self.renew_outbound();
+    }
+
     /// Prepares the connections to peers again, because all of them change.
     fn renew_outbound(&mut self) {
-        let peers: Vec<_> = self.outbound.drain(..).map(|c| (c.peer, c.target)).collect();
-        peers.into_iter().for_each(|(peer, target)| self.add(peer, target));
+        self.outbound.clear();
+        self.set_routes(self.routes.clone());
     }
 
     /// Connects to exactly these peers from now on. A connection to another peer remains until that
     /// peer closes it: it may still have to learn that it was removed.
     pub fn set_peers(&mut self, peers: &[(NodeId, Target)]) {
+        let routes = peers.iter().map(|(peer, target)| (*peer, target.clone().into()));
+        self.set_routes(routes.collect());
+    }
+
+    /// Connects to these peers as [`Peers::set_peers`] does, each at any address of its route.
+    pub(crate) fn set_routes(&mut self, routes: Vec<(NodeId, Route)>) {
+        let known = || routes.iter().filter(|(_, route)| !route.targets.is_empty());
         for connection in &mut self.outbound {
-            connection.is_leaving = !peers.iter().any(|(peer, _)| *peer == connection.peer);
+            connection.is_leaving = !known().any(|(peer, _)| *peer == connection.peer);
         }
-        for (peer, target) in peers {
-            match self.outbound.iter_mut().find(|connection| connection.peer == *peer) {
-                Some(connection) if connection.leads_to(target) => {}
-                Some(connection) => connection.move_to(target.clone()),
-                None => self.add(*peer, target.clone()),
-            }
-        }
+        known().for_each(|(peer, route)| self.connect(*peer, route));
+        self.routes = routes;
     }
 
     /// Disconnects the nodes that were removed. They learn why when they connect again.
@@ -270,11 +272,18 @@ impl Peers {
         self.last_foreigner
     }
 
-    fn add(&mut self, peer: NodeId, target: Target) {
+    /// Connects to a peer along a route that has at least one address.
+    fn connect(&mut self, peer: NodeId, route: &Route) {
+        let attempts = route.attempts(self.credentials.is_some(), self.listeners.has_tls());
+        if let Some(connection) = self.outbound.iter_mut().find(|c| c.peer == peer) {
+            return connection.move_to(attempts);
+        }
         let token = Token(self.first_token + 1 + peer.index());
         let credentials = self.credentials.clone();
-        let hello = self.hello(peer, self.port);
-        self.outbound.push(OutboundConnection::new(peer, target, token, hello, credentials));
+        let hello = self.hello(peer, self.listeners.first_port);
+        let new =
+            OutboundConnection::new(peer, attempts, token, hello, credentials, self.min_timeout);
+        self.outbound.push(new);
     }
 
     fn hello(&self, to: NodeId, port: u16) -> Hello {
@@ -316,8 +325,7 @@ impl Peers {
             let connection = &mut self.outbound[index];
             match connection.process_event(event.is_writable(), event.is_readable()) {
                 Ok(StateChange::Connected) => {
-                    self.events
-                        .push(PeerEvent::Connected(connection.peer, connection.target.address));
+                    self.events.push(PeerEvent::Connected(connection.peer, connection.address));
                 }
                 Ok(_) => {}
                 Err(reason) => self.disconnect(index, reason),
@@ -333,7 +341,7 @@ impl Peers {
     pub fn tick(&mut self, now: Instant) -> Option<Instant> {
         self.events.tick(now);
         self.outbound.retain(|connection| connection.is_connected() || !connection.is_leaving);
-        let mut next = self.tick_listener(now);
+        let mut next = self.listeners.tick(now, &self.registry, &mut self.events);
         let mut schedule = |at: Option<Instant>| next = next.into_iter().chain(at).min();
         let mut disconnected = Vec::new();
         for (index, connection) in self.outbound.iter_mut().enumerate() {
@@ -348,7 +356,8 @@ impl Peers {
             let Some(connection) = connection.as_mut().filter(|c| c.peer.is_none()) else {
                 continue;
             };
-            let deadline = *connection.deadline.get_or_insert(now + HELLO_TIMEOUT);
+            let deadline =
+                *connection.deadline.get_or_insert(now + HELLO_TIMEOUT.max(self.min_timeout));
             if deadline > now { schedule(Some(deadline)) } else { timed_out.push(index) }
         }
         disconnected.into_iter().for_each(|(index, reason)| self.report_disconnect(index, reason));
@@ -391,52 +400,16 @@ impl Peers {
 
     fn accept(&mut self) {
         for _ in 0..MAX_ACCEPTS {
-            match self.listener.accept() {
-                Ok((stream, address)) => self.admit(stream, address),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
-                Err(error)
-                    if matches!(
-                        error.kind(),
-                        io::ErrorKind::Interrupted | io::ErrorKind::ConnectionAborted
-                    ) => {}
-                Err(error) => {
-                    // The poll reports only new connections, not those that are already waiting:
-                    // retry later.
-                    self.events.push(PeerEvent::AcceptFailed(error.to_string()));
-                    self.accept_retry = AcceptRetry::Unscheduled;
-                    return;
-                }
-            }
+            let Some((socket, address, has_tls)) = self.listeners.accept(&mut self.events) else {
+                return;
+            };
+            self.admit(socket, address, has_tls);
         }
-        self.reregister_listener();
-    }
-
-    /// Registers the listener again, so that the poll reports the connections that still wait.
-    fn reregister_listener(&mut self) {
-        let (token, interest) = (Token(self.first_token), Interest::READABLE);
-        if let Err(error) = self.registry.reregister(&mut self.listener, token, interest) {
-            self.events.push(PeerEvent::AcceptFailed(error.to_string()));
-            self.accept_retry = AcceptRetry::Unscheduled;
-        }
-    }
-
-    fn tick_listener(&mut self, now: Instant) -> Option<Instant> {
-        let at = match self.accept_retry {
-            AcceptRetry::NotNeeded => return None,
-            AcceptRetry::Unscheduled => now + ACCEPT_RETRY_DELAY,
-            AcceptRetry::At(at) => at,
-        };
-        if at > now {
-            self.accept_retry = AcceptRetry::At(at);
-            return Some(at);
-        }
-        self.accept_retry = AcceptRetry::NotNeeded;
-        self.reregister_listener();
-        None
+        self.listeners.reregister(&self.registry, &mut self.events);
     }
 
     /// Adds a new connection. If there are too many unidentified ones, closes the oldest of them.
-    fn admit(&mut self, socket: TcpStream, address: SocketAddr) {
+    fn admit(&mut self, socket: TcpStream, address: SocketAddr, has_tls: bool) {
         let unidentified = || {
             let connections = self.inbound.iter().enumerate();
             connections
@@ -454,7 +427,8 @@ impl Peers {
             return;
         };
         let accept = || {
-            let mut stream = PeerStream::accept(socket, self.credentials.as_deref())?;
+            let credentials = self.credentials.as_deref().filter(|_| has_tls);
+            let mut stream = PeerStream::accept(socket, credentials, self.min_timeout)?;
             let token = self.inbound_token(index);
             self.registry.register(&mut stream, token, Interest::READABLE)?;
             Ok(stream)
@@ -514,6 +488,7 @@ impl Peers {
         if hello.to != self.me {
             return Err(CloseReason::WrongRecipient(hello.to));
         }
+        self.check_host(index, hello.from)?;
         self.connect_back(index, hello)?;
         let is_old = |connection: &Option<InboundConnection>| {
             connection.as_ref().is_some_and(|c| c.peer == Some(hello.from))
@@ -528,6 +503,19 @@ impl Peers {
         }
     }
 
+    /// Checks that the certificate of an inbound connection is meant for this peer.
+    fn check_host(&mut self, index: usize, peer: NodeId) -> Result<(), CloseReason> {
+        let is_wanted = self.credentials.as_ref().is_some_and(|it| it.policy().checks_peer_hosts);
+        let Some(inbound) = self.inbound[index].as_ref().filter(|_| is_wanted) else {
+            return Ok(());
+        };
+        let Some(certificate) = inbound.stream.certificate() else { return Ok(()) };
+        let route = self.routes.iter().find(|(node, _)| *node == peer);
+        let hosts = route.map_or(&[][..], |(_, route)| &route.hosts);
+        let checked = self.host_check.check(hosts, inbound.address.ip(), certificate);
+        checked.map_err(|reason| CloseReason::Io(format!("TLS: {reason}")))
+    }
+
     /// Opens a connection to the sender of a hello. If this node does not know it, it has joined
     /// the cluster later.
     fn connect_back(&mut self, index: usize, hello: Hello) -> Result<(), CloseReason> {
@@ -536,11 +524,11 @@ impl Peers {
             return Ok(());
         }
         let is_possible = hello.from != self.me && hello.from.index() < NodeSet::CAPACITY;
-        let address = self.inbound[index].as_ref().map(|connection| connection.address);
-        match address.filter(|_| is_possible && hello.port > 0) {
-            Some(address) => self.add(hello.from, SocketAddr::new(address.ip(), hello.port).into()),
-            None => return Err(CloseReason::WrongSender(hello.from)),
-        }
+        let inbound = self.inbound[index].as_ref().filter(|_| is_possible && hello.port > 0);
+        let inbound = inbound.ok_or(CloseReason::WrongSender(hello.from))?;
+        let target = SocketAddr::new(inbound.address.ip(), hello.port).into();
+        let targets = vec![(target, Some(inbound.stream.has_tls()))];
+        self.connect(hello.from, &Route { targets, hosts: Vec::new() });
         Ok(())
     }
 
@@ -573,7 +561,7 @@ impl Peers {
     fn report_disconnect(&mut self, index: usize, reason: CloseReason) {
         let connection = &mut self.outbound[index];
         if connection.is_new_reason(&reason) {
-            let (peer, address) = (connection.peer, connection.target.address);
+            let (peer, address) = (connection.peer, connection.address);
             self.events.push(PeerEvent::Disconnected(peer, address, reason));
         }
     }

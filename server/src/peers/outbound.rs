@@ -2,14 +2,15 @@
 //! hello.
 
 use std::io::{self, Read, Write};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mio::{Interest, Registry, Token};
 use model::NodeId;
 
-use super::Target;
 use super::format::{CloseReason, HELLO, Hello, MAX_FRAME, NO_MEMBER, encode_frame, frames_before};
+use super::route::Attempt;
 use super::stream::PeerStream;
 use crate::tls::Credentials;
 
@@ -59,13 +60,18 @@ pub(super) enum StateChange {
 #[derive(Debug)]
 pub(super) struct OutboundConnection {
     pub peer: NodeId,
-    pub target: Target,
-    /// Where the peer will be when this connection has ended.
-    next_target: Option<Target>,
+    /// The address of this connection, or of the last attempt.
+    pub address: SocketAddr,
+    /// The ways to connect. There is at least one.
+    attempts: Vec<Attempt>,
+    /// The way that is in use, or that is tried next.
+    attempt: usize,
     token: Token,
     hello: Hello,
     /// The identity of this node, with TLS.
     credentials: Option<Arc<Credentials>>,
+    /// The time that every timeout lasts at least.
+    min_timeout: Duration,
     state: State,
     retry_delay: Duration,
     /// The queued frames. The first `written` bytes were already written to the socket.
@@ -79,25 +85,28 @@ pub(super) struct OutboundConnection {
     pub frames_dropped: u64,
     /// Whether the peer was removed from the cluster. The connection is not opened again.
     pub is_leaving: bool,
-    /// The last reported reason for being disconnected.
-    reported_reason: Option<CloseReason>,
+    /// The last reported reasons for being disconnected, at most one for each way to connect.
+    reported: Vec<(SocketAddr, CloseReason)>,
 }
 
 impl OutboundConnection {
     pub fn new(
         peer: NodeId,
-        target: Target,
+        attempts: Vec<Attempt>,
         token: Token,
         hello: Hello,
         credentials: Option<Arc<Credentials>>,
+        min_timeout: Duration,
     ) -> OutboundConnection {
         OutboundConnection {
             peer,
-            target,
-            next_target: None,
+            address: attempts[0].target.address,
+            attempts,
+            attempt: 0,
             token,
             hello,
             credentials,
+            min_timeout,
             state: State::Disconnected(None),
             retry_delay: Duration::ZERO,
             queue: Vec::new(),
@@ -107,7 +116,7 @@ impl OutboundConnection {
             frames_sent: 0,
             frames_dropped: 0,
             is_leaving: false,
-            reported_reason: None,
+            reported: Vec::new(),
         }
     }
 
@@ -197,18 +206,19 @@ impl OutboundConnection {
                 return (StateChange::Disconnected(reason), Some(now + self.retry_delay));
             }
         }
-        let (deadline, reason) = match &mut self.state {
+        let (since, timeout, reason) = match &mut self.state {
             State::Disconnected(_) => return (StateChange::None, None),
             State::Connecting(_, since) | State::AwaitingHello(_, since, _) => {
-                (*since.get_or_insert(now) + HANDSHAKE_TIMEOUT, CloseReason::HelloTimeout)
+                (*since.get_or_insert(now), HANDSHAKE_TIMEOUT, CloseReason::HelloTimeout)
             }
             State::Connected(_) if self.written == self.queue.len() => {
                 return (StateChange::None, None);
             }
             State::Connected(_) => {
-                (*self.stalled_since.get_or_insert(now) + WRITE_TIMEOUT, CloseReason::Stalled)
+                (*self.stalled_since.get_or_insert(now), WRITE_TIMEOUT, CloseReason::Stalled)
             }
         };
+        let deadline = since + timeout.max(self.min_timeout);
         if deadline > now {
             return (StateChange::None, Some(deadline));
         }
@@ -216,28 +226,29 @@ impl OutboundConnection {
         (StateChange::Disconnected(reason), Some(now + self.retry_delay))
     }
 
-    /// Returns whether `reason` differs from the last reported reason since the connection was up,
+    /// Returns whether `reason` differs from the last reported reasons since the connection was up,
     /// and stores it as the last one.
     pub fn is_new_reason(&mut self, reason: &CloseReason) -> bool {
-        self.reported_reason.replace(reason.clone()).as_ref() != Some(reason)
-    }
-
-    /// Returns whether the connection leads to this target, now or after it has ended.
-    pub fn leads_to(&self, target: &Target) -> bool {
-        self.next_target.as_ref().unwrap_or(&self.target) == target
-    }
-
-    /// Uses another target from now on, but keeps a connection that works: the peer is the same,
-    /// and will probably restart soon.
-    pub fn move_to(&mut self, target: Target) {
-        match self.is_connected() {
-            true => self.next_target = Some(target),
-            false => {
-                self.close();
-                (self.target, self.next_target) = (target, None);
-                self.retry_now();
-            }
+        let failure = (self.address, reason.clone());
+        if self.reported.contains(&failure) {
+            return false;
         }
+        self.reported.insert(0, failure);
+        self.reported.truncate(self.attempts.len());
+        true
+    }
+
+    /// Uses other ways to connect from now on, but keeps a connection that works: the peer is the
+    /// same, and will probably restart soon.
+    pub fn move_to(&mut self, attempts: Vec<Attempt>) {
+        if attempts == self.attempts {
+            return;
+        }
+        if !self.is_connected() {
+            self.close();
+            self.retry_now();
+        }
+        (self.attempts, self.attempt) = (attempts, 0);
     }
 
     /// Connects at the next tick, because the peer is known to be up.
@@ -248,8 +259,12 @@ impl OutboundConnection {
         }
     }
 
-    /// Drops the connection and its queue, and increases the delay before the next attempt.
+    /// Drops the connection and its queue, and increases the delay before the next attempt. That
+    /// takes the next way to connect, unless this one has worked.
     pub fn close(&mut self) {
+        if !self.is_connected() {
+            self.attempt = (self.attempt + 1) % self.attempts.len();
+        }
         self.frames_dropped += frames_before(&self.queue, self.queue.len()).0;
         let (complete, _) = frames_before(&self.queue, self.written);
         self.frames_dropped -= complete;
@@ -263,11 +278,11 @@ impl OutboundConnection {
     }
 
     fn connect(&mut self, registry: &Registry) -> Result<(), CloseReason> {
-        if let Some(target) = self.next_target.take() {
-            self.target = target;
-        }
+        let Attempt { target, has_tls } = &self.attempts[self.attempt];
+        self.address = target.address;
+        let credentials = self.credentials.as_deref().filter(|_| *has_tls);
         let connect = || {
-            let mut stream = PeerStream::connect(&self.target, self.credentials.as_deref())?;
+            let mut stream = PeerStream::connect(target, credentials)?;
             let interest = Interest::READABLE | Interest::WRITABLE;
             registry.register(&mut stream, self.token, interest)?;
             Ok(stream)
@@ -283,7 +298,7 @@ impl OutboundConnection {
             return Ok(());
         };
         let io = |error: io::Error| CloseReason::Io(error.to_string());
-        if !stream.finish_connecting().map_err(io)? {
+        if !stream.finish_connecting(self.min_timeout).map_err(io)? {
             return Ok(());
         }
         // The empty buffer of a new socket has room for 32 bytes, so a partial write is a failure.
@@ -329,7 +344,7 @@ impl OutboundConnection {
                     self.state = State::Connected(stream);
                 }
                 self.retry_delay = Duration::ZERO;
-                self.reported_reason = None;
+                self.reported.clear();
                 change = StateChange::Connected;
                 self.flush()?;
             }

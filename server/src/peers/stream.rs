@@ -5,15 +5,17 @@
 //! them.
 
 use std::io::{self, ErrorKind, Read, Write};
+use std::time::Duration;
 
 use mio::event::Source;
 use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConnection, Connection, ServerConnection};
 
-use super::{Target, socket};
-use crate::tls::Credentials;
+use super::route::Target;
+use super::socket;
+use crate::tls::{Credentials, explain};
 
 /// A connected socket, or one that is being connected.
 #[derive(Debug)]
@@ -32,17 +34,23 @@ struct Tls {
 impl PeerStream {
     /// Begins to connect to a peer.
     pub fn connect(target: &Target, credentials: Option<&Credentials>) -> io::Result<Self> {
-        let name = ServerName::try_from(target.host.clone()).map_err(io::Error::other)?;
-        let connect = |credentials: &Credentials| ClientConnection::new(credentials.client(), name);
-        let tls = credentials.map(connect).transpose().map_err(io::Error::other)?;
+        let connect = |credentials: &Credentials| {
+            let name = ServerName::try_from(target.host.clone()).map_err(io::Error::other)?;
+            ClientConnection::new(credentials.client(), name).map_err(io::Error::other)
+        };
+        let tls = credentials.map(connect).transpose()?;
         Ok(PeerStream::new(TcpStream::connect(target.address)?, tls.map(Connection::from)))
     }
 
     /// Takes over a connection that a peer has opened.
-    pub fn accept(socket: TcpStream, credentials: Option<&Credentials>) -> io::Result<Self> {
+    pub fn accept(
+        socket: TcpStream,
+        credentials: Option<&Credentials>,
+        min_timeout: Duration,
+    ) -> io::Result<Self> {
         let accept = |credentials: &Credentials| ServerConnection::new(credentials.server());
         let tls = credentials.map(accept).transpose().map_err(io::Error::other)?;
-        socket::configure(&socket)?;
+        socket::configure(&socket, min_timeout)?;
         Ok(PeerStream::new(socket, tls.map(Connection::from)))
     }
 
@@ -52,20 +60,25 @@ impl PeerStream {
     }
 
     /// Returns whether the socket is connected, and sets its options when it is.
-    pub fn finish_connecting(&self) -> io::Result<bool> {
+    pub fn finish_connecting(&self, min_timeout: Duration) -> io::Result<bool> {
         if let Some(error) = self.socket.take_error()? {
             return Err(error);
         }
         if self.socket.peer_addr().is_err() {
             return Ok(false);
         }
-        socket::configure(&self.socket)?;
+        socket::configure(&self.socket, min_timeout)?;
         Ok(true)
     }
 
     /// Returns whether the connection is encrypted.
     pub fn has_tls(&self) -> bool {
         self.tls.is_some()
+    }
+
+    /// Returns the certificate of the peer, if it has presented one.
+    pub fn certificate(&self) -> Option<&CertificateDer<'static>> {
+        self.tls.as_ref()?.connection.peer_certificates()?.first()
     }
 
     /// Returns whether some received bytes can be read that the poll does not know of.
@@ -104,7 +117,8 @@ impl Tls {
         let processed = self.connection.process_new_packets();
         // The handshake needs replies, and a failure is explained to the peer.
         let pushed = self.push(socket);
-        let state = processed.map_err(|error| io::Error::other(format!("TLS: {error}")))?;
+        let state = processed.map_err(|error| format!("TLS: {}", explain(&error)));
+        let state = state.map_err(io::Error::other)?;
         self.decrypted = state.plaintext_bytes_to_read();
         pushed.map(|_| true)
     }

@@ -1,18 +1,22 @@
 //! Certificates that a node makes for itself. They encrypt connections, but nobody can check them.
 
-use std::fs::{self, OpenOptions};
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs::File;
+use std::io::{self, Write};
 use std::path::Path;
-use std::sync::Arc;
+use std::time::Duration;
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{DigitallySignedStruct, SignatureScheme};
+use rcgen::{CertificateParams, KeyPair};
+use rustls::pki_types::UnixTime;
 
-use super::TlsFiles;
+use super::certificate::Certificate;
+use super::files::{TlsFiles, read_certificates};
 use crate::error::Error;
+use crate::private;
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// The longest validity. A certificate has no dates after the year 9999.
+const MAX_YEARS: u32 = 5000;
 
 impl TlsFiles {
     /// Returns a certificate in this folder for a node with these names. If there is none yet, this
@@ -21,23 +25,33 @@ impl TlsFiles {
     /// # Errors
     /// Fails if the folder cannot be written.
     pub fn self_signed(folder: &Path, names: Vec<String>) -> Result<TlsFiles, Error> {
+        TlsFiles::self_signed_for(folder, names, None)
+    }
+
+    /// Returns a certificate as [`TlsFiles::self_signed`] does. A new one is valid for this number
+    /// of years, or without an end. One that has expired is replaced.
+    ///
+    /// # Errors
+    /// Fails if the folder cannot be written.
+    pub fn self_signed_for(
+        folder: &Path,
+        names: Vec<String>,
+        years: Option<u32>,
+    ) -> Result<TlsFiles, Error> {
         let (certificate, key) = (folder.join("cert.pem"), folder.join("key.pem"));
-        if !(certificate.exists() && key.exists()) {
-            let new = rcgen::generate_simple_self_signed(names);
-            let new = new.map_err(|error| Error::Config(error.to_string()))?;
+        if !(key.exists() && is_valid(&certificate)) {
+            let new = generate(names, years).map_err(|error| Error::Config(error.to_string()))?;
             let write = || {
-                fs::create_dir_all(folder)?;
-                let mut options = OpenOptions::new();
-                let mut file =
-                    options.write(true).create(true).truncate(true).mode(0o600).open(&key)?;
-                file.write_all(new.signing_key.serialize_pem().as_bytes())?;
-                fs::write(&certificate, new.cert.pem())
+                private::create_dir_all(folder)?;
+                // A crash must not leave the old certificate beside the new key.
+                write_durably(&certificate, "")?;
+                write_durably(&key, &new.1)?;
+                write_durably(&certificate, &new.0)?;
+                File::open(folder)?.sync_all()
             };
             write().map_err(|error| {
-                Error::Config(format!(
-                    "cannot write a certificate to {}: {error}",
-                    folder.display()
-                ))
+                let folder = folder.display();
+                Error::Config(format!("cannot write a certificate to {folder}: {error}"))
             })?;
         }
         let (trusted, requires_certificates, is_self_signed) = (None, false, true);
@@ -45,43 +59,26 @@ impl TlsFiles {
     }
 }
 
-/// Accepts the certificate of any server.
-#[derive(Debug)]
-pub struct AnyCertificate(pub Arc<CryptoProvider>);
+fn is_valid(file: &Path) -> bool {
+    read_certificates(file).is_ok_and(|chain| {
+        Certificate::parse(&chain[0]).and_then(|own| own.check_time(UnixTime::now())).is_ok()
+    })
+}
 
-impl ServerCertVerifier for AnyCertificate {
-    fn verify_server_cert(
-        &self,
-        _end_entity: &CertificateDer<'_>,
-        _intermediates: &[CertificateDer<'_>],
-        _server_name: &ServerName<'_>,
-        _ocsp_response: &[u8],
-        _now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        Ok(ServerCertVerified::assertion())
+/// Returns a certificate and its key, in PEM.
+fn generate(names: Vec<String>, years: Option<u32>) -> Result<(String, String), rcgen::Error> {
+    let mut parameters = CertificateParams::new(names)?;
+    if let Some(years) = years {
+        let now = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(UnixTime::now().as_secs());
+        parameters.not_before = now;
+        parameters.not_after = now + DAY * 365 * years.min(MAX_YEARS);
     }
+    let key = KeyPair::generate()?;
+    Ok((parameters.self_signed(&key)?.pem(), key.serialize_pem()))
+}
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        let algorithms = &self.0.signature_verification_algorithms;
-        verify_tls12_signature(message, certificate, signature, algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        let algorithms = &self.0.signature_verification_algorithms;
-        verify_tls13_signature(message, certificate, signature, algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.signature_verification_algorithms.supported_schemes()
-    }
+fn write_durably(file: &Path, text: &str) -> io::Result<()> {
+    let mut file = private::create(file)?;
+    file.write_all(text.as_bytes())?;
+    file.sync_all()
 }

@@ -1,0 +1,112 @@
+//! Asks a node for the state that its page shows.
+
+use std::io;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use server::{Tls, Url};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::timeout;
+
+/// The time that a node has to answer. It waits for a second for the other members.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The maximum size of a response in bytes. The state has a few hundred KiB with its history.
+const MAX_RESPONSE: u64 = 16 << 20;
+
+/// The path of the login, and that of versions whose page has none of its own.
+const LOGIN: [&str; 2] = ["/console/v3/auth/authenticate", "/v3/auth/authenticate"];
+
+/// A client of the members' pages.
+pub struct Console {
+    pub tls: Tls,
+    pub user: Option<(String, String)>,
+    pub token: Option<String>,
+}
+
+impl Console {
+    /// Returns the state of the first member that answers.
+    pub async fn ask_any(&mut self, urls: &[Url]) -> Result<Value, String> {
+        let mut reasons = Vec::new();
+        for url in urls {
+            match self.ask(url).await {
+                Ok(state) => return Ok(state),
+                Err(reason) => reasons.push(format!("cannot ask {url}: {reason}")),
+            }
+        }
+        Err(reasons.join("; "))
+    }
+
+    async fn ask(&mut self, url: &Url) -> Result<Value, String> {
+        // A token may have expired since the last request.
+        if self.token.is_some()
+            && let (200, state) = self.request(url, "/console", None).await?
+        {
+            return Ok(state);
+        }
+        self.log_in(url).await?;
+        match self.request(url, "/console", None).await? {
+            (200, state) if state["members"].is_array() => Ok(state),
+            (_, error) if message(&error).ends_with("user name is empty") => {
+                Err("it checks users: add --user NAME:PASSWORD".into())
+            }
+            (_, error) => Err(message(&error).into()),
+        }
+    }
+
+    /// Gets a new token, if there is a user and the cluster checks users.
+    async fn log_in(&mut self, url: &Url) -> Result<(), String> {
+        self.token = None;
+        let Some((name, password)) = &self.user else { return Ok(()) };
+        let request = json!({ "name": name, "password": password });
+        let mut response = self.request(url, LOGIN[0], Some(&request)).await?;
+        if response.0 == 404 {
+            response = self.request(url, LOGIN[1], Some(&request)).await?;
+        }
+        self.token = response.1["token"].as_str().map(str::to_string);
+        match message(&response.1) {
+            reason if self.token.is_some() || reason.ends_with("is not enabled") => Ok(()),
+            reason => Err(reason.into()),
+        }
+    }
+
+    /// Returns the status and the JSON of a response. A request with a body is a POST.
+    async fn request(
+        &self,
+        url: &Url,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<(u16, Value), String> {
+        let host = url.address().map_or("localhost".into(), ToString::to_string);
+        let token = self.token.iter().map(|token| format!("authorization: {token}\r\n"));
+        let (method, body) = body.map_or(("GET", String::new()), |body| ("POST", body.to_string()));
+        let request = format!(
+            "{method} {path} HTTP/1.1\r\nhost: {host}\r\n{}content-type: application/json\r\n\
+             content-length: {}\r\nconnection: close\r\n\r\n{body}",
+            token.collect::<String>(),
+            body.len()
+        );
+        let mut response = Vec::new();
+        let exchange = async {
+            let mut stream = self.tls.connect(url, "http/1.1").await?;
+            stream.write_all(request.as_bytes()).await?;
+            stream.flush().await?;
+            stream.take(MAX_RESPONSE).read_to_end(&mut response).await
+        };
+        let ended = timeout(TIMEOUT, exchange).await.map_err(|_| "it does not respond")?;
+        parse(&response).ok_or_else(|| match ended {
+            Err(error) if error.kind() != io::ErrorKind::ConnectionReset => Tls::explain(&error),
+            _ if url.is_secure() => "it has closed the connection: see its log".into(),
+            _ => "this is no node of Synod, or it needs an https:// URL".into(),
+        })
+    }
+}
+
+fn parse(response: &[u8]) -> Option<(u16, Value)> {
+    let (head, body) = str::from_utf8(response).ok()?.split_once("\r\n\r\n")?;
+    Some((head.split(' ').nth(1)?.parse().ok()?, serde_json::from_str(body).unwrap_or_default()))
+}
+
+fn message(error: &Value) -> &str {
+    error["message"].as_str().unwrap_or("this is no node of Synod")
+}
