@@ -79,6 +79,7 @@ const DEPENDENCIES: &[(&str, &[&str])] = &[
             "hmac",
             "rcgen",
             "rustls",
+            "rustls-webpki",
             "tokio-rustls",
             "tokio-util",
             "aws-lc-rs",

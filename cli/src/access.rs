@@ -34,7 +34,8 @@ impl ClientTls {
     /// # Errors
     /// Fails if a file cannot be read, or if the key does not belong to the certificate.
     pub fn load(&self) -> Result<Tls, Failure> {
-        let is_given = self.cacert.is_some() || self.cert.is_some() || self.insecure_skip_tls_verify;
+        let is_given =
+            self.cacert.is_some() || self.cert.is_some() || self.insecure_skip_tls_verify;
         Ok(Tls { clients: is_given.then(|| self.credentials()).transpose()?, peers: None })
     }
 
@@ -44,7 +45,8 @@ impl ClientTls {
     /// Fails as [`ClientTls::load`] does.
     pub fn credentials(&self) -> Result<Arc<Credentials>, Failure> {
         let own = self.cert.clone().zip(self.key.clone());
-        let loaded = Credentials::for_client(self.cacert.clone(), own, self.insecure_skip_tls_verify);
+        let loaded =
+            Credentials::for_client(self.cacert.clone(), own, self.insecure_skip_tls_verify);
         loaded.map(Arc::new).map_err(|error| Failure::new(error.to_string()))
     }
 }

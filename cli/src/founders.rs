@@ -43,6 +43,11 @@ impl Founders {
         Address::from_url(listed.find(|(name, _)| *name == self.name)?.1)
     }
 
+    /// Returns the names and URLs in `--initial-cluster`.
+    pub fn urls(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.initial_cluster.iter().filter_map(|entry| entry.split_once('='))
+    }
+
     /// Returns the configuration of a node that founds the cluster.
     pub fn configure(&self, own: Addresses, config: Config) -> Result<Config, Failure> {
         let mut founders = Vec::new();

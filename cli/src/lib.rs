@@ -5,6 +5,8 @@
 #![cfg_attr(not(feature = "program"), allow(dead_code, unused_imports))]
 
 #[cfg(feature = "program")]
+mod access;
+#[cfg(feature = "program")]
 mod auth_flags;
 #[cfg(feature = "program")]
 mod bench;
@@ -67,6 +69,8 @@ mod tls;
 #[cfg(feature = "program")]
 mod top;
 mod trace;
+#[cfg(feature = "program")]
+mod transport;
 #[cfg(feature = "program")]
 mod tuning;
 #[cfg(feature = "program")]

@@ -8,10 +8,6 @@ use clap::Args;
 pub struct NoEffect {
     #[arg(long, hide = true, env = "ETCD_INITIAL_CLUSTER_STATE", value_parser = cluster_state)]
     initial_cluster_state: Option<String>,
-    /// The peers always check each other's certificates.
-    #[arg(long, hide = true, env = "ETCD_PEER_CLIENT_CERT_AUTH", value_name = "BOOL",
-        num_args = 0..=1, require_equals = true)]
-    peer_client_cert_auth: Option<Option<bool>>,
 }
 
 fn cluster_state(text: &str) -> Result<String, String> {

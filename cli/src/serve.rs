@@ -9,7 +9,7 @@ use std::thread;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use model::NodeId;
-use server::{Address, Addresses, Config, JoinVia, NodeEvent, Options, OrderProtocol, Tls};
+use server::{Address, Addresses, Config, JoinVia, NodeEvent, Options, OrderProtocol, Tls, Url};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 
@@ -18,11 +18,12 @@ use crate::failure::Failure;
 use crate::limits::LimitFlags;
 use crate::log::{Log, LogFlags};
 use crate::memory;
-use crate::named::{self, Named};
+use crate::named::{self, MemberUrls, Named};
 use crate::preflight;
 use crate::rejoin::{self, has_lost_data};
 use crate::systemd::{Readiness, Systemd};
 use crate::tls::TlsFlags;
+use crate::transport::{Others, Transport};
 use crate::tuning::Tuning;
 
 /// The arguments of `synod serve`. `synod up` starts each of its nodes with them.
@@ -36,27 +37,27 @@ pub struct Serve {
     cluster: Option<u64>,
     /// The addresses of the nodes that found the cluster, in order, each as CLIENTS/PEERS:
     /// 127.0.0.1:2379/127.0.0.1:2380,...
-    #[arg(long, value_delimiter = ',', value_parser = addresses,
+    #[arg(long, value_delimiter = ',', value_parser = named::member,
         requires_all = ["node", "cluster"])]
-    members: Vec<Addresses>,
+    members: Vec<MemberUrls>,
     #[command(flatten)]
     named: Named,
     /// Join a running cluster as a new member. Give the client addresses of some members, and this
     /// node's own with --listen or as URLs. A node that has lost its data joins again this way
-    #[arg(long, value_delimiter = ',', value_parser = named::url,
+    #[arg(long, value_delimiter = ',', value_parser = named::port,
         conflicts_with_all = ["node", "cluster", "members"])]
-    join: Vec<Address>,
+    join: Vec<Url>,
     /// If this node's log is lost or beyond repair, join again as a new member through these
     /// members. Without this, the node stops and says what is wrong
-    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = named::url)]
-    rejoin: Vec<Address>,
+    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = named::port)]
+    rejoin: Vec<Url>,
     /// A user with the role root, for --join and --rejoin in a cluster that checks users
     #[arg(long, value_name = "NAME:PASSWORD", env = "SYNOD_JOIN_USER", hide_env_values = true,
         value_parser = user)]
     join_user: Option<(String, String)>,
     /// This node's own addresses with --join, as CLIENTS/PEERS
-    #[arg(long, value_parser = addresses, requires = "join")]
-    listen: Option<Addresses>,
+    #[arg(long, value_parser = named::member, requires = "join")]
+    listen: Option<MemberUrls>,
     /// The protocol that puts the commands into one order, the same for all nodes. With
     /// multi-paxos, the members are fixed
     #[arg(long, default_value_t, value_parser = order())]
@@ -100,15 +101,16 @@ pub struct Serve {
 impl Serve {
     /// Runs the node until it is asked to stop. It logs the warnings about its settings first.
     pub fn run(self, mut warnings: Vec<String>) -> Result<(), Failure> {
-        let options = self.options(&mut warnings)?;
+        let transport = self.transport()?;
+        let options = self.options(&transport, &mut warnings)?;
         if !server::log::exists(&self.data()).unwrap_or(false) {
             memory::use_small_pages(); // There is no store to load.
         }
         let (sender, events) = mpsc::channel();
         let (with_parent, log_flags) = (self.with_parent, self.log.clone());
         let mut outputs = log_flags.open()?;
-        let via = JoinVia { members: self.rejoin.clone(), user: self.join_user.clone() };
-        let config = rejoin::resume(self.config()?, &via)?;
+        let via = JoinVia { members: named::addresses(&self.rejoin), user: self.join_user.clone() };
+        let config = rejoin::resume(self.config(transport.load()?)?, &via)?;
         let (me, own) = (config.me, config.clone());
         if !log_flags.is_json() && config.names.len() > 1 {
             let names = config.names.iter().map(|(node, name)| format!("{node} is {name}"));
@@ -152,21 +154,19 @@ impl Serve {
 
     /// Checks all flags and the files that they name. Returns what the node would do.
     pub fn check(self, warnings: &mut Vec<String>) -> Result<String, Failure> {
-        let options = self.options(warnings)?;
+        let transport = self.transport()?;
+        let options = self.options(&transport, warnings)?;
         self.log.check()?;
         let folders = [Some(self.data()), options.wal_folder.clone()];
         folders.iter().flatten().try_for_each(|folder| preflight::check_folder(folder))?;
         if !self.join.is_empty() {
-            self.load_tls()?;
-            let contacts: Vec<String> = self.join.iter().map(Address::to_string).collect();
+            let contacts: Vec<String> = self.join.iter().map(Url::to_string).collect();
             return Ok(format!("The node joins a cluster through {}.", contacts.join(", ")));
         }
-        let config = self.config()?;
+        let config = self.config(transport.given)?;
         let own = config.own_addresses().map_err(|error| Failure::new(error.to_string()))?;
         config.check(&options).map_err(|error| Failure::new(error.to_string()))?;
-        let ports = [config.client_ports(own), config.listen.metrics.clone()].concat();
-        let ports = ports.into_iter().chain([config.peer_port(own)]);
-        warnings.extend(ports.filter_map(preflight::port_warning));
+        warnings.extend(options.urls.ports().filter_map(preflight::port_warning));
         let (number, data) = (config.members.len(), config.data.display());
         let name = config.as_member(config.me, own).name;
         Ok(format!(
@@ -177,15 +177,22 @@ impl Serve {
     }
 
     /// Returns the options, and adds the warnings about the values of flags.
-    fn options(&self, warnings: &mut Vec<String>) -> Result<Options, Failure> {
+    fn options(
+        &self,
+        transport: &Transport,
+        warnings: &mut Vec<String>,
+    ) -> Result<Options, Failure> {
         if self.order == OrderProtocol::MultiPaxos && !self.join.is_empty() {
             return Err(Failure::new(
                 "--join needs the order raft: with multi-paxos, the members are fixed",
             ));
         }
         warnings.extend([self.tuning.warnings(), self.limits.warnings()].concat());
-        warnings.extend(self.auth.warnings());
-        Ok(self.auth.apply(self.tuning.options()?))
+        warnings.extend([self.auth.warnings(), transport.warnings.clone()].concat());
+        let mut options = self.auth.apply(self.tuning.options()?);
+        options.urls = transport.urls.clone();
+        warnings.extend(options.wal_folder.as_deref().and_then(server::private::warning));
+        Ok(options)
     }
 
     /// Returns the folder of the log.
@@ -196,26 +203,29 @@ impl Serve {
     /// Returns the addresses under which others reach this node.
     fn own(&self) -> Addresses {
         let member = self.node.and_then(|node| self.members.get(usize::from(node)));
-        self.listen.as_ref().or(member).cloned().unwrap_or_else(|| self.named.own())
+        self.listen.as_ref().or(member).map_or_else(|| self.named.own(), |it| it.addresses.clone())
     }
 
-    fn load_tls(&self) -> Result<Tls, Failure> {
-        let tls = self.tls.clone().load(&self.data(), &self.own());
-        tls.map_err(|error| Failure::new(error.to_string()))
+    /// Checks the URLs and the certificates.
+    fn transport(&self) -> Result<Transport, Failure> {
+        let contacts = [&self.join[..], &self.rejoin].concat();
+        let others = Others::new(&self.named, self.members.iter().chain(&self.listen), contacts);
+        Transport::check(&self.tls, &self.named, &self.own(), &others, &self.data())
     }
 
     /// Returns the configuration, after joining the cluster if that was asked for.
-    fn config(self) -> Result<Config, Failure> {
-        let (tls, data, own) = (self.load_tls()?, self.data(), self.own());
+    fn config(self, tls: Tls) -> Result<Config, Failure> {
+        let (data, own) = (self.data(), self.own());
         let config = if !self.join.is_empty() {
             let listen = self.named.listen();
-            let via = JoinVia { members: self.join, user: self.join_user };
+            let via = JoinVia { members: named::addresses(&self.join), user: self.join_user };
             let joined = server::join(&data, own, listen, &via, tls);
             let joined = joined.map_err(|error| Failure::new(error.to_string()))?;
             let name = self.named.founders.given_name();
             Config { names: name.map(|name| (joined.me, name)).into_iter().collect(), ..joined }
         } else if let (Some(me), Some(cluster)) = (self.node, self.cluster) {
-            Config { tls, ..Config::founder(NodeId(me), cluster, self.members, data) }
+            let members = self.members.into_iter().map(|member| member.addresses).collect();
+            Config { tls, ..Config::founder(NodeId(me), cluster, members, data) }
         } else {
             let usual = Config::founder(NodeId(0), 0, Vec::new(), data);
             let listen = self.named.listen();
@@ -282,21 +292,15 @@ pub fn cluster(text: &str) -> Result<u64, String> {
     u64::from_str_radix(text, 16).map_err(|_| "expected up to 16 hexadecimal digits".to_string())
 }
 
-/// Parses the two addresses of a member.
-fn addresses(text: &str) -> Result<Addresses, String> {
-    let both = text.split_once('/').ok_or("expected two addresses: CLIENTS/PEERS")?;
-    Ok(Addresses { clients: both.0.parse()?, peers: both.1.parse()? })
-}
-
 /// Parses the other address of a member.
 fn route(text: &str) -> Result<(String, SocketAddr), String> {
     let invalid = || format!("{text} is not a node with an address, like 1=127.0.0.1:2380");
     let (node, address) = text.split_once('=').ok_or_else(invalid)?;
     let node = match node.parse::<u16>() {
         Ok(number) => number.to_string(),
-        Err(_) => node.parse::<Address>().map_err(|_| invalid())?.to_string(),
+        Err(_) => Address::from_url(node).ok_or_else(invalid)?.to_string(),
     };
-    Ok((node, address.parse().map_err(|_| invalid())?))
+    Ok((node, Address::from_url(address).and_then(|it| it.known()).ok_or_else(invalid)?))
 }
 
 /// Parses the name and the password of a user.

@@ -103,7 +103,8 @@ impl Transport {
             let made = files.and_then(|files| Credentials::load_with(files, side.policy.clone()));
             made.map(|credentials| Some(Arc::new(credentials))).map_err(fail)
         };
-        let Urls { advertise_clients, listen_clients, advertise_peers, listen_peers, .. } = &self.urls;
+        let Urls { advertise_clients, listen_clients, advertise_peers, listen_peers, .. } =
+            &self.urls;
         let clients = make(&self.clients, "clients", [advertise_clients, listen_clients])?;
         let peers = make(&self.peers, "peers", [advertise_peers, listen_peers])?;
         let given = self.given.clone();
@@ -115,7 +116,9 @@ impl Transport {
         let Urls { advertise_clients, advertise_peers, .. } = &self.urls;
         if !advertise_peers.iter().any(|url| url.address() == Some(&own.peers)) {
             let (listed, own) = (list(advertise_peers), &own.peers);
-            return Err(format!("this node's address for peers is {own}, so it cannot be {listed}"));
+            return Err(format!(
+                "this node's address for peers is {own}, so it cannot be {listed}"
+            ));
         }
         // A node with data knows its peers from there.
         let is_new = !server::log::exists(&self.data).unwrap_or(false);

@@ -26,7 +26,8 @@ pub async fn connect(address: &Address) -> io::Result<TcpStream> {
 }
 
 async fn connect_to_any(addresses: Vec<SocketAddr>) -> io::Result<TcpStream> {
-    let (mut waiting, mut attempts, mut first_error) = (addresses.into_iter(), JoinSet::new(), None);
+    let (mut waiting, mut attempts, mut first_error) =
+        (addresses.into_iter(), JoinSet::new(), None);
     loop {
         if let Some(address) = waiting.next() {
             attempts.spawn(TcpStream::connect(address));

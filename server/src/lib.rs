@@ -5,8 +5,10 @@
 
 mod address;
 mod backup;
+mod bind;
 pub mod clients;
 mod config;
+mod connect;
 mod contacts;
 mod error;
 mod event;
@@ -35,6 +37,7 @@ mod timing;
 mod tls;
 mod traffic;
 mod url;
+mod urls;
 mod watches;
 
 pub use address::Address;
@@ -46,6 +49,7 @@ pub use config::{
 };
 pub use error::Error;
 pub use event::NodeEvent;
+pub use event_loop::saved_urls;
 pub use gate::{DiskState, Gate};
 pub use join::{JoinVia, has_joined, join, join_again};
 pub use options::Options;
@@ -55,5 +59,6 @@ pub use serve::{serve, serve_with};
 pub use sole_founder::cluster_of_sole_founder;
 pub use status::Status;
 pub use timing::Timing;
-pub use tls::{Credentials, Tls, TlsFiles};
+pub use tls::{AllowedNames, Ciphers, Credentials, Tls, TlsFiles, TlsPolicy, TlsVersion};
 pub use url::{Location, Url};
+pub use urls::Urls;

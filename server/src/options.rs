@@ -4,12 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::timing::Timing;
+use crate::urls::Urls;
 
 /// The settings of a node beside its [`Config`](crate::Config). Later versions add fields, so a
 /// program begins with [`Options::default`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Options {
+    /// The URLs of this node with their schemes, if the addresses in the `Config` are not enough.
+    pub urls: Urls,
     /// The folder of the log's segments, if it is not the data folder.
     pub wal_folder: Option<PathBuf>,
     /// Whether this node becomes the only member of its cluster, and keeps its data.
@@ -39,6 +42,7 @@ pub struct Options {
 impl Default for Options {
     fn default() -> Options {
         Options {
+            urls: Urls::default(),
             wal_folder: None,
             forces_new_cluster: false,
             max_learners: None,

@@ -133,20 +133,18 @@ fn run<O>(
 where
     O: Order<Command = Ordered, Message: Send, Timer: Send, Record: Send, Base: Send> + Send,
 {
-    let own = config.own_addresses()?.clone();
-    let ports = Ports::open(&config)?;
+    let mut ports = Ports::open(&config, &options.urls)?;
     let poll = Poll::new().map_err(Error::System)?;
     let waker = Waker::new(poll.registry(), QUEUE_TOKEN).map_err(Error::System)?;
     let queue = Arc::new(RequestQueue::new(waker));
     let wake = queue.clone();
     let resolver = Resolver::start(move || wake.wake()).map_err(Error::System)?;
-    let members = Members::new(&config, resolver)?;
-    let peers = connect(&config, &members, &poll)?;
+    let members = Members::new(&config, resolver)?.with_urls(&config, &options.urls);
+    let peers = connect(&config, &options, &mut ports, &members, &poll)?;
     let (replica, log) = recover::<Etcd, O>(order, &config, &events).map_err(Error::Log)?;
-    let clients = config.client_ports(&own).first().copied();
-    let clients = clients.unwrap_or_else(|| own.clients.listen());
     // The receiver may be gone; ignore the error.
-    let _ = events.send(NodeEvent::Listening { clients, peers: config.peer_port(&own) });
+    let _ = events
+        .send(NodeEvent::Listening { clients: ports.client_address, peers: ports.peer_address });
 
     let status = Arc::new(Status::default());
     let (runtime, start) = (start_runtime()?, start_time(config.order, &options, &log));
@@ -230,18 +228,27 @@ fn observe(
     })
 }
 
-/// Opens the port for peers, and begins to connect to them.
-fn connect(config: &Config, members: &Members, poll: &Poll) -> Result<Peers, Error> {
+/// Takes the ports for peers, and begins to connect to them.
+fn connect(
+    config: &Config,
+    options: &Options,
+    ports: &mut Ports,
+    members: &Members,
+    poll: &Poll,
+) -> Result<Peers, Error> {
     let registry = poll.registry().try_clone().map_err(Error::System)?;
     let first_token = QUEUE_TOKEN.0 + 1;
     let tokens = first_token..first_token + Peers::REQUIRED_TOKENS;
-    let own = config.peer_port(config.own_addresses()?);
+    let own = std::mem::take(&mut ports.peers);
     let others = members.configured();
-    let peers = Peers::new(config.me, config.cluster, own, others, registry, tokens);
+    let peers = Peers::with_ports(config.me, config.cluster, own, others, registry, tokens);
     let mut peers = peers.map_err(Error::Peers)?;
+    peers.set_routes(members.configured_routes());
     peers.use_order(config.order);
+    // A long election timeout stands for a slow link. etcd allows as much time for connecting.
+    peers.use_min_timeout(Duration::from_secs(1) + options.election_timeout().start);
     if let Some(credentials) = &config.tls.peers {
-        peers.use_tls(credentials.clone());
+        peers.use_credentials(credentials.clone());
     }
     Ok(peers)
 }

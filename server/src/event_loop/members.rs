@@ -14,12 +14,13 @@ use store::{Directory, Machine, Member, MemberChange, Operation, Replica, Reques
 
 use super::EventLoop;
 use super::address_book::AddressBook;
-use crate::address::{Address, Resolver};
+use crate::address::Resolver;
 use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;
-use crate::peers::Target;
+use crate::peers::{Route, Target};
 use crate::sole_founder::has_same_founder;
+use crate::urls::Urls;
 
 /// The interval at which requests are repeated that may have been lost with a leader.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -90,24 +91,33 @@ impl Members {
         })
     }
 
+    /// Makes this node publish the advertised URLs.
+    pub(crate) fn with_urls(mut self, config: &Config, urls: &Urls) -> Members {
+        urls.advertise(config, &mut self.own);
+        self
+    }
+
     /// Returns where the other members in the configuration are, as far as that is known.
     pub fn configured(&self) -> Vec<(NodeId, Target)> {
-        let targets = self.configured.iter();
-        targets.filter_map(|(node, member)| Some((*node, self.target(*node, member)?))).collect()
+        let first = |(node, route): (_, Route)| Some((node, route.targets.into_iter().next()?.0));
+        self.configured_routes().into_iter().filter_map(first).collect()
+    }
+
+    /// Returns all addresses of the other members in the configuration.
+    pub(crate) fn configured_routes(&self) -> Vec<(NodeId, Route)> {
+        self.configured.iter().map(|(node, member)| (*node, self.route(*node, member))).collect()
     }
 
     /// Returns where another member is, as far as that is known.
-    fn target(&self, node: NodeId, member: &Member) -> Option<Target> {
+    fn route(&self, node: NodeId, member: &Member) -> Route {
         let is_unchanged = |known: &Member| known.peers == member.peers;
         let at_start = self.at_start.as_ref().and_then(|directory| directory.get(node));
         let configured = self.founders.get(node.index()).filter(|_| self.has_current_addresses);
         let configured = configured.filter(|_| at_start.is_none_or(is_unchanged));
-        let urls = &configured.unwrap_or(member).peers;
-        urls.iter().filter_map(|url| Address::from_url(url)).find_map(|address| {
+        Route::new(&configured.unwrap_or(member).peers, |address| {
             let names = [node.0.to_string(), address.to_string()];
-            let route = names.iter().find_map(|name| self.routes.get(name)).copied();
-            let found = route.or_else(|| self.resolver.resolve(&address))?;
-            Some(Target { address: found, host: address.host })
+            let proxy = names.iter().find_map(|name| self.routes.get(name));
+            proxy.map_or_else(|| self.resolver.resolve_all(address), |proxy| vec![*proxy])
         })
     }
 
@@ -158,16 +168,14 @@ where
         }
         self.members.resolved = resolved;
         if directory.is_empty() {
-            let peers = self.members.configured();
-            return self.environment.peers.set_peers(&peers);
+            let peers = self.members.configured_routes();
+            return self.environment.peers.set_routes(peers);
         }
         self.members.followed = directory.changes();
         self.members.at_start.get_or_insert_with(|| directory.clone());
         let others = directory.members().filter(|(node, _)| *node != self.me);
-        let peers: Vec<(NodeId, Target)> = others
-            .filter_map(|(node, member)| Some((node, self.members.target(node, member)?)))
-            .collect();
-        self.environment.peers.set_peers(&peers);
+        let peers = others.map(|(node, member)| (node, self.members.route(node, member)));
+        self.environment.peers.set_routes(peers.collect());
         if !has_changed {
             return;
         }
