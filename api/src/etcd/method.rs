@@ -5,9 +5,8 @@ use prost::Message;
 use store::etcd::{Command, Query, Reply};
 use tonic::Status;
 
-use super::etcdserverpb::{
-    CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest,
-};
+use super::etcdserverpb::{CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest};
+use super::nested::{decode, decode_txn};
 use super::{Error, Header, Limits, Request, compaction, delete_range, put, range, txn};
 
 /// The size of the header before each message of gRPC: a byte that says whether the message is
@@ -61,7 +60,7 @@ impl Method {
             Method::DeleteRange => {
                 Operation::Update(delete_range(decode::<DeleteRangeRequest>(message)?, limits)?)
             }
-            Method::Txn => match txn(decode::<TxnRequest>(message)?, limits)? {
+            Method::Txn => match txn(decode_txn(message)?, limits)? {
                 Request::Command(command) => Operation::Update(command),
                 Request::Query(query) => self::query(query),
             },
@@ -90,10 +89,6 @@ pub fn query(query: Query) -> Operation {
         true => Operation::LocalRead(query),
         false => Operation::Read(query),
     }
-}
-
-fn decode<M: Message + Default>(message: Bytes) -> Result<M, Status> {
-    M::decode(message).map_err(|error| Status::internal(error.to_string()))
 }
 
 fn encode(message: &impl Message) -> Bytes {

@@ -11,6 +11,7 @@
 mod error;
 pub mod gateway;
 mod method;
+mod nested;
 mod request;
 mod response;
 pub mod watch;

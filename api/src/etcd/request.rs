@@ -1,7 +1,7 @@
 //! Converts requests to commands and queries.
 //!
-//! The nesting of transactions needs no limit here: the decoder accepts at most a hundred nested
-//! messages, and every level counts against the limit on operations.
+//! The nesting of transactions needs no limit here: the decoder accepts at most 128 levels,
+//! and every level counts against the limit on operations.
 //!
 //! Errors are checked in the same order as in etcd, so that a request with several errors gets the
 //! same response.

@@ -2,4 +2,5 @@
 
 mod etcd_bytes;
 mod etcd_errors;
+mod etcd_json;
 mod etcd_round_trip;
