@@ -136,7 +136,7 @@ where
     let mut ports = Ports::open(&config, &options.urls)?;
     let poll = Poll::new().map_err(Error::System)?;
     let waker = Waker::new(poll.registry(), QUEUE_TOKEN).map_err(Error::System)?;
-    let queue = Arc::new(RequestQueue::new(waker));
+    let queue = Arc::new(RequestQueue::new(waker).with_timeout(options.request_timeout()));
     let wake = queue.clone();
     let resolver = Resolver::start(move || wake.wake()).map_err(Error::System)?;
     let members = Members::new(&config, resolver)?.with_urls(&config, &options.urls);

@@ -15,9 +15,7 @@ use api::etcd::etcdserverpb::{
 };
 use store::MemberChange;
 use store::etcd::{Command, Etcd};
-use tokio::sync::mpsc;
 use tonic::codegen::tokio_stream::Stream;
-use tonic::codegen::tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
 use super::checksum::checksum;
@@ -35,6 +33,9 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The interval at which the node checks whether the new leader has taken over.
 const STATUS_INTERVAL: Duration = Duration::from_millis(5);
+
+/// The memory in bytes that a piece of a backup takes with its message.
+const PIECE_BYTES: usize = 1 << 20;
 
 #[tonic::async_trait]
 impl Maintenance for EtcdService {
@@ -150,18 +151,11 @@ impl Maintenance for EtcdService {
         self.check_root(&request)?;
         let state = self.state().await?;
         let header = Some(self.header().at(state.revision()));
-        // The backup is made as fast as the client reads it.
-        let (pieces, stream) = mpsc::channel(1);
-        tokio::task::spawn_blocking(move || {
-            for blob in backup::write(state) {
-                let (blob, version) = (blob.into(), VERSION.to_string());
-                let piece = SnapshotResponse { header, remaining_bytes: 0, blob, version };
-                if pieces.blocking_send(Ok(piece)).is_err() {
-                    return; // The client is gone.
-                }
-            }
+        let pieces = backup::write(state).map(move |blob| {
+            let (blob, version) = (blob.into(), VERSION.to_string());
+            Ok(SnapshotResponse { header, remaining_bytes: 0, blob, version })
         });
-        Ok(Response::new(Box::pin(ReceiverStream::new(stream))))
+        Ok(Response::new(Box::pin(self.paced(PIECE_BYTES, pieces))))
     }
 
     /// Refuses every version: there is no earlier one whose files this version can write.
@@ -223,9 +217,7 @@ impl EtcdService {
         let hash_revision = if revision > 0 { revision } else { state.revision() };
         let compact_revision = state.compacted();
         let work = move || checksum(&state, hash_revision);
-        let hash = tokio::task::spawn_blocking(work).await;
-        let hash = hash.map_err(|error| Status::internal(error.to_string()))?;
-        let hash = hash.map_err(Error::from)?;
+        let hash = self.workers.run_long(work).await?.map_err(Error::from)?;
         Ok(HashKvResponse { header, hash, compact_revision, hash_revision })
     }
 }

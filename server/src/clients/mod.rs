@@ -8,6 +8,7 @@ mod authority;
 mod auto_compaction;
 mod call;
 mod call_metrics;
+mod candidacy;
 mod checksum;
 mod cluster;
 mod concurrency;
@@ -15,22 +16,35 @@ mod connection;
 mod connections;
 mod consistency;
 mod console;
+mod framing;
+mod gateway;
+mod grpc;
+mod grpc_call;
 mod handshake;
 mod health;
 mod http;
+mod http_response;
+mod incoming;
 mod kv;
 mod leases;
 mod maintenance;
 mod metrics;
+mod origins;
 mod other_services;
+mod outgoing;
 mod output;
+mod pacing;
+mod probes;
 mod range_stream;
 mod readiness;
+mod request_memory;
 mod response_memory;
 mod scheduling;
 mod service;
 mod tokens;
 mod watch;
+mod websocket;
+mod workers;
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
@@ -47,6 +61,7 @@ use connections::{ClientConnection, Listener};
 use handshake::Acceptor;
 use scheduling::Scheduling;
 use tokio::time::timeout;
+use tokio_util::either::Either;
 use tracing::warn;
 
 use crate::error::Error;
@@ -109,6 +124,7 @@ async fn serve_connection(
     let Ok(Some((stream, user))) = timeout(PROTOCOL_TIMEOUT, acceptor.accept(stream)).await else {
         return;
     };
+    let has_tls = matches!(stream, Either::Right(_));
     let opening = timeout(PROTOCOL_TIMEOUT, Connection::open(stream)).await;
     let Ok(Ok((stream, is_http2))) = opening else { return };
     match (acceptor.listener.purpose, is_http2) {
@@ -121,7 +137,7 @@ async fn serve_connection(
         (Purpose::Metrics, false) => return http::serve(stream, service, true).await,
         _ => {}
     }
-    let service = Arc::new(service.for_connection(user));
+    let service = Arc::new(service.for_connection(user, has_tls));
     let memory = service.memory.clone();
     let mut served = match is_http2 {
         true => tokio::spawn(connection::serve(stream, service)),

@@ -6,3 +6,4 @@ mod peers;
 mod serve;
 mod users;
 mod versions;
+mod wire;
