@@ -25,10 +25,10 @@ use tonic_prost::ProstDecoder;
 
 use super::EtcdService;
 use super::auth::{Caller, requires_leader};
-use super::call::grpc_head;
 use super::call_metrics::CountedCall;
+use super::grpc::grpc_head;
 use crate::request_queue::lock;
-use crate::watches::Stream;
+use crate::watches::{Delivery, Stream};
 
 /// The path of the service's only method.
 pub const PATH: &str = "/etcdserverpb.Watch/Watch";
@@ -110,8 +110,8 @@ impl Session {
     /// Passes the bytes of responses to `send`. Returns the trailers if an error ends the stream.
     async fn run(self, send: impl Fn(Bytes) + Send + Sync + 'static) -> HeaderMap {
         let Session { service, caller, requires_leader, requests } = self;
-        let stream =
-            service.watches.open_with(move |delivery| delivery.into_chunks().for_each(&send));
+        let deliver = move |delivery: Delivery| delivery.into_chunks().for_each(&send);
+        let stream = service.watches.open_within(service.memory.events.clone(), deliver);
         service.queue.wake(); // The event loop publishes its state.
         let decoder = ProstDecoder::new(BufferSettings::new(BUFFER, BUFFER));
         let requests = Streaming::new_request(decoder, requests, None, None);
@@ -135,6 +135,7 @@ async fn process_requests(
     caller: &Caller,
 ) -> Result<(), Status> {
     while let Some(request) = requests.message().await? {
+        service.memory.events.wait_for_room().await;
         match request.request_union {
             Some(RequestUnion::CreateRequest(request)) if request.start_revision < 0 => {
                 stream.refuse(Error::Refused(store::etcd::Error::Compacted).to_string());

@@ -368,7 +368,7 @@ impl Dispatcher {
         let Some((next, group)) = self.lagging.pop_first() else { return };
         let later = self.lagging.first_key_value().map_or(i64::MAX, |(later, _)| later - 1);
         let until = later.min(self.revision);
-        let Ok((changes, reached)) = state.some_changes(next, until, CHANGES_AT_ONCE) else {
+        let Ok((changes, mut reached)) = state.some_changes(next, until, CHANGES_AT_ONCE) else {
             let compacted = state.compacted();
             return group.into_iter().for_each(|id| self.cancel_compacted(id, compacted));
         };
@@ -377,10 +377,17 @@ impl Dispatcher {
             Some((id, watcher.watch.keys.clone()))
         };
         let group: Vec<(WatcherId, Keys)> = group.into_iter().filter_map(keys_of).collect();
-        let mut batch = Batch::default();
+        let (mut batch, mut bytes, mut last) = (Batch::default(), 0, 0);
         for kv in changes {
+            // The client may not read, so it gets about one response at a time.
+            if bytes >= RESPONSE_BYTES && kv.mod_revision > last {
+                reached = last;
+                break;
+            }
             let watchers = group.iter().filter(|(_, keys)| keys.contains(&kv.key));
-            let watchers = watchers.map(|(id, _)| *id).collect();
+            let watchers: Vec<_> = watchers.map(|(id, _)| *id).collect();
+            bytes += if watchers.is_empty() { 0 } else { kv.key.len() + kv.value.len() };
+            last = kv.mod_revision;
             batch.add(kv, watchers);
         }
         self.deliver(batch, reached);

@@ -20,7 +20,7 @@ use store::etcd::{Etcd, Keys};
 use tokio::sync::{mpsc, oneshot};
 
 use dispatcher::Dispatcher;
-pub use responses::Delivery;
+pub use responses::{Backlog, Delivery};
 use responses::{Deliveries, Outbox};
 
 /// The watches of a node.
@@ -153,9 +153,18 @@ impl Watches {
 
     /// Opens a stream in the same way, but calls `deliver` with each response.
     pub fn open_with(&self, deliver: impl Fn(Delivery) + Send + Sync + 'static) -> Stream {
+        self.open_within(Arc::default(), deliver)
+    }
+
+    /// Opens a stream whose unread responses count with those of other streams.
+    pub fn open_within(
+        &self,
+        backlog: Arc<Backlog>,
+        deliver: impl Fn(Delivery) + Send + Sync + 'static,
+    ) -> Stream {
         let id = self.next_stream.fetch_add(1, Ordering::Relaxed);
         let stream = Stream { id, inbox: self.inbox.clone() };
-        let outbox = Outbox::new(&stream, self.deliveries.clone(), deliver);
+        let outbox = Outbox::new(&stream, self.deliveries.clone(), backlog, deliver);
         if self.inbox.streams.fetch_add(1, Ordering::AcqRel) == 0 {
             self.inbox.published.0.store(0, Ordering::Release);
         }

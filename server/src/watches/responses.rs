@@ -4,8 +4,10 @@
 //! them, and then all streams of a connection have something to write at the same time. If the
 //! thread of the watches woke each stream itself, every response would be a write of its own.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
 use std::{fmt, mem};
 
 use api::etcd::watch::WatchResponse;
@@ -14,11 +16,19 @@ use tokio::sync::Notify;
 
 use super::{Inbox, Request, Stream, StreamId};
 use crate::guarded::guarded;
+use crate::request_queue::lock;
 
 /// The size in bytes at which the responses that a client has not read count as too many. Its
 /// watchers then wait, and later read what they have missed from the state. A gigabit link
 /// transfers that much in 8 ms.
 const MAX_UNREAD_BYTES: usize = 1 << 20;
+
+/// The same for all streams of a connection. Fewer than 128 streams that are not read leave room
+/// for the others.
+const MAX_BACKLOG_BYTES: usize = 128 << 20;
+
+/// The interval at which a client's requests check whether it has read enough.
+const BACKLOG_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The approximate memory in bytes that a connection needs for a response, without its content.
 const OVERHEAD: usize = 384;
@@ -63,7 +73,45 @@ impl Deliveries {
     }
 }
 
-/// The responses that the client has not read yet.
+/// The unread responses of all streams of a connection.
+#[derive(Debug, Default)]
+pub struct Backlog {
+    bytes: AtomicUsize,
+    /// The streams whose watchers wait until half of them are read.
+    waiting: Mutex<BTreeSet<StreamId>>,
+}
+
+impl Backlog {
+    /// Waits while a client makes requests but does not read. Their responses are sent whatever is
+    /// unread. Events stop at a lower limit, so they alone delay no request.
+    pub async fn wait_for_room(&self) {
+        while self.bytes.load(Ordering::SeqCst) >= MAX_BACKLOG_BYTES + MAX_BACKLOG_BYTES / 4 {
+            tokio::time::sleep(BACKLOG_CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Returns whether a stream must wait. In that case [`Self::remove`] returns it later.
+    fn blocks(&self, stream: StreamId) -> bool {
+        let is_full = || self.bytes.load(Ordering::SeqCst) >= MAX_BACKLOG_BYTES;
+        if !is_full() {
+            return false;
+        }
+        // The client may have read before the lock was taken.
+        let mut waiting = lock(&self.waiting);
+        is_full().then(|| waiting.insert(stream)).is_some()
+    }
+
+    /// Counts bytes as read. Returns the streams that can continue.
+    fn remove(&self, bytes: usize) -> BTreeSet<StreamId> {
+        let before = self.bytes.fetch_sub(bytes, Ordering::SeqCst);
+        match before >= MAX_BACKLOG_BYTES / 2 && before - bytes < MAX_BACKLOG_BYTES / 2 {
+            true => mem::take(&mut lock(&self.waiting)),
+            false => BTreeSet::new(),
+        }
+    }
+}
+
+/// The responses of a stream that the client has not read yet.
 #[derive(Debug)]
 struct Unread {
     bytes: AtomicUsize,
@@ -71,6 +119,7 @@ struct Unread {
     is_awaited: AtomicBool,
     stream: StreamId,
     inbox: Weak<Inbox>,
+    backlog: Arc<Backlog>,
 }
 
 /// Sends responses to a client.
@@ -86,11 +135,12 @@ impl Outbox {
     pub fn new(
         stream: &Stream,
         deliveries: Arc<Deliveries>,
+        backlog: Arc<Backlog>,
         deliver: impl Fn(Delivery) + Send + Sync + 'static,
     ) -> Outbox {
         let (bytes, is_awaited) = Default::default();
         let (stream, inbox) = (stream.id, Arc::downgrade(&stream.inbox));
-        let unread = Arc::new(Unread { bytes, is_awaited, stream, inbox });
+        let unread = Arc::new(Unread { bytes, is_awaited, stream, inbox, backlog });
         Outbox { sink: Sink(Arc::new(deliver)), unread, deliveries }
     }
 
@@ -98,6 +148,7 @@ impl Outbox {
     pub fn send(&self, response: WatchResponse) {
         let receipt = Receipt { unread: self.unread.clone(), bytes: response.size() + OVERHEAD };
         self.unread.bytes.fetch_add(receipt.bytes, Ordering::SeqCst);
+        self.unread.backlog.bytes.fetch_add(receipt.bytes, Ordering::SeqCst);
         self.deliveries.lock().push((self.sink.clone(), Delivery { response, receipt }));
     }
 
@@ -105,6 +156,9 @@ impl Outbox {
     /// `Request::Continue` follows when it has.
     pub fn is_full(&self) -> bool {
         let is_full = || self.unread.bytes.load(Ordering::SeqCst) >= MAX_UNREAD_BYTES;
+        if self.unread.backlog.blocks(self.unread.stream) {
+            return true;
+        }
         if !is_full() {
             return false;
         }
@@ -139,13 +193,13 @@ struct Receipt {
 
 impl Drop for Receipt {
     fn drop(&mut self) {
-        let Unread { bytes, is_awaited, stream, inbox } = &*self.unread;
+        let Unread { bytes, is_awaited, stream, inbox, backlog } = &*self.unread;
         let left = bytes.fetch_sub(self.bytes, Ordering::SeqCst) - self.bytes;
-        if left < MAX_UNREAD_BYTES / 2
-            && is_awaited.swap(false, Ordering::SeqCst)
-            && let Some(inbox) = inbox.upgrade()
-        {
-            inbox.send(Request::Continue(*stream));
+        let has_room = left < MAX_UNREAD_BYTES / 2 && is_awaited.swap(false, Ordering::SeqCst);
+        for stream in backlog.remove(self.bytes).into_iter().chain(has_room.then_some(*stream)) {
+            if let Some(inbox) = inbox.upgrade() {
+                inbox.send(Request::Continue(stream));
+            }
         }
     }
 }
