@@ -5,12 +5,12 @@
 //! requests. So every request gets a response, even if the event loop hangs or has failed.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use std::{error, fmt, io};
 
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::{Notify, SetOnce, oneshot};
 
 use crate::long_commands::{LongCommands, Observation};
 
@@ -27,9 +27,12 @@ pub const MAX_PENDING_BYTES: usize = 64 << 20;
 /// The interval at which requests are checked for timeouts.
 const TIMEOUT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The number of intervals after which a request fails without a response: 7 to 7.5 seconds, which
-/// allows for two elections with a retry in between. etcd waits for seven seconds, too.
+/// The usual number of intervals after which a request fails without a response: 7 to 7.5 seconds,
+/// which allows for two elections with a retry in between. etcd waits for seven seconds, too.
 const TIMEOUT_CHECKS: usize = 15;
+
+/// The interval at which requests are checked for their clients' deadlines.
+const DEADLINE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The number of requests in flight from which new ones wait for a batch. With fewer, batches are
 /// too small to make up for the delay.
@@ -81,9 +84,11 @@ pub struct RequestQueue<O, R> {
     pending: Mutex<Pending<R>>,
     /// No client waits for requests with lower numbers.
     first_pending: AtomicU64,
-    is_stopping: AtomicBool,
+    stopping: SetOnce<()>,
     /// The number of requests that got no response in time.
     failed: AtomicU64,
+    /// The number of checks after which a request fails.
+    timeout_checks: usize,
     pub(crate) long_commands: Arc<LongCommands>,
 }
 
@@ -114,6 +119,7 @@ struct Pending<R> {
 struct PendingRequest<R> {
     respond: Respond<R>,
     bytes: usize,
+    deadline: Option<Instant>,
 }
 
 impl<O, R> RequestQueue<O, R> {
@@ -132,10 +138,17 @@ impl<O, R> RequestQueue<O, R> {
             waker,
             pending: Mutex::new(Pending { requests, first: 1, count: 0, bytes: 0, checks }),
             first_pending: AtomicU64::new(1),
-            is_stopping: AtomicBool::new(false),
+            stopping: SetOnce::new(),
             failed: AtomicU64::new(0),
+            timeout_checks: TIMEOUT_CHECKS,
             long_commands: Arc::default(),
         }
+    }
+
+    /// Returns this queue with another time after which requests fail.
+    pub(crate) fn with_timeout(self, timeout: Duration) -> RequestQueue<O, R> {
+        let intervals = timeout.as_millis().div_ceil(TIMEOUT_CHECK_INTERVAL.as_millis());
+        RequestQueue { timeout_checks: intervals as usize + 1, ..self }
     }
 
     /// Submits an operation, and calls `respond` with its response, exactly once. `bytes` is the
@@ -149,6 +162,17 @@ impl<O, R> RequestQueue<O, R> {
         bytes: usize,
         respond: impl FnOnce(Result<R, RequestError>) + Send + 'static,
     ) {
+        self.submit_until(operation, bytes, None, respond);
+    }
+
+    /// Submits an operation as [`submit`](Self::submit) does. It also fails soon after a deadline.
+    pub(crate) fn submit_until(
+        &self,
+        operation: O,
+        bytes: usize,
+        deadline: Option<Instant>,
+        respond: impl FnOnce(Result<R, RequestError>) + Send + 'static,
+    ) {
         if self.is_stopping() {
             return respond(Err(RequestError::Stopping));
         }
@@ -157,7 +181,7 @@ impl<O, R> RequestQueue<O, R> {
             drop(pending);
             return respond(Err(RequestError::Overloaded));
         }
-        let number = pending.push(PendingRequest { respond: Box::new(respond), bytes });
+        let number = pending.push(PendingRequest { respond: Box::new(respond), bytes, deadline });
         let must_wake = {
             // The other lock is still held, so the numbers in the queue ascend.
             let mut queued = lock(&self.queued);
@@ -208,13 +232,18 @@ impl<O, R> RequestQueue<O, R> {
     /// # Errors
     /// Fails if the operating system cannot wake the event loop.
     pub fn stop(&self) -> io::Result<()> {
-        self.is_stopping.store(true, Ordering::Release);
+        _ = self.stopping.set(()); // It fails only if the node is stopping already.
         self.waker.wake()
     }
 
     /// Returns whether the node is stopping.
     pub fn is_stopping(&self) -> bool {
-        self.is_stopping.load(Ordering::Acquire)
+        self.stopping.initialized()
+    }
+
+    /// Waits until the node is stopping.
+    pub(crate) async fn wait_until_stopping(&self) {
+        self.stopping.wait().await;
     }
 
     /// Returns the number of requests without a response.
@@ -280,13 +309,25 @@ impl<O, R> RequestQueue<O, R> {
 
     /// Fails requests that get no response in time, forever.
     pub async fn expire_requests(&self) {
+        tokio::join!(self.enforce_deadlines(), self.enforce_timeout());
+    }
+
+    async fn enforce_deadlines(&self) {
+        loop {
+            tokio::time::sleep(DEADLINE_CHECK_INTERVAL).await;
+            let late = lock(&self.pending).take_late(Instant::now());
+            late.into_iter().for_each(|respond| respond(Err(RequestError::TimedOut)));
+        }
+    }
+
+    async fn enforce_timeout(&self) {
         let mut observed = Observation::default();
         loop {
             tokio::time::sleep(TIMEOUT_CHECK_INTERVAL).await;
             if self.long_commands.delay_check(&mut observed) {
                 continue;
             }
-            let expired = lock(&self.pending).take_expired();
+            let expired = lock(&self.pending).take_expired(self.timeout_checks);
             if let Some((first, expired)) = expired {
                 self.first_pending.store(first, Ordering::Release);
                 let count = expired.iter().flatten().count() as u64;
@@ -350,13 +391,23 @@ impl<R> Pending<R> {
 
     /// Removes and returns the requests that have waited for too long, if there are any, with the
     /// number of the first one that has not. Counts as one check for timeouts.
-    fn take_expired(&mut self) -> Option<(u64, Requests<R>)> {
+    fn take_expired(&mut self, checks: usize) -> Option<(u64, Requests<R>)> {
         self.checks.push_back(self.next());
-        if self.checks.len() <= TIMEOUT_CHECKS {
+        if self.checks.len() <= checks {
             return None;
         }
         let first = self.checks.pop_front().filter(|first| *first > self.first)?;
         Some((first, self.take_before(first)))
+    }
+
+    /// Returns the means to respond to the requests whose deadlines have passed. These requests
+    /// still count, because the event loop still has them.
+    fn take_late(&mut self, now: Instant) -> Vec<Respond<R>> {
+        let late = self.requests.iter_mut().flatten().filter_map(|request| {
+            request.deadline.take_if(|deadline| *deadline <= now)?;
+            Some(std::mem::replace(&mut request.respond, Box::new(|_| {})))
+        });
+        late.collect()
     }
 
     /// Removes and returns all requests below a number, which must not be below `first`.

@@ -1,18 +1,17 @@
-//! A call of a method with one request message and one response message.
+//! A call of the KV service, which needs no task.
 
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
+use std::time::Instant;
 
 use api::etcd::{MESSAGE_HEADER, Method};
 use bytes::{Buf, Bytes};
-use h2::RecvStream;
 use h2::server::SendResponse;
-use tonic::codegen::http::header::CONTENT_TYPE;
-use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue, Response};
+use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
 use tonic::{Code, Status};
 
 use super::EtcdService;
 use super::call_metrics::CountedCall;
+use super::grpc::grpc_head;
 use super::kv::KvRequest;
 
 const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
@@ -34,19 +33,23 @@ impl Call {
     pub fn new(
         method: Method,
         headers: &HeaderMap,
+        deadline: Option<Instant>,
         response: SendResponse<Bytes>,
         counted: CountedCall,
         service: Arc<EtcdService>,
     ) -> Call {
         service.handled.add_client(headers);
-        let request = KvRequest::new(service, method, headers);
+        let request = KvRequest::new(service, method, headers, deadline);
         Call { request, responder: Responder { response, counted } }
     }
 
-    /// Executes the request, and responds as soon as its result is known.
+    /// Executes a message with its header, and responds as soon as its result is known.
     pub fn execute(self, message: Result<Bytes, Status>) {
         match message {
-            Ok(message) => self.request.execute(message, |result| self.responder.respond(result)),
+            Ok(mut message) => {
+                message.advance(MESSAGE_HEADER);
+                self.request.execute(message, |result| self.responder.respond(result));
+            }
             Err(status) => self.responder.respond(Err(status)),
         }
     }
@@ -68,70 +71,5 @@ impl Responder {
         let mut trailers = HeaderMap::with_capacity(1);
         trailers.insert(GRPC_STATUS, HeaderValue::from_static("0"));
         _ = body.send_data(message, false).and_then(|()| body.send_trailers(trailers));
-    }
-}
-
-/// Returns the head of a response whose status follows in the trailers.
-pub fn grpc_head() -> Response<()> {
-    let mut head = Response::new(());
-    head.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    head
-}
-
-/// The message of a request while it arrives.
-pub struct IncomingMessage {
-    body: RecvStream,
-    /// The bytes that have arrived, with the header. Their buffer grows with them, not with the
-    /// length that the header announces.
-    received: Vec<u8>,
-    /// The maximum size of the message in bytes.
-    limit: usize,
-}
-
-impl IncomingMessage {
-    pub fn new(body: RecvStream, limit: usize) -> IncomingMessage {
-        IncomingMessage { body, received: Vec::new(), limit }
-    }
-
-    /// Reads what has arrived, and returns the message once it is complete. The message has a
-    /// buffer of its own, so that keeping it does not keep the buffer of the connection.
-    pub fn poll(&mut self, context: &mut Context<'_>) -> Poll<Result<Bytes, Status>> {
-        while !self.body.is_end_stream() {
-            let Some(chunk) = ready!(self.body.poll_data(context)) else { break };
-            let chunk = chunk.map_err(|error| Status::cancelled(error.to_string()))?;
-            self.received.extend_from_slice(&chunk);
-            // It fails only if the stream has ended, and then nobody needs the capacity.
-            _ = self.body.flow_control().release_capacity(chunk.len());
-            if let Some(length) = self.announced_length().filter(|&l| l > self.limit) {
-                return Poll::Ready(Err(Status::resource_exhausted(format!(
-                    "the message is too large: it has {length} bytes, and the limit is \
-                     {}",
-                    self.limit
-                ))));
-            }
-            if self.received.len() > MESSAGE_HEADER + self.limit {
-                break;
-            }
-        }
-        Poll::Ready(self.take_message())
-    }
-
-    fn announced_length(&self) -> Option<usize> {
-        let length = self.received.get(1..)?.first_chunk()?;
-        Some(u32::from_be_bytes(*length) as usize)
-    }
-
-    /// Returns the message if the request consists of exactly one.
-    fn take_message(&mut self) -> Result<Bytes, Status> {
-        let length = self.received.len().checked_sub(MESSAGE_HEADER);
-        if length.is_none() || length != self.announced_length() {
-            return Err(Status::internal("the request does not consist of one complete message"));
-        }
-        if self.received[0] != 0 {
-            return Err(Status::unimplemented("compressed messages are not supported"));
-        }
-        let mut message = Bytes::from(std::mem::take(&mut self.received));
-        message.advance(MESSAGE_HEADER);
-        Ok(message)
     }
 }

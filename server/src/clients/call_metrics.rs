@@ -94,6 +94,11 @@ fn code_name(code: i32) -> String {
 }
 
 impl CountedCall {
+    /// Returns the time at which the call has started.
+    pub fn begun(&self) -> Instant {
+        self.begun
+    }
+
     /// Ends the call with this result.
     pub fn finish(mut self, code: Code) {
         self.code = code;

@@ -7,16 +7,19 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use api::etcd::Method;
+use api::etcd::gateway::Route;
 use bytes::Bytes;
 use h2::server::SendResponse;
 use h2::{Ping, PingPong, RecvStream};
 use tokio::time::{sleep, timeout};
-use tonic::Status;
 use tonic::codegen::http::Request;
 
-use super::call::{Call, IncomingMessage};
+use super::call::Call;
+use super::grpc::{CallOptions, is_grpc, until};
+use super::incoming::{Incoming, RequestBody};
 use super::output::{Gate, Output};
-use super::{ClientStream, EtcdService, other_services};
+use super::response_memory::SMALL_RESPONSE;
+use super::{ClientStream, EtcdService, grpc_call, http};
 use crate::options::Options;
 use crate::request_queue::MAX_PENDING_REQUESTS;
 
@@ -38,7 +41,11 @@ const MAX_HEADER_BYTES: u32 = 16 << 10;
 pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
     let mut builder = h2::server::Builder::new();
     builder
-        .max_concurrent_streams(MAX_STREAMS)
+        .max_concurrent_streams(service.options.max_streams.unwrap_or(u32::MAX).min(MAX_STREAMS))
+        // A client may give all its calls up at once.
+        .max_pending_accept_reset_streams(MAX_STREAMS as usize)
+        // A stream makes its next response when no more than this is left of the last one.
+        .max_send_buffer_size(SMALL_RESPONSE)
         .initial_window_size(WINDOW)
         .initial_connection_window_size(WINDOW)
         .max_header_list_size(MAX_HEADER_BYTES);
@@ -47,16 +54,20 @@ pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
         return;
     };
     let mut client_is_gone = pin!(ping(connection.ping_pong(), &service.options));
+    let (mut stop, mut is_stopping) = (pin!(service.queue.wait_until_stopping()), false);
     loop {
         let request = tokio::select! {
             biased;
             request = poll_fn(|context| accept(&mut connection, &gate, context)) => request,
             () = &mut client_is_gone => return,
+            () = &mut stop, if !is_stopping => {
+                // GOAWAY tells the client which calls it can safely repeat at another node.
+                connection.graceful_shutdown();
+                is_stopping = true;
+                continue;
+            }
         };
         match request {
-            Some(Ok((request, response))) if service.must_wait(request.uri().path()) => {
-                tokio::spawn(begin_when_ready(request, response, service.clone()));
-            }
             Some(Ok((request, response))) => begin(request, response, &service).await,
             // The connection is closed, with or without an error.
             Some(Err(_)) | None => return,
@@ -98,42 +109,43 @@ async fn ping(pings: Option<PingPong>, options: &Options) {
     }
 }
 
-async fn begin_when_ready(
-    request: Request<RecvStream>,
-    mut response: SendResponse<Bytes>,
-    service: Arc<EtcdService>,
-) {
-    let waited = tokio::select! {
-        waited = service.wait_until_ready(request.headers()) => waited,
-        _ = poll_fn(|context| response.poll_reset(context)) => return,
-    };
-    match waited {
-        Ok(()) => begin(request, response, &service).await,
-        // The client may be gone; ignore the error.
-        Err(error) => _ = response.send_response(Status::from(error).into_http(), true),
-    }
-}
-
-/// Begins to execute a request. Usually its message has arrived together with its headers; a task
-/// waits for other messages.
+/// Begins to execute a request. A usual call of the KV service needs no task, because its message
+/// has arrived together with its headers.
 async fn begin(
     request: Request<RecvStream>,
-    response: SendResponse<Bytes>,
+    mut response: SendResponse<Bytes>,
     service: &Arc<EtcdService>,
 ) {
-    let counted = service.handled.calls.start(request.uri().path());
-    let Some(method) = Method::from_path(request.uri().path()) else {
-        tokio::spawn(other_services::execute(request, response, counted, service.clone()));
+    let path = request.uri().path();
+    let method = Method::from_path(path);
+    if method.is_none() && !is_grpc(&request) && Route::from_grpc_path(path).is_none() {
+        tokio::spawn(http::serve_stream(request, response, service.clone()));
+        return;
+    }
+    let counted = service.handled.calls.start(path);
+    let options = match CallOptions::of(&request, counted.begun()) {
+        Ok(options) => options,
+        Err(refusal) => {
+            counted.finish(refusal.code());
+            // The client may be gone; ignore the error.
+            _ = response.send_response(refusal.into_response(), true);
+            return;
+        }
+    };
+    let Some(method) = method.filter(|_| !options.has_gzip && !service.must_wait(path)) else {
+        tokio::spawn(grpc_call::execute(request, response, options, counted, service.clone()));
         return;
     };
-    let call = Call::new(method, request.headers(), response, counted, service.clone());
-    let mut message =
-        IncomingMessage::new(request.into_body(), service.config.limits.message_bytes());
-    match poll_fn(|context| Poll::Ready(message.poll(context))).await {
+    let deadline = options.deadline;
+    let call = Call::new(method, request.headers(), deadline, response, counted, service.clone());
+    let mut incoming = Incoming::new(RequestBody(request.into_body()));
+    match poll_fn(|context| Poll::Ready(incoming.poll_only(context, service, false))).await {
         Poll::Ready(message) => call.execute(message),
         Poll::Pending => {
+            let service = service.clone();
             tokio::spawn(async move {
-                call.execute(poll_fn(|context| message.poll(context)).await);
+                let message = poll_fn(|context| incoming.poll_only(context, &service, false));
+                call.execute(until(deadline, message).await);
             });
         }
     }

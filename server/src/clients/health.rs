@@ -6,9 +6,8 @@ use std::time::Duration;
 use api::etcd::health::health_check_response::ServingStatus;
 use api::etcd::health::health_server::Health;
 use api::etcd::health::{HealthCheckRequest, HealthCheckResponse};
-use tokio::sync::mpsc;
-use tonic::codegen::tokio_stream::Stream;
-use tonic::codegen::tokio_stream::wrappers::ReceiverStream;
+use futures_util::Stream;
+use futures_util::stream::unfold;
 use tonic::{Request, Response, Status};
 
 use super::EtcdService;
@@ -32,22 +31,20 @@ impl Health for EtcdService {
 
     async fn watch(
         &self,
-        _: Request<HealthCheckRequest>,
+        request: Request<HealthCheckRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        let (responses, stream) = mpsc::channel(1);
-        let service = self.clone();
-        tokio::spawn(async move {
-            let mut last = None;
-            while !responses.is_closed() {
-                let status = service.serving_status().await;
+        let is_known = request.get_ref().service.is_empty();
+        let unknown = HealthCheckResponse { status: ServingStatus::ServiceUnknown as i32 };
+        let changes = unfold((self.clone(), None), move |(service, last)| async move {
+            loop {
+                let status = if is_known { service.serving_status().await } else { unknown };
                 if last != Some(status) {
-                    last = Some(status);
-                    _ = responses.send(Ok(status)).await;
+                    return Some((Ok(status), (service, Some(status))));
                 }
                 tokio::time::sleep(WATCH_INTERVAL).await;
             }
         });
-        Ok(Response::new(Box::pin(ReceiverStream::new(stream))))
+        Ok(Response::new(Box::pin(changes)))
     }
 }
 

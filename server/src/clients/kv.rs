@@ -4,39 +4,33 @@
 //! for its turn, and is executed again. So any number of waiting reads hold almost no memory.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::etcd::{Error, Method};
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
 use store::Operation;
 use store::etcd::{Command, Error as StoreError, Etcd, Reply};
-use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tonic::Status;
 use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
 
 use super::EtcdService;
 use super::auth::{Caller, depends_on_users};
-use super::response_memory::Reservation;
+use super::grpc::{deadline_exceeded, until};
+use super::request_memory::SMALL_REQUEST;
+use super::response_memory::{Reservation, SMALL_RESPONSE};
 use crate::event_loop::ClientOperation;
 use crate::guarded::guarded;
 
 /// The header with which a client can repeat a write safely.
 pub static IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
-/// The size in bytes up to which a response needs no reservation. On all 16,384 streams of a
-/// connection, such responses take 64 MiB.
-const SMALL: usize = 4 << 10;
-
 /// The size in bytes from which another thread encodes a response. It takes about a millisecond.
 const LARGE: usize = 1 << 20;
 
 /// The size of the largest response in bytes, as in etcd.
 const MAX_RESPONSE: usize = i32::MAX as usize;
-
-/// The time that a response may wait for memory. At 1 Gbit/s, 3 GiB of others leave meanwhile.
-const MEMORY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The time that a node tries to catch up before it denies a request: enough for an election.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(500);
@@ -47,13 +41,19 @@ pub struct KvRequest {
     method: Method,
     caller: Result<Caller, Error>,
     idempotency_key: Option<HeaderValue>,
+    deadline: Option<Instant>,
 }
 
 impl KvRequest {
     /// Begins a request with these headers.
-    pub fn new(service: Arc<EtcdService>, method: Method, headers: &HeaderMap) -> KvRequest {
+    pub fn new(
+        service: Arc<EtcdService>,
+        method: Method,
+        headers: &HeaderMap,
+        deadline: Option<Instant>,
+    ) -> KvRequest {
         let idempotency_key = headers.get(&IDEMPOTENCY_KEY).filter(|key| !key.is_empty()).cloned();
-        KvRequest { caller: service.caller(headers), service, method, idempotency_key }
+        KvRequest { caller: service.caller(headers), service, method, idempotency_key, deadline }
     }
 
     /// Executes the request, and calls `respond` with the message of its response.
@@ -88,9 +88,14 @@ impl KvRequest {
         respond: impl FnOnce(Result<Bytes, Status>) + Send + 'static,
     ) {
         let is_update = matches!(operation, Operation::Update(_));
-        self.service.clone().submit(operation, move |reply| {
+        // A read keeps its message while it waits.
+        let bytes = if message.len() > SMALL_REQUEST { message.len() } else { 0 };
+        self.service.clone().submit(operation, bytes, self.deadline, move |reply| {
             let reply = match reply {
                 Ok(reply) => reply,
+                Err(Error::TimedOut) if self.deadline.is_some_and(|at| at <= Instant::now()) => {
+                    return respond(Err(deadline_exceeded()));
+                }
                 Err(error) => return respond(Err(error.into())),
             };
             // A node that lagged may have learned only now that the permission was revoked. The
@@ -102,7 +107,7 @@ impl KvRequest {
                 return respond(Err(status));
             }
             let bytes = reply.weight();
-            if bytes <= SMALL {
+            if bytes <= SMALL_RESPONSE {
                 return respond(self.encode(reply));
             }
             match self.service.memory.try_reserve(bytes) {
@@ -112,7 +117,9 @@ impl KvRequest {
                 reserved => {
                     let reply = (is_update || reserved.is_some()).then_some(reply);
                     tokio::spawn(async move {
-                        respond(self.finish_large(&message, bytes, reply, reserved).await);
+                        let deadline = self.deadline;
+                        let response = self.finish_large(&message, bytes, reply, reserved);
+                        respond(until(deadline, response).await);
                     });
                 }
             }
@@ -149,20 +156,18 @@ impl KvRequest {
     ) -> Result<Bytes, Status> {
         let reserved = match reserved {
             Some(reserved) => reserved,
-            None => {
-                let reserved = timeout(MEMORY_TIMEOUT, self.service.memory.reserve(bytes)).await;
-                reserved.map_err(|_| Error::TimedOut)?
-            }
+            None => self.service.memory.reserve_in_time(bytes).await?,
         };
         let reply = match reply {
             Some(reply) => reply,
             None => self.service.read(self.operation(message)?).await?,
         };
-        let encoded = spawn_blocking(move || match reply.weight() <= MAX_RESPONSE {
+        let workers = self.service.workers.clone();
+        let encoded = workers.run(move || match reply.weight() <= MAX_RESPONSE {
             true => self.encode(reply),
             false => Err(Error::Refused(StoreError::ReplyTooLarge).into()),
         });
-        Ok(guarded(encoded.await.map_err(|_| Error::Stopped)??, reserved))
+        Ok(guarded(encoded.await??, reserved))
     }
 
     fn encode(&self, reply: Reply) -> Result<Bytes, Status> {

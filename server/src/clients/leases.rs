@@ -11,20 +11,22 @@ use api::etcd::etcdserverpb::{
     LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse, LeaseStatus,
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
+use futures_util::{Stream, StreamExt};
 use store::Operation;
 use store::etcd::{Command, LeaseCommand, LeaseReply, Query, Reply};
-use tokio::sync::mpsc;
-use tonic::codegen::tokio_stream::Stream;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tonic::codegen::tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::auth::{Caller, requires_leader};
+use super::auth::Caller;
 use super::service::EtcdService;
-use super::watch::lose_leader;
 
 /// The number of keep-alives of one stream that are pending or whose responses are unread. At a
 /// round trip of 10 ms, it allows 100,000 a second.
 const MAX_KEEP_ALIVES: usize = 1024;
+
+/// The response to a keep-alive, with its room among those of the connection.
+type KeptAlive = (Result<LeaseKeepAliveResponse, Status>, Option<OwnedSemaphorePermit>);
 
 /// The responses of a stream.
 type Responses<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
@@ -64,44 +66,20 @@ impl Lease for EtcdService {
         request: Request<Streaming<LeaseKeepAliveRequest>>,
     ) -> Result<Response<Self::LeaseKeepAliveStream>, Status> {
         let caller = self.caller(request.metadata().as_ref())?;
-        let requires_leader = requires_leader(request.metadata().as_ref());
-        let mut requests = request.into_inner();
+        let requests = request.into_inner();
         let (responses, stream) = mpsc::channel(MAX_KEEP_ALIVES);
         let service = Arc::new(self.clone());
-        if requires_leader {
-            let (service, responses) = (service.clone(), responses.clone());
-            tokio::spawn(async move {
-                if let Some(error) = lose_leader(&service, || !responses.is_closed()).await {
-                    _ = responses.send(Err(error)).await; // It ends the stream.
-                }
-            });
-        }
         tokio::spawn(async move {
-            while let Ok(Some(LeaseKeepAliveRequest { id })) = requests.message().await {
-                let Ok(responses) = responses.clone().reserve_owned().await else { return };
-                let (service, caller) = (service.clone(), caller.clone());
-                let command = Command::Lease(LeaseCommand::KeepAlive { id });
-                let operation = match service.authorize(&caller, Operation::Update(command)) {
-                    Ok(operation) => operation,
-                    Err(error) => {
-                        _ = responses.send(Err(error.into()));
-                        return;
+            tokio::select! {
+                result = service.keep_alive(&caller, requests, &responses) => {
+                    if let Err(status) = result {
+                        _ = responses.send((Err(status), None)).await; // It ends the stream.
                     }
-                };
-                service.clone().submit(operation, move |reply| {
-                    let response = reply.and_then(lease_reply).map(|reply| {
-                        let header = Some(service.header().at(reply.revision));
-                        LeaseKeepAliveResponse { header, id: reply.id, ttl: reply.ttl }
-                    });
-                    let explain = |error| match (error, service.status.leader()) {
-                        (Error::TimedOut, None) => Error::NoLeader.into(),
-                        _ => Status::from(service.explain_refusal(&caller, error)),
-                    };
-                    _ = responses.send(response.map_err(explain));
-                });
+                }
+                () = responses.closed() => {} // The client is gone.
             }
         });
-        Ok(Response::new(Box::pin(ReceiverStream::new(stream))))
+        Ok(Response::new(Box::pin(ReceiverStream::new(stream).map(|(response, _)| response))))
     }
 
     async fn lease_time_to_live(
@@ -136,11 +114,35 @@ impl EtcdService {
         caller: &Caller,
         command: LeaseCommand,
     ) -> Result<LeaseReply, Status> {
-        let command = Command::Lease(command);
-        if command.has_put() && self.is_full() {
-            return Err(Error::NoSpace.into());
+        Ok(lease_reply(self.update_as(caller, Command::Lease(command)).await?)?)
+    }
+
+    /// Submits the keep-alives of a stream until it ends.
+    async fn keep_alive(
+        self: &Arc<Self>,
+        caller: &Caller,
+        mut requests: Streaming<LeaseKeepAliveRequest>,
+        responses: &mpsc::Sender<KeptAlive>,
+    ) -> Result<(), Status> {
+        while let Some(LeaseKeepAliveRequest { id }) = requests.message().await? {
+            let Ok(responses) = responses.clone().reserve_owned().await else { break };
+            let (room, service) = (self.memory.reserve_keep_alive().await, self.clone());
+            let command = Command::Lease(LeaseCommand::KeepAlive { id });
+            let operation = self.authorize(caller, Operation::Update(command))?;
+            let caller = caller.clone();
+            self.submit(operation, 0, None, move |reply| {
+                let response = reply.and_then(lease_reply).map(|reply| {
+                    let header = Some(service.header().at(reply.revision));
+                    LeaseKeepAliveResponse { header, id: reply.id, ttl: reply.ttl }
+                });
+                let explain = |error| match (error, service.status.leader()) {
+                    (Error::TimedOut, None) => Error::NoLeader.into(),
+                    _ => Status::from(service.explain_refusal(&caller, error)),
+                };
+                _ = responses.send((response.map_err(explain), Some(room)));
+            });
         }
-        Ok(lease_reply(self.update_as(caller, command).await?)?)
+        Ok(())
     }
 }
 

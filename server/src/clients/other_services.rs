@@ -1,10 +1,7 @@
-//! Passes requests over HTTP/2 to the services that tonic implements, all but the KV service, and
-//! to those that are not gRPC.
+//! Executes calls of every method but those that take a short path. They come over HTTP/2, or
+//! from the gateway. Messages have their headers, and are not compressed.
 
-use std::future::poll_fn;
-use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
 
 use api::etcd::etcdserverpb::auth_server::AuthServer;
 use api::etcd::etcdserverpb::cluster_server::ClusterServer;
@@ -14,201 +11,171 @@ use api::etcd::health::health_server::HealthServer;
 use api::etcd::v3electionpb::election_server::ElectionServer;
 use api::etcd::v3lockpb::lock_server::LockServer;
 use api::etcd::{DESCRIPTORS, Error, MESSAGE_HEADER, Method};
-use bytes::{Buf, Bytes};
-use h2::server::SendResponse;
-use h2::{RecvStream, SendStream};
-use http_body::{Body, Frame};
-use http_body_util::{BodyExt, Full};
+use bytes::Bytes;
+use futures_util::{Stream, TryStreamExt};
+use http_body::Frame;
+use http_body_util::{Full, StreamBody};
 use tokio::sync::oneshot;
-use tonic::Status;
+use tonic::body::Body;
 use tonic::codegen::Service;
+use tonic::codegen::http::request::Parts;
 use tonic::codegen::http::{Request, Response};
 use tonic::server::NamedService;
+use tonic::{Code, Status};
 
-use super::call_metrics::CountedCall;
+use super::auth::requires_leader;
 use super::kv::KvRequest;
-use super::{EtcdService, http, range_stream, watch};
+use super::outgoing::Responses;
+use super::response_memory::SMALL_RESPONSE;
+use super::{EtcdService, range_stream, watch};
+use crate::guarded::guarded;
 
-/// Executes a request and sends the response. The client may disconnect or give up at any time, so
-/// errors end the response early.
-pub async fn execute(
-    request: Request<RecvStream>,
-    mut send: SendResponse<Bytes>,
-    counted: CountedCall,
-    service: Arc<EtcdService>,
-) {
-    let kind = request.headers().get("content-type");
-    let is_grpc = kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"));
-    let request = request.map(|body| tonic::body::Body::new(RequestBody(body)));
-    if is_grpc && request.uri().path() == watch::PATH {
-        return watch::serve(service, request, send, counted);
+/// The services that describe all others to tools such as grpcurl.
+pub const REFLECTION: [&str; 2] =
+    ["grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"];
+
+/// The methods that change nothing, and whose request or response can be large.
+const READS: [&str; 9] = [
+    "/etcdserverpb.Auth/RoleGet",
+    "/etcdserverpb.Auth/RoleList",
+    "/etcdserverpb.Auth/UserGet",
+    "/etcdserverpb.Auth/UserList",
+    "/etcdserverpb.Cluster/MemberList",
+    "/etcdserverpb.Lease/LeaseLeases",
+    "/etcdserverpb.Lease/LeaseTimeToLive",
+    "/grpc.health.v1.Health/Check",
+    "/v3electionpb.Election/Leader",
+];
+
+/// Waits until the node can serve a request.
+///
+/// # Errors
+/// Fails if that takes too long.
+pub async fn wait_for_node(head: &Parts, service: &EtcdService) -> Result<(), Status> {
+    if service.must_wait(head.uri.path()) {
+        service.wait_until_ready(&head.headers).await?;
     }
-    let respond = async {
-        match is_grpc {
-            true => call(request, service).await,
-            false => Box::pin(http::respond(request, service)).await,
-        }
-    };
-    let response = tokio::select! {
-        response = respond => response,
-        _ = poll_fn(|context| send.poll_reset(context)) => return,
-    };
-    let (head, body) = response.into_parts();
-    let head = Response::from_parts(head, ());
-    if body.is_end_stream() {
-        counted.finish_with(head.headers());
-        _ = send.send_response(head, true);
-    } else if let Ok(stream) = send.send_response(head, false) {
-        _ = send_body(body, stream, counted).await;
-    }
+    Ok(())
 }
 
-/// Executes a request and returns its response, both in the form of gRPC.
-pub async fn call(
-    request: Request<tonic::body::Body>,
-    service: Arc<EtcdService>,
-) -> Response<tonic::body::Body> {
-    if service.must_wait(request.uri().path())
-        && let Err(error) = service.wait_until_ready(request.headers()).await
-    {
-        return Status::from(error).into_http();
+/// Executes a call with one request and one response.
+///
+/// # Errors
+/// Returns the status of a call that has failed.
+pub async fn call_unary(
+    head: Parts,
+    message: Bytes,
+    service: &Arc<EtcdService>,
+) -> Result<Bytes, Status> {
+    let _claim = service.requests.claim(message.len())?;
+    wait_for_node(&head, service).await?;
+    let Some(method) = Method::from_path(head.uri.path()) else {
+        let result = call_within_limits(&head, message, service).await;
+        return result.map_err(|status| with_etcd_code(head.uri.path(), status));
+    };
+    let (sender, response) = oneshot::channel();
+    let respond = |response| _ = sender.send(response); // The client may be gone.
+    let request = KvRequest::new(service.clone(), method, &head.headers, None);
+    request.execute(message.slice(MESSAGE_HEADER..), respond);
+    response.await.map_err(|_| Error::Stopped)?
+}
+
+/// Limits the size of the request and the memory of the response, as the KV service does.
+async fn call_within_limits(
+    head: &Parts,
+    message: Bytes,
+    service: &Arc<EtcdService>,
+) -> Result<Bytes, Status> {
+    let is_read = READS.contains(&head.uri.path());
+    if !is_read && message.len() > MESSAGE_HEADER + service.config.limits.request_bytes {
+        return Err(Error::RequestTooLarge.into());
     }
-    if let Some(method) = Method::from_path(request.uri().path()) {
-        return call_kv(method, request, service).await;
+    let execute = async || {
+        let request = Request::from_parts(head.clone(), Body::new(Full::new(message.clone())));
+        let response = Responses::new(dispatch(request, service.clone()).await)?.next().await?;
+        response.ok_or_else(|| Status::from(Error::UnexpectedReply))
+    };
+    let response = execute().await?;
+    let bytes = response.len();
+    if bytes <= SMALL_RESPONSE {
+        return Ok(response);
     }
+    if let Some(reserved) = service.memory.try_reserve(bytes) {
+        return Ok(guarded(response, reserved));
+    }
+    // A read waits for memory without its response, and is executed again.
+    let kept = (!is_read).then_some(response);
+    let reserved = service.memory.reserve_in_time(bytes).await?;
+    let response = match kept {
+        Some(response) => response,
+        None => execute().await?,
+    };
+    Ok(guarded(response, reserved))
+}
+
+/// Returns a status with the code that etcd has for it. Its Lock and Election services keep only
+/// the text of an error. Here the codes remain that make a client try again.
+fn with_etcd_code(path: &str, status: Status) -> Status {
+    let is_recipe = path.starts_with("/v3lockpb.") || path.starts_with("/v3electionpb.");
+    let is_passing = matches!(status.code(), Code::Unavailable | Code::Internal)
+        || status.message() == Error::TooManyRequests.to_string();
+    if is_recipe && !is_passing { Status::unknown(status.message()) } else { status }
+}
+
+/// Executes a call with any number of responses.
+///
+/// # Errors
+/// Returns the status of a call that has failed at once.
+pub async fn call_streaming(
+    head: Parts,
+    messages: Body,
+    service: &Arc<EtcdService>,
+) -> Result<Responses, Status> {
+    wait_for_node(&head, service).await?;
+    let (requires_leader, service) = (requires_leader(&head.headers), service.clone());
+    let responses =
+        Responses::new(dispatch(Request::from_parts(head, messages), service.clone()).await)?;
+    if !requires_leader {
+        return Ok(responses);
+    }
+    Ok(responses.until(async move {
+        watch::lose_leader(&service, || true).await.unwrap_or_else(|| Error::NoLeader.into())
+    }))
+}
+
+/// Returns a stream of bytes as the content of a request or a response.
+pub fn body_of(pieces: impl Stream<Item = Result<Bytes, Status>> + Send + 'static) -> Body {
+    Body::new(StreamBody::new(pieces.map_ok(Frame::data)))
+}
+
+/// Passes a request to its service.
+async fn dispatch(request: Request<Body>, service: Arc<EtcdService>) -> Response<Body> {
     match request.uri().path() {
         watch::PATH => return watch::respond(service, request),
         range_stream::PATH => return Box::pin(range_stream::serve(service, request)).await,
         _ => {}
     }
     let name = request.uri().path().split('/').nth(1).unwrap_or_default();
-    let response = match name {
-        <ClusterServer<EtcdService> as NamedService>::NAME => {
-            ClusterServer::from_arc(service).call(request).await
-        }
-        <AuthServer<EtcdService> as NamedService>::NAME => {
-            AuthServer::from_arc(service).call(request).await
-        }
-        <ElectionServer<EtcdService> as NamedService>::NAME => {
-            ElectionServer::from_arc(service).call(request).await
-        }
-        <LockServer<EtcdService> as NamedService>::NAME => {
-            LockServer::from_arc(service).call(request).await
-        }
-        <LeaseServer<EtcdService> as NamedService>::NAME => {
-            LeaseServer::from_arc(service).call(request).await
-        }
-        <MaintenanceServer<EtcdService> as NamedService>::NAME => {
-            MaintenanceServer::from_arc(service).call(request).await
-        }
-        <HealthServer<EtcdService> as NamedService>::NAME => {
-            HealthServer::from_arc(service).call(request).await
-        }
-        "grpc.reflection.v1.ServerReflection" => match reflection().build_v1() {
-            Ok(mut reflection) => reflection.call(request).await,
-            Err(error) => Ok(Status::internal(error.to_string()).into_http()),
-        },
-        "grpc.reflection.v1alpha.ServerReflection" => match reflection().build_v1alpha() {
-            Ok(mut reflection) => reflection.call(request).await,
-            Err(error) => Ok(Status::internal(error.to_string()).into_http()),
-        },
-        _ => Ok(Status::unimplemented("the server does not have this method").into_http()),
+    macro_rules! generated {
+        ($($server:ident),+) => {$(
+            if name == <$server<EtcdService> as NamedService>::NAME {
+                // The size of each message was checked when it arrived.
+                let mut server = $server::from_arc(service).max_decoding_message_size(usize::MAX);
+                let Ok(response) = server.call(request).await;
+                return response;
+            }
+        )+};
+    }
+    generated!(LeaseServer, LockServer, ElectionServer, AuthServer, ClusterServer);
+    generated!(MaintenanceServer, HealthServer);
+    let reflection = tonic_reflection::server::Builder::configure()
+        .register_encoded_file_descriptor_set(DESCRIPTORS);
+    let response = match name == REFLECTION[0] {
+        true => reflection.build_v1().map(|mut server| server.call(request)),
+        false => reflection.build_v1alpha().map(|mut server| server.call(request)),
     };
-    response.unwrap_or_else(|error| match error {})
-}
-
-/// Returns the service that describes all others to tools such as grpcurl.
-fn reflection() -> tonic_reflection::server::Builder<'static> {
-    tonic_reflection::server::Builder::configure().register_encoded_file_descriptor_set(DESCRIPTORS)
-}
-
-/// Executes a request to the KV service that has not come over HTTP/2.
-async fn call_kv<B: Body>(
-    method: Method,
-    request: Request<B>,
-    service: Arc<EtcdService>,
-) -> Response<tonic::body::Body> {
-    let kv = KvRequest::new(service, method, request.headers());
-    let Ok(body) = request.into_body().collect().await else {
-        return Status::internal("the request is incomplete").into_http();
-    };
-    let (sender, response) = oneshot::channel();
-    let mut message = body.to_bytes();
-    message.advance(MESSAGE_HEADER.min(message.len()));
-    kv.execute(message, |response| _ = sender.send(response)); // The client may be gone.
-    match response.await {
-        Ok(Ok(message)) => Response::new(tonic::body::Body::new(Full::new(message))),
-        Ok(Err(status)) => status.into_http(),
-        Err(_) => Status::from(Error::Stopped).into_http(),
-    }
-}
-
-/// Sends the content of a response as fast as the client reads it.
-async fn send_body(
-    body: tonic::body::Body,
-    mut stream: SendStream<Bytes>,
-    counted: CountedCall,
-) -> Result<(), h2::Error> {
-    let mut body = pin!(body);
-    loop {
-        let frame = tokio::select! {
-            biased;
-            frame = poll_fn(|context| body.as_mut().poll_frame(context)) => frame,
-            _ = poll_fn(|context| stream.poll_reset(context)) => return Ok(()),
-        };
-        let Some(frame) = frame else {
-            return stream.send_data(Bytes::new(), true);
-        };
-        let Ok(frame) = frame else {
-            stream.send_reset(h2::Reason::INTERNAL_ERROR);
-            return Ok(());
-        };
-        match frame.into_data() {
-            Ok(data) => {
-                stream.reserve_capacity(1);
-                while stream.capacity() == 0 {
-                    match poll_fn(|context| stream.poll_capacity(context)).await {
-                        Some(capacity) => _ = capacity?,
-                        None => return Ok(()),
-                    }
-                }
-                stream.send_data(data, false)?;
-            }
-            Err(frame) => {
-                let trailers = frame.into_trailers().unwrap_or_default();
-                counted.finish_with(&trailers);
-                return stream.send_trailers(trailers);
-            }
-        }
-    }
-}
-
-/// The content of a request, for tonic.
-struct RequestBody(RecvStream);
-
-impl Body for RequestBody {
-    type Data = Bytes;
-    type Error = h2::Error;
-
-    fn poll_frame(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, h2::Error>>> {
-        let stream = &mut self.get_mut().0;
-        Poll::Ready(match ready!(stream.poll_data(context)) {
-            Some(Ok(data)) => {
-                // It fails only if the stream has ended, and then nobody needs the capacity.
-                _ = stream.flow_control().release_capacity(data.len());
-                Some(Ok(Frame::data(data)))
-            }
-            Some(Err(error)) => Some(Err(error)),
-            None => {
-                ready!(stream.poll_trailers(context)).transpose().map(|t| t.map(Frame::trailers))
-            }
-        })
-    }
-
-    fn is_end_stream(&self) -> bool {
-        self.0.is_end_stream()
+    match response {
+        Ok(response) => response.await.unwrap_or_else(|error| match error {}),
+        Err(error) => Status::internal(error.to_string()).into_http(),
     }
 }

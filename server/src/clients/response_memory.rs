@@ -4,7 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use api::etcd::Error;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use crate::watches::Backlog;
+
+/// The size in bytes up to which a response needs no reservation. On all 16,384 streams of a
+/// connection, such responses take 64 MiB.
+pub const SMALL_RESPONSE: usize = 4 << 10;
 
 /// The size in bytes of the unread responses of one connection: half a second at 1 Gbit/s. A larger
 /// response counts as this much, so it is sent alone.
@@ -17,11 +24,25 @@ const PER_NODE: usize = 4 * PER_CONNECTION;
 /// largest one that counts takes that long at about 100 Mbit/s.
 const MAX_STALL: Duration = Duration::from_secs(5);
 
+/// The time that a response may wait for memory. At 1 Gbit/s, 3 GiB of others leave meanwhile.
+const MEMORY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The number of keep-alives of one connection that are pending or unread: as many as the request
+/// queue accepts. They never wait for large responses, because their leases would expire.
+const MAX_KEEP_ALIVES: usize = 16_384;
+
+/// The number of streams of one connection that keep all pairs of a range, to sort them.
+const MAX_SORTED_STREAMS: usize = 2;
+
 /// The memory that is left for the responses of a connection.
 #[derive(Clone, Debug)]
 pub struct ResponseMemory {
     connection: Arc<Semaphore>,
     node: Arc<Semaphore>,
+    keep_alives: Arc<Semaphore>,
+    sorted_streams: Arc<Semaphore>,
+    /// The responses to watchers, which wait without a reservation.
+    pub events: Arc<Backlog>,
     counts: Arc<Counts>,
 }
 
@@ -42,8 +63,11 @@ pub struct Reservation {
 impl ResponseMemory {
     /// Returns the memory of a node.
     pub fn new() -> ResponseMemory {
-        let [connection, node] = [PER_CONNECTION, PER_NODE].map(Semaphore::new).map(Arc::new);
-        ResponseMemory { connection, node, counts: Arc::default() }
+        let limits = [PER_CONNECTION, PER_NODE, MAX_KEEP_ALIVES, MAX_SORTED_STREAMS];
+        let [connection, node, keep_alives, sorted_streams] =
+            limits.map(Semaphore::new).map(Arc::new);
+        let (events, counts) = Default::default();
+        ResponseMemory { connection, node, keep_alives, sorted_streams, events, counts }
     }
 
     /// Returns the memory of another connection to the same node.
@@ -60,10 +84,26 @@ impl ResponseMemory {
 
     /// Waits until this many bytes are free, and reserves them. Callers are served in order.
     pub async fn reserve(&self, bytes: usize) -> Reservation {
-        let take = |from: &Arc<Semaphore>| from.clone().acquire_many_owned(counted(bytes));
-        let permits = [take(&self.connection).await, take(&self.node).await];
-        let permits = permits.map(|permit| permit.expect("The semaphores are never closed."));
-        self.reservation(permits)
+        let count = counted(bytes);
+        self.reservation([take(&self.connection, count).await, take(&self.node, count).await])
+    }
+
+    /// Reserves this many bytes as [`Self::reserve`] does, for a call with one response.
+    ///
+    /// # Errors
+    /// Returns `TimedOut`.
+    pub async fn reserve_in_time(&self, bytes: usize) -> Result<Reservation, Error> {
+        tokio::time::timeout(MEMORY_TIMEOUT, self.reserve(bytes)).await.map_err(|_| Error::TimedOut)
+    }
+
+    /// Waits until there is room for the response to a keep-alive.
+    pub async fn reserve_keep_alive(&self) -> OwnedSemaphorePermit {
+        take(&self.keep_alives, 1).await
+    }
+
+    /// Waits until there is room for the pairs of a sorted stream.
+    pub async fn reserve_sorted_stream(&self) -> OwnedSemaphorePermit {
+        take(&self.sorted_streams, 1).await
     }
 
     fn reservation(&self, permits: [OwnedSemaphorePermit; 2]) -> Reservation {
@@ -91,6 +131,10 @@ impl Drop for Reservation {
     fn drop(&mut self) {
         self.counts.ended.fetch_add(1, Ordering::Relaxed);
     }
+}
+
+async fn take(from: &Arc<Semaphore>, count: u32) -> OwnedSemaphorePermit {
+    from.clone().acquire_many_owned(count).await.expect("The semaphores are never closed.")
 }
 
 fn counted(bytes: usize) -> u32 {

@@ -1,7 +1,7 @@
 //! Passes the requests of clients to the event loop.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::etcd::{self, Error, Header};
 use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
@@ -11,8 +11,10 @@ use tracing::{info, warn};
 
 use super::console::History;
 use super::metrics::Handled;
+use super::request_memory::RequestMemory;
 use super::response_memory::ResponseMemory;
 use super::tokens::Tokens;
+use super::workers::Workers;
 use crate::config::Config;
 use crate::event_loop::{ClientOperation, ClientQueue};
 use crate::gate::DiskState;
@@ -30,10 +32,6 @@ const MIN_FREE: u64 = 64 << 20;
 /// The interval at which the disk is checked.
 const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The duration of a sync after which the node no longer claims to know the leader: the longest
-/// election timeout, after which the others elect another one.
-const MAX_SYNC: Duration = Duration::from_millis(250);
-
 /// The implementation of etcd's gRPC services on one node.
 #[derive(Clone)]
 pub struct EtcdService {
@@ -45,12 +43,16 @@ pub struct EtcdService {
     pub(super) handled: Arc<Handled>,
     pub(super) history: Arc<History>,
     pub(super) memory: ResponseMemory,
+    pub(super) requests: RequestMemory,
+    pub(super) workers: Workers,
     states: Arc<States>,
     pub(super) tokens: Arc<Tokens>,
     /// The lock that a change of the users and roles holds from its check to its reply.
     pub(super) auth_turn: Arc<tokio::sync::Mutex<()>>,
     /// The user whom the certificate of the client names.
     pub(super) certificate_user: Option<Arc<str>>,
+    /// Whether the connection of the client has TLS.
+    pub(super) has_tls: bool,
     header: Header,
 }
 
@@ -75,10 +77,13 @@ impl EtcdService {
             handled,
             history,
             memory: ResponseMemory::new(),
+            requests: RequestMemory::default(),
+            workers: Workers::default(),
             states,
             tokens,
             auth_turn: Arc::default(),
             certificate_user: None,
+            has_tls: false,
             header,
         }
     }
@@ -89,36 +94,50 @@ impl EtcdService {
     }
 
     /// Returns the services for a new connection, whose certificate may name a user.
-    pub(super) fn for_connection(&self, user: Option<String>) -> EtcdService {
-        let memory = self.memory.for_connection();
-        EtcdService { certificate_user: user.map(Arc::from), memory, ..self.clone() }
+    pub(super) fn for_connection(&self, user: Option<String>, has_tls: bool) -> EtcdService {
+        let (memory, requests) = (self.memory.for_connection(), self.requests.for_connection());
+        let certificate_user = user.map(Arc::from);
+        EtcdService { certificate_user, has_tls, memory, requests, ..self.clone() }
     }
 
     pub(super) fn header(&self) -> Header {
         Header { raft_term: self.status.term(), ..self.header }
     }
 
-    /// Executes an operation, and calls `respond` with its reply.
+    /// Executes an operation, and calls `respond` with its reply, or with `TimedOut` at the
+    /// deadline. `read_bytes` is the memory that the operation takes if it is a read.
     pub(super) fn submit(
         &self,
         operation: ClientOperation<Etcd>,
+        read_bytes: usize,
+        deadline: Option<Instant>,
         respond: impl FnOnce(Result<Reply, Error>) + Send + 'static,
     ) {
-        if matches!(operation, Operation::Update(_)) && self.status.is_corrupt() {
-            return respond(Err(Error::Corrupt));
-        }
-        let (bytes, has_put) = match &operation {
-            Operation::Update(command) => (Etcd::weight(command), command.has_put()),
-            Operation::Read(_) | Operation::LocalRead(_) => (0, false),
+        let bytes = match &operation {
+            Operation::Update(_) if self.status.is_corrupt() => Err(Error::Corrupt),
+            Operation::Update(command) => self.check_space(command),
+            Operation::Read(_) | Operation::LocalRead(_) => Ok(read_bytes),
         };
-        if has_put {
-            let is_full = self.is_full_with(bytes);
-            self.status.set_refused(is_full);
-            if is_full {
-                return respond(Err(Error::NoSpace));
+        match bytes {
+            Ok(bytes) => {
+                let respond = |reply: Result<_, _>| respond(reply.map_err(error));
+                self.queue.submit_until(operation, bytes, deadline, respond);
             }
+            Err(error) => respond(Err(error)),
         }
-        self.queue.submit(operation, bytes, |reply| respond(reply.map_err(error)));
+    }
+
+    /// Returns the size of a command in bytes, unless it would make the store exceed its quota or
+    /// fill the disk.
+    fn check_space(&self, command: &Command) -> Result<usize, Error> {
+        let bytes = Etcd::weight(command);
+        if !command.has_put() {
+            return Ok(bytes);
+        }
+        let is_full =
+            self.status.size() + bytes as u64 >= self.config.quota || self.status.is_disk_full();
+        self.status.set_refused(is_full);
+        if is_full { Err(Error::NoSpace) } else { Ok(bytes) }
     }
 
     pub(super) async fn query(&self, query: Query) -> Result<Reply, GrpcStatus> {
@@ -133,7 +152,7 @@ impl EtcdService {
         if command.has_put() && self.status.is_corrupt() {
             return Err(Error::Corrupt.into());
         }
-        let bytes = Etcd::weight(&command);
+        let bytes = self.check_space(&command)?;
         Ok(self.queue.execute(Operation::Update(command), bytes).await.map_err(error)?)
     }
 
@@ -144,27 +163,17 @@ impl EtcdService {
         Ok(state.await.map_err(|_| Error::Stopped)?)
     }
 
-    /// Returns whether the store has reached its quota, or the disk is almost full.
-    pub(super) fn is_full(&self) -> bool {
-        self.is_full_with(0)
-    }
-
-    /// Returns whether that is so with this many bytes more.
-    fn is_full_with(&self, bytes: usize) -> bool {
-        self.status.size() + bytes as u64 >= self.config.quota || self.status.is_disk_full()
-    }
-
     /// Checks the disk for stalls and for free space, forever. A checkpoint needs as much space as
     /// the store, and it alone can shorten the log.
     pub async fn watch_disk(&self) {
+        // After the longest election timeout, the others elect another leader. A node whose sync
+        // takes that long does not claim to know the leader.
+        let max_sync = self.options.election_timeout().end;
         loop {
-            if self.status.notice_stall(MAX_SYNC) {
-                warn!(event = "stall", "the disk is slow: a sync takes more than {MAX_SYNC:?}");
+            if self.status.notice_stall(max_sync) {
+                warn!(event = "stall", "the disk is slow: a sync takes more than {max_sync:?}");
             }
-            if let Ok(disk) = rustix::fs::statvfs(&self.config.data) {
-                let is_filled =
-                    self.config.disk_gate.as_ref().is_some_and(|gate| gate.is(DiskState::Full));
-                let free = if is_filled { 0 } else { disk.f_bavail.saturating_mul(disk.f_frsize) };
+            if let Some(free) = self.free_space() {
                 let is_full = free < MIN_FREE + self.status.size();
                 match (self.status.is_disk_full(), is_full) {
                     (false, true) => {
@@ -181,6 +190,15 @@ impl EtcdService {
             }
             tokio::time::sleep(DISK_CHECK_INTERVAL).await;
         }
+    }
+
+    /// Returns the free bytes of the data folder's file system, unless it cannot be asked.
+    fn free_space(&self) -> Option<u64> {
+        if self.config.disk_gate.as_ref().is_some_and(|gate| gate.is(DiskState::Full)) {
+            return Some(0);
+        }
+        let disk = rustix::fs::statvfs(&self.config.data).ok()?;
+        Some(free_bytes(disk.f_blocks, disk.f_bavail, disk.f_frsize))
     }
 
     /// Returns the revision of this node's own state. The event loop publishes it before it
@@ -206,10 +224,27 @@ pub fn header(config: &Config) -> Header {
     Header { cluster_id, member_id, raft_term: 0 }
 }
 
+/// Returns the free bytes of a file system. One that reports no size, such as ramfs, has no limit.
+fn free_bytes(blocks: u64, free_blocks: u64, block_bytes: u64) -> u64 {
+    if blocks == 0 || block_bytes == 0 { u64::MAX } else { free_blocks.saturating_mul(block_bytes) }
+}
+
 fn error(error: RequestError) -> Error {
     match error {
         RequestError::Overloaded => Error::TooManyRequests,
         RequestError::TimedOut | RequestError::Unknown => Error::TimedOut,
         RequestError::Stopping => Error::Stopped,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_system_without_a_size_is_not_full() {
+        assert_eq!(free_bytes(0, 0, 4096), u64::MAX);
+        assert_eq!(free_bytes(100, 0, 4096), 0);
+        assert_eq!(free_bytes(100, 2, 4096), 8192);
     }
 }
