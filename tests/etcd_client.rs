@@ -249,7 +249,7 @@ async fn large_values(clients: &mut [Client], node: usize) {
     );
     // The transport rejects a request far above the limit before it has read all of it.
     let error = clients[node].put(key.as_str(), vec![0; 8 << 20], None).await.unwrap_err();
-    assert!(error.to_string().contains("too large"), "{error}");
+    assert!(error.to_string().contains("received message larger than max"), "{error}");
     assert!(
         matches!(error, Error::GRpcStatus(status) if status.code() as i32 == RESOURCE_EXHAUSTED)
     );
