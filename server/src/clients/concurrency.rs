@@ -75,7 +75,12 @@ impl Election for EtcdService {
         let LeaderKey { key, rev, lease, .. } = leader.ok_or_else(missing_leader)?;
         let txn = Txn {
             compare: vec![created_at(&key, rev)],
-            success: vec![Operation::Put(Put { lease, ..Put::new(key, value) })],
+            // A key without a lease would lead forever.
+            success: vec![Operation::Put(Put {
+                lease,
+                ignore_lease: lease == 0,
+                ..Put::new(key, value)
+            })],
             failure: Vec::new(),
         };
         match self.write(&caller, Command::Txn(txn)).await? {

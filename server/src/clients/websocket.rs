@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::Poll;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::etcd::gateway::Route;
 use bytes::Bytes;
@@ -39,6 +39,10 @@ const BUFFER: usize = 4 << 10;
 
 /// The size of the header of a client's ping or pong in bytes (RFC 6455, §5.2).
 const CONTROL_HEADER: usize = 6;
+
+/// The number of pings that a client may send at once, and then in each second. Their pongs wait in
+/// memory until the client reads.
+const MAX_PINGS: (u64, u64) = (1000, 10);
 
 /// The time that a client has to confirm the end.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -117,7 +121,7 @@ async fn read(
     arrived: &AtomicUsize,
     service: &EtcdService,
 ) -> CloseCode {
-    let mut arrival = Arrival::default();
+    let (mut arrival, mut pings, begun) = (Arrival::default(), 0, Instant::now());
     loop {
         let next = poll_fn(|context| match input.poll_next_unpin(context) {
             Poll::Ready(message) => Poll::Ready(Ok(message)),
@@ -131,6 +135,10 @@ async fn read(
         });
         match next.await {
             Ok(Some(Ok(Message::Ping(data) | Message::Pong(data)))) => {
+                pings += 1;
+                if pings > MAX_PINGS.0 + MAX_PINGS.1 * begun.elapsed().as_secs() {
+                    return CloseCode::Policy;
+                }
                 let bytes = arrived.load(Ordering::Relaxed);
                 arrived.store(bytes.saturating_sub(CONTROL_HEADER + data.len()), Ordering::Relaxed);
             }

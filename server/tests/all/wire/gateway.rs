@@ -3,6 +3,7 @@
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio_tungstenite::tungstenite::Message as SocketMessage;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
@@ -151,6 +152,14 @@ async fn a_websocket_carries_a_watch_until_it_is_closed() {
     assert_eq!(exchange(&mut socket, CREATE).await["result"]["watch_id"], "1");
     client.wait_for_watchers(2).await;
     drop(socket);
+    client.wait_for_watchers(0).await;
+
+    let mut socket = websocket(&node, "watch", &[]).await.unwrap();
+    exchange(&mut socket, CREATE).await;
+    for _ in 0..2000 {
+        _ = socket.feed(SocketMessage::Ping(Bytes::new())).await;
+    }
+    _ = socket.flush().await;
     client.wait_for_watchers(0).await;
 }
 

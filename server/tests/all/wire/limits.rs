@@ -96,6 +96,19 @@ async fn a_candidate_that_is_given_up_withdraws() {
     assert_eq!(LeaseLeasesResponse::decode(leases).unwrap().leases.len(), 2);
 }
 
+#[tokio::test]
+async fn a_leader_that_proclaims_without_a_lease_keeps_its_own() {
+    let node = Node::new();
+    let client = node.client().await;
+    client.grant(1).await;
+    let won = client.succeed(CAMPAIGN, &campaign("e", 1, 0)).await;
+    let mut leader = CampaignResponse::decode(won).unwrap().leader;
+    leader.as_mut().unwrap().lease = 0;
+    client.succeed(PROCLAIM, &ProclaimRequest { leader, value: "v".into() }).await;
+    let keys = RangeResponse::decode(client.succeed(RANGE, &all_keys()).await).unwrap();
+    assert_eq!((&keys.kvs[0].value[..], keys.kvs[0].lease), (&b"v"[..], 1));
+}
+
 /// Tokio has at most 512 threads for work that blocks.
 #[tokio::test]
 async fn unread_streams_take_no_threads_from_other_clients() {
