@@ -1,14 +1,47 @@
 //! Files that a command reads or writes.
 
+mod encoding;
+
 use std::fmt::Display;
 use std::fs::{self, File, OpenOptions};
+use std::io::{ErrorKind, Read, stdin};
 use std::path::Path;
 
 use crate::failure::Failure;
 
-/// Reads a text file.
+/// Reads a text file, or standard input for `-`. Every history, plan, story and configuration is
+/// read here, so all may have byte-order marks, UTF-16 and any line ends. The text has none of
+/// these. An error names the file, the line and the cause.
 pub fn read(file: &Path) -> Result<String, Failure> {
-    fs::read_to_string(file).map_err(|error| fail(file, format_args!("cannot be read: {error}")))
+    let bytes = read_bytes(file).map_err(|error| match error.kind() {
+        ErrorKind::IsADirectory => {
+            fail(file, "cannot be read: this is a folder; name a file in it")
+        }
+        _ => fail(file, format_args!("cannot be read: {error}")),
+    })?;
+    encoding::decode(bytes).map_err(|why| fail(file, why))
+}
+
+fn read_bytes(file: &Path) -> std::io::Result<Vec<u8>> {
+    if !is_standard_input(file) {
+        return fs::read(file);
+    }
+    let mut bytes = Vec::new();
+    stdin().read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// Returns whether the path of a file to read stands for standard input.
+pub fn is_standard_input(file: &Path) -> bool {
+    file.as_os_str() == "-"
+}
+
+/// Returns the name of a file, for messages and titles.
+pub fn name(file: &Path) -> String {
+    match is_standard_input(file) {
+        true => "standard input".to_owned(),
+        false => file.display().to_string(),
+    }
 }
 
 /// Writes a file, replacing it.
@@ -18,7 +51,7 @@ pub fn write(file: &Path, text: impl AsRef<[u8]>) -> Result<(), Failure> {
 
 /// Returns an error that names the file.
 pub fn fail(file: &Path, why: impl Display) -> Failure {
-    Failure::new(format!("{}: {why}", file.display()))
+    Failure::new(format!("{}: {why}", name(file)))
 }
 
 /// Returns an error if the file cannot be read.

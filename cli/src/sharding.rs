@@ -1,7 +1,6 @@
 //! Campaigns of simulations that several machines share: which part is ours, and the joined report.
 
 use std::env;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use simulator::{Report, Shard};
@@ -66,14 +65,7 @@ pub fn merge(files: &[PathBuf]) -> Result<Vec<Report>, Failure> {
 
 /// Reads the reports of a file. Each is one line of JSON.
 fn read(file: &Path) -> Result<Vec<Report>, Failure> {
-    let text = if file.as_os_str() == "-" {
-        let mut text = String::new();
-        let read = std::io::stdin().read_to_string(&mut text);
-        read.map_err(|error| file::fail(file, format_args!("cannot be read: {error}")))?;
-        text
-    } else {
-        file::read(file)?
-    };
+    let text = file::read(file)?;
     let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
     let reports: Result<Vec<Report>, Failure> = lines
         .map(|(number, line)| {

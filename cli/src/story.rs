@@ -27,6 +27,9 @@ pub struct Story {
 impl Story {
     /// Replays the story. Exits with 1 if the effects differ from the recorded ones.
     pub fn run(self) -> Result<(), Failure> {
+        if self.write && file::is_standard_input(&self.file) {
+            return Err(Failure::new("--write needs a file, not standard input"));
+        }
         let text = file::read(&self.file)?;
         file::can_write_all([self.write.then_some(&*self.file)])?;
         let fail = |why: String| file::fail(&self.file, why);

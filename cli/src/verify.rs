@@ -1,6 +1,5 @@
 //! `synod verify`: checks recorded histories.
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -133,7 +132,7 @@ impl Verify {
     }
 
     fn verify(&self, path: &Path) -> Result<(), Failure> {
-        let (text, name) = (text(path)?, name(path));
+        let (text, name) = (file::read(path)?, file::name(path));
         let has_page = self.diagram.as_deref().is_some_and(|file| !is_svg(file));
         let limits = Limits {
             memory: self.memory << 20,
@@ -142,7 +141,7 @@ impl Verify {
             bars: if has_page { PAGE_BARS } else { Limits::default().bars },
             ..Limits::default()
         };
-        let fail = |error| file::fail(Path::new(&name), error);
+        let fail = |error| file::fail(path, error);
         match self.model {
             Subject::Object(model) => {
                 let levels =
@@ -191,7 +190,10 @@ impl Verify {
 
     fn report_unchecked(&self, path: &Path, failure: &Failure) -> Result<(), Failure> {
         if self.json {
-            return crate::print_json(&Unchecked { file: &name(path), error: failure.to_string() });
+            return crate::print_json(&Unchecked {
+                file: &file::name(path),
+                error: failure.to_string(),
+            });
         }
         eprintln!("synod: {failure}");
         Ok(())
@@ -267,29 +269,6 @@ fn worse(first: Result<(), Failure>, second: Result<(), Failure>) -> Result<(), 
         (Err(failure), _) if failure.code == VIOLATION => first,
         (_, Err(failure)) if failure.code == VIOLATION => second,
         _ => first.and(second),
-    }
-}
-
-fn is_standard_input(path: &Path) -> bool {
-    path.as_os_str() == "-"
-}
-
-/// Returns the name of the input, for messages and titles.
-fn name(path: &Path) -> String {
-    match is_standard_input(path) {
-        true => "standard input".to_owned(),
-        false => path.display().to_string(),
-    }
-}
-
-fn text(path: &Path) -> Result<String, Failure> {
-    if !is_standard_input(path) {
-        return file::read(path);
-    }
-    let mut text = String::new();
-    match std::io::stdin().read_to_string(&mut text) {
-        Ok(_) => Ok(text),
-        Err(error) => Err(Failure::new(format!("standard input cannot be read: {error}"))),
     }
 }
 
