@@ -19,6 +19,8 @@ impl Client {
     pub(crate) fn named(name: &str) -> Client {
         match name.parse::<u64>() {
             Ok(number) if number.to_string() == name => Client::Number(number),
+            // A line break in a name could forge a line of a report.
+            _ if name.contains(char::is_control) => Client::Named(format!("{name:?}").into()),
             _ => Client::Named(name.into()),
         }
     }

@@ -3,13 +3,14 @@
 
 use std::collections::HashMap;
 use std::fmt;
+use std::sync::Arc;
 
 use serde::ser::SerializeStruct;
 use serde::{Serialize, Serializer};
 
 use crate::clients::Client;
 use crate::error::{ReadError, ReadErrorKind};
-use crate::read::{Event, Kind, Recording, Term};
+use crate::read::{KeyNames, Kind, RawEvent, Recording, Value};
 use crate::wording::count;
 
 /// A report on one history.
@@ -112,57 +113,89 @@ impl<R: Judgement> Serialize for Judged<R> {
     }
 }
 
-/// Judges a text: as a whole, or each of its independent keys. A model with keys of its own judges
-/// them together, since it says that they are independent.
+/// Judges a recording: as a whole, or each of its independent keys. A model with keys of its own
+/// judges them together, since it says that they are independent.
 pub(crate) fn judge<R>(
-    text: &str,
+    recording: &Recording<'_>,
     model_has_keys: bool,
     judge: impl Fn(&Recording<'_>) -> Result<R, ReadError>,
 ) -> Result<Judged<R>, ReadError> {
-    let recording = Recording::Text(text);
-    if first_call(&recording).is_none_or(|call| pair(&call).is_none()) {
-        return judge(&recording).map(Judged::Whole);
+    if first_call(recording).is_none_or(|call| pair(&call).is_none()) {
+        return judge(recording).map(Judged::Whole);
     }
     let (mut events, summary) = recording.events()?;
     if events.iter().any(|(_, event)| event.kind == Kind::Invoke && pair(event).is_none()) {
-        return judge(&recording).map(Judged::Whole);
+        drop(events);
+        return judge(recording).map(Judged::Whole);
     }
-    let mut keys: Vec<(String, Vec<(u64, Event)>)> = Vec::new();
-    let mut numbers: HashMap<String, usize> = HashMap::new();
-    let mut open: HashMap<Client, usize> = HashMap::new();
+    let mut keys = Keys::default();
+    let mut by_key: Vec<Vec<(u64, RawEvent)>> = Vec::new();
     for (line, event) in &mut events {
-        let key = match pair(event) {
-            None => open.get(&event.process).copied(),
-            Some((key, value)) => {
-                let (key, value) = (key.to_string(), value.clone());
-                event.value = value;
-                Some(*numbers.entry(key).or_insert_with_key(|key| {
-                    keys.push((key.clone(), Vec::new()));
-                    keys.len() - 1
-                }))
-            }
-        };
-        let Some(key) = key else {
+        let Some(key) = keys.take_key(*line, event)? else {
             continue; // An event without a key that ends nothing concerns no object.
         };
-        open.insert(event.process.clone(), key);
         if model_has_keys {
-            event.key = Some(Term::Text(keys[key].0.as_str().into()));
+            event.key = Some(Value::Text(keys.names[key].clone()));
         } else {
-            keys[key].1.push((*line, event.clone()));
+            by_key.resize_with(keys.names.len(), Vec::new);
+            by_key[key].push((*line, event.clone()));
         }
     }
     if model_has_keys {
         return judge(&Recording::Events(events, summary)).map(Judged::Whole);
     }
-    let reports = keys
-        .into_iter()
-        .map(|(key, events)| Ok((key, judge(&Recording::Events(events, summary))?)));
+    drop(events);
+    let reports =
+        keys.names.iter().zip(by_key).map(|(key, events)| {
+            Ok((key.to_string(), judge(&Recording::Events(events, summary))?))
+        });
     reports.collect::<Result<_, _>>().map(Judged::ByKey)
 }
 
+/// The independent keys of a history, numbered in the order in which they appear.
+#[derive(Default)]
+struct Keys {
+    naming: KeyNames,
+    names: Vec<Arc<str>>,
+    numbers: HashMap<Arc<str>, usize>,
+    /// The key of the last event of each client, and whether that was a call.
+    last: HashMap<Client, (usize, bool)>,
+}
+
+impl Keys {
+    /// Removes the key from the value of an event, and returns its number. Errors if a response has
+    /// another key than its call: each key alone would seem to lack just one event.
+    fn take_key(&mut self, line: u64, event: &mut RawEvent) -> Result<Option<usize>, ReadError> {
+        let last = self.last.get(&event.process).copied();
+        let open = last.filter(|(_, is_open)| *is_open && event.kind != Kind::Invoke);
+        let named = pair(event).map(|(key, value)| (self.naming.name(key), value.clone()));
+        let key = match (named, open) {
+            (None, _) => last.map(|(key, _)| key),
+            (Some((name, _)), Some((key, _))) if name != self.names[key] => {
+                if event.kind == Kind::Ok {
+                    let called = &self.names[key];
+                    let what = format!("the response has the key {name}, but its call {called}");
+                    return Err(ReadError { line, kind: ReadErrorKind::Mismatch(what) });
+                }
+                Some(key) // The pair is the reason for a failure.
+            }
+            (Some((name, value)), _) => {
+                event.value = Some(value);
+                Some(*self.numbers.entry(name).or_insert_with_key(|name| {
+                    self.names.push(name.clone());
+                    self.names.len() - 1
+                }))
+            }
+        };
+        if let Some(key) = key {
+            self.last.insert(event.process.clone(), (key, event.kind == Kind::Invoke));
+        }
+        Ok(key)
+    }
+}
+
 /// Returns the first call of a client.
-fn first_call(recording: &Recording<'_>) -> Option<Event> {
+fn first_call(recording: &Recording<'_>) -> Option<RawEvent> {
     let mut first = None;
     // An error ends the reading early. If it is a real one, the judge finds it too.
     let _ = recording.each_event(&mut |line, event| match event.kind {
@@ -177,11 +210,14 @@ fn first_call(recording: &Recording<'_>) -> Option<Event> {
 
 /// Returns the key and the value of an event, if its value is such a pair. The arguments of a
 /// compare-and-set are a pair of their own, so its value must be a list.
-fn pair(event: &Event) -> Option<(&Term, &Term)> {
-    let [key, value] = event.value.list()? else {
+fn pair(event: &RawEvent) -> Option<(&Value, &Value)> {
+    let Value::List(parts) = event.value.as_ref()?.untagged() else {
         return None;
     };
-    let is_key = matches!(key, Term::Int(_) | Term::Text(_) | Term::Word(_));
+    let [key, value] = &parts[..] else {
+        return None;
+    };
+    let is_key = !matches!(key, Value::Nil | Value::List(_) | Value::Set(_) | Value::Map(_));
     let is_complete = event.f.as_deref() != Some("cas") || value.list().is_some();
     (event.key.is_none() && is_key && is_complete).then_some((key, value))
 }

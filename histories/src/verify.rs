@@ -13,7 +13,7 @@ use crate::model_name::ModelName;
 use crate::models::{
     Counter, Kv, Lock, MultiRegister, Queue, Register, RegisterInput, Revisions, Set, Stack,
 };
-use crate::read::{Notation, ReadHistory, Recording, ValueNames, read_recording};
+use crate::read::{Notation, ReadHistory, Recording, ValueNames, Warnings, read_recording};
 use crate::report::Report;
 
 /// The guarantee that the history of an object must satisfy.
@@ -39,7 +39,7 @@ pub fn verify(
     limits: &Limits,
 ) -> Result<Report, ReadError> {
     let expectation = Expectation { model, level, initial: None };
-    verify_recording(&Recording::Text(text), expectation, limits)
+    verify_recording(&Recording::Text(text, &Warnings::default()), expectation, limits)
 }
 
 /// Does the same as [`verify`], but judges each key by itself if every value is a pair of a key and
@@ -49,8 +49,16 @@ pub fn verify_each(
     expectation: Expectation<'_>,
     limits: &Limits,
 ) -> Result<Judged<Report>, ReadError> {
+    judge_object(&Recording::Text(text, &Warnings::default()), expectation, limits)
+}
+
+pub(crate) fn judge_object(
+    recording: &Recording<'_>,
+    expectation: Expectation<'_>,
+    limits: &Limits,
+) -> Result<Judged<Report>, ReadError> {
     let has_keys = matches!(expectation.model, ModelName::Kv | ModelName::Revisions);
-    judge(text, has_keys, |recording| verify_recording(recording, expectation, limits))
+    judge(recording, has_keys, |recording| verify_recording(recording, expectation, limits))
 }
 
 impl Judgement for Report {
@@ -126,7 +134,7 @@ impl Verification<'_> {
         validate(&read).map_err(with_line)?;
         let level = self.expectation.level;
         let checked = check_level(model, history, level, self.limits, self.start);
-        let checked = checked.map_err(with_line)?;
+        let checked = checked.map_err(|error| read.values.restore_error(with_line(error)))?;
         let seconds = self.start.elapsed().as_secs_f64();
         let name = self.expectation.model.name();
         let mut report = Report::new(name, level, history.len(), seconds, checked);

@@ -68,3 +68,18 @@ pub(crate) fn count(number: u64, singular: &str) -> String {
         more => format!("{more} {singular}s"),
     }
 }
+
+/// Returns whether a word differs from a known one only in case and by one slip: a letter that is
+/// missing, added or replaced, or two that are swapped.
+pub(crate) fn is_misspelling(word: &str, known: &str) -> bool {
+    let (word, known) = (word.as_bytes(), known.as_bytes());
+    let is_same = |(a, b): &(&u8, &u8)| a.eq_ignore_ascii_case(b);
+    let start = word.iter().zip(known).take_while(is_same).count();
+    let (word, known) = (&word[start..], &known[start..]);
+    let end = word.iter().rev().zip(known.iter().rev()).take_while(is_same).count();
+    match (&word[..word.len() - end], &known[..known.len() - end]) {
+        ([] | [_], [] | [_]) => true,
+        ([a, b], [c, d]) => is_same(&(a, d)) && is_same(&(b, c)),
+        _ => false,
+    }
+}

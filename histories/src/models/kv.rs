@@ -261,6 +261,7 @@ fn value_read_of_same_key<'a>(earlier: Call<'_, Kv>, later: Call<'a, Kv>) -> Opt
 }
 
 /// Returns the value in quotes. A long value is shortened to its end, where appended values differ.
+/// Its hash shows a difference further in front.
 fn excerpt(value: &str) -> String {
     /// Longer values are shortened so that an explanation stays readable.
     const SHOWN: usize = 40;
@@ -269,5 +270,6 @@ fn excerpt(value: &str) -> String {
         return format!("{value:?}");
     }
     let end: String = value.chars().skip(count - SHOWN).collect();
-    format!("{:?} ({count} characters)", format!("…{end}"))
+    let hash = digest("", value) as u32;
+    format!("{:?} ({count} characters, hash {hash:08x})", format!("…{end}"))
 }

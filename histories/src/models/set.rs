@@ -1,5 +1,6 @@
 //! A set of integers, initially empty.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use crate::decision::Decision;
@@ -208,7 +209,11 @@ fn excerpt(elements: &[i64]) -> String {
     let shown = &elements[elements.len().saturating_sub(SHOWN)..];
     let list: Vec<String> = shown.iter().map(i64::to_string).collect();
     match elements.len() > SHOWN {
-        true => format!("{{… {}}} ({} elements)", list.join(" "), elements.len()),
+        true => {
+            // The hash shows a difference among the elements that are left out.
+            let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(elements) as u32;
+            format!("{{… {}}} ({} elements, hash {hash:08x})", list.join(" "), elements.len())
+        }
         false => format!("{{{}}}", list.join(" ")),
     }
 }

@@ -3,15 +3,17 @@
 
 use super::report::Finding;
 use super::{PropertyOptions, RecordedHistory, completed, name};
-use crate::read::Term;
+use crate::read::Value;
 
 /// Checks the total and the sign of the balances in every read.
 pub(super) fn check(history: &RecordedHistory, options: PropertyOptions) -> Finding {
     let reads: Vec<_> = completed(history, |f| f == "read")
         .map(|(operation, output)| (operation, balances(output)))
         .collect();
-    let first = reads.iter().find_map(|(_, balances)| balances.as_deref().and_then(total));
-    let Some(expected) = options.total.map(i128::from).or(first) else {
+    let balances = reads.iter().filter_map(|(_, balances)| balances.as_deref());
+    let first = balances.filter(|balances| !balances.is_empty()).find_map(total);
+    let given = options.total.map(i128::from).filter(|_| !reads.is_empty());
+    let Some(expected) = given.or(first) else {
         return Finding::unknown("No read returned balances.");
     };
     let mut violations = Vec::new();
@@ -41,20 +43,20 @@ pub(super) fn check(history: &RecordedHistory, options: PropertyOptions) -> Find
 }
 
 /// Returns the accounts with their balances, from a map or from a list of balances.
-fn balances(read: &Term) -> Option<Vec<(String, Option<i64>)>> {
-    let balance = |term: &Term| match term {
-        Term::Int(balance) => Some(Some(*balance)),
-        Term::Nil => Some(None),
+fn balances(read: &Value) -> Option<Vec<(String, Option<i64>)>> {
+    let balance = |value: &Value| match value {
+        Value::Int(balance) => Some(Some(*balance)),
+        Value::Nil => Some(None),
         _ => None,
     };
-    match read {
-        Term::Map(entries) => entries
-            .chunks_exact(2)
-            .map(|entry| Some((entry[0].to_string(), balance(&entry[1])?)))
+    match read.untagged() {
+        Value::Map(entries) => entries
+            .iter()
+            .map(|(account, value)| Some((account.to_string(), balance(value)?)))
             .collect(),
-        Term::List(list) => {
+        Value::List(list) => {
             let accounts = list.iter().enumerate();
-            accounts.map(|(account, term)| Some((account.to_string(), balance(term)?))).collect()
+            accounts.map(|(account, value)| Some((account.to_string(), balance(value)?))).collect()
         }
         _ => None,
     }

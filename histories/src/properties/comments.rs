@@ -6,7 +6,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::report::Finding;
 use super::{RecordedHistory, completed, name};
-use crate::read::Term;
+use crate::read::Value;
 
 /// Checks every read for missing comments.
 pub(super) fn check(history: &RecordedHistory) -> Finding {
@@ -20,7 +20,11 @@ pub(super) fn check(history: &RecordedHistory) -> Finding {
     for (operation, output) in completed(history, |f| f == "read") {
         reads += 1;
         let seen: HashSet<String> =
-            output.list().unwrap_or(&[]).iter().map(Term::to_string).collect();
+            output.list().unwrap_or(&[]).iter().map(Value::to_string).collect();
+        if let Some(unknown) = seen.iter().filter(|comment| !writes.contains_key(*comment)).min() {
+            let read = name(history, operation);
+            violations.push(format!("{read} returned {unknown}, which no client wrote."));
+        }
         let known = seen.iter().filter_map(|comment| Some((comment, writes.get(comment)?)));
         let Some((latest, write)) = known.max_by_key(|(_, write)| write.called) else {
             continue;
@@ -38,6 +42,7 @@ pub(super) fn check(history: &RecordedHistory) -> Finding {
     }
     match reads {
         0 => Finding::unknown("No read returned."),
+        _ if writes.is_empty() && violations.is_empty() => Finding::unknown("No client wrote."),
         _ => Finding::new([("reads", reads), ("writes", writes.len())], violations),
     }
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::report::Finding;
 use super::{RecordedHistory, RecordedOperation, completed, name};
-use crate::read::Term;
+use crate::read::{Value, micro_operation};
 
 /// A read, and which of its keys had been written.
 type Read<'h> = (&'h RecordedOperation, Vec<bool>);
@@ -34,7 +34,7 @@ pub(super) fn check(history: &RecordedHistory) -> Finding {
         }
         reads += 1;
         let seen: BTreeMap<String, bool> =
-            read.into_iter().map(|(_, key, value)| (key, *value != Term::Nil)).collect();
+            read.into_iter().map(|(_, key, value)| (key, *value != Value::Nil)).collect();
         let (keys, seen) = seen.into_iter().unzip();
         groups.entry(keys).or_default().push((operation, seen));
     }
@@ -67,13 +67,7 @@ fn fork(history: &RecordedHistory, keys: &[String], a: &Read<'_>, b: &Read<'_>) 
 }
 
 /// Returns the operations of a transaction: function, key and value.
-fn micro_operations(value: &Term) -> Vec<(&str, String, &Term)> {
-    value.list().unwrap_or(&[]).iter().filter_map(micro_operation).collect()
-}
-
-fn micro_operation(operation: &Term) -> Option<(&str, String, &Term)> {
-    match operation.list()? {
-        [Term::Word(f) | Term::Text(f), key, value] => Some((f, key.to_string(), value)),
-        _ => None,
-    }
+fn micro_operations(value: &Value) -> Vec<(&str, String, &Value)> {
+    let operations = value.list().unwrap_or(&[]).iter().flat_map(micro_operation);
+    operations.map(|(f, key, value)| (f, key.to_string(), value)).collect()
 }

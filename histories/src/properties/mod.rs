@@ -18,6 +18,7 @@ mod long_fork;
 mod report;
 mod sequential;
 mod set_full;
+mod vocabulary;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -27,7 +28,7 @@ pub use report::Report;
 use crate::error::{ReadError, ReadErrorKind};
 use crate::history::{History, Operation, Recorder};
 use crate::independent::{Judged, judge};
-use crate::read::{Event, Kind, Recording, Term};
+use crate::read::{Kind, RawEvent, Recording, Value, Warnings};
 
 /// A property of whole histories.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -84,9 +85,18 @@ pub fn verify(
     property: Property,
     options: PropertyOptions,
 ) -> Result<Judged<Report>, ReadError> {
-    judge(text, false, |recording| {
+    judge_each(text, &Warnings::default(), property, options)
+}
+
+pub(crate) fn judge_each(
+    text: &str,
+    warnings: &Warnings,
+    property: Property,
+    options: PropertyOptions,
+) -> Result<Judged<Report>, ReadError> {
+    judge(&Recording::Text(text, warnings), false, |recording| {
         let start = Instant::now();
-        let history = read(recording)?;
+        let history = read(recording, property, warnings)?;
         let finding = match property {
             Property::Bank => bank::check(&history, options),
             Property::LongFork => long_fork::check(&history),
@@ -102,35 +112,64 @@ pub fn verify(
 #[derive(Clone, PartialEq, Debug)]
 struct Request {
     f: Arc<str>,
-    value: Term,
+    value: Value,
 }
 
-type RecordedHistory = History<Request, Term>;
-type RecordedOperation = Operation<Request, Term>;
+type RecordedHistory = History<Request, Value>;
+type RecordedOperation = Operation<Request, Value>;
 
-fn read(recording: &Recording<'_>) -> Result<RecordedHistory, ReadError> {
+fn read(
+    recording: &Recording<'_>,
+    property: Property,
+    warnings: &Warnings,
+) -> Result<RecordedHistory, ReadError> {
     recording.read(|recording| {
         let mut recorder = Recorder::new();
-        recording.each_event(&mut |position, event| record(&mut recorder, position, event))?;
+        recording.each_event(&mut |position, event| match event.kind {
+            Kind::Invoke => record_call(&mut recorder, property, warnings, position, event),
+            _ => record_end(&mut recorder, property, position, event),
+        })?;
         Ok(recorder.finish().with_lines(recording.lines()))
     })
 }
 
-fn record(
-    recorder: &mut Recorder<Request, Term>,
-    position: u64,
-    event: Event,
+fn record_call(
+    recorder: &mut Recorder<Request, Value>,
+    property: Property,
+    warnings: &Warnings,
+    line: u64,
+    event: RawEvent,
 ) -> Result<(), ReadError> {
+    let syntax = |what| ReadError { line, kind: ReadErrorKind::Syntax(what) };
+    let f = event.f.clone().ok_or_else(|| syntax("the call has no function f".to_owned()))?;
+    if !vocabulary::check_call(property, &f, &event).map_err(syntax)? {
+        warnings.add(format!("{} ignores the operations of the function {f:?}", property.name()));
+    }
     let process = recorder.client_number(&event.process);
-    match event.kind {
-        Kind::Invoke => {
-            let missing = ReadErrorKind::Syntax("the call has no function f".to_owned());
-            let f = event.f.ok_or(ReadError { line: position, kind: missing })?;
-            recorder.invoke(position, process, Request { f, value: event.value })
+    recorder.invoke(line, process, Request { f, value: event.value.unwrap_or(Value::Nil) })
+}
+
+fn record_end(
+    recorder: &mut Recorder<Request, Value>,
+    property: Property,
+    line: u64,
+    event: RawEvent,
+) -> Result<(), ReadError> {
+    let mismatch = |what| ReadError { line, kind: ReadErrorKind::Mismatch(what) };
+    let process = recorder.client_number(&event.process);
+    if let Some(Operation { input: Request { f, value }, .. }) = recorder.pending(process) {
+        if let Some(other) = event.f.as_ref().filter(|other| *other != f) {
+            let process = &event.process;
+            return Err(mismatch(format!("process {process} ends a {other}, but called a {f}")));
         }
-        Kind::Ok => recorder.ok(position, process, event.value),
-        Kind::Fail => recorder.fail(position, process),
-        Kind::Info => recorder.info(position, process),
+        if event.kind == Kind::Ok {
+            vocabulary::check_response(property, (f, value), &event).map_err(mismatch)?;
+        }
+    }
+    match event.kind {
+        Kind::Ok => recorder.ok(line, process, event.value.unwrap_or(Value::Nil)),
+        Kind::Fail => recorder.fail(line, process),
+        Kind::Invoke | Kind::Info => recorder.info(line, process),
     }
 }
 
@@ -139,7 +178,7 @@ fn record(
 fn completed<'h>(
     history: &'h RecordedHistory,
     is_wanted: impl Fn(&str) -> bool + 'h,
-) -> impl Iterator<Item = (&'h RecordedOperation, &'h Term)> {
+) -> impl Iterator<Item = (&'h RecordedOperation, &'h Value)> {
     let operations = history.operations().iter();
     operations
         .filter(move |operation| is_wanted(&operation.input.f))

@@ -5,7 +5,7 @@
 
 use super::report::Finding;
 use super::{RecordedHistory, completed, name};
-use crate::read::Term;
+use crate::read::Value;
 
 /// Checks that no read found a key and then missed one that was written earlier.
 pub(super) fn check(history: &RecordedHistory) -> Finding {
@@ -16,15 +16,15 @@ pub(super) fn check(history: &RecordedHistory) -> Finding {
             let why = "A read must return [key [...]], with nil for each key that it did not find.";
             return Finding::unknown(why);
         };
-        let missing = found.iter().filter(|key| **key == Term::Nil).count();
+        let missing = found.iter().filter(|key| **key == Value::Nil).count();
         *match missing {
             0 => &mut all,
             missing if missing == found.len() => &mut none,
             _ => &mut some,
         } += 1;
-        let first = found.iter().position(|key| *key != Term::Nil);
+        let first = found.iter().position(|key| *key != Value::Nil);
         if let Some(first) = first
-            && found[first..].contains(&Term::Nil)
+            && found[first..].contains(&Value::Nil)
         {
             let (read, key) = (name(history, operation), &found[first]);
             violations
@@ -39,9 +39,9 @@ pub(super) fn check(history: &RecordedHistory) -> Finding {
 }
 
 /// Returns what a read found, from `[key [...]]` or from the inner list alone.
-fn keys(output: &Term) -> Option<&[Term]> {
+fn keys(output: &Value) -> Option<&[Value]> {
     match output.list()? {
-        [_, Term::List(found)] => Some(found),
+        [_, Value::List(found)] => Some(found),
         found => Some(found),
     }
 }

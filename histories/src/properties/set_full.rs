@@ -13,7 +13,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::report::Finding;
 use super::{PropertyOptions, RecordedHistory, completed, list, name};
-use crate::read::Term;
+use crate::read::Value;
 
 /// An element that a client tried to add.
 #[derive(Default)]
@@ -65,7 +65,7 @@ pub(super) fn check(history: &RecordedHistory, options: PropertyOptions) -> Find
         };
         let ended = operation.returned();
         let mut present = HashSet::new();
-        for element in read.iter().map(Term::to_string) {
+        for element in read.iter().map(Value::to_string) {
             match numbers.get(&element) {
                 None => violations.push(format!(
                     "{} returned {element}, which no client added.",

@@ -52,6 +52,7 @@ pub(super) fn elements(text: &str) -> Result<Vec<(u64, &str)>, ReadError> {
                 match byte {
                     b'[' | b'(' | b'{' => depth += 1,
                     b'"' => line += skip_string(&mut bytes),
+                    b'\\' => drop(bytes.next()),
                     _ => {}
                 }
             }
@@ -74,6 +75,7 @@ pub(super) fn event_length(text: &str) -> Option<usize> {
     while let Some((at, byte)) = bytes.next() {
         match byte {
             b'"' => drop(skip_string(&mut bytes)),
+            b'\\' => drop(bytes.next()),
             b';' => drop(bytes.find(|&(_, byte)| byte == b'\n')),
             b'[' | b'(' | b'{' => depth += 1,
             b']' | b')' | b'}' if depth <= 1 => return Some(at + 1),

@@ -10,11 +10,13 @@
 
 use std::collections::HashMap;
 
-use super::event::{Event, Kind, Term};
+use super::event::Kind;
+use super::raw_event::RawEvent;
+use super::value::Value;
 use crate::clients::Client;
 
 /// Returns the events with those that were left out, or `None` if none was.
-pub(super) fn complete(events: Vec<(u64, Event)>) -> Option<Vec<(u64, Event)>> {
+pub(super) fn complete(events: Vec<(u64, RawEvent)>) -> Option<Vec<(u64, RawEvent)>> {
     let mut completion = Completion {
         previous: HashMap::new(),
         open: HashMap::new(),
@@ -64,11 +66,11 @@ struct Completion {
     /// How many elements clients tried to add.
     enqueued: usize,
     changed: bool,
-    events: Vec<(Place, u64, Event)>,
+    events: Vec<(Place, u64, RawEvent)>,
 }
 
 impl Completion {
-    fn add(&mut self, index: usize, line: u64, event: Event) {
+    fn add(&mut self, index: usize, line: u64, event: RawEvent) {
         let (client, place) = (event.process.clone(), at(index));
         let is_drain = event.f.as_deref() == Some("drain");
         self.enqueued += usize::from(event.f.as_deref() == Some("enqueue"));
@@ -97,7 +99,13 @@ impl Completion {
 
     /// Adds an event that ends an operation without a call, and the call. An operation that had no
     /// effect is left out.
-    fn add_call(&mut self, previous: Option<(usize, Kind)>, place: Place, line: u64, event: Event) {
+    fn add_call(
+        &mut self,
+        previous: Option<(usize, Kind)>,
+        place: Place,
+        line: u64,
+        event: RawEvent,
+    ) {
         if matches!(previous, Some((_, Kind::Info))) {
             // This may be a late response to the operation that the client gave up, so it stays an
             // error.
@@ -105,7 +113,8 @@ impl Completion {
             return;
         }
         self.changed = true;
-        if event.kind == Kind::Fail || event.kind == Kind::Info && event.value == Term::Nil {
+        let has_no_value = matches!(event.value, None | Some(Value::Nil));
+        if event.kind == Kind::Fail || event.kind == Kind::Info && has_no_value {
             return;
         }
         let is_unnamed = event.process == Client::unnamed();
@@ -117,31 +126,40 @@ impl Completion {
             Some((index, _)) if !is_unnamed => after(index),
             _ => BEFORE_ALL,
         };
-        let call = Event { process: process.clone(), kind: Kind::Invoke, ..event.clone() };
+        let call = RawEvent { process: process.clone(), kind: Kind::Invoke, ..event.clone() };
         self.events.push((called, line, call));
-        self.events.push((place, line, Event { process, ..event }));
+        self.events.push((place, line, RawEvent { process, ..event }));
     }
 
     /// Adds a dequeue of each element that a drain returned, and one that finds the queue empty.
     /// Without the last one, a queue could lose its newest elements unnoticed.
-    fn take(&mut self, called: Place, since: u64, ended: Place, line: u64, event: &Event) {
-        let Some(elements) = event.value.list() else { return };
+    fn take(&mut self, called: Place, since: u64, ended: Place, line: u64, event: &RawEvent) {
+        let Some(elements) = event.value.as_ref().and_then(Value::list) else {
+            // The model rejects a call of `drain`.
+            let f = Some("drain".into());
+            return self.events.push((
+                ended,
+                line,
+                RawEvent { kind: Kind::Invoke, f, ..event.clone() },
+            ));
+        };
         // No event of another client came between the two.
         let was_alone = called + 2 == ended;
-        for (number, element) in (1..).zip(elements.iter().chain([&Term::Nil])) {
+        for (number, element) in (1..).zip(elements.iter().chain([&Value::Nil])) {
             let process = match was_alone {
                 true => event.process.clone(),
                 false => Client::Named(format!("{}, element {number}", event.process).into()),
             };
-            let dequeue = |kind, value| Event {
+            let dequeue = |kind, value| RawEvent {
                 process: process.clone(),
                 kind,
                 f: Some("dequeue".into()),
-                value,
-                ..event.clone()
+                key: event.key.clone(),
+                value: Some(value),
+                error: Value::Nil,
             };
             let place = if was_alone { ended } else { called };
-            self.events.push((place, since, dequeue(Kind::Invoke, Term::Nil)));
+            self.events.push((place, since, dequeue(Kind::Invoke, Value::Nil)));
             self.events.push((ended, line, dequeue(Kind::Ok, element.clone())));
         }
     }
@@ -152,8 +170,8 @@ impl Completion {
         for number in 1..=self.enqueued {
             let process = Client::Named(format!("{client}, element {number}").into());
             let f = Some("dequeue".into());
-            let (value, error) = (Term::Nil, Term::Nil);
-            let call = Event { process, kind: Kind::Invoke, f, key: None, value, error };
+            let (value, error) = (None, Value::Nil);
+            let call = RawEvent { process, kind: Kind::Invoke, f, key: None, value, error };
             self.events.push((called, line, call));
         }
     }

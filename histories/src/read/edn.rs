@@ -1,56 +1,35 @@
 //! Parses EDN maps, one per line: `{:process 0, :type :invoke, :f :put, :key "a", :value "x"}`.
 //!
-//! This covers the parts of EDN that histories use: nil, keywords, integers, strings, vectors,
-//! lists, sets and maps. Tags (`#jepsen.history.Op{...}`) are skipped.
+//! This covers all of EDN, and the further numbers that Clojure prints. The tag of an event
+//! (`#jepsen.history.Op{...}`) is skipped.
 
-use super::event::{Event, INVALID_PROCESS, Kind, Line, Term};
-use crate::clients::Client;
+use super::event::Line;
+use super::fields::Fields;
+use super::number;
+use super::raw_event::RawLine;
+use super::value::Value;
 
 /// Parses a line.
 pub fn event(line: &str) -> Result<Line, String> {
+    raw_event(line).map(RawLine::into_line)
+}
+
+pub(super) fn raw_event(line: &str) -> Result<RawLine, String> {
     let mut scanner = Scanner { rest: untagged(line) };
     scanner.expect('{')?;
-    let (mut process, mut kind, mut f, mut key) = (None, None, None, None);
-    let (mut value, mut error) = (Term::Nil, Term::Nil);
+    let mut fields = Fields::default();
     while !scanner.accept('}') {
-        let Term::Word(name) = scanner.term(0)? else {
-            return Err("the keys of a map must be keywords".to_owned());
-        };
-        let term = scanner.term(0)?;
-        match (&*name, term) {
-            ("process", Term::Int(number)) => {
-                let number = u64::try_from(number);
-                let number = number.map_err(|_| "the process is negative".to_owned())?;
-                process = Some(Client::Number(number));
-            }
-            ("process", Term::Word(name) | Term::Text(name)) => {
-                process = Some(Client::named(&name));
-            }
-            ("process", _) => return Err(INVALID_PROCESS.to_owned()),
-            ("type", Term::Word(name)) => kind = Some(name),
-            ("f", Term::Word(name)) => f = Some(name),
-            ("key", term) => key = Some(term),
-            ("value", term) => value = term,
-            ("error", term) => error = term,
-            _ => {}
-        }
+        let name = scanner.token().map_err(|error| match scanner.rest {
+            "" => "the map is not closed; the file may be truncated".to_owned(),
+            _ => format!("the keys of a map must be keywords: {error}"),
+        })?;
+        fields.add(name.strip_prefix(':').unwrap_or(name), scanner.value(0)?)?;
     }
-    if !scanner.rest.trim().is_empty() {
+    scanner.skip_blank();
+    if !scanner.rest.is_empty() {
         return Err("unexpected text after the map".to_owned());
     }
-    let process = process.unwrap_or_else(Client::unnamed);
-    if process.is_nemesis() {
-        return Ok(Line::Nemesis);
-    }
-    let kind = kind.ok_or("the event has no :type")?;
-    Ok(Line::Event(Event {
-        process,
-        kind: Kind::from_name(&kind).ok_or_else(|| format!("there is no event type :{kind}"))?,
-        f,
-        key,
-        value,
-        error,
-    }))
+    fields.finish()
 }
 
 /// Returns the text without the tag at its beginning, if there is one.
@@ -63,12 +42,12 @@ pub(super) fn untagged(text: &str) -> &str {
     }
 }
 
-/// Parses a text that consists of a single term.
-pub(super) fn term(text: &str) -> Result<Term, String> {
+/// Parses a text that consists of a single value.
+pub(super) fn value(text: &str) -> Result<Value, String> {
     let mut scanner = Scanner { rest: text };
-    let term = scanner.term(0)?;
+    let value = scanner.value(0)?;
     match scanner.rest.trim() {
-        "" => Ok(term),
+        "" => Ok(value),
         rest => Err(format!("the value is followed by {rest:?}")),
     }
 }
@@ -77,17 +56,20 @@ struct Scanner<'a> {
     rest: &'a str,
 }
 
-impl Scanner<'_> {
-    /// The deepest nesting of collections. No history has more than two levels, and the stack must
-    /// not overflow.
-    const DEPTH: usize = 16;
+impl<'a> Scanner<'a> {
+    /// The deepest nesting of collections, as for JSON. The stack must not overflow.
+    const DEPTH: usize = 128;
 
+    /// Skips white space, commas and comments.
     fn skip_blank(&mut self) {
         let blank = |byte: &u8| matches!(byte, b' ' | b',' | b'\t');
         let start = self.rest.bytes().position(|byte| !blank(&byte));
         self.rest = &self.rest[start.unwrap_or(self.rest.len())..];
         // Other white space is rare, and some of it takes several bytes.
-        if self.rest.starts_with(|c: char| c.is_whitespace()) {
+        while self.rest.starts_with(|c: char| c.is_whitespace() || c == ';') {
+            if self.rest.starts_with(';') {
+                self.rest = self.rest.trim_start_matches(|c: char| c != '\n');
+            }
             self.rest = self.rest.trim_start_matches(|c: char| c.is_whitespace() || c == ',');
         }
     }
@@ -116,62 +98,100 @@ impl Scanner<'_> {
         }
     }
 
-    fn term(&mut self, depth: usize) -> Result<Term, String> {
+    /// Parses a word or a number.
+    fn token(&mut self) -> Result<&'a str, String> {
+        let (token, rest) = self.rest.split_at(self.token_end());
+        if token.is_empty() {
+            return Err(format!("expected a value at {:?}", excerpt(rest)));
+        }
+        self.rest = rest;
+        Ok(token)
+    }
+
+    fn value(&mut self, depth: usize) -> Result<Value, String> {
         if depth > Self::DEPTH {
             return Err("collections are nested too deeply".to_owned());
         }
         self.skip_blank();
         let first = self.rest.bytes().next();
-        let inside = self.rest.get(1..).unwrap_or("");
-        match (first, inside.bytes().next()) {
-            (Some(b'"'), _) => {
-                self.rest = inside;
-                return self.text();
-            }
-            (Some(b'['), _) => {
-                self.rest = inside;
-                return Ok(Term::List(self.terms(']', depth)?));
-            }
-            (Some(b'{'), _) => {
-                self.rest = inside;
-                return Ok(Term::Map(self.terms('}', depth)?));
-            }
-            (Some(b'('), _) | (Some(b'#'), Some(b'{')) => {
-                let close = if first == Some(b'(') { ')' } else { '}' };
-                self.rest = if first == Some(b'#') { &inside[1..] } else { inside };
-                return Ok(Term::List(self.terms(close, depth)?));
-            }
-            (Some(b'#'), _) => {
-                let end = self.rest.find(|c: char| c.is_whitespace() || "{[(\"".contains(c));
-                self.rest = &self.rest[end.unwrap_or(self.rest.len())..];
-                return self.term(depth + 1);
-            }
-            _ => {}
+        if let Some(opening @ (b'"' | b'[' | b'(' | b'{' | b'#' | b'\\')) = first {
+            self.rest = &self.rest[1..];
+            return match opening {
+                b'"' => self.text(),
+                b'[' => self.values(']', depth).map(Value::List),
+                b'(' => self.values(')', depth).map(Value::List),
+                b'{' => self.map(depth),
+                b'#' => self.tagged(depth),
+                _ => self.character(),
+            };
         }
-        let end = self.token_end();
-        let (token, rest) = self.rest.split_at(end);
-        if token.is_empty() {
-            return Err(format!("expected a value at {:?}", excerpt(rest)));
+        let token = self.token()?;
+        if let Some(name) = token.strip_prefix(':') {
+            return Ok(Value::Keyword(name.into()));
         }
-        self.rest = rest;
-        Ok(match (token, token.parse()) {
-            ("nil", _) => Term::Nil,
-            (_, Ok(number)) => Term::Int(number),
-            _ => Term::Word(token.strip_prefix(':').unwrap_or(token).into()),
-        })
+        Ok(number::parse(token).unwrap_or_else(|| match token {
+            "nil" => Value::Nil,
+            "true" => Value::Bool(true),
+            "false" => Value::Bool(false),
+            _ => Value::Symbol(token.into()),
+        }))
     }
 
     /// Parses the rest of a collection, after its opening delimiter.
-    fn terms(&mut self, close: char, depth: usize) -> Result<Vec<Term>, String> {
-        let mut terms = Vec::new();
+    fn values(&mut self, close: char, depth: usize) -> Result<Vec<Value>, String> {
+        let mut values = Vec::new();
         while !self.accept(close) {
-            terms.push(self.term(depth + 1)?);
+            match self.rest.strip_prefix("#_") {
+                Some(discarded) => {
+                    self.rest = discarded;
+                    self.value(depth + 1)?;
+                }
+                None => values.push(self.value(depth + 1)?),
+            }
         }
-        Ok(terms)
+        Ok(values)
+    }
+
+    /// Parses the rest of a map, after its brace.
+    fn map(&mut self, depth: usize) -> Result<Value, String> {
+        let mut values = self.values('}', depth)?.into_iter();
+        if values.len() % 2 == 1 {
+            return Err("a map has a key without a value".to_owned());
+        }
+        let mut entries = Vec::with_capacity(values.len() / 2);
+        entries.extend(std::iter::from_fn(|| values.next().zip(values.next())));
+        Value::map(entries)
+    }
+
+    /// Parses what follows a `#`: a set, a number such as `##Inf`, or a tag and its value.
+    fn tagged(&mut self, depth: usize) -> Result<Value, String> {
+        if let Some(elements) = self.rest.strip_prefix('{') {
+            self.rest = elements;
+            return self.values('}', depth).map(Value::Set);
+        }
+        if let Some(discarded) = self.rest.strip_prefix('_') {
+            self.rest = discarded;
+            return self.value(depth + 1).and_then(|_| self.value(depth + 1));
+        }
+        let (tag, rest) = self.rest.split_at(self.token_end());
+        self.rest = rest;
+        Ok(match tag.bytes().next() {
+            Some(b'#') => Value::Number(format!("#{tag}").into()),
+            Some(b'\'') => Value::Symbol(format!("#{tag}").into()),
+            _ => Value::Tagged(tag.into(), Box::new(self.value(depth + 1)?)),
+        })
+    }
+
+    /// Parses the rest of a character such as `\a`, `\]` or `\newline`, after its backslash.
+    fn character(&mut self) -> Result<Value, String> {
+        let first = self.rest.chars().next().ok_or("a backslash has no character")?;
+        let (name, rest) = self.rest.split_at(self.token_end().max(first.len_utf8()));
+        self.rest = rest;
+        Ok(Value::Symbol(format!("\\{name}").into()))
     }
 
     /// Parses the rest of a string, after its opening quote.
-    fn text(&mut self) -> Result<Term, String> {
+    fn text(&mut self) -> Result<Value, String> {
         let mut text = String::new();
         loop {
             let special = self.rest.find(['"', '\\']).ok_or("a string is not closed")?;
@@ -179,7 +199,7 @@ impl Scanner<'_> {
             let is_quote = self.rest[special..].starts_with('"');
             self.rest = &self.rest[special + 1..];
             if is_quote {
-                return Ok(Term::Text(text.into()));
+                return Ok(Value::Text(text.into()));
             }
             text.push(self.escape()?);
         }
@@ -195,14 +215,21 @@ impl Scanner<'_> {
             Some('b') => '\u{8}',
             Some('f') => '\u{c}',
             Some(literal @ ('"' | '\\')) => literal,
-            Some('u') => {
-                let code = rest.as_str().get(..4).and_then(|hex| u32::from_str_radix(hex, 16).ok());
-                rest.nth(3);
-                code.and_then(char::from_u32).ok_or("a string has an invalid \\u escape")?
-            }
+            Some('u') => return self.unicode_escape(),
             _ => return Err("a string has an unknown escape".to_owned()),
         };
         self.rest = rest.as_str();
+        Ok(character)
+    }
+
+    /// Parses `uXXXX`. A character beyond U+FFFF takes two such escapes, as in Java.
+    fn unicode_escape(&mut self) -> Result<char, String> {
+        let unit = |text: &str| u16::from_str_radix(text.strip_prefix('u')?.get(..4)?, 16).ok();
+        let second = self.rest.get(5..).and_then(|rest| unit(rest.strip_prefix('\\')?));
+        let units = unit(self.rest).map(|first| [first].into_iter().chain(second));
+        let character = units.and_then(|units| char::decode_utf16(units).next()?.ok());
+        let character = character.ok_or("a string has an invalid \\u escape")?;
+        self.rest = &self.rest[6 * character.len_utf16() - 1..];
         Ok(character)
     }
 }

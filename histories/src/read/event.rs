@@ -48,9 +48,6 @@ pub enum Line {
     Other,
 }
 
-/// The error for a process that is a list or nil.
-pub(super) const INVALID_PROCESS: &str = "the process is neither a whole number nor a name";
-
 /// What happened to an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
@@ -123,14 +120,6 @@ impl Term {
             }
             Term::List(_) => "a list of another shape",
             Term::Map(_) => "a map",
-        }
-    }
-
-    /// Returns the elements of a list or set.
-    pub(crate) fn list(&self) -> Option<&[Term]> {
-        match self {
-            Term::List(list) => Some(list),
-            _ => None,
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Splits a text into events, whatever its format.
 
-use super::event::{Event, Line};
+use super::raw_event::{RawEvent, RawLine};
+use super::warnings::{TimeOrder, Warnings};
 use super::{array, edn, jepsen_log, json_lines};
 use crate::error::{ReadError, ReadErrorKind};
 
@@ -59,12 +60,12 @@ impl Format {
         }
     }
 
-    fn parse(self, line: &str) -> Result<Line, String> {
+    fn parse(self, line: &str) -> Result<RawLine, String> {
         match self {
-            Format::Json => json_lines::event(line),
-            Format::Edn => edn::event(line),
-            Format::Log => jepsen_log::event(line),
-            Format::DatedLog => jepsen_log::dated_event(line),
+            Format::Json => json_lines::raw_event(line),
+            Format::Edn => edn::raw_event(line),
+            Format::Log => jepsen_log::raw_event(line),
+            Format::DatedLog => jepsen_log::raw_dated_event(line),
         }
     }
 }
@@ -73,10 +74,12 @@ impl Format {
 /// event if several events of an array share a line.
 pub(crate) fn each_event(
     text: &str,
-    visit: &mut dyn FnMut(u64, Event) -> Result<(), ReadError>,
+    warnings: &Warnings,
+    visit: &mut dyn FnMut(u64, RawEvent) -> Result<(), ReadError>,
 ) -> Result<TextSummary, ReadError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let mut reader = Reader { format: None, summary: TextSummary::default(), visit };
+    let (summary, times) = (TextSummary::default(), TimeOrder::default());
+    let mut reader = Reader { format: None, summary, times, warnings, visit };
     if array::is_array(text) {
         let elements = array::elements(text)?;
         let share_lines = !elements.is_sorted_by(|previous, next| previous.0 < next.0);
@@ -126,7 +129,9 @@ pub(crate) fn each_event(
 struct Reader<'v> {
     format: Option<Format>,
     summary: TextSummary,
-    visit: &'v mut dyn FnMut(u64, Event) -> Result<(), ReadError>,
+    times: TimeOrder,
+    warnings: &'v Warnings,
+    visit: &'v mut dyn FnMut(u64, RawEvent) -> Result<(), ReadError>,
 }
 
 impl Reader<'_> {
@@ -141,9 +146,15 @@ impl Reader<'_> {
             }
         };
         match format.parse(event).map_err(|what| error(ReadErrorKind::Syntax(what)))? {
-            Line::Event(event) => (self.visit)(position, event)?,
-            Line::Nemesis => self.summary.nemesis_events += 1,
-            Line::Other => {}
+            RawLine::Event(event, time) => {
+                if let Some(time) = time {
+                    let unit = if self.summary.events_counted { "event" } else { "line" };
+                    self.times.check(unit, position, time, self.warnings);
+                }
+                (self.visit)(position, event)?;
+            }
+            RawLine::Nemesis => self.summary.nemesis_events += 1,
+            RawLine::Other => {}
         }
         Ok(())
     }

@@ -11,7 +11,9 @@
 //! is one. Lines of other loggers are skipped.
 
 use super::edn;
-use super::event::{Event, Kind, Line, Term};
+use super::event::{Kind, Line};
+use super::raw_event::{RawEvent, RawLine};
+use super::value::Value;
 use crate::clients::Client;
 
 const LOG_LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
@@ -32,19 +34,27 @@ pub(super) fn is_dated(line: &str) -> bool {
 
 /// Parses a line.
 pub fn event(line: &str) -> Result<Line, String> {
+    raw_event(line).map(RawLine::into_line)
+}
+
+pub(super) fn raw_event(line: &str) -> Result<RawLine, String> {
     match logged(line) {
         Some(event) => parse(event),
         None if is_event(line) => parse(line),
-        None if begins_with_level(line) => Ok(Line::Other),
+        None if begins_with_level(line) => Ok(RawLine::Other),
         None => Err("not a line of a log".to_owned()),
     }
 }
 
 /// Parses a line of a log with dates, in which lines without a date continue the message before.
 pub fn dated_event(line: &str) -> Result<Line, String> {
+    raw_dated_event(line).map(RawLine::into_line)
+}
+
+pub(super) fn raw_dated_event(line: &str) -> Result<RawLine, String> {
     match logged(line) {
-        Some(event) if is_event(event) => parse(event),
-        _ => Ok(Line::Other),
+        Some(event) if is_event(event) || has_keywords(event) => parse(event),
+        _ => Ok(RawLine::Other),
     }
 }
 
@@ -59,17 +69,23 @@ fn is_event(line: &str) -> bool {
     kind.strip_prefix(':').is_some_and(|kind| Kind::from_name(kind).is_some())
 }
 
-fn parse(event: &str) -> Result<Line, String> {
+/// Returns whether the line has a number and two keywords, like an event of any type.
+fn has_keywords(line: &str) -> bool {
+    let (process, rest) = split_word(line);
+    process.parse::<u64>().is_ok() && rest.starts_with(':') && split_word(rest).1.starts_with(':')
+}
+
+fn parse(event: &str) -> Result<RawLine, String> {
     let (process, event) = split_word(event);
     let process = Client::named(process.strip_prefix(':').unwrap_or(process));
     if process.is_nemesis() {
-        return Ok(Line::Nemesis);
+        return Ok(RawLine::Nemesis);
     }
     let (kind, event) = split_word(event);
     let Some(kind) = kind.strip_prefix(':').and_then(Kind::from_name) else {
         return match process {
             // This logger also writes other messages, but none that begins with a number.
-            Client::Named(_) if !kind.starts_with(':') => Ok(Line::Other),
+            Client::Named(_) if !kind.starts_with(':') => Ok(RawLine::Other),
             _ => Err(format!("there is no event type {kind:?}")),
         };
     };
@@ -78,20 +94,12 @@ fn parse(event: &str) -> Result<Line, String> {
         return Err(format!("{f:?} is not a function"));
     };
     let (value, error) = value.split_once('\t').unwrap_or((value, ""));
-    Ok(Line::Event(Event {
-        process,
-        kind,
-        f: Some(f.into()),
-        key: None,
-        value: match value.trim() {
-            "" => Term::Nil,
-            value => edn::term(value)?,
-        },
-        error: match error.trim() {
-            "" => Term::Nil,
-            error => edn::term(error).unwrap_or_else(|_| Term::Text(error.into())),
-        },
-    }))
+    let value = Some(value.trim()).filter(|value| !value.is_empty()).map(edn::value).transpose()?;
+    let error = match error.trim() {
+        "" => Value::Nil,
+        error => edn::value(error).unwrap_or_else(|_| Value::Text(error.into())),
+    };
+    Ok(RawLine::Event(RawEvent { process, kind, f: Some(f.into()), key: None, value, error }, None))
 }
 
 fn begins_with_level(line: &str) -> bool {

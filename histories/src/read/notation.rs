@@ -1,6 +1,7 @@
 //! How a model's operations are written in recorded histories.
 
 use super::event::Event;
+use super::layout::ValueLayout;
 use crate::history::History;
 use crate::model::Model;
 
@@ -16,9 +17,12 @@ pub enum Response<O> {
 
 /// How a model's operations are written in recorded histories.
 pub trait Notation: Model {
-    /// Whether the model only compares values with each other. They may then be strings, keywords
-    /// and booleans too.
+    /// Whether the model only compares values with each other. They may then be of any kind.
     const ONLY_COMPARES_VALUES: bool = false;
+
+    /// Where events have their values.
+    const LAYOUT: ValueLayout =
+        if Self::ONLY_COMPARES_VALUES { ValueLayout::Flat } else { ValueLayout::Recorded };
 
     /// Returns the input of a call. Errors say what is wrong with the event.
     fn input(&self, event: &Event) -> Result<Self::Input, String>;

@@ -1,17 +1,22 @@
 //! Builds a history of operations from its events.
 
-use super::event::{Event, Kind};
+use super::event::Kind;
 use super::events::TextSummary;
+use super::key_names::KeyNames;
+use super::layout::Interpreter;
 use super::notation::{Notation, Response};
+use super::raw_event::RawEvent;
 use super::recording::Recording;
 use super::values::ValueNames;
+use super::warnings::Warnings;
 use crate::error::{ReadError, ReadErrorKind};
 use crate::history::{History, Recorder};
 use crate::model::Model;
 
 /// Reads a history in any known format. Values that are not integers become numbers.
 pub fn read<M: Notation>(model: &M, text: &str) -> Result<History<M::Input, M::Output>, ReadError> {
-    read_recording(model, &Recording::Text(text), &ValueNames::default()).map(|read| read.history)
+    let recording = Recording::Text(text, &Warnings::default());
+    read_recording(model, &recording, &ValueNames::default()).map(|read| read.history)
 }
 
 /// A history, and what else its recording says.
@@ -28,28 +33,30 @@ pub(crate) fn read_recording<M: Notation>(
     known: &ValueNames,
 ) -> Result<ReadHistory<M>, ReadError> {
     recording.read(|recording| {
-        let (mut recorder, mut values) = (Recorder::new(), known.clone());
-        let summary = recording.each_event(&mut |position, mut event| {
-            if M::ONLY_COMPARES_VALUES {
-                values.replace(&mut event);
-            }
-            record(model, &mut recorder, position, &event)
+        let mut recorder = Recorder::new();
+        let (values, keys) = (known.clone(), KeyNames::default());
+        let mut interpreter = Interpreter { layout: M::LAYOUT, values, keys };
+        let summary = recording.each_event(&mut |position, event| {
+            record(model, &mut recorder, &mut interpreter, position, event)
         })?;
         let history = model.completed(recorder.finish()).with_lines(recording.lines());
-        Ok(ReadHistory { history, summary, values })
+        Ok(ReadHistory { history, summary, values: interpreter.values })
     })
 }
 
 fn record<M: Notation>(
     model: &M,
     recorder: &mut Recorder<M::Input, M::Output>,
+    interpreter: &mut Interpreter,
     line: u64,
-    event: &Event,
+    event: RawEvent,
 ) -> Result<(), ReadError> {
     let process = recorder.client_number(&event.process);
     if event.kind == Kind::Invoke {
         let syntax = |what| ReadError { line, kind: ReadErrorKind::Syntax(what) };
-        return recorder.invoke(line, process, model.input(event).map_err(syntax)?);
+        let f = event.f.clone();
+        let event = interpreter.interpret(f.as_deref().unwrap_or(""), event).map_err(syntax)?;
+        return recorder.invoke(line, process, model.input(&event).map_err(syntax)?);
     }
     let Some(call) = recorder.pending(process) else {
         return recorder.info(line, process); // Returns an error: no operation is open.
@@ -65,7 +72,8 @@ fn record<M: Notation>(
     if event.kind == Kind::Info {
         return recorder.info(line, process);
     }
-    match model.response(&call.input, event).map_err(mismatch)? {
+    let event = interpreter.interpret(model.function(&call.input), event).map_err(mismatch)?;
+    match model.response(&call.input, &event).map_err(mismatch)? {
         Response::Output(output) => recorder.ok(line, process, output),
         Response::Failed => recorder.fail(line, process),
         Response::Indefinite => recorder.info(line, process),

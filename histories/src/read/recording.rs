@@ -1,26 +1,27 @@
 //! A recorded history before a model interprets it: a text, or events that were derived from one.
 
 use super::complete::complete;
-use super::event::Event;
 use super::events::{TextSummary, each_event};
+use super::raw_event::RawEvent;
+use super::warnings::Warnings;
 use crate::error::{ReadError, ReadErrorKind};
 
 /// A recorded history.
 pub(crate) enum Recording<'a> {
-    /// A text in any of the formats.
-    Text(&'a str),
+    /// A text in any of the formats, and the warnings that reading it raises.
+    Text(&'a str, &'a Warnings),
     /// Events, each with its line. Their positions count them from 1.
-    Events(Vec<(u64, Event)>, TextSummary),
+    Events(Vec<(u64, RawEvent)>, TextSummary),
 }
 
 impl Recording<'_> {
     /// Passes each event to `visit`, with its position.
     pub(crate) fn each_event(
         &self,
-        visit: &mut dyn FnMut(u64, Event) -> Result<(), ReadError>,
+        visit: &mut dyn FnMut(u64, RawEvent) -> Result<(), ReadError>,
     ) -> Result<TextSummary, ReadError> {
         match self {
-            Recording::Text(text) => each_event(text, visit),
+            Recording::Text(text, warnings) => each_event(text, warnings, visit),
             Recording::Events(events, summary) => {
                 for (position, (_, event)) in (1..).zip(events) {
                     let visited = visit(position, event.clone());
@@ -34,13 +35,13 @@ impl Recording<'_> {
     /// Returns the line of each position, or nothing if positions are lines.
     pub(crate) fn lines(&self) -> Vec<u64> {
         match self {
-            Recording::Text(_) => Vec::new(),
+            Recording::Text(..) => Vec::new(),
             Recording::Events(events, _) => events.iter().map(|(line, _)| *line).collect(),
         }
     }
 
     /// Returns all events, each with its line.
-    pub(crate) fn events(&self) -> Result<(Vec<(u64, Event)>, TextSummary), ReadError> {
+    pub(crate) fn events(&self) -> Result<(Vec<(u64, RawEvent)>, TextSummary), ReadError> {
         if let Recording::Events(events, summary) = self {
             return Ok((events.clone(), *summary));
         }

@@ -1,4 +1,4 @@
-//! Values that are not integers: strings, keywords and booleans.
+//! Numbers that stand for values of any kind.
 //!
 //! Models store integers. If a model only compares its values, any other value can stand for
 //! itself through a number. Reports show the value again.
@@ -7,14 +7,15 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::edn;
-use super::event::{Event, Kind, Term};
-use crate::clients::Client;
+use super::value::Value;
+use crate::error::{ReadError, ReadErrorKind};
 
 /// The values of a history that are not integers, with their numbers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ValueNames {
-    names: Vec<Arc<str>>,
-    numbers: HashMap<Arc<str>, i64>,
+    numbers: HashMap<Value, i64>,
+    /// A bare word from the command line, until the history shows which value it means.
+    undecided: Option<Arc<str>>,
 }
 
 impl ValueNames {
@@ -23,97 +24,90 @@ impl ValueNames {
     /// is as large.
     const FIRST: i64 = 9_200_000_000_000_000_000;
 
-    /// Functions whose responses may be a boolean that says what happened.
-    const ANSWERED: [&str; 6] = ["cas", "add", "remove", "contains", "acquire", "release"];
+    /// Returns the integer that stands for a value as a user writes it, or `None` for nil. A shell
+    /// removes quotes, so a bare word means the first string, keyword or symbol that is spelt so.
+    pub(crate) fn parse(&mut self, text: &str) -> Option<i64> {
+        let value = edn::value(text).unwrap_or_else(|_| Value::Text(text.into()));
+        let number = (value != Value::Nil).then(|| self.number(&value));
+        if let Value::Symbol(word) = value {
+            self.undecided = Some(word);
+        }
+        number
+    }
 
-    /// Returns the integer that stands for a value as a user writes it, or `None` for nil.
-    pub(crate) fn parse(&mut self, value: &str) -> Option<i64> {
-        let mut term = edn::term(value).unwrap_or_else(|_| Term::Text(value.into()));
-        self.replace_term(&mut term);
-        match term {
-            Term::Int(number) => Some(number),
-            _ => None,
+    /// Returns the integer that stands for a value.
+    #[inline]
+    pub(crate) fn number(&mut self, value: &Value) -> i64 {
+        match value {
+            Value::Int(number) if *number < Self::FIRST => *number,
+            value => self.look_up(value.sorted()),
         }
     }
 
-    /// Replaces the values in an event that are not integers. What a `fail` or `info` records is
-    /// no value but a reason.
-    pub(crate) fn replace(&mut self, event: &mut Event) {
-        let f = event.f.as_deref().unwrap_or("");
-        if event.kind == Kind::Invoke
-            && event.value == Term::Nil
-            && matches!(f, "acquire" | "release")
-            && let Client::Named(owner) = &event.process
+    fn look_up(&mut self, value: Value) -> i64 {
+        if let Some(word) = self.undecided.take_if(|word| value.name() == Some(word))
+            && let Some(number) = self.numbers.remove(&Value::Symbol(word))
         {
-            event.value = Term::Text(owner.clone());
+            self.numbers.insert(value, number);
+            return number;
         }
-        if !matches!(event.kind, Kind::Invoke | Kind::Ok) {
+        let next = Self::FIRST + self.numbers.len() as i64;
+        *self.numbers.entry(value).or_insert(next)
+    }
+
+    /// Replaces a value other than nil by its number.
+    #[inline]
+    pub(super) fn replace(&mut self, value: &mut Value) {
+        if !matches!(value, Value::Nil | Value::Int(..Self::FIRST)) {
+            *value = Value::Int(self.number(value));
+        }
+    }
+
+    /// Puts the values themselves in the place of their numbers, in several texts.
+    pub(crate) fn restore_all<'t>(&self, texts: impl IntoIterator<Item = &'t mut String>) {
+        if self.numbers.is_empty() {
             return;
         }
-        match &mut event.value {
-            Term::List(ops) if ops.iter().any(|op| matches!(op, Term::List(_))) => {
-                ops.iter_mut().for_each(|op| self.replace_written(op));
-            }
-            value => {
-                let is_answer =
-                    matches!(&*value, Term::Word(word) if matches!(&**word, "true" | "false"));
-                if !is_answer || !(f.is_empty() || Self::ANSWERED.contains(&f)) {
-                    self.replace_term(value);
-                }
-            }
+        let mut values = vec![&Value::Nil; self.numbers.len()];
+        for (value, number) in &self.numbers {
+            values[(number - Self::FIRST) as usize] = value;
         }
+        texts.into_iter().for_each(|text| *text = Self::restore(text, &values));
     }
 
-    /// Replaces the value in an operation of a transaction: `[:w x "a"]`.
-    fn replace_written(&mut self, op: &mut Term) {
-        if let Term::List(parts) = op
-            && let Some(value) = parts.get_mut(2)
+    /// Returns an error with the values themselves instead of their numbers.
+    pub(crate) fn restore_error(&self, mut error: ReadError) -> ReadError {
+        if let ReadErrorKind::Mismatch(text)
+        | ReadErrorKind::Syntax(text)
+        | ReadErrorKind::Unsupported(text) = &mut error.kind
         {
-            self.replace_term(value);
+            self.restore_all([text]);
         }
+        error
     }
 
-    fn replace_term(&mut self, term: &mut Term) {
-        let name: Arc<str> = match term {
-            Term::List(list) => return list.iter_mut().for_each(|term| self.replace_term(term)),
-            Term::Int(number) if *number >= Self::FIRST => number.to_string().into(),
-            Term::Text(text) => text.clone(),
-            Term::Word(word) if !word.starts_with(|c: char| c.is_ascii_digit() || c == '-') => {
-                word.clone()
-            }
-            _ => return,
+    fn restore(text: &str, values: &[&Value]) -> String {
+        let value_of = |digits: &str| {
+            let index = digits.parse::<i64>().ok()?.checked_sub(Self::FIRST)?;
+            values.get(usize::try_from(index).ok()?)
         };
-        let next = Self::FIRST + self.names.len() as i64;
-        *term = Term::Int(*self.numbers.entry(name).or_insert_with_key(|name| {
-            self.names.push(name.clone());
-            next
-        }));
-    }
-
-    /// Returns a text with the values themselves instead of their numbers.
-    pub(crate) fn restore(&self, text: &str) -> String {
         let mut restored = String::with_capacity(text.len());
         let mut rest = text;
         while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
-            let digits = &rest[start..];
+            let (before, digits) = rest.split_at(start);
             let end = digits.find(|c: char| !c.is_ascii_digit()).unwrap_or(digits.len());
-            let (number, after) = digits.split_at(end);
-            restored.push_str(&rest[..start]);
-            restored.push_str(self.name(number).unwrap_or(number));
+            let (digits, after) = digits.split_at(end);
+            let Some(value) = value_of(digits).filter(|_| !before.ends_with('-')) else {
+                restored.push_str(&rest[..start + end]);
+                rest = after;
+                continue;
+            };
+            // A model of strings has put the number in quotes.
+            let unquoted = before.strip_suffix('"').zip(after.strip_prefix('"'));
+            let (before, after) = unquoted.unwrap_or((before, after));
+            restored.push_str(&format!("{before}{value}"));
             rest = after;
         }
         restored + rest
-    }
-
-    fn name(&self, digits: &str) -> Option<&str> {
-        let index = digits.parse::<i64>().ok()?.checked_sub(Self::FIRST)?;
-        self.names.get(usize::try_from(index).ok()?).map(|name| &**name)
-    }
-
-    /// Restores the values in several texts.
-    pub(crate) fn restore_all<'t>(&self, texts: impl IntoIterator<Item = &'t mut String>) {
-        if !self.names.is_empty() {
-            texts.into_iter().for_each(|text| *text = self.restore(text));
-        }
     }
 }

@@ -59,7 +59,7 @@ pub use report::{AnomalySummary, Report};
 use crate::budget::Limits;
 use crate::error::ReadError;
 use crate::independent::{Judged, judge};
-use crate::read::Recording;
+use crate::read::{Recording, Warnings};
 
 /// Reads a recorded history of transactions in any of the formats, and decides whether it is
 /// strictly serializable.
@@ -76,7 +76,12 @@ pub fn verify_against(
     expected: IsolationModel,
     limits: &Limits,
 ) -> Result<Report, ReadError> {
-    verify_recording(&Recording::Text(text), workload, &[expected.into()], limits)
+    verify_recording(
+        &Recording::Text(text, &Warnings::default()),
+        workload,
+        &[expected.into()],
+        limits,
+    )
 }
 
 /// Does the same as [`verify_against`] for several levels, but judges each key by itself if every
@@ -87,7 +92,16 @@ pub fn verify_each(
     expected: &[ExpectedIsolation],
     limits: &Limits,
 ) -> Result<Judged<Report>, ReadError> {
-    judge(text, false, |recording| verify_recording(recording, workload, expected, limits))
+    judge_each(&Recording::Text(text, &Warnings::default()), workload, expected, limits)
+}
+
+pub(crate) fn judge_each(
+    recording: &Recording<'_>,
+    workload: Workload,
+    expected: &[ExpectedIsolation],
+    limits: &Limits,
+) -> Result<Judged<Report>, ReadError> {
+    judge(recording, false, |recording| verify_recording(recording, workload, expected, limits))
 }
 
 fn verify_recording(

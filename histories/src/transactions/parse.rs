@@ -7,23 +7,24 @@
 //! ```
 //!
 //! A transaction is a list of operations: `[r key nil]`, `[append key value]` for lists and `[w key
-//! value]` for registers. Keys and values are integers, strings or keywords. The function `f` may
-//! have any name. An `ok`
-//! event repeats the transaction with the results of its reads, where `nil` is a key that was never
-//! written. A transaction with an `info` event, or without a second event, is indefinite. Events of
-//! the nemesis are skipped.
+//! value]` for registers. Keys and values are of any kind but nil. The function `f` may have any
+//! name. An `ok` event repeats the transaction with the results of its reads, where `nil` is a key
+//! that was never written. A transaction with an `info` event, or without a second event, is
+//! indefinite. Events of the nemesis are skipped.
 
-use super::history::{Key, Op, Transactions, Workload};
+use super::history::{Op, Transactions, Workload};
 use super::recorder::{MicroOp, ReadResult, Recorder};
 use crate::error::{ReadError, ReadErrorKind};
-use crate::read::{Event, Kind, Recording, Term, TextSummary, ValueNames};
+use crate::read::{
+    KeyNames, Kind, RawEvent, Recording, TextSummary, Value, ValueNames, Warnings, micro_operation,
+};
 use crate::wording::count;
 
 /// Reads a history of transactions in any of the formats.
 ///
 /// Errors name the line that is not an event, or that contradicts the lines before it.
 pub fn read(workload: Workload, text: &str) -> Result<Transactions, ReadError> {
-    read_recording(workload, &Recording::Text(text)).map(|read| read.history)
+    read_recording(workload, &Recording::Text(text, &Warnings::default())).map(|read| read.history)
 }
 
 /// A history, and what else its recording says.
@@ -40,21 +41,23 @@ pub(super) fn read_recording(
 ) -> Result<ReadTransactions, ReadError> {
     recording.read(|recording| {
         let recorder = Recorder::new(workload);
-        let mut parser = Parser { workload, recorder, ops: Vec::new(), values: Vec::new() };
-        let mut values = ValueNames::default();
-        let summary = recording.each_event(&mut |position, mut event| {
-            values.replace(&mut event);
-            parser.event(position, &event)
+        let (names, keys) = (ValueNames::default(), KeyNames::default());
+        let (ops, values) = (Vec::new(), Vec::new());
+        let mut parser = Parser { workload, recorder, names, keys, ops, values };
+        let summary = recording.each_event(&mut |position, event| {
+            parser.event(position, &event).map_err(|error| parser.names.restore_error(error))
         })?;
         let mut history = parser.recorder.finish();
         history.lines = recording.lines();
-        Ok(ReadTransactions { history, summary, values })
+        Ok(ReadTransactions { history, summary, values: parser.names })
     })
 }
 
 struct Parser {
     workload: Workload,
     recorder: Recorder,
+    names: ValueNames,
+    keys: KeyNames,
     /// The operations of the current invocation.
     ops: Vec<MicroOp>,
     /// The elements of all lists that the current transaction read.
@@ -62,12 +65,12 @@ struct Parser {
 }
 
 impl Parser {
-    fn event(&mut self, line: u64, event: &Event) -> Result<(), ReadError> {
+    fn event(&mut self, line: u64, event: &RawEvent) -> Result<(), ReadError> {
         let process = self.recorder.client_number(&event.process);
         let syntax = |what| ReadError { line, kind: ReadErrorKind::Syntax(what) };
         match event.kind {
             Kind::Invoke => {
-                self.invocation(&event.value).map_err(syntax)?;
+                self.invocation(event).map_err(syntax)?;
                 self.recorder.invoke(line, process, &self.ops)
             }
             Kind::Ok if self.recorder.in_progress(process).is_some() => {
@@ -79,15 +82,15 @@ impl Parser {
         }
     }
 
-    fn invocation(&mut self, value: &Term) -> Result<(), String> {
+    fn invocation(&mut self, event: &RawEvent) -> Result<(), String> {
         self.ops.clear();
-        for operation in list(value)? {
-            let (f, key, value) = operation_of(operation)?;
-            let key = self.key(key)?;
+        for operation in operations(event)? {
+            let (f, key, value) = micro_operation(operation)?;
+            let key = self.recorder.key(&self.keys.name(key));
             let op = match (f, self.workload) {
                 ("r", _) => MicroOp::Read(key),
                 ("append", Workload::ListAppend) | ("w", Workload::RwRegister) => {
-                    MicroOp::Write(key, number(value)?)
+                    MicroOp::Write(key, number(value, &mut self.names)?)
                 }
                 (other, workload) => {
                     let name = workload.name();
@@ -100,9 +103,9 @@ impl Parser {
     }
 
     /// Records an `ok` event, whose operations must be those of the invocation.
-    fn commit(&mut self, line: u64, process: u64, event: &Event) -> Result<(), ReadError> {
+    fn commit(&mut self, line: u64, process: u64, event: &RawEvent) -> Result<(), ReadError> {
         let mismatch = |what| ReadError { line, kind: ReadErrorKind::Mismatch(what) };
-        let operations = list(&event.value).map_err(mismatch)?;
+        let operations = operations(event).map_err(mismatch)?;
         self.values.clear();
         let mut reads: Vec<Read> = Vec::new();
         let invoked = self.recorder.in_progress(process).unwrap_or(&[]);
@@ -115,14 +118,15 @@ impl Parser {
             )));
         }
         for (&op, operation) in invoked.iter().zip(operations) {
-            let (f, key, value) = operation_of(operation).map_err(mismatch)?;
-            if !is_name(key, self.recorder.name_of(op.key())) {
+            let (f, key, value) = micro_operation(operation).map_err(mismatch)?;
+            if !is_name(key, self.recorder.name_of(op.key()), &mut self.keys) {
                 return Err(mismatch("the keys are not those of the invocation".to_owned()));
             }
             match op {
                 Op::Write { element, .. } => {
                     let written = self.recorder.value_of(element);
-                    if f == "r" || number(value).map_err(mismatch)? != written {
+                    let value = number(value, &mut self.names).map_err(mismatch)?;
+                    if !matches!(f, "w" | "append") || value != written {
                         return Err(mismatch(
                             "the writes are not those of the invocation".to_owned(),
                         ));
@@ -132,7 +136,7 @@ impl Parser {
                     return Err(mismatch("the reads are not those of the invocation".to_owned()));
                 }
                 _ => {
-                    let read = read_result(self.workload, value, &mut self.values);
+                    let read = read_result(self.workload, value, &mut self.names, &mut self.values);
                     reads.push(read.map_err(mismatch)?);
                 }
             }
@@ -149,16 +153,6 @@ impl Parser {
             .collect();
         self.recorder.ok(line, process, &results)
     }
-
-    fn key(&mut self, key: &Term) -> Result<Key, String> {
-        match key {
-            Term::Int(number) => Ok(self.recorder.key(&number.to_string())),
-            Term::Text(name) | Term::Word(name) => Ok(self.recorder.key(name)),
-            Term::Nil | Term::List(_) | Term::Map(_) => {
-                Err("a key is an integer, a string or a keyword".to_owned())
-            }
-        }
-    }
 }
 
 /// The result of a read. Lists share one vector of elements.
@@ -171,47 +165,40 @@ enum Read {
 }
 
 /// Returns the result of a read, and adds the elements of a list to `values`.
-fn read_result(workload: Workload, value: &Term, values: &mut Vec<i64>) -> Result<Read, String> {
+fn read_result(
+    workload: Workload,
+    value: &Value,
+    names: &mut ValueNames,
+    values: &mut Vec<i64>,
+) -> Result<Read, String> {
     match (workload, value) {
-        (Workload::RwRegister, Term::Nil) => Ok(Read::Value(None)),
-        (Workload::RwRegister, value) => Ok(Read::Value(Some(number(value)?))),
-        (Workload::ListAppend, Term::Nil) => Ok(Read::List { end: values.len() }),
+        (Workload::RwRegister, Value::Nil) => Ok(Read::Value(None)),
+        (Workload::RwRegister, value) => Ok(Read::Value(Some(names.number(value)))),
+        (Workload::ListAppend, Value::Nil) => Ok(Read::List { end: values.len() }),
         (Workload::ListAppend, value) => {
-            for element in list(value)? {
-                values.push(number(element)?);
-            }
+            values.extend(list(value)?.iter().map(|element| names.number(element)));
             Ok(Read::List { end: values.len() })
         }
     }
 }
 
-fn is_name(key: &Term, name: &str) -> bool {
-    match key {
-        Term::Int(number) => name.parse() == Ok(*number),
-        Term::Text(text) | Term::Word(text) => **text == *name,
-        Term::Nil | Term::List(_) | Term::Map(_) => false,
-    }
+fn is_name(key: &Value, name: &str, keys: &mut KeyNames) -> bool {
+    // Most keys are integers, and parsing the name allocates nothing.
+    matches!(key, Value::Int(number) if name.parse() == Ok(*number)) || *keys.name(key) == *name
 }
 
-fn operation_of(term: &Term) -> Result<(&str, &Term, &Term), String> {
-    if let Term::List(parts) = term
-        && let [Term::Word(f) | Term::Text(f), key, value] = &parts[..]
-    {
-        return Ok((f, key, value));
-    }
-    Err("an operation is [r key value], [append key value] or [w key value]".to_owned())
+fn operations(event: &RawEvent) -> Result<&[Value], String> {
+    list(event.needed_value("transaction")?)
 }
 
-fn list(term: &Term) -> Result<&[Term], String> {
-    match term {
-        Term::List(list) => Ok(list),
-        other => Err(format!("expected a list, found {}", other.kind())),
-    }
+fn list(value: &Value) -> Result<&[Value], String> {
+    value.list().ok_or_else(|| format!("expected a list, found {}", value.kind()))
 }
 
-fn number(term: &Term) -> Result<i64, String> {
-    match term {
-        Term::Int(number) => Ok(*number),
-        _ => Err("a value is an integer, a string or a keyword".to_owned()),
+/// Returns the number of a value that is written.
+fn number(value: &Value, names: &mut ValueNames) -> Result<i64, String> {
+    match value {
+        Value::Nil => Err("nil cannot be written: a read of nil means that nothing was".to_owned()),
+        value => Ok(names.number(value)),
     }
 }

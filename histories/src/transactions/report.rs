@@ -91,6 +91,10 @@ impl Report {
     ) -> Report {
         let committed = ("committed", history.committed.len());
         let trivial_note = summary.note_if_trivial("transaction", history.len(), committed);
+        let are_empty = history.ops.is_empty();
+        let trivial_note = trivial_note.or_else(|| {
+            are_empty.then(|| "Nothing was checked: all transactions are empty.".to_owned())
+        });
         let names = |models: Vec<IsolationModel>| models.iter().map(ToString::to_string).collect();
         let anomalies = checked.anomalies.iter().map(|found| AnomalySummary {
             name: found.anomaly.to_string(),
@@ -156,6 +160,9 @@ impl Report {
 
     /// Returns why the verdict is unknown.
     fn limit_reached(&self) -> String {
+        if self.trivial_note.is_some() {
+            return "nothing was checked".to_owned();
+        }
         if let Some(between) = &self.between {
             return between.clone();
         }

@@ -162,7 +162,7 @@ fn errors_name_the_line() {
     );
     for number in ["99999999999999999999", "-1.5"] {
         assert_eq!(
-            error(CasRegister, &format!("INFO jepsen.util - 0 :invoke :write {number}")),
+            error(ModelName::Counter, &format!("INFO jepsen.util - 0 :invoke :add {number}")),
             "line 1: expected nil or an integer, found a number that is not a 64-bit integer"
         );
     }
@@ -183,8 +183,6 @@ fn malformed_lines_are_errors_and_never_panic() {
         "{:process 0, :type :invoke, :f :read, :value (}",
         "{\"process\": 0, \"type\": \"invoke\", \"f\": 3}",
         "{\"process\": -1, \"type\": \"invoke\", \"f\": \"read\"}",
-        "{\"process\": 0, \"type\": \"invoke\", \"f\": \"write\", \"value\": 1.5}",
-        "{\"process\": 0, \"type\": \"invoke\", \"f\": \"write\", \"value\": 99999999999999999999}",
         "{\"process\": 0",
         "INFO jepsen.util - 0",
         "INFO jepsen.util - 0 :invoke read nil",

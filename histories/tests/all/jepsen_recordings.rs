@@ -119,7 +119,7 @@ fn values_may_be_strings_keywords_and_booleans() {
         (":ok, :f :read, :value true", ":ok, :f :read, :value :c"),
     );
     assert!(
-        bad.contains("returned c, but at that point it could only have returned true"),
+        bad.contains("returned :c, but at that point it could only have returned true"),
         "{bad}"
     );
     let set = edn("0 invoke add :x; 0 ok add :x; 1 invoke read; 1 ok read #{:x}");
@@ -206,7 +206,7 @@ fn transactions_may_be_recorded_as_elle_shows_them() {
         1 invoke read [[:r x nil]]; 1 ok read [[:r x [\"a\"]]]");
     assert_eq!(check(&named).exit_code(), 0);
     let stale = check(&named.replace("[\"a\"]", "[]"));
-    assert!(stale.to_string().contains("without T1's append of a"), "{stale}");
+    assert!(stale.to_string().contains("without T1's append of \"a\""), "{stale}");
     let keyed = edn("0 invoke txn [7 [[:append x 1]]]; 0 ok txn [7 [[:append x 1]]]; \
         0 invoke txn [8 [[:r x nil]]]; 0 ok txn [8 [[:r x nil]]]");
     assert_eq!(check(&keyed).exit_code(), 0, "The keys are independent.");

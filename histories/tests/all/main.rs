@@ -18,4 +18,6 @@ mod transactions_brute_force;
 mod transactions_simulated;
 mod transactions_support;
 mod unusual_inputs;
+mod values;
 mod verification;
+mod verifier;

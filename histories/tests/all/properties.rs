@@ -77,8 +77,8 @@ fn elements_of_a_set_are_lost_stale_or_never_read() {
         |options, first: &str, last: &str| check(Property::SetFull, options, &events(first, last));
     let never = "Never read after they were known to exist: 3.";
     assert_report(set(NONE, "#{1 :b}", "#{1 :b}"), 0, never);
-    assert_report(set(NONE, "#{1 :b}", "#{1}"), 1, "no read returned them any more: b.");
-    assert_report(set(NONE, "#{1}", "#{1 :b}"), 0, "a later one did not: b.");
+    assert_report(set(NONE, "#{1 :b}", "#{1}"), 1, "no read returned them any more: :b.");
+    assert_report(set(NONE, "#{1}", "#{1 :b}"), 0, "a later one did not: :b.");
     let strict = PropertyOptions { forbids_stale_reads: true, ..NONE };
     assert_report(set(strict, "#{1}", "#{1 :b}"), 1, "1 stale");
     assert_report(set(NONE, "#{1 :b 9}", "#{1 :b}"), 1, "returned 9, which no client added");
@@ -110,6 +110,6 @@ fn writes_of_a_client_become_visible_in_their_order() {
     };
     assert_report(sequential("[nil \"3_1\" \"3_0\"]"), 0, "1 of some");
     assert_report(sequential("[nil nil nil]"), 0, "1 of none");
-    let why = "read by client 1 (lines 2 to 3) found 3_2, but not a key that was written before it";
+    let why = "read by client 1 (lines 2 to 3) found \"3_2\", but not a key that was written";
     assert_report(sequential("[\"3_2\" nil \"3_0\"]"), 1, why);
 }

@@ -336,13 +336,16 @@ fn invalid_histories_are_refused() {
     let call = r#"{"type": "invoke", "process": 0, "f": "txn", "value": [["append", "x", 1]]}"#;
     let refused = [
         ("no history", "unknown format"),
-        (r#"{"type": "invoke", "process": 0, "f": "read"}"#, "line 1: expected a list, found nil"),
+        (
+            r#"{"type": "invoke", "process": 0, "f": "read"}"#,
+            "line 1: the transaction has no value",
+        ),
         (r#"{"type": "invoke", "process": 0, "value": 3}"#, "line 1: expected a list"),
         (
             r#"{"type": "invoke", "process": 0, "value": [["w", "x", 1]]}"#,
             "line 1: list-append has",
         ),
-        (r#"{"type": "invoke", "process": 0, "value": [["append", "x", [1]]]}"#, "a value is an"),
+        (r#"{"type": "invoke", "process": 0, "value": [["append", "x", null]]}"#, "nil cannot be"),
         (&format!("{call}\n{call}"), "line 2: process 0 calls"),
         (&format!("{call}\n{}", call.replace(": 0", ": 1")), "a second time"),
         (&format!("{call}\n{}", call.replace("invoke", "ok").replace("1]", "2]")), "the writes"),

@@ -144,7 +144,7 @@ fn arrays_and_byte_order_marks_are_read() {
     assert_eq!(read("[1 2]"), "event 1 of the array: expected an EDN map or a JSON object");
     let mixed = array.replace("{\"process\":1,\"type\":\"ok\"", "7,{\"process\":1,\"type\":\"ok\"");
     assert!(read(&format!("{mixed}]")).starts_with("event 4 of the array: not a JSON object"));
-    let twice = array.replace("\"type\":\"ok\"", "\"type\":\"invoke\"");
+    let twice = array.replace("\"ok\",\"f\":\"write\"", "\"invoke\",\"f\":\"read\"");
     assert!(
         read(&format!("{twice}]")).starts_with("event 2 of the array: process 0 calls"),
         "errors name the event: {}",

@@ -3,9 +3,12 @@
 use super::terms::{expect_same, failure, function_of, integer, number, reject_key};
 use crate::models::{Counter, CounterInput, CounterOutput};
 use crate::read::event::{Event, Kind, Term};
+use crate::read::layout::ValueLayout;
 use crate::read::notation::{Notation, Response};
 
 impl Notation for Counter {
+    const LAYOUT: ValueLayout = ValueLayout::Integers;
+
     fn input(&self, event: &Event) -> Result<CounterInput, String> {
         reject_key(event, "counter")?;
         let addend = || number(&event.value).map(|number| number.unwrap_or(1));

@@ -5,9 +5,12 @@ use std::sync::Arc;
 use super::terms::{expect_repeated, expect_same, failure, function_of, key};
 use crate::models::{Kv, KvInput, KvOutput};
 use crate::read::event::{Event, Kind, Term};
+use crate::read::layout::ValueLayout;
 use crate::read::notation::{Notation, Response};
 
 impl Notation for Kv {
+    const LAYOUT: ValueLayout = ValueLayout::Strings;
+
     fn input(&self, event: &Event) -> Result<KvInput, String> {
         let f = function_of(event)?;
         let key = key(event)?.ok_or("an operation of kv needs a key")?;

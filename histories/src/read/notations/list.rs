@@ -3,10 +3,12 @@
 use super::terms::{expect_repeated, failure, function_of, integer, number, reject_key};
 use crate::models::{End, List, ListInput, ListOutput};
 use crate::read::event::{Event, Kind};
+use crate::read::layout::ValueLayout;
 use crate::read::notation::{Notation, Response};
 
 impl<E: End> Notation for List<E> {
     const ONLY_COMPARES_VALUES: bool = true;
+    const LAYOUT: ValueLayout = ValueLayout::Single;
 
     fn input(&self, event: &Event) -> Result<ListInput, String> {
         let [name, put, take] = E::NAMES;
@@ -14,6 +16,9 @@ impl<E: End> Notation for List<E> {
         match function_of(event)? {
             function if function == put => Ok(ListInput::Put(integer(&event.value)?)),
             function if function == take => Ok(ListInput::Take),
+            "drain" if take == "dequeue" => {
+                Err("a drain needs a call, and a response with the list that it took".to_owned())
+            }
             other => Err(format!("a {name} has {put} and {take}, not {other}")),
         }
     }

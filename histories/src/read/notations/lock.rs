@@ -4,10 +4,12 @@ use super::terms::{boolean, expect_repeated, failure, function_of, integer, numb
 use crate::clients::Client;
 use crate::models::{Lock, LockInput, LockOutput};
 use crate::read::event::{Event, Kind};
+use crate::read::layout::ValueLayout;
 use crate::read::notation::{Notation, Response};
 
 impl Notation for Lock {
     const ONLY_COMPARES_VALUES: bool = true;
+    const LAYOUT: ValueLayout = ValueLayout::Single;
 
     fn input(&self, event: &Event) -> Result<LockInput, String> {
         reject_key(event, "lock")?;

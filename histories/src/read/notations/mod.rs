@@ -2,16 +2,19 @@
 //!
 //! | model | functions | value of the call; of the response |
 //! |---|---|---|
-//! | register | `read`, `write` | nil or a whole number |
+//! | register | `read`, `write` | nil or a value |
 //! | cas-register | also `cas` | `[old new]`; false if it found another value |
-//! | kv | `get`, `put`, `append` | a string or a whole number |
+//! | kv | `get`, `put`, `append` | a string; an integer stands for its digits |
 //! | multi-register | `txn` | `[[:r x nil] [:w y 3]]`; the same with the values that were read |
-//! | queue | `enqueue`, `dequeue` | a whole number; the number that was taken, or nil |
+//! | queue | `enqueue`, `dequeue` | a value; the value that was taken, or nil |
 //! | stack | `push`, `pop` | the same |
-//! | set | `add`, `remove`, `contains`, `read` | a number; if changed or present; all numbers |
-//! | counter | `add`, `increment`, `decrement`, `add-and-get`, `read` | a number or 1; the sum |
+//! | set | `add`, `remove`, `contains`, `read` | a value; if changed or present; all values |
+//! | counter | `add`, `increment`, `decrement`, `add-and-get`, `read` | an integer (nil is 1); the sum |
 //! | lock | `acquire`, `release` | the owner, by default the process; false if refused |
-//! | revisions | `get`, `put`, `swap` | nil; a number; `[revision new]`; see below |
+//! | revisions | `get`, `put`, `swap` | nil; a value; `[revision new]`; see below |
+//!
+//! Values and keys are of any kind. A call or response that needs a value must have one, even if
+//! that is nil.
 //!
 //! A revisions store returns `[value revision]` for a get, or nil if the key was never written; the
 //! new revision for a put; and either of the two for a swap. The response of an add-and-get may be

@@ -5,10 +5,12 @@ use std::sync::Arc;
 use super::terms::{expect_same, failure, number, reject_key};
 use crate::models::{Micro, MultiRegister, Txn};
 use crate::read::event::{Event, Kind, Term};
+use crate::read::layout::ValueLayout;
 use crate::read::notation::{Notation, Response};
 
 impl Notation for MultiRegister {
     const ONLY_COMPARES_VALUES: bool = true;
+    const LAYOUT: ValueLayout = ValueLayout::Transaction;
 
     fn input(&self, event: &Event) -> Result<Txn, String> {
         reject_key(event, "multi-register")?;
@@ -61,9 +63,11 @@ fn parse_micro_operation(term: &Term) -> Result<MicroWithValue, String> {
         other => return Err(format!("a register has a name, not {}", other.kind())),
     };
     let value = number(parts.get(2).unwrap_or(&Term::Nil))?;
-    match &**f {
-        "r" | "read" => Ok((Micro::Read(name), Some(value))),
-        "w" | "write" => Ok((Micro::Write(name, value), None)),
-        other => Err(format!("a micro-operation is r or w, not {other}")),
+    match (&**f, parts.len()) {
+        ("r" | "read", 2 | 3) => Ok((Micro::Read(name), Some(value))),
+        ("w" | "write", 3) => Ok((Micro::Write(name, value), None)),
+        ("w" | "write", 2) => Err(format!("the write of {name} has no value")),
+        (_, 4..) => Err("expected [:r x nil] or [:w x 3], found a longer list".to_owned()),
+        (other, _) => Err(format!("a micro-operation is r or w, not {other}")),
     }
 }

@@ -3,10 +3,12 @@
 use super::terms::{boolean, expect_repeated, failure, function_of, number, pair, reject_key};
 use crate::models::{Register, RegisterInput, RegisterOutput};
 use crate::read::event::{Event, Kind};
+use crate::read::layout::ValueLayout;
 use crate::read::notation::{Notation, Response};
 
 impl Notation for Register {
     const ONLY_COMPARES_VALUES: bool = true;
+    const LAYOUT: ValueLayout = ValueLayout::Single;
 
     fn input(&self, event: &Event) -> Result<RegisterInput, String> {
         reject_key(event, "register")?;
@@ -46,8 +48,8 @@ impl Notation for Register {
                 expect_repeated(event, number, &new)?;
                 RegisterOutput::Written
             }
-            RegisterInput::Cas(..) if boolean(&event.value) == Some(false) => {
-                RegisterOutput::Swapped(false)
+            RegisterInput::Cas(..) if let Some(has_swapped) = boolean(&event.value) => {
+                RegisterOutput::Swapped(has_swapped)
             }
             RegisterInput::Cas(old, new) => {
                 expect_repeated(event, pair, &(old, new))?;

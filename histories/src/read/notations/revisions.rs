@@ -4,9 +4,12 @@ use super::terms::{expect_same, failure, function_of, integer, key, pair};
 use crate::history::History;
 use crate::models::{Found, KeyRequest, Revisions, RevisionsInput, RevisionsOutput};
 use crate::read::event::{Event, Kind, Term};
+use crate::read::layout::ValueLayout;
 use crate::read::notation::{Notation, Response};
 
 impl Notation for Revisions {
+    const LAYOUT: ValueLayout = ValueLayout::Revisions;
+
     fn input(&self, event: &Event) -> Result<RevisionsInput, String> {
         let f = function_of(event)?;
         let key = key(event)?.ok_or("an operation of revisions needs a key")?;

@@ -3,10 +3,12 @@
 use super::terms::{boolean, expect_repeated, failure, function_of, integer, reject_key};
 use crate::models::{Set, SetInput, SetOutput};
 use crate::read::event::{Event, Kind, Term};
+use crate::read::layout::ValueLayout;
 use crate::read::notation::{Notation, Response};
 
 impl Notation for Set {
     const ONLY_COMPARES_VALUES: bool = true;
+    const LAYOUT: ValueLayout = ValueLayout::Elements;
 
     fn input(&self, event: &Event) -> Result<SetInput, String> {
         reject_key(event, "set")?;

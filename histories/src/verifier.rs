@@ -1,0 +1,82 @@
+//! Verifies a text for a person or a script that relies on the answer.
+
+use crate::budget::Limits;
+use crate::error::ReadError;
+use crate::independent::Judged;
+use crate::properties::{self, Property, PropertyOptions};
+use crate::read::{Recording, Warnings};
+use crate::report::{Answer, Report};
+use crate::transactions::{self, ExpectedIsolation, Verdict, Workload};
+use crate::verify::{Expectation, judge_object};
+
+/// Verifies one recorded history, as `synod verify` does.
+///
+/// Unlike the functions named `verify`, it collects warnings. And if no operation succeeded, its
+/// answer is unknown: such a history violates nothing, but says nothing about the system either.
+#[derive(Debug)]
+pub struct Verifier<'a> {
+    text: &'a str,
+    warnings: Warnings,
+}
+
+impl<'a> Verifier<'a> {
+    /// Returns a verifier of a text in any known format.
+    pub fn new(text: &'a str) -> Self {
+        Verifier { text, warnings: Warnings::default() }
+    }
+
+    /// Checks the history of an object, like [`crate::verify_each`].
+    pub fn check_object(
+        &self,
+        expectation: Expectation<'_>,
+        limits: &Limits,
+    ) -> Result<Judged<Report>, ReadError> {
+        let mut judged = judge_object(&self.recording(), expectation, limits)?;
+        for report in if_all(&mut judged, |report| report.trivial_note.is_some()) {
+            (report.verdict, report.witness, report.caution) = (Answer::Unknown, None, None);
+        }
+        Ok(judged)
+    }
+
+    /// Checks a history of transactions, like [`transactions::verify_each`].
+    pub fn check_transactions(
+        &self,
+        workload: Workload,
+        expected: &[ExpectedIsolation],
+        limits: &Limits,
+    ) -> Result<Judged<transactions::Report>, ReadError> {
+        let mut judged = transactions::judge_each(&self.recording(), workload, expected, limits)?;
+        for report in if_all(&mut judged, |report| report.trivial_note.is_some()) {
+            report.verdict = Verdict::Unknown;
+            report.levels.iter_mut().for_each(|level| level.verdict = Verdict::Unknown);
+        }
+        Ok(judged)
+    }
+
+    /// Checks a property, like [`properties::verify`].
+    pub fn check_property(
+        &self,
+        property: Property,
+        options: PropertyOptions,
+    ) -> Result<Judged<properties::Report>, ReadError> {
+        properties::judge_each(self.text, &self.warnings, property, options)
+    }
+
+    /// Returns the doubts that the checks so far have raised, such as times that go back.
+    pub fn warnings(&self) -> Vec<String> {
+        self.warnings.to_vec()
+    }
+
+    fn recording(&self) -> Recording<'_> {
+        Recording::Text(self.text, &self.warnings)
+    }
+}
+
+/// Returns all reports if all of them satisfy a condition, and otherwise none.
+fn if_all<R>(judged: &mut Judged<R>, condition: impl Fn(&R) -> bool) -> Vec<&mut R> {
+    let reports: Vec<&mut R> = match judged {
+        Judged::Whole(report) => vec![report],
+        Judged::ByKey(reports) => reports.iter_mut().map(|(_, report)| report).collect(),
+    };
+    if reports.iter().all(|report| condition(report)) { reports } else { Vec::new() }
+}
