@@ -16,6 +16,7 @@
 //! ```
 
 mod driver;
+mod request;
 mod script;
 mod stage;
 mod state;

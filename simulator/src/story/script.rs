@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use model::{NodeId, NodeSet};
 
+use super::request::{begins_with_words, compose};
 use super::stage::{Stage, StepError};
 use super::state::Packet;
 use super::step::Step;
-use crate::any::AnySubject;
+use crate::any::{AnySubject, AnyValue};
 use crate::trace::Trace;
 
 /// The first command of a story, which names its subject.
@@ -104,8 +105,8 @@ pub fn with_header(text: &str, header: &StoryHeader) -> String {
 
 /// Replays a story: performs its commands, and returns its text with their current effects.
 ///
-/// With `draw <seed> <numbers>`, a story can name not only the requests that its subject offers,
-/// but also those that a random run of the seed draws with these numbers.
+/// A story can name any request of a form that its subject offers or that random runs draw. With
+/// `draw <seed> <numbers>`, it gets exactly those that the run of this seed draws with these numbers.
 ///
 /// A story consists of blocks. Each block has commands, one per line, a line `---`, the effects of
 /// the commands, one per line, and an empty line. Lines that begin with `#` are comments.
@@ -246,6 +247,8 @@ struct Script<'a> {
     effects: Vec<String>,
     /// The seeds and numbers of random requests that the story may name.
     drawn: Vec<(u64, u64)>,
+    /// The number of requests so far.
+    requests: u64,
     /// The violation, if any.
     error: Option<StepError>,
     /// The last comment, as narration of the next command.
@@ -267,6 +270,7 @@ impl<'a> Script<'a> {
             stage: None,
             effects: Vec::new(),
             drawn: Vec::new(),
+            requests: 0,
             error: None,
             comment: String::new(),
         })
@@ -321,7 +325,18 @@ impl<'a> Script<'a> {
             self.drawn.extend(numbers(rest)?);
             return Ok(());
         }
-        let step = read(stage, &self.drawn, command, rest)?;
+        let step = match command {
+            "request" => {
+                let (node, text) = node_and_rest(rest)?;
+                self.requests += 1;
+                let fresh = FRESH_NUMBERS + self.requests;
+                Step::Request {
+                    node,
+                    request: request(self.subject, &self.drawn, node, text, fresh)?,
+                }
+            }
+            _ => read(stage, command, rest)?,
+        };
         match stage.apply(&step) {
             Ok(lines) => self.effects.extend(lines),
             Err(StepError::Impossible(why)) => {
@@ -358,20 +373,40 @@ fn numbers(rest: &str) -> Result<Vec<(u64, u64)>, String> {
     }
 }
 
-/// Reads a command line as a step of this stage; `drawn` lists the random requests that it may
-/// name.
-fn read(stage: &Stage, drawn: &[(u64, u64)], command: &str, rest: &str) -> Result<Step, String> {
+/// The requests of a story are numbered from here on, above the values of offered requests.
+const FRESH_NUMBERS: u64 = 1000;
+
+/// Returns the request that a text stands for; `drawn` lists the random requests that it may name,
+/// and `fresh` is the number of a request that the story composes.
+fn request(
+    subject: &AnySubject,
+    drawn: &[(u64, u64)],
+    node: NodeId,
+    text: &str,
+    fresh: u64,
+) -> Result<AnyValue, String> {
+    if node.index() >= subject.nodes() {
+        return Err(format!("There is no {node}; the nodes are n0 to n{}.", subject.nodes() - 1));
+    }
+    let mut offered = subject.requests(node);
+    offered.extend(drawn.iter().filter_map(|&(seed, count)| subject.request(seed, node, count)));
+    let what = "requests that the subject offers";
+    let named = || offered.iter().filter(|it| begins_with_words(&it.to_string(), text));
+    match named().next() {
+        Some(_) => find_value(text, named(), what).cloned(),
+        None => match compose(subject, node, text, fresh) {
+            Some(request) => Ok(request),
+            None => find_value(text, offered.iter(), what).cloned().map_err(|error| {
+                format!("{error}\nRequests may also have other numbers and names.")
+            }),
+        },
+    }
+}
+
+/// Reads a command line other than a request as a step of this stage.
+fn read(stage: &Stage, command: &str, rest: &str) -> Result<Step, String> {
     let packet = || in_flight(stage, rest).map(|p| (p.from, p.to, p.message.clone()));
     Ok(match command {
-        "request" => {
-            let (node, text) = node_and_rest(rest)?;
-            let mut offered = stage.subject.requests(node);
-            offered.extend(
-                drawn.iter().filter_map(|&(seed, count)| stage.subject.request(seed, node, count)),
-            );
-            let request = find_value(text, offered.iter(), "requests that the subject offers")?;
-            Step::Request { node, request: request.clone() }
-        }
         "deliver" => packet().map(|(from, to, message)| Step::Deliver { from, to, message })?,
         "drop" => packet().map(|(from, to, message)| Step::Drop { from, to, message })?,
         "duplicate" => packet().map(|(from, to, message)| Step::Duplicate { from, to, message })?,
