@@ -11,7 +11,8 @@ use server::OrderProtocol;
 use simulator::timed::{Conditions, CrashPoint, Fault};
 use simulator::{Plan, Scale, ScheduledFault};
 
-use crate::failure::Failure;
+use crate::failure::{Failure, conclude};
+use crate::print::print_named_report;
 use crate::variant::Saved;
 use crate::watch::{ProgressLine, interrupt};
 
@@ -78,10 +79,10 @@ pub struct Chaos {
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(u64).range(1..=1000))]
     clients: u64,
     /// Milliseconds between a response and the client's next request
-    #[arg(long, default_value_t = 5)]
+    #[arg(long, alias = "pause", default_value_t = 5)]
     think_time: u64,
     /// Milliseconds that a client waits for a response
-    #[arg(long, default_value_t = 2000)]
+    #[arg(long, alias = "patience", default_value_t = 2000)]
     timeout: u64,
     /// Write the history to this file, with its faults, as JSON lines for `synod verify`
     #[arg(long, value_name = "FILE", default_value = "synod-history.jsonl")]
@@ -101,6 +102,7 @@ impl Chaos {
     /// Runs the cluster, checks what its clients saw, and exits with the verdict's code.
     pub fn run(self) -> Result<(), Failure> {
         let plan = self.plan()?;
+        crate::file::can_write_all([Some(&*self.history)])?;
         let program = std::env::current_exe()
             .map_err(|error| Failure::new(format!("cannot find this program: {error}")))?;
         let folder = self.folder()?;
@@ -140,20 +142,19 @@ impl Chaos {
             std::fs::remove_dir_all(&folder).map_err(|error| crate::file::fail(&folder, error))?;
         }
         let (mut report, histories) = outcome.map_err(Failure::new)?;
-        let mut commands = Vec::new();
+        let (mut commands, mut written) = (Vec::new(), Ok(()));
         for (model, history) in histories {
             let beside = self.history.with_extension(format!("{model}.jsonl"));
             let file = if commands.is_empty() { &self.history } else { &beside };
-            crate::file::write(file, history)?;
+            written = written.and(crate::file::write(file, history));
             commands.push(format!("history: synod verify {} --model {model}", file.display()));
         }
         report.file = Some(self.history.clone());
-        let code = report.exit_code();
-        let result = crate::print_verdict(&report, self.json, code);
-        if !self.json {
+        print_named_report("chaos", &report, self.json)?;
+        if !self.json && written.is_ok() {
             commands.into_iter().for_each(crate::print_line);
         }
-        result
+        conclude(report.exit_code(), written)
     }
 
     fn plan(&self) -> Result<Plan, Failure> {

@@ -11,8 +11,9 @@ use lab::Watch;
 use serde::Serialize;
 use simulator::explain::Explanation;
 
-use crate::failure::{Failure, conclude};
+use crate::failure::{Failure, UNKNOWN, VIOLATION, conclude};
 use crate::file;
+use crate::print::{is_output_closed, print_document, print_named_report};
 use crate::variant::{MAX_THREADS, Variant};
 use crate::watch::{ProgressLine, interrupt};
 
@@ -39,7 +40,7 @@ pub struct Check {
     #[arg(long)]
     crashes: Option<u16>,
     /// Maximum number of timers that fire in a run, over all nodes
-    #[arg(long)]
+    #[arg(long, alias = "alarms")]
     timeouts: Option<u16>,
     /// Let nodes flush at any time, not only right after each event (more states)
     #[arg(long)]
@@ -155,7 +156,7 @@ impl Check {
         result: impl Serialize + Display,
     ) -> Result<(), Failure> {
         let explanation = self.explain(entry, report);
-        crate::print_report(&Explained { explanation, result }, self.json)?;
+        print_named_report("check", &Explained { explanation, result }, self.json)?;
         let written = match &report.violation {
             Some(_) => self.write_counterexample(entry, &report.story),
             None => Ok(()),
@@ -191,7 +192,7 @@ impl Check {
     fn explain(&self, entry: &lab::Entry, report: &checker::Report) -> Option<Explanation> {
         report.violation.as_ref()?;
         let runs = entry.runs().ok()?;
-        runs.explain(&self.variant.settings(), &report.story).ok().flatten()
+        runs.explain(&self.settings(), &report.story).ok().flatten()
     }
 
     /// Writes the counterexample to the files of --story and --diagram.
@@ -202,7 +203,7 @@ impl Check {
         if let Some(file) = &self.diagram {
             let runs = entry.runs().map_err(Failure::new)?;
             let source = lab::RunSource::Story(story.to_string());
-            let trace = runs.trace(&self.variant.settings(), &source).map_err(Failure::new)?;
+            let trace = runs.trace(&self.settings(), &source).map_err(Failure::new)?;
             crate::trace::write(&trace, file)?;
         }
         Ok(())
@@ -213,9 +214,13 @@ impl Check {
         self.check_arguments()?;
         let mut worst = 0;
         for entry in lab::REGISTRY.iter().filter(|entry| entry.is_explored()) {
+            if is_output_closed() {
+                // The remaining protocols are not checked, so there is no success to report.
+                return Err(Failure::verdict(if worst == VIOLATION { worst } else { UNKNOWN }));
+            }
             let report = self.explore(entry)?;
             match self.json {
-                true => crate::print_json(&report)?,
+                true => print_document("check", &report)?,
                 false => crate::print_line(report.line()),
             }
             // A violation is worse than an unknown verdict.
@@ -227,6 +232,10 @@ impl Check {
         if worst == 0 { Ok(()) } else { Err(Failure::verdict(worst)) }
     }
 
+    fn settings(&self) -> lab::Settings {
+        self.variant.settings(self.protocol.as_deref().unwrap_or_default())
+    }
+
     fn threads(&self) -> usize {
         match self.threads {
             0 => std::thread::available_parallelism().map_or(1, usize::from),
@@ -236,7 +245,7 @@ impl Check {
 
     fn options(&self) -> lab::CheckOptions {
         lab::CheckOptions {
-            settings: self.variant.settings(),
+            settings: self.settings(),
             quick: self.quick,
             crashes: self.crashes,
             timeouts: self.timeouts,

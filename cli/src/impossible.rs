@@ -6,6 +6,7 @@ use clap::{Args, Subcommand, value_parser};
 
 use crate::failure::{Failure, VIOLATION, conclude};
 use crate::file;
+use crate::print::print_named_report;
 
 /// The experiment.
 #[derive(Args)]
@@ -67,7 +68,7 @@ impl Impossible {
                     return Err(Failure::new(why));
                 }
                 // The violation is the expected result, not a failure.
-                crate::print_verdict(&lab::disagreement(&[("k", messengers)]), json, 0)
+                print_named_report("check", &lab::disagreement(&[("k", messengers)]), json)
             }
             Experiment::Flp { events, story, json } => {
                 file::can_write_all([story.as_deref()])?;
@@ -80,7 +81,7 @@ impl Impossible {
                 if !(2..=9).contains(&nodes) {
                     return Err(Failure::new("--nodes must be 2 to 9"));
                 }
-                crate::print_verdict(&lab::cap::measure(nodes, runs), json, 0)
+                print_named_report("cap", &lab::cap::measure(nodes, runs), json)
             }
         }
     }

@@ -27,8 +27,10 @@ mod founders;
 mod http;
 #[cfg(feature = "program")]
 mod impossible;
+mod json;
 #[cfg(feature = "program")]
 mod learn;
+mod legacy;
 #[cfg(feature = "program")]
 mod limits;
 mod list;
@@ -44,6 +46,7 @@ mod migrate;
 mod named;
 #[cfg(feature = "program")]
 mod no_effect;
+mod plan;
 #[cfg(feature = "program")]
 mod preflight;
 mod print;
@@ -61,6 +64,7 @@ mod settings;
 mod sharding;
 mod sim;
 mod story;
+mod strict;
 #[cfg(feature = "program")]
 mod systemd;
 mod theory;
@@ -86,7 +90,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use failure::{CODES, Failure};
-use print::{print_json, print_line, print_report, print_verdict};
+use print::{print_json, print_line, print_report};
 #[cfg(feature = "program")]
 pub use program::main;
 
@@ -141,32 +145,31 @@ fn asks_for_json() -> bool {
 /// ends the process.
 fn parse<P: Parser>(arguments: Vec<OsString>) -> P {
     P::try_parse_from(arguments).unwrap_or_else(|error| {
-        if !error.use_stderr() || !asks_for_json() {
+        // An error repeats a value, which may come from a file and control the terminal.
+        let text = error.to_string();
+        if !error.use_stderr() || !asks_for_json() && print::visible(&text) == text {
             error.exit();
         }
         // The first paragraph says what is wrong; the others repeat the usage.
-        let text = error.to_string();
         let why = text.split("\n\n").next().unwrap_or_default();
-        print_error(why.trim_start_matches("error: "), true);
+        print_error(why.trim_start_matches("error: "), asks_for_json());
         std::process::exit(error.exit_code());
     })
 }
 
 fn finish(result: Result<(), Failure>, as_json: bool) -> ExitCode {
-    let Err(failure) = result else {
-        return ExitCode::SUCCESS;
-    };
-    if !failure.is_silent() {
-        print_error(failure.to_string(), as_json);
+    if let Some(failure) = result.as_ref().err().filter(|failure| !failure.is_silent()) {
+        print_error(failure, as_json);
     }
-    ExitCode::from(failure.code)
+    let written = print::check_output().inspect_err(|failure| print::print_notice(failure));
+    result.and(written).map_or_else(|failure| ExitCode::from(failure.code), |()| ExitCode::SUCCESS)
 }
 
 /// Prints an error: to people on standard error, to programs as JSON on standard output.
 fn print_error(why: impl Display, as_json: bool) {
     match as_json {
         true => print_line(serde_json::json!({ "error": why.to_string() })),
-        false => eprintln!("synod: {why}"),
+        false => print::print_notice(why),
     }
 }
 

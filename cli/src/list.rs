@@ -5,6 +5,7 @@ use lab::{Entry, Parameter};
 use serde_json::json;
 
 use crate::failure::Failure;
+use crate::print::print_document;
 
 /// What to list, and how.
 #[derive(Args)]
@@ -30,14 +31,14 @@ impl List {
         if let Some(name) = &self.protocol {
             let entry = lab::find(name).map_err(Failure::new)?;
             match self.json {
-                true => crate::print_line(entry_as_json(entry)),
+                true => print_document("list", &entry_as_json(entry))?,
                 false => describe(entry),
             }
             return Ok(());
         }
         for entry in lab::REGISTRY.iter() {
             match self.json {
-                true => crate::print_line(entry_as_json(entry)),
+                true => print_document("list", &entry_as_json(entry))?,
                 false => {
                     crate::print_line(format_args!("{:<24} {}", entry.card.name, entry.card.what))
                 }

@@ -15,6 +15,7 @@ use model::NodeId;
 use serde::Serialize;
 
 use crate::failure::{Failure, UNKNOWN, VIOLATION, conclude};
+use crate::print::print_named_report;
 use crate::variant::{Saved, Variant};
 use crate::watch::interrupt;
 
@@ -29,10 +30,10 @@ pub struct Run {
     #[arg(long, default_value_t = 10, conflicts_with = "plan")]
     requests: u64,
     /// Milliseconds between an indication and the client's next request
-    #[arg(long, default_value_t = 10, conflicts_with = "plan")]
+    #[arg(long, alias = "pause", default_value_t = 10, conflicts_with = "plan")]
     think_time: u64,
     /// Milliseconds that a client waits for an indication before its next request
-    #[arg(long, default_value_t = 1000, conflicts_with = "plan")]
+    #[arg(long, alias = "patience", default_value_t = 1000, conflicts_with = "plan")]
     timeout: u64,
     /// Perform the requests and faults of this plan instead (`synod sim PROTOCOL --draw FILE`, or a
     /// saved failure): crashes, pauses, partitions, slow and lossy links, slow disks, wrong clocks
@@ -95,10 +96,10 @@ impl Run {
         let (settings, plan) = match &self.plan {
             Some(file) => {
                 let Saved { settings, plan, .. } =
-                    Saved::read(file, entry, &self.variant.settings())?;
+                    Saved::read(file, entry, &self.variant.settings(&self.protocol))?;
                 (settings, Some(plan))
             }
-            None => (self.variant.settings(), None),
+            None => (self.variant.settings(&self.protocol), None),
         };
         let nodes = entry.card.size(settings.nodes).map_err(Failure::new)?;
         let command = self.command(entry, &settings, nodes);
@@ -140,7 +141,7 @@ impl Run {
             None => 0,
         };
         let report = RunReport { report, interrupted };
-        crate::print_report(&report, self.json)?;
+        print_named_report("run", &report, self.json)?;
         let drawn = match &self.diagram {
             Some(file) => crate::trace::write(&report.report.trace, file),
             None => Ok(()),
@@ -164,7 +165,8 @@ impl Run {
 
     fn run_node(&self, entry: &Entry, identity: &Identity) -> Result<(), Failure> {
         let runs = entry.runs().map_err(Failure::new)?;
-        let process = runs.node(&self.variant.settings(), identity.node.0, identity.seed);
+        let process =
+            runs.node(&self.variant.settings(&self.protocol), identity.node.0, identity.seed);
         let process = process.map_err(Failure::new)?;
         let result = match protocol::node::run(identity, process) {
             Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),

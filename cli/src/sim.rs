@@ -9,6 +9,7 @@ use simulator::timed::Violation;
 use simulator::{Campaign, Options, Shard};
 
 use crate::failure::{Failure, LIVENESS_VIOLATION, PANIC, UNKNOWN, VIOLATION, conclude};
+use crate::print::{is_output_closed, print_document};
 use crate::sharding;
 use crate::variant::{MAX_THREADS, Saved, Variant};
 use crate::watch::{ProgressLine, interrupt};
@@ -93,7 +94,8 @@ pub struct Sim {
     /// Write the plan of the first seed to this file instead of simulating
     #[arg(long, value_name = "FILE", conflicts_with_all = ["replay", "plan"])]
     draw: Option<PathBuf>,
-    /// Draw the first failure, after shrinking, to this file: .html, .svg, .shiviz or .json
+    /// Draw the first failure, after shrinking, or the replayed run to this file: .html, .svg,
+    /// .shiviz or .json
     #[arg(long, value_name = "FILE")]
     diagram: Option<PathBuf>,
     /// The file for the first failure
@@ -126,7 +128,7 @@ impl Sim {
         }
         let report = self.simulate(entry)?;
         match self.json {
-            true => crate::print_json(&report)?,
+            true => print_document("sim", &report)?,
             false => crate::print_line(&report),
         }
         self.finish(entry, &report)
@@ -137,9 +139,13 @@ impl Sim {
         let entries = lab::REGISTRY.iter().filter(|entry| entry.runs.is_some());
         let (total, mut done, mut first) = (entries.clone().count(), 0, Ok(()));
         for entry in entries {
+            if is_output_closed() {
+                // The remaining protocols are not simulated, so there is no success to report.
+                return first.and(Err(Failure::verdict(UNKNOWN)));
+            }
             let report = self.simulate(entry)?;
             match (self.json, &report.first_failure) {
-                (true, _) => crate::print_json(&report)?,
+                (true, _) => print_document("sim", &report)?,
                 (false, None) => crate::print_line(report.line()),
                 (false, Some(_)) => crate::print_line(&report),
             }
@@ -160,7 +166,7 @@ impl Sim {
         let mut first = Ok(());
         for report in sharding::merge(&self.merge)? {
             match self.json {
-                true => crate::print_json(&report)?,
+                true => print_document("sim", &report)?,
                 false => crate::print_line(&report),
             }
             let entry = lab::find(&report.subject).map_err(Failure::new)?;
@@ -170,7 +176,8 @@ impl Sim {
     }
 
     fn settings(&self) -> Settings {
-        Settings { without: self.without.clone(), ..self.variant.settings() }
+        let variant = self.variant.settings(self.protocol.as_deref().unwrap_or_default());
+        Settings { without: self.without.clone(), ..variant }
     }
 
     fn simulate(&self, entry: &lab::Entry) -> Result<simulator::Report, Failure> {
@@ -212,11 +219,14 @@ impl Sim {
     }
 
     /// Saves the first failure, if there is one. The result of a campaign that was stopped without
-    /// a failure is unknown.
+    /// a failure is unknown, and so is that of one in which no run could be decided.
     fn finish(&self, entry: &lab::Entry, report: &simulator::Report) -> Result<(), Failure> {
         match &report.first_failure {
             Some(failure) => {
                 conclude(exit_code(&failure.violation), self.save_failure(entry, failure))
+            }
+            None if report.runs > 0 && report.undecided == report.runs => {
+                Err(Failure::verdict(UNKNOWN))
             }
             None if report.interrupted => Err(Failure::verdict(UNKNOWN)),
             None => Ok(()),
@@ -298,7 +308,7 @@ impl Sim {
         let code = outcome.violation.as_ref().map_or(0, exit_code);
         match self.json {
             true if code == 0 && expected.is_some() => {}
-            true => crate::print_json(&outcome)?,
+            true => print_document("outcome", &outcome)?,
             false => {
                 let lines = outcome.trace.iter().flat_map(simulator::trace::Trace::lines);
                 lines.for_each(crate::print_line);
@@ -313,8 +323,16 @@ impl Sim {
                 }
             }
         }
+        if let Some(diagram) = &self.diagram {
+            let source = RunSource::Plan(Box::new(plan), check_every, MAX_EVENTS);
+            let trace = runs.trace(&settings, &source).map_err(Failure::new)?;
+            if let Err(failure) = crate::trace::write(&trace, diagram) {
+                return conclude(code, Err(failure));
+            }
+        }
         let Some(expected) = expected else {
-            return conclude(code, Ok(()));
+            let is_unknown = code == 0 && outcome.undecided.is_some();
+            return conclude(if is_unknown { UNKNOWN } else { code }, Ok(()));
         };
         let why = match &outcome.violation {
             Some(found) if found.is_like(&expected) => return conclude(code, Ok(())),

@@ -1,18 +1,20 @@
 //! `synod story`: replays a story and compares its effects with the recorded ones.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
+use lab::{Entry, Settings};
 use serde_json::json;
 
 use crate::failure::{Failure, VIOLATION, conclude};
-use crate::file;
+use crate::print::{print_document, print_notice};
 use crate::variant::Variant;
+use crate::{file, legacy};
 
 /// The story to replay.
 #[derive(Args)]
 pub struct Story {
-    /// The story: commands, and after `---` their recorded effects
+    /// The story: commands, and after `---` their recorded effects. Use - for standard input
     file: PathBuf,
     #[command(flatten)]
     variant: Variant,
@@ -34,17 +36,27 @@ impl Story {
         file::can_write_all([self.write.then_some(&*self.file)])?;
         let fail = |why: String| file::fail(&self.file, why);
         let header = simulator::story::header(&text).map_err(|error| fail(error.to_string()))?;
-        let runs = lab::find(&header.subject).and_then(lab::Entry::runs).map_err(fail)?;
-        let now = runs.story(&self.variant.settings(), &text).map_err(fail)?;
-        let explanation = runs.explain(&self.variant.settings(), &text).map_err(fail)?;
-        let has_effects = text.lines().any(|line| line.trim() == "---");
-        let difference = simulator::story::difference(&text, &now).filter(|_| has_effects);
+        let entry = lab::find(&header.subject).map_err(fail)?;
+        let (runs, settings) =
+            (entry.runs().map_err(fail)?, self.variant.settings(&header.subject));
+        if let Some(nodes) = settings.nodes.filter(|nodes| *nodes != header.nodes) {
+            return Err(fail(format!(
+                "the story has {} nodes, not {nodes}: leave out --nodes",
+                header.nodes
+            )));
+        }
+        let text = adapt(&self.file, entry, &settings, text);
+        let now = runs.story(&settings, &text).map_err(fail)?;
+        let explanation = runs.explain(&settings, &text).map_err(fail)?;
+        let difference = difference(&text, &now);
         match self.json {
-            true => crate::print_json(&json!({
-                "subject": header.subject, "nodes": header.nodes, "text": now,
-                "differs": difference.as_ref().map(ToString::to_string),
-                "explanation": explanation,
-            }))?,
+            true => print_document(
+                "story",
+                &json!({
+                    "subject": header.subject, "nodes": header.nodes, "text": now,
+                    "differs": difference, "explanation": explanation,
+                }),
+            )?,
             false => {
                 crate::print_line(now.trim_end());
                 explanation.iter().for_each(|why| crate::print_line(format_args!("\n{why}")));
@@ -57,4 +69,36 @@ impl Story {
             None => Ok(()),
         }
     }
+}
+
+/// Reads a story of a protocol.
+pub fn read(file: &Path, entry: &Entry, settings: &Settings) -> Result<String, Failure> {
+    Ok(adapt(file, entry, settings, file::read(file)?))
+}
+
+/// Returns the story with the first command that it needs, if an earlier version wrote it.
+fn adapt(file: &Path, entry: &Entry, settings: &Settings, text: String) -> String {
+    let Some(adapted) = entry.runs.and_then(|runs| legacy::adapt(&runs, settings, &text)) else {
+        return text;
+    };
+    if let Ok(header) = simulator::story::header(&adapted) {
+        let file = file::name(file);
+        print_notice(format_args!("{file}: this story of an earlier version runs as `{header}`"));
+    }
+    adapted
+}
+
+/// Describes the first difference between the recorded effects, if there are any, and the replay.
+fn difference(text: &str, now: &str) -> Option<String> {
+    if !text.lines().any(|line| line.trim() == "---") {
+        return None;
+    }
+    if !legacy::has_former_effects(text) {
+        // An editor may indent lines, and add or remove empty ones at the end.
+        let [text, now] = [text, now]
+            .map(|story| story.trim_end().lines().map(str::trim).collect::<Vec<_>>().join("\n"));
+        return simulator::story::difference(&text, &now).map(|error| error.to_string());
+    }
+    let [recorded, replayed] = [text, now].map(|it| legacy::comparable_effects(it).join("\n"));
+    simulator::story::difference(&recorded, &replayed).map(|error| error.what)
 }

@@ -9,6 +9,7 @@ use simulator::trace::{EventKind, Trace};
 
 use crate::failure::Failure;
 use crate::file;
+use crate::print::{document, print_document};
 use crate::variant::{Saved, Variant};
 
 /// The run, and how to show it.
@@ -100,7 +101,7 @@ impl Show {
         }
         match (&self.diagram, self.json, &traces[0]) {
             (Some(file), _, trace) => write_all(&traces, page_options(trace), file),
-            (None, true, trace) => crate::print_json(trace),
+            (None, true, trace) => print_document("trace", trace),
             (None, false, trace) => {
                 trace.lines().iter().for_each(crate::print_line);
                 Ok(())
@@ -110,9 +111,10 @@ impl Show {
 
     /// Returns the variant of the protocol, and where the run comes from.
     fn source(&self, entry: &Entry) -> Result<(Settings, RunSource), Failure> {
-        let settings = self.variant.settings();
+        let settings = self.variant.settings(&self.protocol);
         if let Some(file) = &self.story {
-            return Ok((settings, RunSource::Story(file::read(file)?)));
+            let story = crate::story::read(file, entry, &settings)?;
+            return Ok((settings, RunSource::Story(story)));
         }
         let Some(file) = &self.plan else {
             return Ok((settings, self.seeded(self.seed)));
@@ -191,7 +193,7 @@ fn write_all(traces: &[Trace], options: Options, file: &Path) -> Result<(), Fail
         Format::Page => draw::page(traces, &options),
         Format::Picture => draw::svg(&draw::without_internal(trace), &Options::default()),
         Format::ShiViz => draw::shiviz(trace),
-        Format::Json => serde_json::to_string(trace).map_err(|error| file::fail(file, error))?,
+        Format::Json => document("trace", trace)?,
     };
     file::write(file, text)
 }

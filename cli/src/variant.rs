@@ -9,7 +9,9 @@ use simulator::Plan;
 use simulator::Violation;
 
 use crate::failure::Failure;
-use crate::file;
+use crate::json::Json;
+use crate::print::print_notice;
+use crate::{file, legacy, plan, strict};
 
 /// The maximum number of threads, more than machines have cores. Each needs a stack and, in the
 /// checker, a share of the memory.
@@ -30,14 +32,15 @@ pub struct Variant {
 }
 
 impl Variant {
-    /// Returns the variant as the lab's settings.
-    pub fn settings(&self) -> Settings {
-        Settings {
+    /// Returns the variant of a protocol as the lab's settings.
+    pub fn settings(&self, protocol: &str) -> Settings {
+        let settings = Settings {
             nodes: self.nodes,
             mutant: self.mutant.clone(),
             parameters: self.parameters.clone(),
             without: None,
-        }
+        };
+        legacy::current_settings(protocol, settings)
     }
 }
 
@@ -67,10 +70,10 @@ impl Saved {
 
     fn parse(text: &str, entry: &Entry, flags: &Settings) -> Result<Saved, String> {
         let invalid = |error| format!("this is neither a plan nor a saved failure: {error}");
-        let value: serde_json::Value = serde_json::from_str(text).map_err(invalid)?;
-        if value.get("plan").is_none() {
-            let plan: Plan = serde_json::from_value(value).map_err(invalid)?;
-            plan.check()?;
+        let json: Json = serde_json::from_str(text).map_err(invalid)?;
+        if json.get("plan").or(json.get("violation")).is_none() {
+            let plan: Plan = strict::read("plan", &json)?;
+            plan::check(&plan)?;
             let nodes = Some(plan.nodes);
             check_agreement("the plan", "--nodes", &nodes, &flags.nodes)?;
             // A plan may leave parameters open, so only those that it has drawn can contradict.
@@ -83,12 +86,13 @@ impl Saved {
             let settings = flags.for_plan(&plan);
             return Ok(Saved { plan, settings, check_every: 1, violation: None });
         }
-        let failure = simulator::Failure::from_json(text)?;
+        let failure: simulator::Failure = strict::read("failure", &json)?;
+        plan::check(&failure.plan)?;
         let (subject, name) = (&failure.subject, entry.card.name);
         if subject != name {
             return Err(format!("this is a failure of {subject}, not of {name}"));
         }
-        let settings = Settings::of(&failure);
+        let settings = legacy::current_settings(name, Settings::of(&failure));
         let source = "the saved failure";
         check_agreement(source, "--nodes", &settings.nodes, &flags.nodes)?;
         check_agreement(source, "--mutant", &settings.mutant, &flags.mutant)?;
@@ -97,7 +101,14 @@ impl Saved {
             let saved = find_parameter(&settings.parameters, name);
             check_agreement(source, "--set", &saved, &Some(format!("{name}={value}")))?;
         }
-        let simulator::Failure { plan, check_every, violation, .. } = failure;
+        let runs = entry.runs.filter(|_| legacy::is_former_failure(&json));
+        let reproduced = runs.and_then(|runs| legacy::reproduce(&runs, &settings, &failure));
+        if let Some((plan, _)) = reproduced.as_ref().filter(|(plan, _)| *plan != failure.plan) {
+            let seed = plan.seed;
+            print_notice(format_args!("this failure of an earlier version runs with seed {seed}"));
+        }
+        let (plan, violation) = reproduced.unwrap_or((failure.plan, failure.violation));
+        let check_every = failure.check_every;
         Ok(Saved { plan, settings, check_every, violation: Some(violation) })
     }
 }

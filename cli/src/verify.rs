@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use clap::Args;
 use draw::{Bar, Options};
-use histories::properties::{self, Property, PropertyOptions};
-use histories::transactions::{self, ExpectedIsolation, IsolationModel, Workload};
-use histories::{Expectation, Judgement, Level, Limits, ModelName, Report, verify_each};
+use histories::properties::{Property, PropertyOptions};
+use histories::transactions::{ExpectedIsolation, IsolationModel, Workload};
+use histories::{Expectation, Judgement, Level, Limits, ModelName, Report, Verifier};
 use serde::Serialize;
 
-use crate::failure::{Failure, VIOLATION};
+use crate::failure::{Failure, VIOLATION, conclude};
 use crate::file;
+use crate::print::{print_document, print_notice};
 
 /// The histories to check, and what to check them against.
 #[derive(Args)]
@@ -32,7 +33,8 @@ Choose the model by what was tested:
   synod verify store/*/history.edn --model register --level sequential,causal
 
 The exit code is 0 if every history satisfies every level, 1 if one is violated, and otherwise 2: an
-answer is unknown, or a file is not a history. docs/verify.md explains the reports.
+answer is unknown, no operation succeeded, or a file is not a history of the model. docs/verify.md
+explains the reports.
 ")]
 pub struct Verify {
     /// The histories. Use - for standard input
@@ -85,12 +87,15 @@ pub struct Verify {
 /// The most operations on a page: about 1 MB, at 50 bytes each.
 const PAGE_BARS: usize = 20_000;
 
-/// A report on one of several files.
+/// A report with its warnings, and with its file if there are several.
 #[derive(Serialize)]
 struct InFile<'a, R> {
-    file: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<&'a str>,
     #[serde(flatten)]
     report: &'a R,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 /// A file that could not be checked, among several.
@@ -132,15 +137,27 @@ impl Verify {
     }
 
     fn verify(&self, path: &Path) -> Result<(), Failure> {
-        let (text, name) = (file::read(path)?, file::name(path));
+        let text = file::read(path)?;
         let has_page = self.diagram.as_deref().is_some_and(|file| !is_svg(file));
         let limits = Limits {
-            memory: self.memory << 20,
+            memory: self.memory.saturating_mul(1 << 20),
             time: Some(Duration::from_secs(self.seconds)),
             split_by_key: !self.together,
             bars: if has_page { PAGE_BARS } else { Limits::default().bars },
             ..Limits::default()
         };
+        let verifier = Verifier::new(&text);
+        let result = self.check(path, &verifier, &limits);
+        if !self.json {
+            for warning in verifier.warnings() {
+                print_notice(format_args!("{}: warning: {warning}", file::name(path)));
+            }
+        }
+        result
+    }
+
+    fn check(&self, path: &Path, verifier: &Verifier, limits: &Limits) -> Result<(), Failure> {
+        let name = file::name(path);
         let fail = |error| file::fail(path, error);
         match self.model {
             Subject::Object(model) => {
@@ -150,8 +167,15 @@ impl Verify {
                 for &level in levels {
                     let initial = self.initial.as_deref();
                     let expectation = Expectation { model, level, initial };
-                    let reports = verify_each(&text, expectation, &limits).map_err(fail)?;
-                    let answer = self.print(&name, &reports);
+                    let reports = match verifier.check_object(expectation, limits) {
+                        Ok(reports) => reports,
+                        // The violation of an earlier level remains the exit code.
+                        Err(error) => {
+                            let code = worst.err().map_or(0, |failure: Failure| failure.code);
+                            return conclude(code, Err(fail(error)));
+                        }
+                    };
+                    let answer = self.print(&name, verifier, &reports);
                     worst = worse(worst, self.draw(&name, reports.worst(), answer));
                 }
                 worst
@@ -160,8 +184,8 @@ impl Verify {
                 let strict = [IsolationModel::STRICT_SERIALIZABLE.into()];
                 let expected =
                     if self.isolation.is_empty() { &strict[..] } else { &self.isolation };
-                let reports = transactions::verify_each(&text, workload, expected, &limits);
-                self.print(&name, &reports.map_err(fail)?)
+                let reports = verifier.check_transactions(workload, expected, limits);
+                self.print(&name, verifier, &reports.map_err(fail)?)
             }
             Subject::Property(property) => {
                 let options = PropertyOptions {
@@ -169,18 +193,30 @@ impl Verify {
                     allows_negative_balances: self.negative_balances,
                     forbids_stale_reads: !self.level.is_empty(),
                 };
-                self.print(&name, &properties::verify(&text, property, options).map_err(fail)?)
+                self.print(
+                    &name,
+                    verifier,
+                    &verifier.check_property(property, options).map_err(fail)?,
+                )
             }
         }
     }
 
     /// Prints a report, after the name of the file if there are several. Returns an error with the
     /// exit code, unless that is 0.
-    fn print(&self, file: &str, report: &impl Judgement) -> Result<(), Failure> {
-        match (self.files.len() > 1, self.json) {
-            (true, true) => crate::print_json(&InFile { file, report })?,
-            (true, false) => crate::print_line(format_args!("{file}: {report}")),
-            (false, _) => crate::print_report(report, self.json)?,
+    fn print(
+        &self,
+        file: &str,
+        verifier: &Verifier,
+        report: &impl Judgement,
+    ) -> Result<(), Failure> {
+        let file = Some(file).filter(|_| self.files.len() > 1);
+        match (self.json, file) {
+            (true, _) => {
+                print_document("verify", &InFile { file, report, warnings: verifier.warnings() })?
+            }
+            (false, Some(file)) => crate::print_line(format_args!("{file}: {report}")),
+            (false, None) => crate::print_line(report),
         }
         match report.exit_code() {
             0 => Ok(()),
@@ -195,7 +231,7 @@ impl Verify {
                 error: failure.to_string(),
             });
         }
-        eprintln!("synod: {failure}");
+        print_notice(failure);
         Ok(())
     }
 
@@ -222,6 +258,10 @@ impl Verify {
             (
                 self.diagram.is_some() && !is_object,
                 "--diagram is for objects; other histories cannot be drawn",
+            ),
+            (
+                self.files.iter().filter(|path| file::is_standard_input(path)).count() > 1,
+                "standard input can be read only once",
             ),
             (self.together && !is_object, "--together is for objects; others are checked together"),
             (self.initial.is_some() && !is_register, "--initial is for registers"),
@@ -257,7 +297,7 @@ impl Verify {
         };
         let written = file::write(file, draw_history(name, report, is_svg(file)));
         if let (Err(_), Err(failure)) = (&answer, &written) {
-            eprintln!("synod: {failure}");
+            print_notice(failure);
         }
         answer.and(written)
     }

@@ -29,7 +29,7 @@ impl ProgressLine {
         if self.is_terminal && self.last.is_none_or(|last| last.elapsed() >= UPDATE_INTERVAL) {
             self.last = Some(Instant::now());
             // If standard error is closed, the work continues without a progress line.
-            let _ = write!(stderr(), "\r\x1b[K{text} (Ctrl-C stops)");
+            let _ = write!(stderr(), "\r\x1b[K{} (Ctrl-C stops)", crate::print::visible(text));
         }
     }
 

@@ -43,9 +43,9 @@ impl Explore {
     /// Serves the page until the program is stopped.
     pub fn run(self) -> Result<(), Failure> {
         let entry = lab::find(&self.protocol).map_err(Failure::new)?;
-        let settings = self.variant.settings();
+        let settings = self.variant.settings(&self.protocol);
         let story = match &self.story {
-            Some(file) => crate::file::read(file)?,
+            Some(file) => crate::story::read(file, entry, &settings)?,
             None => String::new(),
         };
         // Reports an impossible story here, not on an empty page.
@@ -59,6 +59,7 @@ impl Explore {
             true => crate::print_json(&json!({ "protocol": name, "page": url }))?,
             false => crate::print_line(format_args!("{name}: {url}  (Ctrl-C stops)")),
         }
+        crate::print::check_output()?;
         if !self.no_browser && !self.json {
             http::open_browser(&url);
         }

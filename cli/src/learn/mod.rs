@@ -95,6 +95,7 @@ impl Learn {
             true => crate::print_json(&json!({ "page": url }))?,
             false => crate::print_line(format_args!("Lessons: {url}  (Ctrl-C stops)")),
         }
+        crate::print::check_output()?;
         if !self.no_browser {
             http::open_browser(&url);
         }

@@ -54,5 +54,5 @@ struct Explored {
 /// There is no such protocol or flag.
 pub fn explored(lesson: &Lesson) -> Result<(&'static Entry, Settings), String> {
     let explored = Explored::try_parse_from(&lesson.explore).map_err(|error| error.to_string())?;
-    Ok((lab::find(&explored.protocol)?, explored.variant.settings()))
+    Ok((lab::find(&explored.protocol)?, explored.variant.settings(&explored.protocol)))
 }

@@ -1,0 +1,13 @@
+//! The names of the first release, commit e9f4f4b, which scripts and saved files may still use.
+//!
+//! Its flags are hidden aliases where the flags are declared.
+
+mod failure;
+mod fields;
+mod story;
+mod variant;
+
+pub use failure::{is_former_failure, reproduce};
+pub use fields::{add_former_fields, current_field, current_variant};
+pub use story::{adapt, comparable_effects, has_former_effects};
+pub use variant::current_settings;

@@ -1,0 +1,92 @@
+//! Stories of the first release. They have today's commands, but other names in their first command
+//! and other words in their effects.
+
+use lab::{Runs, Settings};
+use simulator::story::{self, StoryHeader};
+
+use super::variant::{current_mutant, current_parameter};
+
+/// The protocols that have gained invariants or steps since the first release.
+const EXTENDED: [&str; 3] = ["paxos", "raft", "store"];
+
+/// Returns the story with a first command under which it can be replayed, if that is not its own.
+pub fn adapt(runs: &Runs, settings: &Settings, text: &str) -> Option<String> {
+    let recorded = story::header(text).ok()?;
+    let mut header = recorded.clone();
+    for (name, value) in &mut header.variant {
+        let (current_name, current_value) = match name.as_str() {
+            "mutant" => ("mutant", current_mutant(&header.subject, value)),
+            name => current_parameter(&header.subject, name, value),
+        };
+        (*name, *value) = (current_name.to_string(), current_value.to_string());
+    }
+    let renamed = story::with_header(text, &header);
+    if EXTENDED.contains(&&*header.subject)
+        && runs.story(settings, &renamed).is_err()
+        && let Some(relaxed) = relax(runs, settings, &header, text)
+    {
+        return Some(relaxed);
+    }
+    (header != recorded).then_some(renamed)
+}
+
+/// Returns a story without what the first release lacked, if that makes it
+/// possible: the introductions of founders, and further invariants.
+fn relax(runs: &Runs, settings: &Settings, header: &StoryHeader, text: &str) -> Option<String> {
+    let with = |header: &StoryHeader, name: &str, value: &str| {
+        let mut header = header.clone();
+        if header.variant.iter().all(|(known, value)| known != name || value == "all") {
+            header.variant.retain(|(known, _)| known != name);
+            header.variant.push((name.to_string(), value.to_string()));
+        }
+        header
+    };
+    let header = match &*header.subject {
+        "store" => with(header, "introductions", "false"),
+        _ => header.clone(),
+    };
+    let introduced = story::with_header(text, &header);
+    if runs.story(settings, &introduced).is_ok() {
+        return Some(introduced);
+    }
+    let is_violated = |story: &String| runs.explain(settings, story).is_ok_and(|why| why.is_some());
+    // The invariants that were added come first in each list, and stop a story too early.
+    let subject = runs.subject(&Settings::default()).ok()?;
+    let names = subject.invariants().iter().rev().chain(&["none"]);
+    let headers = names.map(|name| with(&header, "invariants", &name.replace(' ', "-")));
+    headers.map(|header| story::with_header(text, &header)).find(is_violated)
+}
+
+/// Returns whether the effects of a story have the words of the first release.
+pub fn has_former_effects(text: &str) -> bool {
+    effects(text).any(|line| {
+        let words: Vec<&str> = line.split(' ').take(3).collect();
+        line.contains(", alarms: ")
+            || matches!(words[..], [_, "tells" | "holds", _] | [_, "saves", "Life" | "Copy"])
+    })
+}
+
+/// Returns the effects that both releases describe alike: messages, outputs, and that there is a
+/// violation.
+pub fn comparable_effects(text: &str) -> Vec<String> {
+    let comparable = |line: &str| {
+        let (node, rest) = line.split_once(' ')?;
+        match (node, rest.split_once(' ')?) {
+            ("violation:", _) => Some("a violation".to_string()),
+            (_, ("sends", _)) => Some(line.to_string()),
+            // Outputs of Raft without a leader are worded differently.
+            (_, (_, output)) if output.contains("leader") || output.starts_with("nobody") => None,
+            (_, ("tells" | "outputs", output)) => Some(format!("{node} outputs {output}")),
+            _ => None,
+        }
+    };
+    effects(text).filter_map(comparable).collect()
+}
+
+fn effects(text: &str) -> impl Iterator<Item = &str> {
+    let mut is_effect = false;
+    text.lines().map(str::trim).filter(move |line| {
+        is_effect = *line == "---" || is_effect && !line.is_empty();
+        is_effect
+    })
+}

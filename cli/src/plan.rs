@@ -1,0 +1,103 @@
+//! The values of a plan that a run would ignore, or could not obey.
+
+use std::collections::HashSet;
+
+use model::NodeSet;
+use simulator::Plan;
+use simulator::timed::{Conditions, Fault};
+
+/// The highest rate: always.
+const ALWAYS_PPM: u32 = 1_000_000;
+
+/// The longest time in a plan, in nanoseconds: about 36 years. Sums of a few fit in 64 bits.
+const MAX_TIME: u64 = 1 << 60;
+
+/// Returns an error if a plan contradicts itself, or has a value that would have no effect.
+pub fn check(plan: &Plan) -> Result<(), String> {
+    plan.check()?;
+    check_conditions(&plan.conditions)?;
+    let Plan { nodes, byzantine, heal, settle, .. } = *plan;
+    if byzantine.intersection(NodeSet::first(nodes)) != byzantine {
+        return Err(format!("byzantine is {byzantine}, but the plan has only {nodes} nodes"));
+    }
+    if heal.max(settle) > MAX_TIME {
+        return Err(format!("heal and settle are at most {MAX_TIME} nanoseconds"));
+    }
+    let mut names = HashSet::new();
+    if let Some((name, _)) = plan.parameters.iter().find(|(name, _)| !names.insert(name)) {
+        return Err(format!("parameters has {name:?} twice: remove one"));
+    }
+    for (index, scheduled) in plan.faults.iter().enumerate() {
+        let at = scheduled.at;
+        if at > heal {
+            return Err(format!(
+                "faults[{index}] is at {at}, after all faults heal at {heal}, so it would never \
+                 occur: raise heal, or remove the fault"
+            ));
+        }
+        let rates = match scheduled.fault {
+            Fault::Omission { sent_ppm, received_ppm, .. } => [sent_ppm, received_ppm],
+            Fault::PacketFaults { loss_ppm, duplicate_ppm, .. } => [loss_ppm, duplicate_ppm],
+            _ => continue,
+        };
+        rates
+            .into_iter()
+            .try_for_each(|ppm| check_rate(&format!("a rate of faults[{index}]"), ppm))?;
+    }
+    // Clients continue for one settling span at least, unless the plan is quiet.
+    let end = if plan.quiet { heal } else { heal + settle };
+    match plan.operations.iter().position(|operation| operation.at > end) {
+        Some(index) => Err(format!(
+            "operations[{index}] is after {end}, when clients stop, so it would never occur: raise \
+             heal, or remove the operation"
+        )),
+        None => Ok(()),
+    }
+}
+
+fn check_conditions(conditions: &Conditions) -> Result<(), String> {
+    let Conditions { delay, late, wake, sync, slow_sync, .. } = *conditions;
+    let spreads = [
+        ("delay", delay),
+        ("late", late),
+        ("wake", wake),
+        ("sync", sync),
+        ("slow_sync", slow_sync),
+    ];
+    if let Some((name, _)) = spreads.iter().find(|(_, spread)| spread.least > spread.most) {
+        return Err(format!("in conditions.{name}, least is greater than most: exchange them"));
+    }
+    [
+        ("late_ppm", conditions.late_ppm),
+        ("loss_ppm", conditions.loss_ppm),
+        ("duplicate_ppm", conditions.duplicate_ppm),
+        ("corrupt_ppm", conditions.corrupt_ppm),
+        ("slow_sync_ppm", conditions.slow_sync_ppm),
+        ("drift_ppm", conditions.drift_ppm),
+    ]
+    .into_iter()
+    .try_for_each(|(name, ppm)| check_rate(&format!("conditions.{name}"), ppm))
+}
+
+fn check_rate(name: &str, ppm: u32) -> Result<(), String> {
+    match ppm {
+        0..=ALWAYS_PPM => Ok(()),
+        _ => Err(format!("{name} is {ppm}, but parts per million are at most {ALWAYS_PPM}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn every_drawn_plan_is_accepted() {
+        for entry in lab::REGISTRY.iter() {
+            let Some(runs) = entry.runs else { continue };
+            for seed in 0..20 {
+                let without = entry.needs.get(seed as usize).map(ToString::to_string);
+                let settings = lab::Settings { without, ..lab::Settings::default() };
+                let plan = runs.plan(&settings, seed).unwrap();
+                assert_eq!(super::check(&plan), Ok(()), "{}, seed {seed}", entry.card.name);
+            }
+        }
+    }
+}
