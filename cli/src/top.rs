@@ -47,8 +47,10 @@ impl Top {
                 crate::print_line(if self.json { state.to_string() } else { describe(&state) });
                 return Ok(());
             }
-            // Move to the corner and erase what is below.
-            crate::print_line(format_args!("\x1b[H\x1b[J{}", describe(&state)));
+            crate::print::print_screen(describe(&state));
+            if crate::print::is_output_closed() {
+                return Ok(());
+            }
             std::thread::park_timeout(Duration::from_secs(2));
         }
     }
