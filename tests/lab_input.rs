@@ -186,7 +186,7 @@ fn stories_name_requests_of_their_own() {
         assert!(replay.code == 0 && replay.out.contains(effect), "{replay:?}");
     }
     assert_eq!(synod("story -", b"nodes store 3\nrequest n0 #5 Put colour=red\n").code, 0);
-    for request in ["n2 send n7", "n2 send", "n2 jump 3", "n9 local"] {
+    for request in ["n2 send n7", "n2 send n1 x", "n2 jump 3", "n9 local"] {
         let story = format!("nodes vector-clock 3\nrequest {request}\n");
         let replay = synod("story -", story.as_bytes());
         assert!(replay.code == 2 && replay.errors.contains("line 2: "), "{replay:?}");

@@ -1,5 +1,5 @@
-//! Reads typed values from JSON that people edit. A key that would be ignored is an error, and every
-//! error says where it is.
+//! Reads typed values from JSON that people edit. A key that would be ignored is an error, and
+//! every error says where it is.
 
 use std::cell::RefCell;
 

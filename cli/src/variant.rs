@@ -17,6 +17,9 @@ use crate::{file, legacy, plan, strict};
 /// checker, a share of the memory.
 pub const MAX_THREADS: i64 = 256;
 
+/// How much of a line an error quotes.
+const QUOTED_CHARACTERS: usize = 40;
+
 /// The variant of a protocol.
 #[derive(Args, Clone)]
 pub struct Variant {
@@ -69,7 +72,11 @@ impl Saved {
     }
 
     fn parse(text: &str, entry: &Entry, flags: &Settings) -> Result<Saved, String> {
-        let invalid = |error| format!("this is neither a plan nor a saved failure: {error}");
+        let invalid = |error: serde_json::Error| {
+            let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
+            let line: String = line.trim().chars().take(QUOTED_CHARACTERS).collect();
+            format!("this is neither a plan nor a saved failure: {error}, in `{line}`")
+        };
         let json: Json = serde_json::from_str(text).map_err(invalid)?;
         if json.get("plan").or(json.get("violation")).is_none() {
             let plan: Plan = strict::read("plan", &json)?;

@@ -142,13 +142,12 @@ pub(crate) fn judge<R>(
         }
     }
     if model_has_keys {
-        return judge(&Recording::Events(events, summary)).map(Judged::Whole);
+        return judge(&Recording::Events(events, summary, recording.warnings())).map(Judged::Whole);
     }
     drop(events);
-    let reports =
-        keys.names.iter().zip(by_key).map(|(key, events)| {
-            Ok((key.to_string(), judge(&Recording::Events(events, summary))?))
-        });
+    let reports = keys.names.iter().zip(by_key).map(|(key, events)| {
+        Ok((key.to_string(), judge(&Recording::Events(events, summary, recording.warnings()))?))
+    });
     reports.collect::<Result<_, _>>().map(Judged::ByKey)
 }
 

@@ -59,7 +59,7 @@ impl<'a> Verifier<'a> {
         property: Property,
         options: PropertyOptions,
     ) -> Result<Judged<properties::Report>, ReadError> {
-        properties::judge_each(self.text, &self.warnings, property, options)
+        properties::judge_each(&self.recording(), property, options)
     }
 
     /// Returns the doubts that the checks so far have raised, such as times that go back.

@@ -1,5 +1,5 @@
-//! Saved failures of the first release. Its invariants had other names, and its simulator drew other
-//! delays from a seed.
+//! Saved failures of the first release. Its invariants had other names, and its simulator drew
+//! other delays from a seed.
 
 use lab::{Runs, Settings};
 use simulator::{Failure, Plan, Violation};

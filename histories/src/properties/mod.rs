@@ -85,18 +85,17 @@ pub fn verify(
     property: Property,
     options: PropertyOptions,
 ) -> Result<Judged<Report>, ReadError> {
-    judge_each(text, &Warnings::default(), property, options)
+    judge_each(&Recording::Text(text, &Warnings::default()), property, options)
 }
 
 pub(crate) fn judge_each(
-    text: &str,
-    warnings: &Warnings,
+    recording: &Recording<'_>,
     property: Property,
     options: PropertyOptions,
 ) -> Result<Judged<Report>, ReadError> {
-    judge(&Recording::Text(text, warnings), false, |recording| {
+    judge(recording, false, |recording| {
         let start = Instant::now();
-        let history = read(recording, property, warnings)?;
+        let history = read(recording, property)?;
         let finding = match property {
             Property::Bank => bank::check(&history, options),
             Property::LongFork => long_fork::check(&history),
@@ -118,11 +117,8 @@ struct Request {
 type RecordedHistory = History<Request, Value>;
 type RecordedOperation = Operation<Request, Value>;
 
-fn read(
-    recording: &Recording<'_>,
-    property: Property,
-    warnings: &Warnings,
-) -> Result<RecordedHistory, ReadError> {
+fn read(recording: &Recording<'_>, property: Property) -> Result<RecordedHistory, ReadError> {
+    let warnings = recording.warnings();
     recording.read(|recording| {
         let mut recorder = Recorder::new();
         recording.each_event(&mut |position, event| match event.kind {

@@ -13,10 +13,15 @@ use std::collections::HashMap;
 use super::event::Kind;
 use super::raw_event::RawEvent;
 use super::value::Value;
+use super::warnings::Warnings;
 use crate::clients::Client;
 
-/// Returns the events with those that were left out, or `None` if none was.
-pub(super) fn complete(events: Vec<(u64, RawEvent)>) -> Option<Vec<(u64, RawEvent)>> {
+/// Returns the events with those that were left out, or `None` if none was. A recorder that writes
+/// calls writes all of them, so a response without one raises a warning if others have theirs.
+pub(super) fn complete(
+    events: Vec<(u64, RawEvent)>,
+    warnings: &Warnings,
+) -> Option<Vec<(u64, RawEvent)>> {
     let mut completion = Completion {
         previous: HashMap::new(),
         open: HashMap::new(),
@@ -24,7 +29,17 @@ pub(super) fn complete(events: Vec<(u64, RawEvent)>) -> Option<Vec<(u64, RawEven
         changed: false,
         events: Vec::new(),
     };
+    let mut expects_calls = events.iter().any(|(_, event)| event.kind == Kind::Invoke);
     for (index, (line, event)) in events.into_iter().enumerate() {
+        if expects_calls && event.kind == Kind::Ok && !completion.open.contains_key(&event.process)
+        {
+            expects_calls = false;
+            warnings.add(format!(
+                "line {line}: process {} has a response without a call, so the operation may have \
+                 begun at any earlier time. Check that a call and its response name one process",
+                event.process
+            ));
+        }
         completion.add(index, line, event);
     }
     let drains: Vec<Client> = completion.open.keys().cloned().collect();

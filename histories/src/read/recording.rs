@@ -11,7 +11,7 @@ pub(crate) enum Recording<'a> {
     /// A text in any of the formats, and the warnings that reading it raises.
     Text(&'a str, &'a Warnings),
     /// Events, each with its line. Their positions count them from 1.
-    Events(Vec<(u64, RawEvent)>, TextSummary),
+    Events(Vec<(u64, RawEvent)>, TextSummary, &'a Warnings),
 }
 
 impl Recording<'_> {
@@ -22,7 +22,7 @@ impl Recording<'_> {
     ) -> Result<TextSummary, ReadError> {
         match self {
             Recording::Text(text, warnings) => each_event(text, warnings, visit),
-            Recording::Events(events, summary) => {
+            Recording::Events(events, summary, _) => {
                 for (position, (_, event)) in (1..).zip(events) {
                     let visited = visit(position, event.clone());
                     visited.map_err(|error| self.with_line(error))?;
@@ -32,17 +32,23 @@ impl Recording<'_> {
         }
     }
 
+    /// Returns the warnings about the text.
+    pub(crate) fn warnings(&self) -> &Warnings {
+        let (Recording::Text(_, warnings) | Recording::Events(.., warnings)) = self;
+        warnings
+    }
+
     /// Returns the line of each position, or nothing if positions are lines.
     pub(crate) fn lines(&self) -> Vec<u64> {
         match self {
             Recording::Text(..) => Vec::new(),
-            Recording::Events(events, _) => events.iter().map(|(line, _)| *line).collect(),
+            Recording::Events(events, ..) => events.iter().map(|(line, _)| *line).collect(),
         }
     }
 
     /// Returns all events, each with its line.
     pub(crate) fn events(&self) -> Result<(Vec<(u64, RawEvent)>, TextSummary), ReadError> {
-        if let Recording::Events(events, summary) = self {
+        if let Recording::Events(events, summary, _) = self {
             return Ok((events.clone(), *summary));
         }
         let mut events = Vec::new();
@@ -66,15 +72,15 @@ impl Recording<'_> {
         let Ok((events, summary)) = self.events() else {
             return Err(error);
         };
-        match complete(events) {
-            Some(events) => read(&Recording::Events(events, summary)),
+        match complete(events, self.warnings()) {
+            Some(events) => read(&Recording::Events(events, summary, self.warnings())),
             None => Err(error),
         }
     }
 
     /// Replaces the positions in an error by lines.
     pub(crate) fn with_line(&self, error: ReadError) -> ReadError {
-        let Recording::Events(events, _) = self else {
+        let Recording::Events(events, ..) = self else {
             return error;
         };
         let line = |position: u64| match usize::try_from(position).unwrap_or(0) {

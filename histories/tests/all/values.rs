@@ -15,9 +15,8 @@ fn edn(operations: &[(&str, &str, &str)]) -> String {
 
 fn json(operations: &[(&str, &str, &str)]) -> String {
     let event = |kind, f, value| {
-        format!(
-            r#"{{"x": ["-1\\\"2", 3, 4.5], "process": 0, "type": "{kind}", "f": "{f}", "value": {value}}}"#
-        )
+        let other = r#""x": ["-1\\\"2", 3, 4.5]"#;
+        format!(r#"{{{other}, "process": 0, "type": "{kind}", "f": "{f}", "value": {value}}}"#)
     };
     let lines = |(f, call, end): &(&str, &str, &str)| {
         format!(

@@ -173,3 +173,12 @@ fn times_that_go_back_raise_a_warning() {
         assert_eq!([warns(earlier, later), warns(later, earlier)], [false, true], "{earlier}");
     }
 }
+
+#[test]
+fn a_response_without_a_call_raises_a_warning_if_others_have_calls() {
+    let lines = lines("register");
+    let mistyped = lines.join("\n").replacen("\"process\":0", "\"process\":9", 1);
+    assert_outcome("register", &mistyped, 0, "line 2: process 0 has a response without a call");
+    let (code, report) = verify("register", &format!("{}\n{}", lines[1], lines[3]));
+    assert!(code == 0 && !report.contains("without a call"), "{report}");
+}

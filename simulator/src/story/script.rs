@@ -106,7 +106,7 @@ pub fn with_header(text: &str, header: &StoryHeader) -> String {
 /// Replays a story: performs its commands, and returns its text with their current effects.
 ///
 /// A story can name any request of a form that its subject offers or that random runs draw. With
-/// `draw <seed> <numbers>`, it gets exactly those that the run of this seed draws with these numbers.
+/// `draw <seed> <numbers>`, it gets exactly those that the run of this seed draws for them.
 ///
 /// A story consists of blocks. Each block has commands, one per line, a line `---`, the effects of
 /// the commands, one per line, and an empty line. Lines that begin with `#` are comments.

@@ -9,7 +9,7 @@
 //! | queue | `enqueue`, `dequeue` | a value; the value that was taken, or nil |
 //! | stack | `push`, `pop` | the same |
 //! | set | `add`, `remove`, `contains`, `read` | a value; if changed or present; all values |
-//! | counter | `add`, `increment`, `decrement`, `add-and-get`, `read` | an integer (nil is 1); the sum |
+//! | counter | `add`, `increment`, `decrement`, `add-and-get`, `read` | an integer or 1; the sum |
 //! | lock | `acquire`, `release` | the owner, by default the process; false if refused |
 //! | revisions | `get`, `put`, `swap` | nil; a value; `[revision new]`; see below |
 //!
