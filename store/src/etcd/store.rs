@@ -10,7 +10,7 @@ use super::duration::QUICK_VERSIONS;
 use super::keys::Keys;
 use super::leases::{Lease, Leases};
 use super::replies::Replies;
-use super::reply::{DeleteRangeReply, Error, PutReply};
+use super::reply::{DeleteRangeReply, Error, KeyValue, PutReply};
 use super::version::{Version, encode_numbers};
 use crate::tree::{Entries, NewEntry, Position, Tree};
 
@@ -81,6 +81,10 @@ impl Default for Steps {
 
 /// The number of keys that a delete collects before it deletes them.
 const DELETED_AT_ONCE: usize = if cfg!(test) { 2 } else { 1024 };
+
+/// The number of tombstones from which one pass inserts them all. The pass builds the bounds of up
+/// to 64 blocks again, so it does not pay for fewer.
+const MIN_BULK: usize = if cfg!(test) { 2 } else { 64 };
 
 /// The number of versions of a key that a range skips one by one. Then it searches for the next.
 const SKIPPED_VERSIONS: usize = if cfg!(test) { 2 } else { 16 };
@@ -353,8 +357,8 @@ impl Write<'_> {
             let found: Vec<_> = live.map(Version::to_kv).collect();
             for kv in &found {
                 self.move_key(&kv.key, kv.lease, 0);
-                self.insert_tombstone(&kv.key);
             }
+            self.insert_tombstones(&found);
             deleted += found.len() as i64;
             let next = found.last().filter(|_| found.len() == at_once);
             let next = next.map(|kv| kv.key.clone());
@@ -410,6 +414,28 @@ impl Write<'_> {
         if let Some(leases) = self.leases_before {
             self.store.leases = leases;
         }
+    }
+
+    /// Inserts the tombstones of pairs whose keys ascend.
+    fn insert_tombstones(&mut self, pairs: &[KeyValue]) {
+        let revision = self.store.revision + 1;
+        // The tombstone of a key that this revision has written replaces that version.
+        if pairs.len() < MIN_BULK || pairs.iter().any(|kv| kv.mod_revision == revision) {
+            return pairs.iter().for_each(|kv| self.insert_tombstone(&kv.key));
+        }
+        let mut numbers = Vec::with_capacity(pairs.len());
+        for kv in pairs {
+            numbers.push(encode_numbers(0, revision, 0, 0, self.changes));
+            self.store.changes.push(revision, self.changes, &kv.key);
+            self.changes += 1;
+        }
+        let tombstones = pairs.iter().zip(&numbers).map(|(kv, attributes)| NewEntry {
+            name: &kv.key,
+            revision,
+            attributes,
+            value: &[],
+        });
+        self.store.versions.insert_all(&Vec::from_iter(tombstones));
     }
 
     fn insert_tombstone(&mut self, key: &[u8]) {

@@ -88,6 +88,16 @@ impl<const SIZE: usize> Tree<SIZE> {
         replaced.is_some()
     }
 
+    /// Inserts entries in one pass, which is faster if they are many and close to each other. They
+    /// must ascend, and the tree must have none of their positions.
+    pub fn insert_all(&mut self, entries: &[NewEntry<'_>]) {
+        debug_assert!(entries.is_sorted_by(|one, next| one.position() < next.position()));
+        debug_assert!(entries.iter().all(|entry| self.get(entry.position()).is_none()));
+        self.size += entries.iter().map(NewEntry::size).sum::<usize>();
+        self.len += entries.len();
+        self.root.insert_all(entries);
+    }
+
     /// Inserts entries. This is much faster if they come after all others.
     pub fn extend(&mut self, run: Run<SIZE>) {
         let first = run.entries().next();

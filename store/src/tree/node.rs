@@ -23,6 +23,7 @@ use super::entry::{NewEntry, Position};
 use super::run::RunWriter;
 use super::view::View;
 
+mod bulk;
 #[cfg(test)]
 mod tests;
 

@@ -46,9 +46,14 @@ impl<const SIZE: usize> RunWriter<SIZE> {
     /// Appends the entries of a block. A large one is not copied.
     pub(super) fn push_block(&mut self, block: &Block) {
         match block.holds_large_entry(SIZE) {
-            true => self.run.blocks.extend(self.open.take().into_iter().chain([block.clone()])),
+            true => self.push_whole(block),
             false => block.entries().for_each(|entry| self.push(entry.into())),
         }
+    }
+
+    /// Appends a block without copying it.
+    pub(super) fn push_whole(&mut self, block: &Block) {
+        self.run.blocks.extend(self.open.take().into_iter().chain([block.clone()]));
     }
 
     pub fn finish(mut self) -> Run<SIZE> {

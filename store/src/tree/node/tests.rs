@@ -153,6 +153,27 @@ fn appending_entries_equals_inserting_them() {
 }
 
 #[test]
+fn one_pass_inserts_what_single_insertions_do() {
+    for mut seed in 0..100 {
+        let (mut bulk, mut single, mut expected) = <(Tree, Tree, Expected)>::default();
+        for revision in 1..8 {
+            let before = (bulk.clone(), expected.clone());
+            let (first, step) = (random(&mut seed, 200) as u8, 1 + random(&mut seed, 20));
+            let names: Vec<_> = (first..=255).step_by(step).map(|number| [number]).collect();
+            let mut entries = Vec::new();
+            for name in &names[..random(&mut seed, names.len() + 1)] {
+                let value = &[7; 70][..[0, 0, 1, 5, 70][random(&mut seed, 5)]];
+                insert(&mut single, &mut expected, name, revision, value);
+                entries.push(NewEntry { name, revision, attributes: &[], value });
+            }
+            bulk.insert_all(&entries);
+            check(&bulk, &expected);
+            check(&before.0, &before.1);
+        }
+    }
+}
+
+#[test]
 fn blocks_are_packed_once_the_writes_have_moved_elsewhere() {
     fn blocks(node: &Node<SIZE>) -> usize {
         if let Node::Inner(inner) = node { inner.nodes.iter().map(blocks).sum() } else { 1 }
