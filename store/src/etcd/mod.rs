@@ -22,6 +22,7 @@ mod checksum;
 mod command;
 mod duration;
 mod first_key;
+mod history;
 mod keys;
 mod leases;
 mod range;

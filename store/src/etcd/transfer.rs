@@ -1,6 +1,5 @@
 //! The state as parts, for nodes that receive it and for checkpoints.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
@@ -12,12 +11,11 @@ use super::auth::Auth;
 use super::change_list::ChangeList;
 use super::leases::Lease;
 use super::replies::KeptReply;
-use super::reply::KeyValue;
 use super::store::{Steps, Store};
-use super::version::{Version, encode_numbers};
+use super::version::Version;
 use super::version_list::{IndexedVersionList, VersionList};
 use crate::Directory;
-use crate::tree::{NewEntry, Position, RunWriter};
+use crate::tree::{Position, RunWriter};
 
 /// The size at which a part is complete, in bytes. The item that reaches it is still included. On a
 /// network of 1 Gbit/s, a part takes 2 ms, so that it hardly delays a heartbeat.
@@ -31,7 +29,8 @@ const ITEM_SIZE: usize = 16;
 pub struct Part {
     /// The members of the cluster. Every part has them, because they are few.
     directory: Directory,
-    /// The users and roles, for the same reason.
+    /// The users and roles in the last part, and none in the others. A receiver keeps those of the
+    /// last part, so it also understands a sender that repeats them in every part.
     auth: Auth,
     store: StorePart,
 }
@@ -75,8 +74,8 @@ impl Etcd {
     /// reaches `size`, in bytes, completes the part.
     pub fn part_of_size(&self, from: &[u8], size: usize) -> (Part, Option<Bytes>) {
         let (store, next) = self.store.part(from, size);
-        let (directory, auth) = (self.directory.clone(), self.auth.clone());
-        (Part { directory, auth, store }, next)
+        let auth = if next.is_none() { self.auth.clone() } else { Auth::default() };
+        (Part { directory: self.directory.clone(), auth, store }, next)
     }
 
     /// Returns the same store for a new cluster: without members, and with leases that begin anew.
@@ -87,23 +86,6 @@ impl Etcd {
         let leases: Vec<i64> = self.store.leases.from(0).map(|lease| lease.id).collect();
         leases.into_iter().for_each(|id| _ = self.store.leases.renew(id, 0));
         self
-    }
-
-    /// Returns a store with these versions of keys, which may be in any order. Each has its index
-    /// among the changes of its revision. `compacted` is the oldest readable revision, and `leases`
-    /// has the times of the leases in seconds, by id.
-    pub fn from_history(
-        mut versions: Vec<(i64, KeyValue)>,
-        compacted: i64,
-        leases: BTreeMap<i64, i64>,
-    ) -> Etcd {
-        versions.sort_by_key(|(index, kv)| (kv.mod_revision, *index));
-        let mut store = Store { compacted, ..Store::default() };
-        for (id, ttl) in leases {
-            store.leases.insert(Lease { id, ttl, expires_at: ttl.saturating_mul(1000) });
-        }
-        versions.into_iter().for_each(|(index, kv)| store.add_version(&kv, index));
-        Etcd { store, ..Etcd::default() }
     }
 
     /// Adds a part to a state that has received all parts before it.
@@ -131,37 +113,6 @@ impl Store {
         };
         let Store { revision, compacted, steps, .. } = *self;
         (StorePart { revision, compacted, steps, content }, next)
-    }
-
-    /// Adds a version of a key that is not older than all others. `index` is the number of changes
-    /// before it in its revision.
-    fn add_version(&mut self, kv: &KeyValue, index: i64) {
-        let KeyValue { create_revision, mod_revision, version, .. } = *kv;
-        self.revision = self.revision.max(mod_revision);
-        let previous =
-            self.find(&kv.key, i64::MAX).map(|previous| (previous.mod_revision, previous.lease));
-        let (name, value) = (&kv.key, &kv.value);
-        let lease = self.leases.get(kv.lease).map_or(0, |lease| lease.id);
-        self.leases.move_key(name, previous.map_or(0, |(_, lease)| lease), lease);
-        let is_compacted = mod_revision < self.compacted;
-        if let Some((revision, _)) = previous.filter(|_| is_compacted) {
-            self.versions.remove(Position { name, revision });
-        }
-        if version == 0 && is_compacted {
-            return; // No readable revision needs it.
-        }
-        let created = if version == 0 { 0 } else { create_revision };
-        // An old version names its lease even if that has ended.
-        let numbers = encode_numbers(created, mod_revision, version, kv.lease, index);
-        self.versions.insert(NewEntry {
-            name,
-            revision: mod_revision,
-            attributes: &numbers,
-            value,
-        });
-        if !is_compacted {
-            self.changes.push(mod_revision, index, &kv.key);
-        }
     }
 
     fn versions_from(&self, position: Position<'_>, limit: usize) -> (Content, Option<Bytes>) {
