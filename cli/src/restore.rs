@@ -5,11 +5,14 @@ use std::path::{Path, PathBuf};
 use chaos::store;
 use clap::Args;
 use model::NodeId;
-use server::{Addresses, Config, Founder, OrderProtocol};
+use server::log::quoted;
+use server::{Address, Addresses, Backup, Config, Founder, HashCheck, NewFolder, OrderProtocol};
 
+use crate::data_folder::up_flags;
 use crate::failure::Failure;
 use crate::founders::Founders;
 use crate::named::local;
+use crate::print::print_or_continue;
 use crate::up;
 
 /// The maximum number of nodes, with the type that clap expects.
@@ -20,6 +23,14 @@ const MAX_NODES: i64 = store::MAX_NODES as i64;
 pub struct Restore {
     /// A backup of Synod or of etcd, as `etcdctl snapshot save` writes it
     file: PathBuf,
+    /// Restore a file whose checksum is missing or wrong, such as member/snap/db of a stopped etcd
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
+        default_value = "false", value_name = "BOOL", hide_default_value = true,
+        value_parser = clap::builder::BoolishValueParser::new(), action = clap::ArgAction::Set)]
+    skip_hash_check: bool,
+    /// Has no effect, because Synod maps no file into memory
+    #[arg(long, hide = true)]
+    initial_memory_map_size: Option<u64>,
     #[command(flatten)]
     target: Target,
 }
@@ -36,6 +47,14 @@ pub struct Target {
     /// The protocol that will order the commands of the new cluster
     #[arg(long, default_value_t, value_parser = crate::serve::order())]
     order: OrderProtocol,
+    /// Raise the revision by this much, past all that clients remember. Needs --mark-compacted
+    #[arg(long, default_value_t = 0, value_name = "REVISIONS")]
+    bump_revision: u64,
+    /// Compact all revisions before the raised one, so that watchers read all keys again
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
+        default_value = "false", value_name = "BOOL", hide_default_value = true,
+        value_parser = clap::builder::BoolishValueParser::new(), action = clap::ArgAction::Set)]
+    mark_compacted: bool,
     /// Prepare only the folder of this node, for `synod serve` with the same --node and --cluster.
     /// Restore the same backup on each machine
     #[arg(long, requires = "cluster")]
@@ -45,63 +64,133 @@ pub struct Target {
     cluster: Option<u64>,
     #[command(flatten, next_help_heading = "To prepare one node, with the flags of its `serve`")]
     founders: Founders,
+    /// The URLs of this node for its peers. They must be those in --initial-cluster
+    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = crate::named::url)]
+    initial_advertise_peer_urls: Vec<Address>,
+    /// The folder of the log's segments, if it is not the data folder
+    #[arg(long, value_name = "FOLDER")]
+    wal_dir: Option<String>,
 }
 
 impl Restore {
     /// Prepares the folders, and prints how to start the cluster.
     pub fn run(self) -> Result<(), Failure> {
-        self.target.restore(&self.file)
+        if self.file.is_dir() {
+            let flags = "--nodes 3";
+            server::log::check_folder_with(&self.file, flags).map_err(fail)?;
+            return Err(Failure::new(format!(
+                "{} is a folder, not a backup: `etcdctl snapshot save FILE` makes one",
+                self.file.display()
+            )));
+        }
+        if self.initial_memory_map_size.is_some() {
+            eprintln!("synod: --initial-memory-map-size has no effect: no file is mapped");
+        }
+        self.target.check()?;
+        let check = if self.skip_hash_check { HashCheck::Skipped } else { HashCheck::Required };
+        self.target.restore(Backup::read(&self.file, check).map_err(fail)?)
     }
 }
 
 impl Target {
-    /// Returns the node, its cluster and the number of founders, if only one folder is wanted.
-    fn single_node(&self) -> Result<Option<(u16, u64, usize)>, Failure> {
+    /// Checks the flags and the folders, before the long work on the backup.
+    pub fn check(&self) -> Result<(), Failure> {
+        if self.mark_compacted != (self.bump_revision > 0) {
+            return Err(Failure::new(
+                "--mark-compacted and a --bump-revision above 0 need each other: give both or none",
+            ));
+        }
+        let own = self.founders.own_url();
+        let urls = &self.initial_advertise_peer_urls;
+        if !urls.is_empty() && !own.is_some_and(|own| urls.contains(&own)) {
+            return Err(Failure::new(format!(
+                "--initial-cluster must give this node the URLs of --initial-advertise-peer-urls: \
+                 {}=http://{}",
+                self.founders.name, urls[0]
+            )));
+        }
+        if self.single_node()?.is_none() && self.wal().is_some() {
+            return Err(Failure::new(
+                "--wal-dir belongs to one node: add its --name and --initial-cluster",
+            ));
+        }
+        [&*self.data].into_iter().chain(self.wal()).try_for_each(NewFolder::check).map_err(fail)
+    }
+
+    /// Prepares the folders with the content of a backup, and prints how to start the cluster.
+    pub fn restore(&self, mut backup: Backup) -> Result<(), Failure> {
+        if self.mark_compacted {
+            backup.bump_revision(self.bump_revision).map_err(fail)?;
+        }
+        for warning in backup.warnings() {
+            eprintln!("synod: WARNING about the backup: {warning}");
+        }
+        let next_step = match self.single_node()? {
+            Some(founder) => self.restore_node(&backup, founder)?,
+            None => self.restore_cluster(&backup)?,
+        };
+        let auth = backup.auth();
+        if !(auth.users.is_empty() && auth.roles.is_empty()) {
+            let state = if auth.is_enabled { "enabled" } else { "DISABLED" };
+            let (users, roles) = (auth.users.len(), auth.roles.len());
+            print_or_continue(format_args!(
+                "Authentication is {state}, as in the backup. Users: {users}, roles: {roles}."
+            ));
+        }
+        print_or_continue(next_step);
+        Ok(())
+    }
+
+    /// Returns the folder of the segments, unless it is the data folder.
+    fn wal(&self) -> Option<&Path> {
+        let is_other =
+            |wal: &&Path| std::path::absolute(wal).ok() != std::path::absolute(&self.data).ok();
+        self.wal_dir.as_deref().filter(|wal| !wal.is_empty()).map(Path::new).filter(is_other)
+    }
+
+    /// Returns the node, if only one folder is wanted.
+    fn single_node(&self) -> Result<Option<Founder>, Failure> {
+        let order = self.order;
         if self.node.is_some() || !self.founders.are_listed() {
             if let Some(name) = self.founders.given_name().filter(|_| self.node.is_none()) {
                 return Err(Failure::new(format!(
                     "--name needs the list of founders: add --initial-cluster {name}=PEER_URL"
                 )));
             }
-            let numbers = self.node.zip(self.cluster);
-            return Ok(numbers.map(|(node, cluster)| (node, cluster, self.nodes.into())));
+            let (numbers, founders) = (self.node.map(NodeId).zip(self.cluster), self.nodes.into());
+            return Ok(numbers.map(|(node, cluster)| Founder { node, cluster, founders, order }));
         }
         let unused = Addresses { clients: local(0), peers: local(0) };
         let empty = Config::founder(NodeId(0), 0, Vec::new(), self.data.clone());
         let Config { me, cluster, members, .. } = self.founders.configure(unused, empty)?;
-        Ok(Some((me.0, cluster, members.len())))
+        Ok(Some(Founder { node: me, cluster, founders: members.len(), order }))
     }
 
-    /// Prepares the folders with the content of a backup, and prints how to start the cluster.
-    pub fn restore(&self, file: &Path) -> Result<(), Failure> {
-        let Target { data, nodes, order, .. } = self;
-        let restore = |data: PathBuf, node, cluster, founders| {
-            let founder = Founder { node: NodeId(node), cluster, founders, order: *order };
-            server::restore(file, &data, founder).map_err(|error| Failure::new(error.to_string()))
-        };
-        if let Some((node, cluster, nodes)) = self.single_node()? {
-            restore(data.clone(), node, cluster, nodes)?;
-            println!("{} is ready for n{node} of a cluster of {nodes} nodes.", data.display());
-            return Ok(());
-        }
-        if data.join("cluster.json").exists() {
-            let data = data.display();
-            return Err(Failure::new(format!(
-                "{data} already has a cluster: choose another --data"
-            )));
-        }
-        // A backup that cannot be read leaves no new files.
-        server::check_backup(file).map_err(|error| Failure::new(error.to_string()))?;
-        let cluster = up::cluster_file::open(data, *nodes, *order)?;
-        for node in 0..*nodes {
-            restore(data.join(format!("n{node}")), node, cluster, usize::from(*nodes))?;
-        }
-        let order = match *order == OrderProtocol::default() {
-            true => String::new(),
-            false => format!(" --order {order}"),
-        };
-        let data = data.display();
-        println!("Start the restored cluster:  synod up --nodes {nodes}{order} --data {data}");
-        Ok(())
+    fn restore_node(&self, backup: &Backup, founder: Founder) -> Result<String, Failure> {
+        let folder = NewFolder::begin(&self.data).map_err(fail)?;
+        let wal = self.wal().map(NewFolder::begin).transpose().map_err(fail)?;
+        folder.fill(backup, wal.as_ref(), founder).map_err(fail)?;
+        wal.into_iter().chain([folder]).try_for_each(NewFolder::finish).map_err(fail)?;
+        let (data, Founder { node, founders, .. }) = (self.data.display(), founder);
+        Ok(format!("{data} is ready for {node} of a cluster of {founders} nodes."))
     }
+
+    fn restore_cluster(&self, backup: &Backup) -> Result<String, Failure> {
+        let (data, nodes, order) = (&self.data, self.nodes, self.order);
+        let mut folders = vec![NewFolder::begin(data).map_err(fail)?];
+        let cluster = up::cluster_file::open(data, nodes, order)?;
+        for node in (0..nodes).map(NodeId) {
+            let folder = NewFolder::begin(&data.join(node.to_string())).map_err(fail)?;
+            let founder = Founder { node, cluster, founders: nodes.into(), order };
+            folder.fill(backup, None, founder).map_err(fail)?;
+            folders.insert(0, folder);
+        }
+        folders.into_iter().try_for_each(NewFolder::finish).map_err(fail)?;
+        let (flags, data) = (up_flags(nodes, order), quoted(data));
+        Ok(format!("Start the restored cluster:  synod up {flags} --data {data}"))
+    }
+}
+
+fn fail(error: impl ToString) -> Failure {
+    Failure::new(error.to_string())
 }

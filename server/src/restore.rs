@@ -1,6 +1,9 @@
 //! Restores a backup: prepares the data folders of a new cluster that begins with its content.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
 
 use model::order::Order;
 use model::{NodeId, NodeSet, Process};
@@ -9,15 +12,20 @@ use protocols::order::raft::{self, Base, Members, Position, Raft};
 use store::etcd::Etcd;
 use store::{Command, Machine, Record, Replica, StatePart};
 
-use crate::backup;
+use crate::backup::{Backup, HashCheck};
 use crate::error::Error;
-use crate::event_loop::write_records;
-use crate::log::{Identity, Log};
+use crate::event_loop::one_per_frame;
+use crate::log::{self, Identity};
 use crate::order::OrderProtocol;
+use crate::private;
 
 /// The slot at which the log of a restored cluster begins: it has one command, whose effect is the
 /// content of the backup. All founders restore the same backup, so they agree on that command.
 const BEGIN: u64 = 1;
+
+/// The endings of the names that show that a node or a cluster has used a folder.
+const USED: [&str; 7] =
+    [".log", ".checkpoint", ".first", ".next", "member.json", "wal.json", "cluster.json"];
 
 /// A node of a new cluster whose data folder is prepared.
 #[derive(Clone, Copy, Debug)]
@@ -32,12 +40,22 @@ pub struct Founder {
     pub order: OrderProtocol,
 }
 
+/// A folder that a restore fills. No node starts in it before [`NewFolder::finish`], even after a
+/// crash. Dropping it earlier removes everything that the restore has added.
+#[derive(Debug)]
+pub struct NewFolder {
+    path: PathBuf,
+    /// The entries from before the restore, or `None` if the folder is new.
+    before: Option<BTreeSet<PathBuf>>,
+    is_finished: bool,
+}
+
 /// Checks that a backup can be read.
 ///
 /// # Errors
 /// Returns why it cannot.
 pub fn check_backup(file: &Path) -> Result<(), Error> {
-    backup::read(file).map(drop)
+    Backup::read(file, HashCheck::Required).map(drop)
 }
 
 /// Prepares the data folder of a node of a new cluster.
@@ -45,27 +63,130 @@ pub fn check_backup(file: &Path) -> Result<(), Error> {
 /// # Errors
 /// Fails if the backup cannot be read, or if the folder already has a log.
 pub fn restore(file: &Path, data: &Path, founder: Founder) -> Result<(), Error> {
-    // The members of the old cluster are not those of the new one.
-    let machine = backup::read(file)?.without_members();
-    let (me, founders) = (founder.node, founder.founders);
-    match founder.order {
-        OrderProtocol::Raft => {
-            let position = Position { index: BEGIN, term: 1 };
-            let base = Base { position, members: Members::voting(NodeSet::first(founders)) };
-            let order = Raft::new(raft::Setup::new(me, founders));
-            prepare(&machine, data, founder, order, raft::Record::Base(base), &base)
+    let backup = Backup::read(file, HashCheck::Required)?;
+    let folder = NewFolder::begin(data)?;
+    folder.fill(&backup, None, founder)?;
+    folder.finish()
+}
+
+impl NewFolder {
+    /// Checks that a restore may use a folder. Changes nothing.
+    ///
+    /// # Errors
+    /// Fails if the folder has the data of Synod or of etcd.
+    pub fn check(path: &Path) -> Result<(), Error> {
+        log::check_folder_with(path, "--nodes 3").map_err(Error::Log)?;
+        let is_used = |file: &PathBuf| {
+            let name = file.file_name().unwrap_or_default().to_string_lossy();
+            // The numbers of the log's files begin with zeros, unlike the names of other logs.
+            let is_own = |end: &&str| name == *end || name.starts_with('0') && name.ends_with(end);
+            USED.iter().any(is_own)
+        };
+        let what = match entries(path).unwrap_or_default().into_iter().find(is_used) {
+            None => return Ok(()),
+            Some(file) if file.ends_with("cluster.json") => "a cluster: choose another --data",
+            Some(_) => "the log of a node: choose another folder",
+        };
+        Err(Error::Backup(format!("{} already has {what}", path.display())))
+    }
+
+    /// Creates a folder if necessary, and marks it as unfinished.
+    ///
+    /// # Errors
+    /// Fails as [`NewFolder::check`] does, or if the folder cannot be written.
+    pub fn begin(path: &Path) -> Result<NewFolder, Error> {
+        NewFolder::check(path)?;
+        let before = path.exists().then(|| entries(path)).transpose();
+        let before = before.map_err(|error| unwritten(path, &error))?;
+        log::create_dir(path).map_err(Error::Log)?;
+        // Of two restores, only one creates the mark.
+        let mark = private::options().write(true).create_new(true).open(path.join(log::RESTORING));
+        mark.map_err(|error| unwritten(path, &error))?;
+        let folder = NewFolder { path: path.to_owned(), before, is_finished: false };
+        folder.sync().map(|()| folder)
+    }
+
+    /// Writes the log of a founder whose state is the content of a backup. Its segments go to
+    /// `wal`, if that is given.
+    ///
+    /// # Errors
+    /// Fails if the node is not one of the founders, or if the disk fails.
+    pub fn fill(
+        &self,
+        backup: &Backup,
+        wal: Option<&NewFolder>,
+        founder: Founder,
+    ) -> Result<(), Error> {
+        let Founder { node: me, founders, .. } = founder;
+        if me.index() >= founders || founders > NodeSet::CAPACITY {
+            return Err(Error::Backup(format!(
+                "{me} is not one of the cluster's {founders} nodes"
+            )));
         }
-        OrderProtocol::MultiPaxos => {
-            let order = MultiPaxos::new(multi_paxos::Setup::new(me, founders));
-            prepare(&machine, data, founder, order, multi_paxos::Record::Base(BEGIN), &BEGIN)
+        let (machine, folders) = (backup.state(), [self, wal.unwrap_or(self)].map(|it| &*it.path));
+        match founder.order {
+            OrderProtocol::Raft => {
+                let position = Position { index: BEGIN, term: 1 };
+                let base = Base { position, members: Members::voting(NodeSet::first(founders)) };
+                let order = Raft::new(raft::Setup::new(me, founders));
+                prepare(machine, folders, founder, order, raft::Record::Base(base), &base)
+            }
+            OrderProtocol::MultiPaxos => {
+                let order = MultiPaxos::new(multi_paxos::Setup::new(me, founders));
+                prepare(machine, folders, founder, order, multi_paxos::Record::Base(BEGIN), &BEGIN)
+            }
         }
     }
+
+    /// Lets nodes start in the folder.
+    ///
+    /// # Errors
+    /// Fails if the disk does.
+    pub fn finish(mut self) -> Result<(), Error> {
+        let removed = fs::remove_file(self.path.join(log::RESTORING));
+        removed.map_err(|error| unwritten(&self.path, &error))?;
+        self.is_finished = true;
+        self.sync()
+    }
+
+    fn sync(&self) -> Result<(), Error> {
+        let synced = File::open(&self.path).and_then(|folder| folder.sync_all());
+        synced.map_err(|error| unwritten(&self.path, &error))
+    }
+
+    /// Removes what the restore has added. The mark goes last, so it stays if anything else does.
+    fn undo(&self) -> io::Result<()> {
+        let (mark, none) = (self.path.join(log::RESTORING), BTreeSet::new());
+        let entries = entries(&self.path)?;
+        let added = entries.difference(self.before.as_ref().unwrap_or(&none));
+        for path in added.filter(|path| **path != mark) {
+            if path.is_dir() { fs::remove_dir_all(path)? } else { fs::remove_file(path)? }
+        }
+        fs::remove_file(mark)?;
+        if self.before.is_none() { fs::remove_dir(&self.path) } else { Ok(()) }
+    }
+}
+
+impl Drop for NewFolder {
+    fn drop(&mut self) {
+        if !self.is_finished {
+            _ = self.undo(); // The caller reports the error that ended the restore.
+        }
+    }
+}
+
+fn entries(folder: &Path) -> io::Result<BTreeSet<PathBuf>> {
+    fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect()
+}
+
+fn unwritten(folder: &Path, error: &io::Error) -> Error {
+    Error::Backup(format!("cannot write to {}: {error}", folder.display()))
 }
 
 /// Writes the log of a node whose order begins at `base`, and whose state is that of `machine`.
 fn prepare<O>(
     machine: &Etcd,
-    data: &Path,
+    [data, wal]: [&Path; 2],
     founder: Founder,
     order: O,
     begin: O::Record,
@@ -76,12 +197,6 @@ where
 {
     let Founder { node, cluster, founders, order: protocol } = founder;
     let identity = Identity { cluster, node: node.0, order: protocol };
-    let (log, opened) = Log::open(data, identity, |_| Ok(())).map_err(Error::Log)?;
-    if !opened.created {
-        let why =
-            format!("{} already has the log of a node: choose another folder", data.display());
-        return Err(Error::Backup(why));
-    }
     let mut replica: Replica<O, Etcd> = Replica::new(node, NodeSet::first(founders), order);
     replica.recover(Record::Order(begin));
     let mut from = Some(bytes::Bytes::new());
@@ -94,5 +209,6 @@ where
         replica.recover(Record::State(part));
         from = next;
     }
-    write_records(log.begin_checkpoint(), replica.checkpoint().records()).map_err(Error::Log)
+    let records = one_per_frame(replica.checkpoint().records());
+    log::create_from_checkpoint(data, wal, identity, records).map_err(Error::Log)
 }

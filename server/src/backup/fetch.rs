@@ -1,38 +1,146 @@
 //! Fetches a backup from a running member, of this cluster's kind or of etcd.
 
-use std::fs::File;
-use std::io::Write;
+use std::fs::{self, File};
+use std::hash::{BuildHasher, RandomState};
+use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use api::etcd::etcdserverpb::SnapshotRequest;
+use api::etcd::etcdserverpb::auth_client::AuthClient;
+use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
-use tonic::Status;
+use api::etcd::etcdserverpb::{AuthenticateRequest, RangeRequest, SnapshotRequest};
+use tonic::metadata::AsciiMetadataValue;
+use tonic::transport::Channel;
+use tonic::{Code, Request, Status};
 
 use crate::error::Error;
+use crate::private;
 use crate::tls::Tls;
 
-/// The time limit for the connection, and for the beginning of the backup.
+/// The time limit for the connection, and for the beginning of each response.
 const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time limit for each piece. Synod counts the pages of a backup before it sends the first.
+const PIECE_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The size of the largest piece in bytes. One of format 1 can have a whole value of 10 MiB, and
+/// all users.
+const MAX_PIECE: usize = 64 << 20;
+
+/// A backup in a private temporary file. The file has no name, so it ends with the process.
+#[derive(Debug)]
+pub struct Download {
+    pub(super) file: File,
+    size: u64,
+    is_current: bool,
+}
 
 /// Writes a backup of the member with this URL to a file. Returns its size in bytes.
 ///
 /// # Errors
 /// Fails if the member does not send a complete backup, or if the file cannot be written.
 pub fn fetch_backup(url: &str, tls: &Tls, file: &Path) -> Result<u64, Error> {
-    let refused = |status: Status| Error::Backup(format!("{url}: {}", status.message()));
     let unwritten = |error| Error::Backup(format!("cannot write {}: {error}", file.display()));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(Error::System)?.block_on(async {
-        let mut maintenance = MaintenanceClient::new(tls.channel(url, TIMEOUT)?);
-        let pieces = maintenance.snapshot(SnapshotRequest {}).await;
-        let mut pieces = pieces.map_err(refused)?.into_inner();
-        let (mut file, mut size) = (File::create(file).map_err(unwritten)?, 0);
-        while let Some(piece) = pieces.message().await.map_err(refused)? {
-            file.write_all(&piece.blob).map_err(unwritten)?;
-            size += piece.blob.len() as u64;
+    let mut download = Download::fetch(url, tls, None, |_, _| {})?;
+    let mut file = private::create(file).map_err(unwritten)?;
+    io::Seek::rewind(&mut download.file).map_err(unwritten)?;
+    io::copy(&mut download.file, &mut file).and_then(|_| file.sync_all()).map_err(unwritten)?;
+    Ok(download.size)
+}
+
+impl Download {
+    /// Fetches a backup from the member with this URL, as the user with this name and password.
+    /// After each piece, `progress` gets the number of bytes so far and of those that remain.
+    ///
+    /// # Errors
+    /// Fails if the member does not send a complete backup, or if the file cannot be written.
+    pub fn fetch(
+        url: &str,
+        tls: &Tls,
+        user: Option<&(String, String)>,
+        mut progress: impl FnMut(u64, u64),
+    ) -> Result<Download, Error> {
+        let refused = |status: Status| Error::Backup(format!("{url}: {}", explain(&status)));
+        let folder = std::env::temp_dir();
+        let unwritten = |error| {
+            let folder = folder.display();
+            Error::Backup(format!("cannot write to {folder}: {error}. TMPDIR names another folder"))
+        };
+        let (mut file, mut size) = (nameless_file(&folder).map_err(unwritten)?, 0);
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        runtime.map_err(Error::System)?.block_on(async {
+            let channel = tls.channel(url, TIMEOUT)?;
+            let token = log_in(channel.clone(), user).await.map_err(refused)?;
+            let is_current = catch_up(channel.clone(), &token).await;
+            let mut client = MaintenanceClient::new(channel).max_decoding_message_size(MAX_PIECE);
+            let pieces = client.snapshot(signed(SnapshotRequest {}, &token)).await;
+            let mut pieces = pieces.map_err(refused)?.into_inner();
+            loop {
+                let piece = tokio::time::timeout(PIECE_TIMEOUT, pieces.message()).await;
+                let silent = || Err(Status::deadline_exceeded("the member has stopped sending"));
+                let Some(piece) = piece.unwrap_or_else(|_| silent()).map_err(refused)? else {
+                    return Ok(Download { file, size, is_current });
+                };
+                file.write_all(&piece.blob).map_err(unwritten)?;
+                size += piece.blob.len() as u64;
+                progress(size, piece.remaining_bytes);
+            }
+        })
+    }
+
+    /// Returns the size of the backup in bytes.
+    pub fn size(&self) -> u64 {
+        self.size
+    }
+
+    /// Returns whether the backup certainly has all writes that were acknowledged before it began.
+    pub fn is_current(&self) -> bool {
+        self.is_current
+    }
+}
+
+fn nameless_file(folder: &Path) -> io::Result<File> {
+    let path = folder.join(format!("synod-backup-{:016x}", RandomState::new().hash_one(0)));
+    let file = private::options().read(true).write(true).create_new(true).open(&path)?;
+    fs::remove_file(path).map(|()| file)
+}
+
+/// Returns the token of the user, if there is one and the cluster checks users.
+async fn log_in(
+    channel: Channel,
+    user: Option<&(String, String)>,
+) -> Result<Option<AsciiMetadataValue>, Status> {
+    let Some((name, password)) = user.cloned() else { return Ok(None) };
+    match AuthClient::new(channel).authenticate(AuthenticateRequest { name, password }).await {
+        Err(status) if status.code() == Code::FailedPrecondition => Ok(None),
+        response => Ok(response?.into_inner().token.parse().ok()),
+    }
+}
+
+/// Returns whether a linearizable read succeeds. A member sends its own state, which may lag.
+async fn catch_up(channel: Channel, token: &Option<AsciiMetadataValue>) -> bool {
+    let read = RangeRequest { key: "health".into(), count_only: true, ..RangeRequest::default() };
+    KvClient::new(channel).range(signed(read, token)).await.is_ok()
+}
+
+fn signed<T>(message: T, token: &Option<AsciiMetadataValue>) -> Request<T> {
+    let mut request = Request::new(message);
+    token.iter().for_each(|token| _ = request.metadata_mut().insert("token", token.clone()));
+    request
+}
+
+/// Returns the message of a status with its first cause, or with advice.
+fn explain(status: &Status) -> String {
+    let causes = std::iter::successors(std::error::Error::source(status), |error| error.source());
+    match (status.message(), causes.last().map(ToString::to_string)) {
+        (message, _) if message.ends_with("user name is empty") => {
+            "the cluster checks users: add --user root:PASSWORD".into()
         }
-        file.sync_all().map_err(unwritten)?;
-        Ok(size)
-    })
+        (message, _) if message.ends_with("permission denied") => {
+            format!("{message}. A backup needs a --user with the role root")
+        }
+        (message, Some(cause)) if !message.contains(&cause) => format!("{message}: {cause}"),
+        (message, _) => message.into(),
+    }
 }

@@ -1,133 +1,175 @@
 //! Backups: the whole store in a file, from which a new cluster can begin.
 //!
-//! A backup is made while the cluster runs, from a clone of the state. It has the form that
-//! `etcdctl snapshot save` expects: a multiple of 512 bytes, then their SHA-256. [`read`] also
-//! accepts backups of etcd itself, so a cluster can be moved from there with all its revisions.
+//! A backup is made while the cluster runs, from a clone of the state. It has etcd's format, so
+//! data moves both ways with all its revisions, leases and users. docs/backups.md has the layout.
 
 mod bolt;
+mod export;
 mod fetch;
+mod import;
+mod parts;
+mod schema;
+mod source;
+#[cfg(test)]
+mod tests;
 
-use std::fs;
+use std::fs::File;
 use std::path::Path;
 
-use bytes::Bytes;
-use sha2::{Digest, Sha256};
 use store::Machine;
-use store::etcd::Etcd;
+use store::etcd::{Auth, Command, Compact, Etcd, MAX_TTL};
 
-pub use fetch::fetch_backup;
+pub use export::write;
+pub use fetch::{Download, fetch_backup};
+use import::{Database, MAX_REVISION};
+use source::{Source, Trailer};
 
 use crate::error::Error;
-use crate::event_loop::encode;
 
-/// The first bytes of a backup, with the version of the format.
-const MAGIC: &[u8] = b"SYNODBAK\x01\0\0\0";
-
-/// The content of a backup is a multiple of this size, in bytes.
-const BLOCK: usize = 512;
-
-/// The size of the checksum at the end.
-const DIGEST: usize = 32;
-
-/// Returns the bytes of a backup, in pieces of about 256 KiB.
-pub fn write(state: Etcd) -> impl Iterator<Item = Vec<u8>> {
-    let mut hasher = Sha256::new();
-    let mut size = 0;
-    let mut place = Some(Bytes::new());
-    let mut is_complete = false;
-    std::iter::from_fn(move || {
-        if is_complete {
-            return None;
-        }
-        let mut piece = if size == 0 { MAGIC.to_vec() } else { Vec::new() };
-        match place.take() {
-            Some(from) => {
-                let (part, next) = state.part(&from);
-                let length = piece.len();
-                piece.extend_from_slice(&[0; 4]);
-                encode(&part, &mut piece);
-                let size = (piece.len() - length - 4) as u32;
-                piece[length..length + 4].copy_from_slice(&size.to_le_bytes());
-                place = next;
-                hasher.update(&piece);
-            }
-            None => {
-                // A part of length 0 marks the end.
-                piece.extend_from_slice(&0_u32.to_le_bytes());
-                let end = (size + piece.len()).next_multiple_of(BLOCK);
-                piece.resize(end - size, 0);
-                hasher.update(&piece);
-                piece.extend_from_slice(&hasher.finalize_reset());
-                is_complete = true;
-            }
-        }
-        size += piece.len();
-        Some(piece)
-    })
+/// The content of a backup of Synod or of etcd, after all checks.
+#[derive(Debug)]
+pub struct Backup {
+    state: Etcd,
+    warnings: Vec<String>,
 }
 
-/// Reads a backup of Synod or of etcd.
-///
-/// # Errors
-/// Fails if the file cannot be read, or is no complete backup.
-pub fn read(path: &Path) -> Result<Etcd, Error> {
-    let fail = |why: String| Error::Backup(format!("{}: {why}", path.display()));
-    let bytes = fs::read(path).map_err(|error| fail(error.to_string()))?;
-    decode(&bytes).map_err(fail)
+/// The treatment of a backup whose checksums are wrong or missing.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum HashCheck {
+    /// The backup is refused.
+    Required,
+    /// The backup is read with a warning, if its structure is intact. The database in the folder of
+    /// etcd needs this, because it has no checksum at its end.
+    Skipped,
 }
 
-/// Decodes the content of a backup.
+impl Backup {
+    /// Reads a backup.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read, or is no complete and intact backup.
+    pub fn read(path: &Path, check: HashCheck) -> Result<Backup, Error> {
+        let source = File::open(path).and_then(Source::open).map_err(|error| error.to_string());
+        let backup = source.and_then(|source| Backup::decode(&source, check));
+        backup.map_err(|why| Error::Backup(format!("cannot restore {}: {why}", path.display())))
+    }
+
+    /// Reads a backup that a member has sent.
+    ///
+    /// # Errors
+    /// Fails if it is no complete and intact backup.
+    pub fn from_download(download: Download) -> Result<Backup, Error> {
+        let size = download.size();
+        let backup = Backup::decode(&Source::File(download.file, size), HashCheck::Required);
+        backup.map_err(|why| Error::Backup(format!("cannot restore the member's backup: {why}")))
+    }
+
+    /// Returns the doubts about the file that an operator must know.
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
+    }
+
+    /// Returns the users and roles.
+    pub fn auth(&self) -> &Auth {
+        self.state.auth()
+    }
+
+    /// Returns the store, without members and with leases that begin anew.
+    pub fn state(&self) -> &Etcd {
+        &self.state
+    }
+
+    /// Raises the revision by `amount`, and compacts all revisions before it. Clients that remember
+    /// a revision after the backup then read everything again.
+    ///
+    /// # Errors
+    /// Fails if too few revisions would be left.
+    pub fn bump_revision(&mut self, amount: u64) -> Result<(), Error> {
+        let revision = self.state.revision().saturating_add_unsigned(amount);
+        if revision > MAX_REVISION {
+            let most = MAX_REVISION - self.state.revision();
+            return Err(Error::Backup(format!("--bump-revision can be at most {most}")));
+        }
+        self.state.skip_to_revision(revision);
+        self.state.apply(Command::Compact(Compact { revision }), 0);
+        Ok(())
+    }
+
+    fn decode(source: &Source, check: HashCheck) -> Result<Backup, String> {
+        let mut warnings = Vec::new();
+        let mut doubt = |what: &str, advice: &str| match check {
+            HashCheck::Required => Err(format!("{what}. {advice}")),
+            HashCheck::Skipped => {
+                warnings.push(format!("{what}, so its keys and values may be wrong"));
+                Ok(())
+            }
+        };
+        let other = "Use another backup. If there is none, --skip-hash-check restores this one";
+        let wrong = "it is damaged: the SHA-256 at its end is wrong";
+        let state = if let Some(version) = parts::version(source) {
+            check_version(version.into(), 1)?;
+            match source.check_trailer()?.0 {
+                Trailer::Right => {}
+                Trailer::Wrong => doubt(wrong, other)?,
+                Trailer::Missing => doubt("it is incomplete: it has no SHA-256 at its end", other)?,
+            }
+            parts::read(source)?
+        } else {
+            let reader = bolt::Reader::open(source)?;
+            let reader = reader.ok_or("it is neither a backup of Synod nor one of etcd")?;
+            let (trailer, secret) = source.check_trailer()?;
+            if trailer == Trailer::Wrong {
+                doubt(wrong, other)?;
+            }
+            if reader.has_invalid_meta {
+                doubt("it is damaged: one of its two meta pages is invalid", other)?;
+            }
+            let database = Database::open(reader)?;
+            let version = database.own_version()?;
+            version.map_or(Ok(()), |version| check_version(version, schema::VERSION))?;
+            if trailer == Trailer::Missing {
+                if database.is_from_member() && check == HashCheck::Required {
+                    return Err(
+                        "it has no SHA-256 at its end, so it may be incomplete. If it is a \
+                                copy of etcd's member/snap/db, add --skip-hash-check"
+                            .into(),
+                    );
+                }
+                warnings
+                    .push("it has no SHA-256 at its end, so only its structure is checked".into());
+            }
+            database.read(secret)?
+        };
+        check_limits(&state)?;
+        // The members of the old cluster are not those of the new one.
+        Ok(Backup { state: state.without_members(), warnings })
+    }
+}
+
+/// Decodes a backup whose checksums may be wrong.
+#[cfg(feature = "fuzzing")]
 pub fn decode(bytes: &[u8]) -> Result<Etcd, String> {
-    match bytes.starts_with(&MAGIC[..8]) {
-        true => read_own(bytes),
-        false => bolt::read(bytes),
-    }
+    let source = Source::Memory(bytes.to_vec().into());
+    Backup::decode(&source, HashCheck::Skipped).map(|backup| backup.state)
 }
 
-fn read_own(bytes: &[u8]) -> Result<Etcd, String> {
-    if !bytes.starts_with(MAGIC) {
-        return Err("it was written by another version of this program".into());
+fn check_version(found: u64, known: u64) -> Result<(), String> {
+    if found == known {
+        return Ok(());
     }
-    let (content, digest) = bytes.split_at(bytes.len().saturating_sub(DIGEST));
-    if Sha256::digest(content)[..] != *digest {
-        return Err("it is incomplete or damaged: its checksum is wrong".into());
-    }
-    let mut state = Etcd::default();
-    let mut rest = &content[MAGIC.len()..];
-    loop {
-        let (length, content) = rest.split_first_chunk().ok_or("it has no end")?;
-        let length = u32::from_le_bytes(*length) as usize;
-        if length == 0 {
-            return Ok(state);
-        }
-        let part = content.get(..length).ok_or("it has no end")?;
-        let part = postcard::from_bytes(part).map_err(|error| error.to_string())?;
-        state.add_part(part);
-        rest = &content[length..];
-    }
+    Err(format!(
+        "a later version of Synod has written it, in format {found}. Run `synod restore` with that \
+         version"
+    ))
 }
 
-#[cfg(test)]
-mod tests {
-    use store::etcd::{Command, LeaseCommand, Put};
-
-    use super::*;
-
-    #[test]
-    fn a_backup_is_read_as_it_was_written() {
-        let mut state = Etcd::default();
-        state.apply(Command::Lease(LeaseCommand::Grant { id: 7, ttl: 60 }), 0);
-        for number in 0..2000 {
-            let put = Put::new(format!("key{number}").into(), vec![b'x'; 300].into());
-            state.apply(Command::Put(Put { lease: 7 * i64::from(number == 5), ..put }), 0);
-        }
-        let pieces: Vec<Vec<u8>> = write(state.clone()).collect();
-        assert!(pieces.len() > 2);
-        let mut bytes = pieces.concat();
-        assert_eq!(bytes.len() % BLOCK, DIGEST);
-        assert_eq!(read_own(&bytes).as_ref(), Ok(&state));
-        bytes[1000] ^= 1;
-        assert!(read_own(&bytes).is_err());
-        assert!(read_own(&bytes[..5000]).is_err());
+/// Refuses numbers with which the store would overflow.
+fn check_limits(state: &Etcd) -> Result<(), String> {
+    if state.revision() > MAX_REVISION || state.auth().revision > MAX_REVISION as u64 {
+        return Err(format!("it has a revision above {MAX_REVISION}, which no cluster reaches"));
+    }
+    match state.granted_leases().find(|(_, ttl)| !(0..=MAX_TTL).contains(ttl)) {
+        Some((id, ttl)) => Err(format!("it is damaged: lease {id:x} lasts {ttl} seconds")),
+        None => Ok(()),
     }
 }

@@ -4,7 +4,7 @@
 //! empty, so a file without one is incomplete. It is written under another name and renamed once it
 //! is durable.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::Read;
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
@@ -14,9 +14,11 @@ use std::thread;
 use super::error::LogError;
 use super::format::{
     FRAME_HEADER, FrameCodec, Identity, MAX_FRAME, SEGMENT_HEADER, SegmentHeader, frame_size,
+    new_header,
 };
 use super::pages::{self, PageReader, PageWriter};
-use super::{new_header, recover, segment};
+use super::{recover, segment};
+use crate::private;
 
 /// The suffix of a checkpoint, whose name is the number of the first frame that it does not
 /// include.
@@ -30,6 +32,8 @@ const FRAMES_AHEAD: usize = 4;
 #[derive(Debug)]
 pub struct PendingCheckpoint {
     pub(super) dir: PathBuf,
+    /// The folder of the segments.
+    pub(super) wal: PathBuf,
     pub(super) identity: Identity,
     /// The first frame that it does not include.
     pub(super) next: u64,
@@ -45,7 +49,7 @@ impl PendingCheckpoint {
     /// Fails if the disk does.
     pub fn write(self, encode: impl FnMut(&mut Vec<u8>) -> bool) -> Result<(), LogError> {
         write_checkpoint(&self.dir, self.identity, self.next, encode)?;
-        recover::remove_segments_before(&self.dir, self.segment)?;
+        recover::remove_segments_before(&self.wal, self.segment)?;
         obsolete(&self.dir)?.try_for_each(|path| segment::remove_gradually(&path))
     }
 }
@@ -95,7 +99,7 @@ pub fn write_checkpoint(
     let header = new_header(identity, 0, next, 0);
     let codec = FrameCodec::new(&header);
     let mut write = || {
-        let mut options = OpenOptions::new();
+        let mut options = private::options();
         let file = pages::open(options.write(true).create(true).truncate(true), &incomplete)?;
         let mut file = PageWriter::new(file, 0)?;
         let (mut buffer, mut written) = (header.encode().to_vec(), 0);

@@ -87,6 +87,11 @@ impl LogError {
         }
     }
 
+    /// Returns the error of a folder or file that is intact, but that this node must not use.
+    pub(super) fn refusal(path: &Path, reason: String) -> LogError {
+        LogError::io("use", path)(io::Error::new(io::ErrorKind::Unsupported, reason))
+    }
+
     /// Returns a function that adds an action and a path to an I/O error.
     pub(super) fn io(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> LogError {
         move |source| LogError::Io { action, path: path.to_owned(), source }

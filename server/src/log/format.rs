@@ -1,6 +1,7 @@
 //! The byte layout of the log: segment headers and frames. docs/wal.md has diagrams.
 
 use std::fmt;
+use std::hash::{BuildHasher, Hasher, RandomState};
 
 use crate::order::OrderProtocol;
 
@@ -26,7 +27,7 @@ pub(super) const FRAME_HEADER: usize = 32;
 
 const MAGIC: [u8; 8] = *b"SYNODWAL";
 /// The version of segments, frames and records. Version 2 added the time of commands.
-const VERSION: u32 = 2;
+pub(super) const VERSION: u32 = 2;
 const FRAME_MAGIC: u32 = u32::from_le_bytes(*b"FRAM");
 
 /// The owner of a log.
@@ -51,6 +52,8 @@ impl fmt::Display for Identity {
 /// so a crash cannot leave an invalid one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct SegmentHeader {
+    /// The version of the records. Headers and frames are the same in all versions so far.
+    pub version: u32,
     pub identity: Identity,
     /// The segment's number. Segments are numbered from 1 without gaps.
     pub number: u64,
@@ -60,6 +63,13 @@ pub(super) struct SegmentHeader {
     pub size: u64,
     /// A random number that distinguishes the frames of this segment from all other bytes.
     pub salt: u64,
+}
+
+/// Returns the header of a new file.
+pub(super) fn new_header(identity: Identity, number: u64, first: u64, size: u64) -> SegmentHeader {
+    // The operating system's random numbers seed the standard library's hasher.
+    let salt = RandomState::new().build_hasher().finish();
+    SegmentHeader { version: VERSION, identity, number, first, size, salt }
 }
 
 /// The reason why a sector is not a valid segment header.
@@ -75,7 +85,7 @@ impl SegmentHeader {
     pub fn encode(&self) -> [u8; SEGMENT_HEADER] {
         let mut bytes = [0; SEGMENT_HEADER];
         bytes[..8].copy_from_slice(&MAGIC);
-        bytes[8..12].copy_from_slice(&VERSION.to_le_bytes());
+        bytes[8..12].copy_from_slice(&self.version.to_le_bytes());
         bytes[12..14].copy_from_slice(&self.identity.node.to_le_bytes());
         bytes[14..16].copy_from_slice(&self.identity.order.number().to_le_bytes());
         bytes[16..24].copy_from_slice(&self.identity.cluster.to_le_bytes());
@@ -97,11 +107,13 @@ impl SegmentHeader {
         if crc32c::crc32c(&bytes[..SEGMENT_HEADER - 4]) != u32_at(bytes, SEGMENT_HEADER - 4) {
             return Err(BadHeader::Checksum);
         }
-        if u32_at(bytes, 8) != VERSION {
-            return Err(BadHeader::Version(u32_at(bytes, 8)));
+        let version = u32_at(bytes, 8);
+        if !(1..=VERSION).contains(&version) {
+            return Err(BadHeader::Version(version));
         }
         let order = u16::from_le_bytes([bytes[14], bytes[15]]);
         Ok(SegmentHeader {
+            version,
             identity: Identity {
                 cluster: u64_at(bytes, 16),
                 node: u16::from_le_bytes([bytes[12], bytes[13]]),
@@ -121,7 +133,7 @@ impl fmt::Display for BadHeader {
             BadHeader::Magic => write!(f, "no segment header (the first 8 bytes are not SYNODWAL)"),
             BadHeader::Checksum => write!(f, "a segment header with a wrong checksum"),
             BadHeader::Version(v) => {
-                write!(f, "format version {v} (this program supports {VERSION})")
+                write!(f, "format version {v} (this program reads up to {VERSION})")
             }
             BadHeader::Order(number) => {
                 write!(f, "the records of a protocol that this program does not know ({number})")
@@ -235,7 +247,7 @@ mod tests {
 
     fn header() -> SegmentHeader {
         let identity = Identity { cluster: 0xfeed, node: 3, order: OrderProtocol::MultiPaxos };
-        SegmentHeader { identity, number: 7, first: 41, size: 8192, salt: 9 }
+        SegmentHeader { version: VERSION, identity, number: 7, first: 41, size: 8192, salt: 9 }
     }
 
     #[test]

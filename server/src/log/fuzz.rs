@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use super::format::{FRAME_HEADER, FrameCodec, PAGE, SegmentHeader, frame_size};
+use super::format::{FRAME_HEADER, FrameCodec, PAGE, SegmentHeader, VERSION, frame_size};
 use super::{Identity, checkpoint, recover, segment};
 
 const IDENTITY: Identity = Identity { cluster: 7, node: 1, order: crate::OrderProtocol::Raft };
@@ -16,7 +16,7 @@ pub fn fuzz(folder: &Path, input: &[u8]) {
     let segment = segment::log_path(folder, 1);
     fs::write(&segment, damage(file(1, 1), input)).expect("The folder can be written.");
     let mut next = 0;
-    let _ = recover::recover(folder, IDENTITY, None, &mut |payload| {
+    let _ = recover::recover(folder, IDENTITY, VERSION, None, &mut |payload| {
         assert_eq!(Some(&payload), PAYLOADS.get(next), "Frame {next} has changed.");
         next += 1;
         Ok(())
@@ -41,7 +41,8 @@ pub fn fuzz(folder: &Path, input: &[u8]) {
 /// Returns a segment with all frames.
 fn file(number: u64, first: u64) -> Vec<u8> {
     let size = PAGE as u64;
-    let header = SegmentHeader { identity: IDENTITY, number, first, size, salt: 3 };
+    let header =
+        SegmentHeader { version: VERSION, identity: IDENTITY, number, first, size, salt: 3 };
     let codec = FrameCodec::new(&header);
     let mut bytes = header.encode().to_vec();
     for (sequence, payload) in (first..).zip(PAYLOADS) {

@@ -14,46 +14,51 @@
 mod checkpoint;
 pub mod damage;
 mod error;
+mod folder;
+mod foreign;
 mod format;
 #[cfg(feature = "fuzzing")]
 mod fuzz;
 mod pages;
 mod recover;
 mod repair;
+mod rewrite;
 mod segment;
+mod wal_folder;
+mod wal_note;
 
-use std::fs::{self, File, OpenOptions, TryLockError};
-use std::hash::{BuildHasher, Hasher, RandomState};
-use std::io::Read;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
 pub use checkpoint::{PendingCheckpoint, write_checkpoint};
 pub use error::LogError;
-use format::{FRAME_HEADER, FrameCodec, PAGE, SEGMENT_HEADER, SegmentHeader, frame_size};
+use folder::lock_both;
+pub(crate) use folder::{LOCK, create_dir, lock};
+pub use folder::{exists, owner};
+pub use foreign::quoted;
+pub(crate) use foreign::{RESTORING, check_is_one_node};
+pub use foreign::{check_folder, check_folder_with};
+use format::{
+    FRAME_HEADER, FrameCodec, PAGE, SEGMENT_HEADER, SegmentHeader, VERSION, frame_size, new_header,
+};
 pub use format::{Identity, MAX_FRAME};
 #[cfg(feature = "fuzzing")]
 pub(crate) use fuzz::fuzz;
 use pages::PageWriter;
 pub use recover::{Opened, UnfinishedWrite};
 pub use repair::DamagedLog;
+pub(crate) use rewrite::{convert_format_1, create_from_checkpoint};
+pub use segment::SEGMENT;
 use segment::SegmentPreparer;
+pub(crate) use wal_folder::{check_wal_folder, set_segments_aside, use_wal_folder};
 
 use crate::gate::Gate;
-
-/// The size of a segment in bytes. 8 MiB hold about 23,000 frames of 300 bytes. Even if each sync
-/// covers 12 frames, the four syncs of a segment change are only 0.2 % of all syncs. The disk
-/// writes the zeros of a segment in about 25 ms, and recovery needs no more memory than one
-/// segment.
-pub const SEGMENT: u64 = 8 << 20;
 
 /// The capacity in bytes that the write buffer keeps between writes: more than any usual batch, and
 /// little compared to a frame of [`MAX_FRAME`].
 const BUFFER_CAPACITY: usize = 4 << 20;
-
-/// The file that the process with the open log has locked.
-pub(crate) const LOCK: &str = "LOCK";
 
 /// An open log. Dropping it loses the frames that were appended but not written.
 ///
@@ -62,8 +67,10 @@ pub(crate) const LOCK: &str = "LOCK";
 #[derive(Debug)]
 pub struct Log {
     dir: PathBuf,
-    /// Keeps the folder locked.
-    _lock: File,
+    /// The folder of the segments: `dir`, or the one that a file in it names.
+    wal: PathBuf,
+    /// Keep the folders locked.
+    _locks: Vec<File>,
     locked_at: Instant,
     preparer: SegmentPreparer,
     segment_size: u64,
@@ -117,27 +124,32 @@ impl Log {
         mut on_frame: impl FnMut(&[u8]) -> Result<(), String>,
     ) -> Result<(Log, Opened), LogError> {
         let segment_size = segment_size.max(1).next_multiple_of(PAGE as u64);
-        let (lock, locked_at) = (lock(dir)?, Instant::now());
+        let ((wal, _locks), locked_at) = (lock_both(dir)?, Instant::now());
         let from = checkpoint::latest(dir)?;
         if let Some(next) = from {
             checkpoint::read(dir, identity, next, &mut on_frame)?;
         }
         checkpoint::remove_obsolete(dir)?;
-        let mut recovered = recover::recover(dir, identity, from, &mut on_frame)?;
+        let mut recovered = recover::recover(&wal, identity, VERSION, from, &mut on_frame)?;
         let created = recovered.is_none();
-        if created {
-            segment::create(dir, &new_header(identity, 1, 1, segment_size))?;
-            recovered = recover::recover(dir, identity, None, &mut on_frame)?;
+        let missing = |evidence: &str| LogError::Missing {
+            file: wal.join("*.log"),
+            evidence: evidence.into(),
+        };
+        if created && (from.is_some() || wal != dir) {
+            return Err(missing(&format!("{} shows that the node had a log", dir.display())));
         }
-        let recovered = recovered.ok_or_else(|| LogError::Missing {
-            file: segment::log_path(dir, 1),
-            evidence: "it has just been created".into(),
-        })?;
-        let preparer = SegmentPreparer::start(dir, recovered.header.number + 1, segment_size)
+        if created {
+            segment::create(&wal, &new_header(identity, 1, 1, segment_size))?;
+            recovered = recover::recover(&wal, identity, VERSION, None, &mut on_frame)?;
+        }
+        let recovered = recovered.ok_or_else(|| missing("it has just been created"))?;
+        let preparer = SegmentPreparer::start(&wal, recovered.header.number + 1, segment_size)
             .map_err(LogError::io("start a thread for", dir))?;
         let log = Log {
             dir: dir.to_owned(),
-            _lock: lock,
+            wal,
+            _locks,
             locked_at,
             preparer,
             segment_size,
@@ -267,8 +279,8 @@ impl Log {
     /// Panics unless all frames are durable.
     pub fn begin_checkpoint(&self) -> PendingCheckpoint {
         assert!(self.durable == self.next, "The log must reach the end of its checkpoint.");
-        let (dir, identity) = (self.dir.clone(), self.header.identity);
-        PendingCheckpoint { dir, identity, next: self.next, segment: self.segment }
+        let (dir, wal, identity) = (self.dir.clone(), self.wal.clone(), self.header.identity);
+        PendingCheckpoint { dir, wal, identity, next: self.next, segment: self.segment }
     }
 
     fn check_poisoned(&self) -> Result<(), LogError> {
@@ -276,7 +288,7 @@ impl Log {
     }
 
     fn path(&self) -> PathBuf {
-        segment::log_path(&self.dir, self.segment)
+        segment::log_path(&self.wal, self.segment)
     }
 
     /// Makes the frame at `start` of the buffer the first one of a new segment that it fits into.
@@ -304,10 +316,10 @@ impl Log {
     fn switch_to(&mut self, header: SegmentHeader) -> Result<(), LogError> {
         self.sync_file()?;
         // The disk may have been full when the thread tried.
-        let prepare = |_| segment::prepare(&self.dir, header.number, self.segment_size);
+        let prepare = |_| segment::prepare(&self.wal, header.number, self.segment_size);
         let prepared = self.preparer.take().or_else(prepare);
-        let file = prepared.map_err(LogError::io("prepare a segment in", &self.dir))?;
-        segment::activate(&self.dir, &file, &header)?;
+        let file = prepared.map_err(LogError::io("prepare a segment in", &self.wal))?;
+        segment::activate(&self.wal, &file, &header)?;
         self.preparer.request(header.number + 1);
         self.segment = header.number;
         let writer = PageWriter::new(file, SEGMENT_HEADER as u64);
@@ -319,55 +331,5 @@ impl Log {
         let synced =
             self.gate.as_deref().map_or(Ok(()), Gate::pass).and_then(|()| self.writer.sync());
         synced.map_err(|source| LogError::io("sync", &self.path())(source))
-    }
-}
-
-/// Returns whether the folder has a log.
-///
-/// # Errors
-/// Fails if the folder cannot be read.
-pub fn exists(dir: &Path) -> Result<bool, LogError> {
-    Ok(!segment::list_numbers(dir, ".log")?.is_empty())
-}
-
-/// Returns the owner that the first intact header in the folder names.
-pub fn owner(dir: &Path) -> Option<Identity> {
-    let files = |suffix| segment::list_numbers(dir, suffix).into_iter().flatten();
-    let segments = files(".log").map(|number| segment::log_path(dir, number));
-    segments.chain(files(".checkpoint").map(|next| checkpoint::path(dir, next))).find_map(|path| {
-        let mut header = [0; SEGMENT_HEADER];
-        File::open(path).and_then(|mut file| file.read_exact(&mut header)).ok()?;
-        Some(SegmentHeader::decode(&header).ok()?.identity)
-    })
-}
-
-fn new_header(identity: Identity, number: u64, first: u64, size: u64) -> SegmentHeader {
-    // The operating system's random numbers seed the standard library's hasher.
-    let salt = RandomState::new().build_hasher().finish();
-    SegmentHeader { identity, number, first, size, salt }
-}
-
-/// Creates the folder and its missing parents, and makes their names durable.
-fn create_dir(dir: &Path) -> Result<(), LogError> {
-    let is_new = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
-    let created: Vec<&Path> = dir.ancestors().take_while(is_new).collect();
-    fs::create_dir_all(dir).map_err(LogError::io("create", dir))?;
-    for parent in created.iter().filter_map(|dir| dir.parent()) {
-        let is_current_dir = parent.as_os_str().is_empty();
-        segment::sync_dir(if is_current_dir { Path::new(".") } else { parent })?;
-    }
-    Ok(())
-}
-
-/// Creates the folder if necessary, and locks it until the file is closed.
-pub(crate) fn lock(dir: &Path) -> Result<File, LogError> {
-    create_dir(dir)?;
-    let path = dir.join(LOCK);
-    let opening = OpenOptions::new().write(true).create(true).truncate(false).open(&path);
-    let file = opening.map_err(LogError::io("open", &path))?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => Err(LogError::Locked { dir: dir.to_owned() }),
-        Err(TryLockError::Error(source)) => Err(LogError::io("lock", &path)(source)),
     }
 }

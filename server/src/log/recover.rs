@@ -2,7 +2,7 @@
 //! a log whose state no crash can explain. docs/wal.md explains the rules and proves them.
 
 use std::fmt;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
@@ -15,6 +15,7 @@ use super::format::{
 };
 use super::pages::{self, PageWriter};
 use super::segment;
+use crate::private;
 
 /// The result of opening a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -81,10 +82,11 @@ pub(super) struct Recovered {
 
 /// Reads the log in `dir`, which this process has locked. Returns `None` if there is no log yet.
 /// `from` is the first frame after the latest checkpoint, if there is one; earlier frames are
-/// checked, but not passed on.
+/// checked, but not passed on. The others must have records of this `version`.
 pub(super) fn recover(
     dir: &Path,
     identity: Identity,
+    version: u32,
     from: Option<u64>,
     on_frame: &mut dyn FnMut(&[u8]) -> Result<(), String>,
 ) -> Result<Option<Recovered>, LogError> {
@@ -112,6 +114,14 @@ pub(super) fn recover(
         let mut reader = SegmentReader { path, codec, size, from };
         let mut sequence = header.first;
         let is_last = index + 1 == numbers.len();
+        let other = || format!("it has format version {}, which a node converts", header.version);
+        if is_last && header.version != version {
+            return Err(LogError::refusal(&reader.path, other()));
+        }
+        let on_frame = &mut |frame: &[u8]| match header.version == version {
+            true => on_frame(frame),
+            false => Err(other()),
+        };
         let end = reader.read_frames(&mut bytes, is_last, &mut sequence, &mut opened, on_frame)?;
         next = Some(sequence);
         if is_last && sequence < from {
@@ -136,7 +146,7 @@ pub(super) fn recover(
 /// removed, so an interrupted removal can be completed.
 pub(super) fn remove_segments_before(dir: &Path, first: u64) -> Result<(), LogError> {
     let marker = marker_path(dir, first);
-    File::create(&marker).map_err(LogError::io("create", &marker))?;
+    private::create(&marker).map_err(LogError::io("create", &marker))?;
     segment::sync_dir(dir)?;
     complete_removal(dir, first)
 }

@@ -5,18 +5,22 @@ use std::path::{Path, PathBuf};
 
 use super::checkpoint::{self, write_checkpoint};
 use super::error::LogError;
+use super::folder::lock_both;
 use super::format::{
-    FRAME_HEADER, FrameCodec, Identity, SEGMENT_HEADER, SegmentHeader, frame_size,
+    FRAME_HEADER, FrameCodec, Identity, SEGMENT_HEADER, SegmentHeader, frame_size, new_header,
 };
 use super::recover::{self, check_header, is_zero};
-use super::{SEGMENT, lock, new_header, segment};
+use super::segment::{self, SEGMENT};
+use crate::private;
 
 /// A damaged log whose last frame is intact.
 #[derive(Debug)]
 pub struct DamagedLog {
     dir: PathBuf,
-    /// Keeps the folder locked.
-    _lock: File,
+    /// The folder of the segments.
+    wal: PathBuf,
+    /// Keep the folders locked.
+    _locks: Vec<File>,
     /// The header of the segment in which the log continues.
     next: SegmentHeader,
     last_frame: Vec<u8>,
@@ -29,15 +33,15 @@ impl DamagedLog {
     /// # Errors
     /// Fails if the folder is in use or cannot be read.
     pub fn open(dir: &Path, identity: Identity) -> Result<Option<DamagedLog>, LogError> {
-        let lock = lock(dir)?;
-        let highest = |suffix| segment::list_numbers(dir, suffix).map(|mut all| all.pop());
+        let (wal, _locks) = lock_both(dir)?;
+        let highest = |suffix| segment::list_numbers(&wal, suffix).map(|mut all| all.pop());
         let Some(last) = highest(".log")? else { return Ok(None) };
-        let Some((first, last_frame)) = read_end(dir, identity, last) else { return Ok(None) };
+        let Some((first, last_frame)) = read_end(&wal, identity, last) else { return Ok(None) };
         let was_longer = highest(".next")? > Some(last + 1)
             || highest(".first")? > Some(last)
             || checkpoint::latest(dir)? > Some(first);
         let next = new_header(identity, last + 1, first, SEGMENT);
-        Ok((!was_longer).then(|| DamagedLog { dir: dir.to_owned(), _lock: lock, next, last_frame }))
+        Ok((!was_longer).then(|| DamagedLog { dir: dir.to_owned(), wal, _locks, next, last_frame }))
     }
 
     /// Returns the payload of the last frame.
@@ -51,11 +55,14 @@ impl DamagedLog {
     /// # Errors
     /// Fails if the disk does. The repair can then be repeated.
     pub fn replace(self, encode: impl FnMut(&mut Vec<u8>) -> bool) -> Result<PathBuf, LogError> {
-        let DamagedLog { dir, next, .. } = &self;
+        let DamagedLog { dir, wal, next, .. } = &self;
         let kept = keep_files(dir)?;
+        if wal != dir {
+            keep_files(wal)?; // A link cannot cross file systems.
+        }
         write_checkpoint(dir, next.identity, next.first, encode)?;
-        segment::create(dir, next)?;
-        recover::remove_segments_before(dir, next.number)?;
+        segment::create(wal, next)?;
+        recover::remove_segments_before(wal, next.number)?;
         Ok(kept)
     }
 }
@@ -91,7 +98,7 @@ fn read_end(dir: &Path, identity: Identity, number: u64) -> Option<(u64, Vec<u8>
 fn keep_files(dir: &Path) -> Result<PathBuf, LogError> {
     let mut folders = (1..).map(|number| dir.join(format!("damaged-{number}")));
     let kept = folders.find(|folder| !folder.exists()).expect("Some number is free.");
-    fs::create_dir(&kept).map_err(LogError::io("create", &kept))?;
+    private::create_dir(&kept).map_err(LogError::io("create", &kept))?;
     for suffix in [".log", ".checkpoint", ".first"] {
         for number in segment::list_numbers(dir, suffix)? {
             let name = format!("{number:016}{suffix}");

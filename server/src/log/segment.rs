@@ -13,8 +13,15 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread::{self, JoinHandle};
 
 use super::error::LogError;
-use super::format::{PAGE, SegmentHeader};
+use super::format::{BadHeader, PAGE, SEGMENT_HEADER, SegmentHeader};
 use super::pages::{self, Pages};
+use crate::private;
+
+/// The size of a segment in bytes. 8 MiB hold about 23,000 frames of 300 bytes. Even if each sync
+/// covers 12 frames, the four syncs of a segment change are only 0.2 % of all syncs. The disk
+/// writes the zeros of a segment in about 25 ms, and recovery needs no more memory than one
+/// segment.
+pub const SEGMENT: u64 = 8 << 20;
 
 /// The number of bytes that work in the background writes between two syncs. A sync of the log can
 /// wait for them: about a millisecond on a disk that writes 300 MiB/s.
@@ -42,6 +49,22 @@ pub(super) fn list_numbers(dir: &Path, suffix: &str) -> Result<Vec<u64>, LogErro
     }
     numbers.sort_unstable();
     Ok(numbers)
+}
+
+/// Returns the header of a segment or a checkpoint, or `None` if it cannot be read.
+pub(super) fn read_header(path: &Path) -> Option<Result<SegmentHeader, BadHeader>> {
+    let mut header = [0; SEGMENT_HEADER];
+    File::open(path).and_then(|file| file.read_exact_at(&mut header, 0)).ok()?;
+    Some(SegmentHeader::decode(&header))
+}
+
+/// Returns the files in `dir` with these suffixes. A folder that cannot be read has none.
+pub(super) fn list_files(dir: &Path, suffixes: &[&str]) -> Vec<PathBuf> {
+    let files = suffixes.iter().flat_map(|suffix| {
+        let numbers = list_numbers(dir, suffix).unwrap_or_default();
+        numbers.into_iter().map(move |number| dir.join(format!("{number:016}{suffix}")))
+    });
+    files.collect()
 }
 
 /// Makes the file names in `dir` durable.
@@ -87,7 +110,7 @@ pub(super) fn write_zeros(file: &File, from: u64, to: u64) -> io::Result<()> {
 /// Creates segment `number` under its temporary name, with `size` bytes of zeros.
 pub(super) fn prepare(dir: &Path, number: u64, size: u64) -> io::Result<File> {
     let path = next_path(dir, number);
-    let mut options = OpenOptions::new();
+    let mut options = private::options();
     let options = options.read(true).write(true).create(true).truncate(true);
     let file = pages::open(options, &path)?;
     write_zeros(&file, 0, size)?;

@@ -1,4 +1,5 @@
-//! Logs of earlier versions stay readable. `tests/logs` has one for each version of the format.
+//! Logs of earlier versions stay readable. `tests/logs` has one for each version of the format, and
+//! `folders.rs` serves each of them.
 //!
 //! After a change of the format, give it a new version, keep reading the old one, and write the log
 //! of the new version: `SYNOD_BLESS=1 cargo test -p server versions`.

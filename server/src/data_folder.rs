@@ -1,0 +1,47 @@
+//! The checks and conversions of a node's folders before it opens its log.
+
+use std::path::Path;
+
+use crate::config::Config;
+use crate::error::Error;
+use crate::format_1;
+use crate::log::{self, Identity, LogError};
+use crate::options::Options;
+use crate::order::OrderProtocol;
+
+/// Checks that a node can start in its folders. Changes nothing.
+///
+/// # Errors
+/// Fails if a folder belongs to etcd, to a later version or to `synod up`, or if the segments of
+/// the log are not where the options say.
+pub fn check_data(config: &Config, options: &Options) -> Result<(), Error> {
+    let checked = check_data_folder(config, options);
+    let wal = wal_folder(config, options);
+    checked.and_then(|()| log::check_wal_folder(&config.data, wal)).map_err(Error::Log)
+}
+
+/// Checks the folders as [`check_data`] does, and converts a log of an earlier format.
+pub fn prepare(config: &Config, options: &Options) -> Result<(), LogError> {
+    let identity = Identity { cluster: config.cluster, node: config.me.0, order: config.order };
+    check_data_folder(config, options)?;
+    log::use_wal_folder(&config.data, wal_folder(config, options), identity)?;
+    format_1::convert(&config.data, identity, config.founders())
+}
+
+fn wal_folder<'a>(config: &'a Config, options: &'a Options) -> &'a Path {
+    options.wal_folder.as_deref().unwrap_or(&config.data)
+}
+
+/// Refuses a foreign data folder, with the command that restores a backup for this very node.
+fn check_data_folder(config: &Config, options: &Options) -> Result<(), LogError> {
+    let (node, cluster, nodes) = (config.me.0, config.cluster, config.members.len());
+    let mut flags = format!("--node {node} --cluster {cluster:016x} --nodes {nodes}");
+    if config.order != OrderProtocol::default() {
+        flags += &format!(" --order {}", config.order);
+    }
+    if let Some(wal) = &options.wal_folder {
+        flags += &format!(" --wal-dir {}", log::quoted(&wal.join("synod-wal")));
+    }
+    log::check_folder_with(&config.data, &flags)?;
+    log::check_is_one_node(&config.data, &flags)
+}

@@ -1,0 +1,140 @@
+//! Recognises folders in which a node must not start: those of etcd, of a later Synod, of a whole
+//! cluster, and of an unfinished restore. The node would be empty there, or take them for damaged.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::error::LogError;
+use super::format::{BadHeader, VERSION};
+use super::segment::{list_files, read_header};
+use super::wal_note::WalNote;
+
+/// The file that exists while a restore writes a folder.
+pub(crate) const RESTORING: &str = "RESTORING";
+
+/// The files in JSON that a node or `synod up` depends on. A field `version` names the format.
+const JSON_FILES: [&str; 5] =
+    ["member.json", "founders.json", "forced.json", "wal.json", "cluster.json"];
+
+/// The version of those files, which they have without that field.
+const JSON_VERSION: u64 = 1;
+
+/// Checks that the data folder of a node is its own or new. Changes nothing.
+///
+/// # Errors
+/// Returns what the folder is, and what to do with it.
+pub fn check_folder(dir: &Path) -> Result<(), LogError> {
+    let flags = "--name NAME --initial-cluster NAME=PEER_URL";
+    check_folder_with(dir, flags)?;
+    check_is_one_node(dir, flags)
+}
+
+/// Checks that a folder belongs neither to etcd, nor to a later Synod, nor to an unfinished
+/// restore. `flags` are those with which `synod restore` prepares what the caller wants to start.
+///
+/// # Errors
+/// Returns what the folder is, and what to do with it.
+pub fn check_folder_with(dir: &Path, flags: &str) -> Result<(), LogError> {
+    if dir.join(RESTORING).exists() {
+        let reason = "a restore into it has not finished. If none runs, remove the folder, and \
+                      run `synod restore` again";
+        return Err(LogError::refusal(dir, reason.into()));
+    }
+    check_versions(dir)?;
+    // An invalid note is reported when the node needs it.
+    let wal = WalNote::segment_folder(dir).ok().filter(|wal| wal != dir);
+    wal.map_or(Ok(()), |wal| check_versions(&wal))?;
+    // A node that has a log beside the files of etcd goes on with it.
+    if has_log(dir) || dir.join("cluster.json").exists() {
+        return Ok(());
+    }
+    let reason = match etcd_database(dir) {
+        Some(file) => format!(
+            "it is a data folder of etcd, which Synod leaves as it is. Stop etcd, copy its data \
+             with `synod restore {} --skip-hash-check --data-dir {} {flags}`, and start with the \
+             folder of that command. All nodes of a cluster must restore the same file. While etcd \
+             runs, `synod migrate URL` copies its data as well",
+            quoted(&file),
+            quoted(&dir.join("synod")),
+        ),
+        None if dir.join("member/wal").is_dir() || dir.join("member/snap").is_dir() => {
+            "it is a data folder of etcd that lacks member/snap/db. Prepare another folder with \
+             `synod restore BACKUP`, or with `synod migrate URL` while etcd runs"
+                .into()
+        }
+        None => return check_segment_folder(dir),
+    };
+    Err(LogError::refusal(dir, reason))
+}
+
+/// Refuses the folder of `synod up` as that of one node.
+pub(crate) fn check_is_one_node(dir: &Path, flags: &str) -> Result<(), LogError> {
+    if has_log(dir) || !dir.join("cluster.json").exists() {
+        return Ok(());
+    }
+    let reason = format!(
+        "it has the folders of a whole cluster. Start that with `synod up --data {}`. To prepare \
+         the folder of this node from a backup, add these flags to `synod restore`: {flags}",
+        quoted(dir)
+    );
+    Err(LogError::refusal(dir, reason))
+}
+
+/// Checks that a folder has neither the log of etcd nor that of a later Synod.
+pub(super) fn check_segment_folder(dir: &Path) -> Result<(), LogError> {
+    check_versions(dir)?;
+    let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
+    if has_log(dir) || !files.any(|file| file.path().extension() == Some("wal".as_ref())) {
+        return Ok(());
+    }
+    let reason = "it has the write-ahead log of etcd, which Synod leaves as it is. Choose another \
+                  folder, and copy the data with `synod restore BACKUP` or `synod migrate URL`";
+    Err(LogError::refusal(dir, reason.into()))
+}
+
+fn has_log(dir: &Path) -> bool {
+    WalNote::path(dir).exists() || !list_files(dir, &[".log", ".checkpoint"]).is_empty()
+}
+
+/// Returns the database of etcd, if the folder is that of a member or one within it.
+fn etcd_database(dir: &Path) -> Option<PathBuf> {
+    let inner = dir.ends_with("snap").then_some("db");
+    let places = ["member/snap/db", "snap/db"].into_iter().chain(inner);
+    places.map(|place| dir.join(place)).find(|file| file.is_file())
+}
+
+/// Refuses a folder with a file of a later version. A header has a checksum, so damage does not
+/// look like a version.
+fn check_versions(dir: &Path) -> Result<(), LogError> {
+    let binary = list_files(dir, &[".log", ".checkpoint"]).into_iter().find_map(|file| {
+        match read_header(&file)?.err()? {
+            BadHeader::Version(version) if version < VERSION => None,
+            later @ (BadHeader::Version(_) | BadHeader::Order(_)) => {
+                Some((file, later.to_string()))
+            }
+            BadHeader::Magic | BadHeader::Checksum => None,
+        }
+    });
+    let json = JSON_FILES.iter().map(|name| dir.join(name)).find_map(|file| {
+        let content: serde_json::Value = serde_json::from_slice(&fs::read(&file).ok()?).ok()?;
+        let version = content["version"].as_u64().filter(|version| *version > JSON_VERSION)?;
+        Some((file, format!("format version {version} (this program reads up to {JSON_VERSION})")))
+    });
+    let Some((file, found)) = binary.or(json) else { return Ok(()) };
+    let reason = format!(
+        "a later version of Synod has written it: {} has {found}. Start it with that version. To \
+         return to this one, run `etcdctl snapshot save backup.db` against that version, and then \
+         `synod restore backup.db` with another --data-dir",
+        file.display()
+    );
+    Err(LogError::refusal(dir, reason))
+}
+
+/// Returns a path as one word of a shell.
+pub fn quoted(path: &Path) -> String {
+    let text = path.display().to_string();
+    match text.chars().all(|c| c.is_alphanumeric() || "/._-+:@=,".contains(c)) {
+        true => text,
+        false => format!("'{}'", text.replace('\'', r"'\''")),
+    }
+}

@@ -1,0 +1,73 @@
+//! Passes the records of a log to a replica. A record can be intact and still contradict those
+//! before it, if a faulty program has written it. The protocols assert that none does.
+
+use std::any::Any;
+
+use model::order::Order;
+use model::{NodeId, Process};
+use protocols::order::multi_paxos;
+use protocols::order::raft::{self, Raft};
+use store::{Command, Machine, Record, Replica};
+
+/// Applies the records of a frame.
+///
+/// # Errors
+/// Returns why a record cannot be applied.
+pub fn replay<M: Machine, O: Order<Command = Command<M::Command>>>(
+    replica: &mut Replica<O, M>,
+    frame: &[u8],
+) -> Result<(), String> {
+    let records: Vec<<Replica<O, M> as Process>::Record> = postcard::from_bytes(frame)
+        .map_err(|error| format!("it does not contain records of this version: {error}"))?;
+    for record in records {
+        let (order, applied) = (replica.order(), replica.applied());
+        if let Record::Order(record) = &record
+            && let Err(reason) = check::<O::Command>(order, record, applied)
+        {
+            if !is_dispensable::<O::Command>(order, record, replica.id()) {
+                return Err(reason);
+            }
+            tracing::warn!(event = "recovered", "ignores a record of its log: {reason}");
+            continue;
+        }
+        replica.recover(record);
+    }
+    Ok(())
+}
+
+/// Checks a record of an order whose commands are applied up to a slot.
+fn check<V: model::Value>(order: &dyn Any, record: &dyn Any, applied: u64) -> Result<(), String> {
+    let check_base = |slot: u64| match slot <= applied {
+        true => Ok(()),
+        false => {
+            Err(format!("it begins the log after slot {slot}, but the state ends at {applied}"))
+        }
+    };
+    if let Some(multi_paxos::Record::<V>::Base(slot)) = record.downcast_ref() {
+        return check_base(*slot);
+    }
+    match (order.downcast_ref::<Raft<V>>(), record.downcast_ref()) {
+        (_, Some(raft::Record::<V>::Base(base))) => check_base(base.position.index),
+        (Some(raft), Some(raft::Record::Entries { after, entries })) => {
+            let term = raft.log().term_at(*after);
+            let term =
+                term.ok_or_else(|| format!("its entries follow {after}, which is missing"))?;
+            let terms = [term].into_iter().chain(entries.iter().map(|entry| entry.term));
+            if terms.is_sorted() { Ok(()) } else { Err("the terms of its entries decrease".into()) }
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns whether the record is a base that would only discard entries of the only member. No
+/// other node has a state to replace them, or counts on the base.
+fn is_dispensable<V: model::Value>(order: &dyn Any, record: &dyn Any, me: NodeId) -> bool {
+    let (Some(raft), Some(raft::Record::<V>::Base(base))) =
+        (order.downcast_ref::<Raft<V>>(), record.downcast_ref())
+    else {
+        return false;
+    };
+    let is_alone = |members: raft::Members| members.all().iter().eq([me]);
+    let has_entries = base.position.index <= raft.log().last().index;
+    has_entries && is_alone(base.members) && is_alone(raft.log().members())
+}
