@@ -1,6 +1,7 @@
 //! Tests of the program: real clients, real processes, real faults. They form one program, which is
 //! linked once.
 
+mod backups;
 mod chaos;
 mod cli_errors;
 mod cluster;

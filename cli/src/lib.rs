@@ -17,6 +17,8 @@ mod check;
 mod compare;
 #[cfg(feature = "program")]
 mod config;
+#[cfg(feature = "program")]
+mod data_folder;
 mod explore;
 mod failure;
 mod file;

@@ -74,6 +74,7 @@ impl Up {
             )));
         }
         let has_tls = environment::check()? || self.tls.is_some();
+        crate::data_folder::check_for_up(&self.data, self.nodes, self.order)?;
         let cluster = cluster_file::open(&self.data, self.nodes, self.order)?;
         let (sender, events) = mpsc::channel();
         watch_signals(sender.clone())?;

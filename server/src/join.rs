@@ -81,6 +81,7 @@ pub fn join_again(
     let _lock = log::lock(data).map_err(Error::Log)?;
     let listen = listen.peers.unwrap_or_else(|| own.peers.listen());
     let place = ask_for_place(data, own, listen, via, tls)?;
+    log::set_segments_aside(data).map_err(Error::Log)?;
     let saved = set_learner(data, false)
         .and_then(|()| move_old_files(data))
         .and_then(|()| save(data, &data.join(FILE), &place));
@@ -114,6 +115,7 @@ pub fn join(
     via: &JoinVia,
     tls: Tls,
 ) -> Result<Config, Error> {
+    log::check_folder(data).map_err(Error::Log)?;
     // Without its log, the node has forgotten its votes, so it must not keep its identity.
     if !has_joined(data) || !log::exists(data).map_err(Error::Log)? {
         join_again(data, &own, &listen, via, &tls)?;

@@ -10,9 +10,11 @@ pub mod clients;
 mod config;
 mod connect;
 mod contacts;
+mod data_folder;
 mod error;
 mod event;
 pub mod event_loop;
+mod format_1;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod gate;
@@ -27,6 +29,7 @@ pub mod peers;
 mod ports;
 pub mod private;
 mod recovery;
+mod replay;
 pub mod request_queue;
 mod restore;
 mod serve;
@@ -42,11 +45,12 @@ mod watches;
 
 pub use address::Address;
 pub use api::etcd::Limits;
-pub use backup::fetch_backup;
+pub use backup::{Backup, Download, HashCheck, fetch_backup};
 pub use clients::{JwtKeys, Retention};
 pub use config::{
     Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, Listen, parse_duration,
 };
+pub use data_folder::check_data;
 pub use error::Error;
 pub use event::NodeEvent;
 pub use event_loop::saved_urls;
@@ -54,7 +58,7 @@ pub use gate::{DiskState, Gate};
 pub use join::{JoinVia, has_joined, join, join_again};
 pub use options::Options;
 pub use order::OrderProtocol;
-pub use restore::{Founder, check_backup, restore};
+pub use restore::{Founder, NewFolder, check_backup, restore};
 pub use serve::{serve, serve_with};
 pub use sole_founder::cluster_of_sole_founder;
 pub use status::Status;

@@ -1,11 +1,10 @@
 //! Recovers the replica from its log, and repairs a log that is damaged.
 //!
-//! Every sync ends with a frame that holds the replica's summary ([`Process::summary`]). That frame
+//! Every sync ends with a frame that holds the replica's summary ([`model::Process::summary`]). That frame
 //! begins with an empty list of records, so normal recovery skips it.
 
 use std::sync::mpsc::Sender;
 
-use model::Process;
 use model::order::Order;
 use serde::Serialize;
 use store::{Command, Machine, Replica};
@@ -14,6 +13,7 @@ use crate::config::Config;
 use crate::event::NodeEvent;
 use crate::event_loop::{encode, one_per_frame};
 use crate::log::{DamagedLog, Identity, Log, LogError};
+use crate::replay::replay;
 
 /// An empty list in the format of the log.
 const NO_RECORDS: &[u8] = &[0];
@@ -67,11 +67,4 @@ pub fn recover<M: Machine, O: Order<Command = Command<M::Command>>>(
     }
     let _ = events.send(NodeEvent::Recovered(opened));
     Ok((replica, log))
-}
-
-fn replay(process: &mut impl Process, frame: &[u8]) -> Result<(), String> {
-    let records: Vec<_> = postcard::from_bytes(frame)
-        .map_err(|error| format!("it does not contain records of this version: {error}"))?;
-    records.into_iter().for_each(|record| process.recover(record));
-    Ok(())
 }

@@ -20,6 +20,7 @@ use tokio::sync::oneshot;
 use crate::address::Resolver;
 use crate::clients::{self, EtcdService};
 use crate::config::Config;
+use crate::data_folder;
 use crate::error::Error;
 use crate::event::NodeEvent;
 use crate::event_loop::{Checkpoints, EventLoop, Members};
@@ -79,6 +80,7 @@ fn serve_until(
     stop: Pin<&mut dyn Future<Output = ()>>,
 ) -> Result<(), Error> {
     config.check(&options)?;
+    data_folder::prepare(&config, &options).map_err(Error::Log)?;
     match config.order {
         OrderProtocol::Raft => run(raft(&config, &options), config, options, events, stop),
         OrderProtocol::MultiPaxos => {

@@ -1,5 +1,6 @@
 //! Tests of the server. They form one program, which is linked once.
 
+mod folders;
 mod log;
 mod members;
 mod peers;

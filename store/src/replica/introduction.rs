@@ -42,6 +42,13 @@ pub struct Introductions {
 }
 
 impl Introductions {
+    /// Returns the introductions of founders that have taken part without any. All have the same
+    /// identity, which no node draws, so they refuse a founder that loses its data.
+    pub fn of_running_cluster(founders: NodeSet) -> Introductions {
+        let met = founders.iter().map(|founder| (founder, 1)).collect();
+        Introductions { identity: 1, met, is_welcome: true }
+    }
+
     /// Returns whether this node has not met another one, or knows it by its identity.
     pub(super) fn agrees_with(&self, other: &Introductions, node: NodeId) -> bool {
         self.met.get(&node).is_none_or(|known| *known == other.identity)

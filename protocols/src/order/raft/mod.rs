@@ -414,6 +414,11 @@ impl<V: Value> Raft<V> {
         self.setup = Arc::new(Setup { weight_of, ..Setup::clone(&self.setup) });
     }
 
+    /// Returns the log.
+    pub fn log(&self) -> &Log<V> {
+        &self.log
+    }
+
     /// Returns the number of heartbeat rounds that this node has started as the leader of its term.
     pub fn rounds(&self) -> u64 {
         match &self.role {
