@@ -15,9 +15,6 @@ use super::schema::{self, LeaseRow, RoleRow, UserRow, encode_revision};
 /// The size of a piece in bytes: far below the 4 MiB that clients of gRPC accept.
 const PIECE: usize = 256 << 10;
 
-/// The size of a hash of bcrypt in bytes.
-const BCRYPT_HASH: usize = 60;
-
 /// The number of users that a warning names.
 const NAMED_USERS: usize = 20;
 
@@ -46,7 +43,8 @@ pub fn write(state: &Etcd, send: impl FnMut(Vec<u8>, u64) -> bool) {
 
 /// Returns the names of the users who could not log in at etcd, if there are any.
 pub(super) fn users_that_etcd_refuses(auth: &Auth) -> Option<String> {
-    let is_portable = |hash: &str| hash.starts_with("$2") || hash_for_etcd(hash).is_empty();
+    let is_portable =
+        |hash: &str| hash.starts_with("$2") || ["", schema::UNUSABLE_HASH].contains(&hash);
     let mut users = auth.users.iter().filter(|(_, user)| !is_portable(&user.password));
     let names = users.by_ref().take(NAMED_USERS).map(|(name, _)| format!("{name:?}"));
     let names = Vec::from_iter(names).join(", ");
@@ -99,7 +97,7 @@ fn write_auth(auth: &Auth, file: &mut Writer<impl Write>) -> io::Result<()> {
         auth.users.iter().try_for_each(|(name, user)| {
             let row = UserRow {
                 name: name.clone(),
-                password: hash_for_etcd(&user.password).to_vec(),
+                password: user.password.clone().into(),
                 roles: user.roles.iter().cloned().collect(),
                 options: Some(authpb::UserAddOptions { no_password: user.password.is_empty() }),
             };
@@ -113,26 +111,11 @@ fn write_auth(auth: &Auth, file: &mut Writer<impl Write>) -> io::Result<()> {
         })
     })?;
     file.bucket(schema::OWN, |rows| {
-        for (name, user) in &auth.users {
-            if hash_for_etcd(&user.password) != user.password.as_bytes() {
-                let key = [schema::OWN_PASSWORD, name.as_bytes()].concat();
-                rows.add(key, user.password.as_str())?;
-            }
-        }
         if has_secret {
             rows.add(schema::OWN_SECRET, auth.secret.map(u64::to_be_bytes).as_flattened())?;
         }
         rows.add(schema::OWN_VERSION, schema::VERSION.to_be_bytes())
     })
-}
-
-/// Returns the hash for a user's row. One that etcd cannot check stays, and fits no password there.
-fn hash_for_etcd(hash: &str) -> &[u8] {
-    match hash {
-        schema::UNUSABLE_HASH => &[],
-        _ if hash.starts_with("$2") => &hash.as_bytes()[..hash.len().min(BCRYPT_HASH)],
-        _ => hash.as_bytes(),
-    }
 }
 
 fn permission_row(permission: &Permission) -> authpb::Permission {

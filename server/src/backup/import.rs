@@ -110,12 +110,10 @@ impl<'a> Database<'a> {
             Some(_) => return Err(malformed("secret")),
         };
         let mut auth = Auth { is_enabled, revision, secret, ..Auth::default() };
-        let own = std::mem::take(&mut self.own);
         self.visit(schema::USERS, |key, value| {
             let UserRow { name, password, roles, options } = decode(value, "user")?;
             let has_password = options.is_none_or(|options| !options.no_password);
-            let whole = own.get(&[schema::OWN_PASSWORD, &key].concat()[..]);
-            let hash = String::from_utf8(whole.map_or(password, |hash| hash.to_vec())).ok();
+            let hash = String::from_utf8(password).ok();
             let password = match hash.filter(|hash| !hash.is_empty()) {
                 _ if !has_password => String::new(),
                 hash => hash.unwrap_or_else(|| schema::UNUSABLE_HASH.into()),

@@ -24,8 +24,6 @@ pub const CLUSTER_BUCKETS: [&[u8]; 4] = [b"alarm", b"cluster", b"members", b"mem
 
 /// Everything that etcd has no place for. etcd keeps this bucket, and ignores it.
 pub const OWN: &[u8] = b"synod";
-/// The beginning of the key of a hash that a user's row lacks in part. The user's name follows.
-pub const OWN_PASSWORD: &[u8] = b"password/";
 pub const OWN_SECRET: &[u8] = b"secret";
 pub const OWN_VERSION: &[u8] = b"version";
 

@@ -117,8 +117,8 @@ fn random_store(random: &mut Random) -> Etcd {
                 Command::Txn(Txn { success: success.concat(), ..Txn::default() })
             }
             5 => {
-                let hashes = ["", "!", "$argon2id$x", &"$2".repeat(30), &"$2".repeat(50)];
-                let password = hashes[below(5) as usize].into();
+                let hashes = ["", "!", "$argon2id$x", &"$2".repeat(30)];
+                let password = hashes[below(4) as usize].into();
                 Command::Auth(AuthChange::AddUser { name, password })
             }
             6 => Command::Auth(AuthChange::AddRole { name: role }),

@@ -118,7 +118,7 @@ fn check_versions(dir: &Path) -> Result<(), LogError> {
     let json = JSON_FILES.iter().map(|name| dir.join(name)).find_map(|file| {
         let content: serde_json::Value = serde_json::from_slice(&fs::read(&file).ok()?).ok()?;
         let version = content["version"].as_u64().filter(|version| *version > JSON_VERSION)?;
-        Some((file, format!("format version {version} (this program reads up to {JSON_VERSION})")))
+        Some((file, format!("format version {version} (this program supports {JSON_VERSION})")))
     });
     let Some((file, found)) = binary.or(json) else { return Ok(()) };
     let reason = format!(

@@ -133,7 +133,7 @@ impl fmt::Display for BadHeader {
             BadHeader::Magic => write!(f, "no segment header (the first 8 bytes are not SYNODWAL)"),
             BadHeader::Checksum => write!(f, "a segment header with a wrong checksum"),
             BadHeader::Version(v) => {
-                write!(f, "format version {v} (this program reads up to {VERSION})")
+                write!(f, "format version {v} (this program supports {VERSION})")
             }
             BadHeader::Order(number) => {
                 write!(f, "the records of a protocol that this program does not know ({number})")
