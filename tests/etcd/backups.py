@@ -133,7 +133,7 @@ def content():
     return {
         "revisions": (first, revision),
         "keys": [read("kv/range", revision=at, **ALL) for at in [first, (first + revision) // 2, 0]],
-        "checksum": read("maintenance/hashkv")["hash"],
+        "checksum": json.loads(etcdctl("endpoint", "hashkv", "--write-out=json"))[0]["HashKV"]["hash"],
         "leases": [(it["ID"], it["grantedTTL"], sorted(it.get("keys", []))) for it in leases],
         "users": {name: read("auth/user/get", name=name) for name in users},
         "roles": {name: read("auth/role/get", role=name) for name in roles if name != "root"},
