@@ -1,12 +1,11 @@
 //! `synod migrate`: begins a new cluster with the content of a running etcd.
 
-use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use server::{Backup, Credentials, Download, Tls, TlsFiles};
+use server::{Backup, Download, Tls};
 
+use crate::access::ClientTls;
 use crate::failure::Failure;
 use crate::print::print_or_continue;
 use crate::restore::Target;
@@ -17,8 +16,8 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// The arguments of `synod migrate`.
 #[derive(Args)]
 pub struct Migrate {
-    /// The URL of a member for clients, such as http://127.0.0.1:2379, or several with commas. Later
-    /// writes to etcd are not copied, so stop its clients first
+    /// The URL of a member for clients, such as http://127.0.0.1:2379, or several with commas.
+    /// Later writes to etcd are not copied, so stop its clients first
     url: String,
     /// A user with the role root, if the cluster checks users
     #[arg(long, value_name = "NAME[:PASSWORD]", env = "ETCDCTL_USER", hide_env_values = true)]
@@ -26,15 +25,8 @@ pub struct Migrate {
     /// The password of that user, if --user is only the name
     #[arg(long, env = "ETCDCTL_PASSWORD", hide_env_values = true, requires = "user")]
     password: Option<String>,
-    /// With https: the certificate of this client
-    #[arg(long, value_name = "FILE", requires_all = ["key", "cacert"])]
-    cert: Option<PathBuf>,
-    /// The key of that certificate
-    #[arg(long, value_name = "FILE", requires = "cert")]
-    key: Option<PathBuf>,
-    /// The certificate that signs those of the members
-    #[arg(long, value_name = "FILE", requires = "cert")]
-    cacert: Option<PathBuf>,
+    #[command(flatten)]
+    tls: ClientTls,
     #[command(flatten)]
     target: Target,
 }
@@ -43,17 +35,7 @@ impl Migrate {
     /// Fetches a backup, and restores it.
     pub fn run(self) -> Result<(), Failure> {
         let fail = |error: server::Error| Failure::new(error.to_string());
-        let clients = match (self.cert.clone(), self.key.clone()) {
-            (Some(certificate), Some(key)) => {
-                let (trusted, requires_certificates, is_self_signed) =
-                    (self.cacert.clone(), false, false);
-                let files =
-                    TlsFiles { certificate, key, trusted, requires_certificates, is_self_signed };
-                Some(Arc::new(Credentials::load(files).map_err(fail)?))
-            }
-            _ => None,
-        };
-        let tls = Tls { clients, peers: None };
+        let tls = self.tls.load()?;
         self.target.check()?;
         let download = self.fetch(&tls)?;
         if !download.is_current() {
