@@ -160,12 +160,14 @@ impl Serve {
         let folders = [Some(self.data()), options.wal_folder.clone()];
         folders.iter().flatten().try_for_each(|folder| preflight::check_folder(folder))?;
         if !self.join.is_empty() {
+            server::log::check_folder(&self.data()).map_err(|e| Failure::new(e.to_string()))?;
             let contacts: Vec<String> = self.join.iter().map(Url::to_string).collect();
             return Ok(format!("The node joins a cluster through {}.", contacts.join(", ")));
         }
         let config = self.config(transport.given)?;
         let own = config.own_addresses().map_err(|error| Failure::new(error.to_string()))?;
         config.check(&options).map_err(|error| Failure::new(error.to_string()))?;
+        server::check_data(&config, &options).map_err(|error| Failure::new(error.to_string()))?;
         warnings.extend(options.urls.ports().filter_map(preflight::port_warning));
         let (number, data) = (config.members.len(), config.data.display());
         let name = config.as_member(config.me, own).name;

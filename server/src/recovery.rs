@@ -1,7 +1,7 @@
 //! Recovers the replica from its log, and repairs a log that is damaged.
 //!
-//! Every sync ends with a frame that holds the replica's summary ([`model::Process::summary`]). That frame
-//! begins with an empty list of records, so normal recovery skips it.
+//! Every sync ends with a frame that holds the replica's summary ([`model::Process::summary`]).
+//! That frame begins with an empty list of records, so normal recovery skips it.
 
 use std::sync::mpsc::Sender;
 
