@@ -6,7 +6,7 @@ use chaos::store;
 use clap::Args;
 use model::NodeId;
 use server::log::quoted;
-use server::{Address, Addresses, Backup, Config, Founder, HashCheck, NewFolder, OrderProtocol};
+use server::{Addresses, Backup, Config, Founder, HashCheck, NewFolder, OrderProtocol, Url};
 
 use crate::data_folder::up_flags;
 use crate::failure::Failure;
@@ -65,8 +65,8 @@ pub struct Target {
     #[command(flatten, next_help_heading = "To prepare one node, with the flags of its `serve`")]
     founders: Founders,
     /// The URLs of this node for its peers. They must be those in --initial-cluster
-    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = crate::named::url)]
-    initial_advertise_peer_urls: Vec<Address>,
+    #[arg(long, value_name = "URLS", value_delimiter = ',')]
+    initial_advertise_peer_urls: Vec<Url>,
     /// The folder of the log's segments, if it is not the data folder
     #[arg(long, value_name = "FOLDER")]
     wal_dir: Option<String>,
@@ -100,13 +100,15 @@ impl Target {
                 "--mark-compacted and a --bump-revision above 0 need each other: give both or none",
             ));
         }
-        let own = self.founders.own_url();
         let urls = &self.initial_advertise_peer_urls;
-        if !urls.is_empty() && !own.is_some_and(|own| urls.contains(&own)) {
+        let own = self.founders.own_url();
+        if let Some(first) = urls.first()
+            && !urls.iter().any(|url| url.address() == own.as_ref())
+        {
             return Err(Failure::new(format!(
                 "--initial-cluster must give this node the URLs of --initial-advertise-peer-urls: \
-                 {}=http://{}",
-                self.founders.name, urls[0]
+                 {}={first}",
+                self.founders.name
             )));
         }
         if self.single_node()?.is_none() && self.wal().is_some() {

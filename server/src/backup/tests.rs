@@ -30,27 +30,24 @@ fn restored(bytes: &[u8]) -> Etcd {
 
 fn saved(state: &Etcd) -> Vec<u8> {
     let (mut bytes, mut total) = (Vec::new(), None);
-    write(state, |piece, remaining| {
+    for (piece, remaining) in write(state.clone()) {
         assert!((1..=256 << 10).contains(&piece.len()));
         bytes.extend(piece);
         total.get_or_insert(bytes.len() as u64 + remaining);
-        true
-    });
+    }
     assert_eq!(total, Some(bytes.len() as u64 - 32), "The first piece announces the size.");
     bytes
 }
 
 /// Returns a database with these buckets, and with its checksum.
 fn database(buckets: &BTreeMap<&[u8], Rows>) -> Vec<u8> {
-    let mut trees = Vec::new();
-    let mut file = Writer::new(&mut trees);
+    let mut file = Writer::new();
     for (name, rows) in buckets {
-        let rows = rows.iter().cloned();
-        file.bucket(name, |tree| { rows }.try_for_each(|(key, value)| tree.add(key, value)))
-            .unwrap();
+        rows.iter().cloned().for_each(|(key, value)| file.add(key, value));
+        file.end_bucket(name);
     }
-    let mut bytes = file.finish().unwrap().first_pages();
-    bytes.extend(trees);
+    let mut bytes = file.finish().first_pages();
+    bytes.extend(file.bytes);
     bytes.extend(Sha256::digest(&bytes));
     bytes
 }
@@ -152,6 +149,15 @@ fn a_random_store_is_restored_with_everything_that_clients_see() {
         let state = random_store(&mut Random::new(seed));
         assert_eq!(visible(&restored(&saved(&state))), visible(&state), "seed {seed}");
     }
+}
+
+#[test]
+fn a_large_value_takes_several_pieces() {
+    let mut state = Etcd::default();
+    for key in ["a", "b"] {
+        state.apply(Command::Put(Put::new(key.into(), vec![7; 600_000].into())), 0);
+    }
+    assert!(restored(&saved(&state)).history().eq(state.history()));
 }
 
 #[test]

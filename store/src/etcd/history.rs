@@ -136,6 +136,7 @@ impl Store {
         }
         first.sort_unstable();
         first.truncate(limit);
+        first.shrink_to_fit();
         first
     }
 }

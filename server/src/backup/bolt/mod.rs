@@ -9,7 +9,7 @@ mod reader;
 mod writer;
 
 pub use reader::Reader;
-pub use writer::{Layout, Tree, Writer};
+pub use writer::Writer;
 
 /// The number at the beginning of a meta page, and the only version of the format.
 const MAGIC: u32 = 0xed0c_daed;

@@ -1,7 +1,7 @@
 //! Writes a file of bbolt from front to back. A node is written after its children, so only one
 //! node for each level of a tree is in memory.
 
-use std::io::{self, Write};
+use std::mem;
 
 use super::{
     BRANCH, BUCKET_HEADER, ELEMENT, FREE_LIST, IS_BUCKET, LEAF, MAGIC, META, PAGE_HEADER, VERSION,
@@ -17,150 +17,127 @@ const FREE_LIST_PAGE: u64 = 2;
 /// The rows of a leaf or the children of a branch: keys with values or with numbers of pages.
 type Elements<T> = Vec<(Vec<u8>, T)>;
 
-/// Writes the trees of a file. The pages of [`Layout::first_pages`] belong before them.
-pub struct Writer<W> {
-    out: W,
+/// Writes the trees of a file, one bucket after the other. The pages of [`Layout::first_pages`]
+/// belong before them.
+pub struct Writer {
+    /// The complete pages that the caller has not removed yet.
+    pub bytes: Vec<u8>,
     /// The number of the next page.
     next: u64,
     buckets: Elements<u64>,
+    /// The flags of all rows of the current tree.
+    flags: u32,
+    leaf: Elements<Vec<u8>>,
+    leaf_size: usize,
+    /// The nodes of the current tree that have no parent yet, by level. The leaves come first.
+    levels: Vec<Elements<u64>>,
 }
 
 /// The facts about the trees that the first pages state.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy)]
 pub struct Layout {
     root: u64,
     pages: u64,
 }
 
-/// A tree while it is written.
-pub struct Tree<'w, W> {
-    writer: &'w mut Writer<W>,
-    /// The flags of all its rows.
-    flags: u32,
-    leaf: Elements<Vec<u8>>,
-    leaf_size: usize,
-    /// The nodes that have no parent yet, by level. The leaves come first.
-    levels: Vec<Elements<u64>>,
-}
-
-impl<W: Write> Writer<W> {
-    pub fn new(out: W) -> Writer<W> {
-        Writer { out, next: FREE_LIST_PAGE + 1, buckets: Vec::new() }
+impl Writer {
+    pub fn new() -> Writer {
+        let (bytes, buckets, leaf, levels) = Default::default();
+        let (next, leaf_size) = (FREE_LIST_PAGE + 1, PAGE_HEADER);
+        Writer { bytes, next, buckets, flags: 0, leaf, leaf_size, levels }
     }
 
-    /// Writes a bucket with the rows that `fill` adds.
-    pub fn bucket(
-        &mut self,
-        name: &[u8],
-        fill: impl FnOnce(&mut Tree<'_, W>) -> io::Result<()>,
-    ) -> io::Result<()> {
-        let mut tree = Tree::new(self, 0);
-        fill(&mut tree)?;
-        let root = tree.finish()?;
-        self.buckets.push((name.to_vec(), root));
-        Ok(())
-    }
-
-    /// Writes the tree of the buckets.
-    pub fn finish(mut self) -> io::Result<Layout> {
-        let mut buckets = std::mem::take(&mut self.buckets);
-        buckets.sort();
-        let mut tree = Tree::new(&mut self, IS_BUCKET);
-        for (name, root) in buckets {
-            let mut header = root.to_le_bytes().to_vec();
-            header.resize(BUCKET_HEADER, 0);
-            tree.add(name, header)?;
-        }
-        Ok(Layout { root: tree.finish()?, pages: self.next })
-    }
-
-    /// Writes a node with these elements, followed by these bytes. Returns its first page.
-    fn node(&mut self, kind: u16, elements: &[[u32; 4]], bytes: &[&[u8]]) -> io::Result<u64> {
-        let content: usize = bytes.iter().map(|bytes| bytes.len()).sum();
-        let pages = (PAGE_HEADER + elements.len() * ELEMENT + content).div_ceil(PAGE);
-        let mut node = page_header(self.next, kind, elements.len(), pages);
-        node.reserve(pages * PAGE);
-        elements.as_flattened().iter().for_each(|number| node.extend(number.to_le_bytes()));
-        bytes.iter().for_each(|bytes| node.extend_from_slice(bytes));
-        node.resize(pages * PAGE, 0);
-        self.out.write_all(&node)?;
-        self.next += pages as u64;
-        Ok(self.next - pages as u64)
-    }
-}
-
-impl<'w, W: Write> Tree<'w, W> {
-    fn new(writer: &'w mut Writer<W>, flags: u32) -> Tree<'w, W> {
-        Tree { writer, flags, leaf: Vec::new(), leaf_size: PAGE_HEADER, levels: Vec::new() }
-    }
-
-    /// Adds a row whose key is greater than all before it.
-    pub fn add(&mut self, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>) -> io::Result<()> {
-        let (key, value) = (key.into(), value.into());
+    /// Adds a row whose key is greater than all before it in its bucket.
+    pub fn add(&mut self, key: Vec<u8>, value: Vec<u8>) {
         let size = ELEMENT + key.len() + value.len();
         // A leaf takes further pages until it wastes at most an eighth of them.
         let room = self.leaf_size.next_multiple_of(PAGE);
         if self.leaf_size + size > room && room - self.leaf_size <= room / 8 {
-            self.write_leaf()?;
+            self.write_leaf();
         }
         self.leaf_size += size;
         self.leaf.push((key, value));
-        Ok(())
     }
 
-    /// Writes all remaining nodes, and returns the page of the root.
-    fn finish(mut self) -> io::Result<u64> {
-        self.write_leaf()?;
+    /// Makes the rows since the last bucket a bucket with this name.
+    pub fn end_bucket(&mut self, name: &[u8]) {
+        let root = self.end_tree();
+        self.buckets.push((name.to_vec(), root));
+    }
+
+    /// Writes the tree of the buckets, which is the last one.
+    pub fn finish(&mut self) -> Layout {
+        self.buckets.sort();
+        self.flags = IS_BUCKET;
+        for (name, root) in mem::take(&mut self.buckets) {
+            let mut header = root.to_le_bytes().to_vec();
+            header.resize(BUCKET_HEADER, 0);
+            self.add(name, header);
+        }
+        Layout { root: self.end_tree(), pages: self.next }
+    }
+
+    /// Writes all remaining nodes of the current tree, and returns the page of its root.
+    fn end_tree(&mut self) -> u64 {
+        self.write_leaf();
         let mut level = 0;
         loop {
-            match std::mem::take(&mut self.levels[level]) {
-                root if root.len() == 1 => return Ok(root[0].1),
-                children => self.write_branch(level, children)?,
+            match mem::take(&mut self.levels[level]) {
+                root if root.len() == 1 => return root[0].1,
+                children => self.write_branch(level, children),
             }
             level += 1;
         }
     }
 
-    fn write_leaf(&mut self) -> io::Result<()> {
-        let rows = std::mem::take(&mut self.leaf);
+    fn write_leaf(&mut self) {
+        let rows = mem::take(&mut self.leaf);
         self.leaf_size = PAGE_HEADER;
         let mut offsets = Offsets(rows.len() * ELEMENT);
-        let elements = rows.iter().map(|(key, value)| {
-            [
-                self.flags,
-                offsets.next(key.len() + value.len()),
-                key.len() as u32,
-                value.len() as u32,
-            ]
-        });
-        let bytes = Vec::from_iter(rows.iter().flat_map(|(key, value)| [&key[..], value]));
-        let page = self.writer.node(LEAF, &Vec::from_iter(elements), &bytes)?;
-        self.add_node(0, rows.into_iter().next().unwrap_or_default().0, page)
+        let elements = Vec::from_iter(rows.iter().map(|(key, value)| {
+            let offset = offsets.next(key.len() + value.len());
+            [self.flags, offset, key.len() as u32, value.len() as u32]
+        }));
+        let content = Vec::from_iter(rows.iter().flat_map(|(key, value)| [&key[..], value]));
+        let page = self.write_node(LEAF, &elements, &content);
+        self.add_node(0, rows.into_iter().next().unwrap_or_default().0, page);
     }
 
     /// Writes the parent of nodes of this level.
-    fn write_branch(&mut self, level: usize, mut children: Elements<u64>) -> io::Result<()> {
+    fn write_branch(&mut self, level: usize, mut children: Elements<u64>) {
         let mut offsets = Offsets(children.len() * ELEMENT);
         let elements = children.iter().map(|(key, page)| {
             [offsets.next(key.len()), key.len() as u32, *page as u32, (page >> 32) as u32]
         });
         let keys = Vec::from_iter(children.iter().map(|(key, _)| &key[..]));
-        let page = self.writer.node(BRANCH, &Vec::from_iter(elements), &keys)?;
-        self.add_node(level + 1, children.swap_remove(0).0, page)
+        let page = self.write_node(BRANCH, &Vec::from_iter(elements), &keys);
+        self.add_node(level + 1, children.swap_remove(0).0, page);
+    }
+
+    /// Writes a node with these elements, followed by their content. Returns its first page.
+    fn write_node(&mut self, kind: u16, elements: &[[u32; 4]], content: &[&[u8]]) -> u64 {
+        let size: usize = content.iter().map(|bytes| bytes.len()).sum();
+        let pages = (PAGE_HEADER + elements.len() * ELEMENT + size).div_ceil(PAGE);
+        let end = self.bytes.len() + pages * PAGE;
+        self.bytes.extend(page_header(self.next, kind, elements.len(), pages));
+        self.bytes.extend(elements.as_flattened().iter().flat_map(|number| number.to_le_bytes()));
+        content.iter().for_each(|bytes| self.bytes.extend_from_slice(bytes));
+        self.bytes.resize(end, 0);
+        self.next += pages as u64;
+        self.next - pages as u64
     }
 
     /// Notes a node with its first key. bbolt needs two children in every branch, so a full branch
     /// leaves two nodes for the next one.
-    fn add_node(&mut self, level: usize, key: Vec<u8>, page: u64) -> io::Result<()> {
+    fn add_node(&mut self, level: usize, key: Vec<u8>, page: u64) {
         self.levels.resize_with(self.levels.len().max(level + 1), Vec::new);
         let nodes = &mut self.levels[level];
         let size: usize = nodes.iter().map(|(key, _)| ELEMENT + key.len()).sum();
         nodes.push((key, page));
-        if PAGE_HEADER + size <= PAGE || nodes.len() < 4 {
-            return Ok(());
+        if PAGE_HEADER + size > PAGE && nodes.len() >= 4 {
+            let children = nodes.drain(..nodes.len() - 2).collect();
+            self.write_branch(level, children);
         }
-        let children = nodes.drain(..nodes.len() - 2).collect();
-        self.write_branch(level, children)
     }
 }
 
