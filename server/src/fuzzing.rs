@@ -36,7 +36,7 @@ pub fn backup(input: &[u8]) {
     if let Ok(state) = backup::decode(input) {
         // What was read can be used.
         let _ = state.checksum(state.revision());
-        backup::write(&state, |_, _| true);
+        backup::write(state).for_each(drop);
     }
 }
 

@@ -151,9 +151,9 @@ impl Maintenance for EtcdService {
         self.check_root(&request)?;
         let state = self.state().await?;
         let header = Some(self.header().at(state.revision()));
-        let pieces = backup::write(state).map(move |blob| {
+        let pieces = backup::write(state).map(move |(blob, remaining_bytes)| {
             let (blob, version) = (blob.into(), VERSION.to_string());
-            Ok(SnapshotResponse { header, remaining_bytes: 0, blob, version })
+            Ok(SnapshotResponse { header, remaining_bytes, blob, version })
         });
         Ok(Response::new(Box::pin(self.paced(PIECE_BYTES, pieces))))
     }

@@ -192,13 +192,19 @@ impl EtcdService {
         }
     }
 
-    /// Returns the free bytes of the data folder's file system, unless it cannot be asked.
+    /// Returns the free bytes of the data folder's file system, unless it cannot be asked, or those
+    /// for the segments if these are almost used up.
     fn free_space(&self) -> Option<u64> {
         if self.config.disk_gate.as_ref().is_some_and(|gate| gate.is(DiskState::Full)) {
             return Some(0);
         }
-        let disk = rustix::fs::statvfs(&self.config.data).ok()?;
-        Some(free_bytes(disk.f_blocks, disk.f_bavail, disk.f_frsize))
+        let free = |folder| {
+            let disk = rustix::fs::statvfs(folder).ok()?;
+            Some(free_bytes(disk.f_blocks, disk.f_bavail, disk.f_frsize))
+        };
+        // The disk of the segments needs no room for a checkpoint.
+        let wal = self.options.wal_folder.as_ref().and_then(free).filter(|free| *free < MIN_FREE);
+        wal.or_else(|| free(&self.config.data))
     }
 
     /// Returns the revision of this node's own state. The event loop publishes it before it
