@@ -9,5 +9,6 @@ mod crashes;
 mod etcd_client;
 mod hostile_clients;
 mod large_store;
+mod members;
 mod services;
 mod watches;

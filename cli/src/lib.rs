@@ -11,12 +11,16 @@ mod auth_flags;
 #[cfg(feature = "program")]
 mod bench;
 #[cfg(feature = "program")]
+mod bootstrap;
+#[cfg(feature = "program")]
 mod chaos;
 mod check;
 #[cfg(feature = "program")]
 mod compare;
 #[cfg(feature = "program")]
 mod config;
+#[cfg(feature = "program")]
+mod discovery;
 mod explore;
 mod failure;
 mod file;
@@ -42,8 +46,6 @@ mod memory;
 mod migrate;
 #[cfg(feature = "program")]
 mod named;
-#[cfg(feature = "program")]
-mod no_effect;
 #[cfg(feature = "program")]
 mod preflight;
 mod print;

@@ -1,5 +1,7 @@
 //! The flags with which etcd is started: nodes with names, and URLs.
 
+use std::path::Path;
+
 use clap::Args;
 use server::{Address, Addresses, Listen, Location, Url, Urls};
 
@@ -73,10 +75,16 @@ pub fn local(port: u16) -> Address {
 }
 
 impl Named {
-    /// Returns the first addresses under which others reach this node.
-    pub fn own(&self) -> Addresses {
+    /// Returns the URLs under which peers reach this node, if they were given.
+    pub fn advertised_peers(&self) -> &[Url] {
+        &self.initial_advertise_peer_urls
+    }
+
+    /// Returns the first addresses under which others reach the node with this data folder.
+    pub fn own(&self, data: &Path) -> Addresses {
         let peers = first_port(&self.initial_advertise_peer_urls);
         let peers = peers.or(first_port(&self.listen_peer_urls).filter(|it| !is_unspecified(it)));
+        let peers = peers.or_else(|| server::saved_peer_address(data));
         let peers = peers.or_else(|| self.founders.own_url());
         let reachable = |port: Address| if is_unspecified(&port) { local(port.port) } else { port };
         let clients = first_port(&self.advertise_client_urls);

@@ -81,6 +81,7 @@ impl Target {
         };
         if let Some((node, cluster, nodes)) = self.single_node()? {
             restore(data.clone(), node, cluster, nodes)?;
+            self.founders.remember(data)?;
             println!("{} is ready for n{node} of a cluster of {nodes} nodes.", data.display());
             return Ok(());
         }

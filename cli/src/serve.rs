@@ -14,6 +14,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 
 use crate::auth_flags::AuthFlags;
+use crate::bootstrap::Bootstrap;
 use crate::failure::Failure;
 use crate::limits::LimitFlags;
 use crate::log::{Log, LogFlags};
@@ -42,6 +43,8 @@ pub struct Serve {
     members: Vec<MemberUrls>,
     #[command(flatten)]
     named: Named,
+    #[command(flatten)]
+    bootstrap: Bootstrap,
     /// Join a running cluster as a new member. Give the client addresses of some members, and this
     /// node's own with --listen or as URLs. A node that has lost its data joins again this way
     #[arg(long, value_delimiter = ',', value_parser = named::port,
@@ -79,8 +82,6 @@ pub struct Serve {
     tls: TlsFlags,
     #[command(flatten)]
     tuning: Tuning,
-    #[command(flatten)]
-    _no_effect: crate::no_effect::NoEffect,
     /// The folder of this node's log; created if it does not exist. Without it: NAME.etcd
     #[arg(long, visible_alias = "data-dir", value_name = "FOLDER")]
     data: Option<PathBuf>,
@@ -110,7 +111,7 @@ impl Serve {
         let (with_parent, log_flags) = (self.with_parent, self.log.clone());
         let mut outputs = log_flags.open()?;
         let via = JoinVia { members: named::addresses(&self.rejoin), user: self.join_user.clone() };
-        let config = rejoin::resume(self.config(transport.load()?)?, &via)?;
+        let config = rejoin::resume(self.config(transport.load()?, Some(&via))?, &via)?;
         let (me, own) = (config.me, config.clone());
         if !log_flags.is_json() && config.names.len() > 1 {
             let names = config.names.iter().map(|(node, name)| format!("{node} is {name}"));
@@ -163,15 +164,17 @@ impl Serve {
             let contacts: Vec<String> = self.join.iter().map(Url::to_string).collect();
             return Ok(format!("The node joins a cluster through {}.", contacts.join(", ")));
         }
-        let config = self.config(transport.given)?;
+        let role = self.bootstrap.describe(&self.data()).filter(|_| self.node.is_none());
+        let config = self.config(transport.given, None)?;
         let own = config.own_addresses().map_err(|error| Failure::new(error.to_string()))?;
         config.check(&options).map_err(|error| Failure::new(error.to_string()))?;
         warnings.extend(options.urls.ports().filter_map(preflight::port_warning));
         let (number, data) = (config.members.len(), config.data.display());
         let name = config.as_member(config.me, own).name;
+        let role = role.unwrap_or_else(|| format!("is one of {number} that found a cluster"));
         Ok(format!(
-            "The node {name} is one of {number} that found a cluster. Clients reach it at {}, and \
-             peers at {}. Its data is in {data}.",
+            "The node {name} {role}. Clients reach it at {}, and peers at {}. Its data is in \
+             {data}.",
             own.clients, own.peers
         ))
     }
@@ -203,7 +206,8 @@ impl Serve {
     /// Returns the addresses under which others reach this node.
     fn own(&self) -> Addresses {
         let member = self.node.and_then(|node| self.members.get(usize::from(node)));
-        self.listen.as_ref().or(member).map_or_else(|| self.named.own(), |it| it.addresses.clone())
+        let given = self.listen.as_ref().or(member).map(|it| it.addresses.clone());
+        given.unwrap_or_else(|| self.named.own(&self.data()))
     }
 
     /// Checks the URLs and the certificates.
@@ -213,8 +217,9 @@ impl Serve {
         Transport::check(&self.tls, &self.named, &self.own(), &others, &self.data())
     }
 
-    /// Returns the configuration, after joining the cluster if that was asked for.
-    fn config(self, tls: Tls) -> Result<Config, Failure> {
+    /// Returns the configuration, after joining the cluster if that was asked for. `rejoin` is
+    /// `None` if the flags are only checked.
+    fn config(self, tls: Tls, rejoin: Option<&JoinVia>) -> Result<Config, Failure> {
         let (data, own) = (self.data(), self.own());
         let config = if !self.join.is_empty() {
             let listen = self.named.listen();
@@ -228,8 +233,11 @@ impl Serve {
             Config { tls, ..Config::founder(NodeId(me), cluster, members, data) }
         } else {
             let usual = Config::founder(NodeId(0), 0, Vec::new(), data);
-            let listen = self.named.listen();
-            self.named.founders.configure(own, Config { tls, listen, ..usual })?
+            let config = Config { tls, listen: self.named.listen(), order: self.order, ..usual };
+            match rejoin {
+                Some(via) => self.bootstrap.start(&self.named, own, config, via)?,
+                None => self.bootstrap.check(&self.named, own, config)?,
+            }
         };
         let routes = self.route.into_iter().collect();
         let jwt = self.auth.jwt();

@@ -41,7 +41,7 @@ impl Others {
         members: impl Iterator<Item = &'a MemberUrls>,
         contacts: Vec<Url>,
     ) -> Others {
-        let peers = named.founders.urls().filter_map(|(_, url)| url.parse().ok()).collect();
+        let peers = named.founders.urls().into_iter().map(|(_, url)| url).collect();
         let mut others = Others { clients: contacts, peers };
         for member in members {
             others.clients.push(member.clients.clone());

@@ -3,6 +3,7 @@
 //! A request passes through [`clients`] (protobuf to a command), [`request_queue`], [`event_loop`]
 //! (consensus), [`log`] and [`peers`] in parallel, and the same way back.
 
+mod added_member;
 mod address;
 mod backup;
 mod bind;
@@ -13,6 +14,8 @@ mod contacts;
 mod error;
 mod event;
 pub mod event_loop;
+mod forced;
+mod founders_in_log;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod gate;
@@ -24,13 +27,16 @@ mod long_commands;
 mod options;
 mod order;
 pub mod peers;
+mod place;
 mod ports;
 pub mod private;
 mod recovery;
 pub mod request_queue;
 mod restore;
+mod roster;
 mod serve;
 mod sole_founder;
+mod srv;
 mod states;
 mod status;
 mod timing;
@@ -40,6 +46,7 @@ mod url;
 mod urls;
 mod watches;
 
+pub use added_member::{ClaimError, claim_place};
 pub use address::Address;
 pub use api::etcd::Limits;
 pub use backup::fetch_backup;
@@ -49,14 +56,17 @@ pub use config::{
 };
 pub use error::Error;
 pub use event::NodeEvent;
-pub use event_loop::saved_urls;
+pub use event_loop::{saved_peer_address, saved_urls};
+pub use founders_in_log::place_in_log;
 pub use gate::{DiskState, Gate};
 pub use join::{JoinVia, has_joined, join, join_again};
 pub use options::Options;
 pub use order::OrderProtocol;
+pub use place::{Place, has_data};
 pub use restore::{Founder, check_backup, restore};
 pub use serve::{serve, serve_with};
 pub use sole_founder::cluster_of_sole_founder;
+pub use srv::NameServers;
 pub use status::Status;
 pub use timing::Timing;
 pub use tls::{AllowedNames, Ciphers, Credentials, Tls, TlsFiles, TlsPolicy, TlsVersion};

@@ -23,6 +23,7 @@ use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;
 use crate::event_loop::{Checkpoints, EventLoop, Members};
+use crate::forced;
 use crate::log::Log;
 use crate::options::Options;
 use crate::order::OrderProtocol;
@@ -30,6 +31,7 @@ use crate::peers::Peers;
 use crate::ports::Ports;
 use crate::recovery::recover;
 use crate::request_queue::RequestQueue;
+use crate::roster::Roster;
 use crate::states::States;
 use crate::status::Status;
 use crate::watches::Watches;
@@ -79,6 +81,7 @@ fn serve_until(
     stop: Pin<&mut dyn Future<Output = ()>>,
 ) -> Result<(), Error> {
     config.check(&options)?;
+    forced::prepare(raft(&config, &options), &config, &options, &events)?;
     match config.order {
         OrderProtocol::Raft => run(raft(&config, &options), config, options, events, stop),
         OrderProtocol::MultiPaxos => {
@@ -140,13 +143,14 @@ where
     let wake = queue.clone();
     let resolver = Resolver::start(move || wake.wake()).map_err(Error::System)?;
     let members = Members::new(&config, resolver)?.with_urls(&config, &options.urls);
-    let peers = connect(&config, &options, &mut ports, &members, &poll)?;
+    let mut peers = connect(&config, &options, &mut ports, &members, &poll)?;
     let (replica, log) = recover::<Etcd, O>(order, &config, &events).map_err(Error::Log)?;
     // The receiver may be gone; ignore the error.
     let _ = events
         .send(NodeEvent::Listening { clients: ports.client_address, peers: ports.peer_address });
 
     let status = Arc::new(Status::default());
+    peers.answer_inquiries(Roster::answerer(&config, status.clone()));
     let (runtime, start) = (start_runtime()?, start_time(config.order, &options, &log));
     let checkpoints = Checkpoints::start(replica.machine().size(), config.checkpoint_bytes)
         .map_err(Error::System)?;
@@ -223,6 +227,7 @@ fn observe(
     Box::new(move |store| {
         status.set_revisions(store.revision(), store.compacted());
         status.set_auth(store.auth());
+        status.set_raised_alarms(store.alarms());
         watches.publish(store);
         states.provide(store);
     })

@@ -102,6 +102,7 @@ impl EtcdService {
         self.handled.calls.write(&mut text);
         self.handled.write_versions(&mut text);
         self.write_traffic(&mut text);
+        self.write_alarms(&mut text);
         write_process(&mut text);
         text
     }

@@ -3,6 +3,7 @@
 //! The methods of the KV service take a short path: a [`call::Call`] goes through the request queue
 //! and sends the response itself, without a task of its own. All other services are tonic's.
 
+mod alarms;
 mod auth;
 mod authority;
 mod auto_compaction;

@@ -134,6 +134,9 @@ impl EtcdService {
         if !command.has_put() {
             return Ok(bytes);
         }
+        if self.status.is_no_space_raised() {
+            return Err(Error::NoSpace);
+        }
         let is_full =
             self.status.size() + bytes as u64 >= self.config.quota || self.status.is_disk_full();
         self.status.set_refused(is_full);

@@ -6,12 +6,14 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use model::NodeId;
 use store::Directory;
 
 use crate::address::Address;
-use crate::private;
+use crate::place::Place;
 use crate::url::Url;
 use crate::urls::Urls;
+use crate::{log, private};
 
 /// The file in the data folder that holds the copy.
 #[derive(Debug)]
@@ -32,6 +34,15 @@ impl AddressBook {
         private::write(&new, serde_json::to_vec(directory)?)?;
         fs::rename(new, &self.0)
     }
+}
+
+/// Returns the address at which peers reached the node with this data folder when it last ran.
+pub fn saved_peer_address(data: &Path) -> Option<Address> {
+    let me = NodeId(log::owner(data)?.node);
+    let directory = AddressBook::new(data).load().unwrap_or_default();
+    let urls = directory.get(me).into_iter().flat_map(|member| &member.peers);
+    let first = || Place::load(data).ok()??.own_address().cloned();
+    urls.filter_map(|url| Address::from_url(url)).next().or_else(first)
 }
 
 /// Returns the URLs that the node with this data folder and this address for peers advertised when

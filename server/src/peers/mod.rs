@@ -15,6 +15,7 @@ mod event;
 mod format;
 mod host_check;
 mod inbound;
+mod inquiry;
 mod listeners;
 mod outbound;
 mod route;
@@ -39,6 +40,7 @@ pub use format::{CloseReason, MAX_FRAME};
 use format::{Hello, NO_MEMBER};
 use host_check::HostCheck;
 use inbound::{InboundConnection, READ_SIZE, ReadResult};
+pub(crate) use inquiry::{Answerer, inquire};
 use listeners::Listeners;
 pub use outbound::MAX_QUEUED_BYTES;
 use outbound::{OutboundConnection, StateChange};
@@ -131,6 +133,7 @@ pub struct Peers {
     /// The frames received on closed connections.
     received: u64,
     rejected: u64,
+    answerer: Option<Answerer>,
 }
 
 impl Peers {
@@ -195,6 +198,7 @@ impl Peers {
             min_timeout: Duration::ZERO,
             received: 0,
             rejected: 0,
+            answerer: None,
         };
         new.renew_outbound();
         Ok(new)
@@ -223,6 +227,11 @@ impl Peers {
     pub(crate) fn use_min_timeout(&mut self, timeout: Duration) {
         self.min_timeout = timeout;
         self.renew_outbound();
+    }
+
+    /// Answers the inquiries of nodes that are not peers.
+    pub(crate) fn answer_inquiries(&mut self, answerer: Answerer) {
+        self.answerer = Some(answerer);
     }
 
     /// Prepares the connections to peers again, because all of them change.
@@ -457,6 +466,9 @@ impl Peers {
             };
             let result = match connection.read(is_closed, &mut self.read_buffer, deliver) {
                 Ok(ReadResult::Drained) => return,
+                Ok(ReadResult::Hello(inquiry::HELLO)) => {
+                    return inquiry::answer(self.answerer.as_ref(), self.inbound[index].take());
+                }
                 Ok(ReadResult::Hello(hello)) => self.process_hello(index, hello),
                 Ok(ReadResult::BudgetExhausted) => {
                     // Registering the stream again makes the poll report the remaining bytes.

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::Etcd;
+use super::alarms::Alarm;
 use super::auth::Auth;
 use super::change_list::ChangeList;
 use super::leases::Lease;
@@ -25,6 +26,9 @@ pub(super) const PART_SIZE: usize = 256 << 10;
 
 /// The approximate size of the numbers of an item, in bytes.
 const ITEM_SIZE: usize = 16;
+
+/// The place of the alarms, which follow all other items.
+const ALARMS: &[u8] = &[4];
 
 /// A part of the state of an etcd store.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -59,6 +63,8 @@ enum Content {
     IndexedVersions(IndexedVersionList),
     /// The replies to commands with idempotency keys.
     Replies(Vec<KeptReply>),
+    /// The alarms. This part exists only while there are any, because earlier versions lack it.
+    Alarms(Vec<Alarm>),
 }
 
 /// The place of an item in the state, as bytes: one for the kind, the revision, and the rest of the
@@ -74,7 +80,12 @@ impl Etcd {
     /// Returns the part that begins at a place, and the place of the next one. The item that
     /// reaches `size`, in bytes, completes the part.
     pub fn part_of_size(&self, from: &[u8], size: usize) -> (Part, Option<Bytes>) {
-        let (store, next) = self.store.part(from, size);
+        let (mut store, mut next) = self.store.part(from, size);
+        if from == ALARMS {
+            (store.content, next) = (Content::Alarms(self.alarms.iter().copied().collect()), None);
+        } else if next.is_none() && !self.alarms.is_empty() {
+            next = Some(Bytes::from_static(ALARMS));
+        }
         let (directory, auth) = (self.directory.clone(), self.auth.clone());
         (Part { directory, auth, store }, next)
     }
@@ -83,6 +94,7 @@ impl Etcd {
     #[must_use]
     pub fn without_members(mut self) -> Etcd {
         self.directory = Directory::default();
+        self.alarms.clear();
         self.store.replies = Default::default();
         let leases: Vec<i64> = self.store.leases.from(0).map(|lease| lease.id).collect();
         leases.into_iter().for_each(|id| _ = self.store.leases.renew(id, 0));
@@ -109,6 +121,9 @@ impl Etcd {
     /// Adds a part to a state that has received all parts before it.
     pub(super) fn add(&mut self, part: Part) {
         (self.directory, self.auth) = (part.directory, part.auth);
+        if let Content::Alarms(alarms) = &part.store.content {
+            self.alarms.extend(alarms);
+        }
         self.store.add_part(part.store);
     }
 }
@@ -237,6 +252,7 @@ impl Store {
                 self.leases.insert(Lease { id, ttl, expires_at });
             }),
             Content::Replies(replies) => replies.iter().for_each(|kept| self.replies.insert(kept)),
+            Content::Alarms(_) => {}
         }
         let oldest = self.changes.from(0).next();
         self.is_compacting = oldest.is_some_and(|change| change.revision < self.compacted);
@@ -267,6 +283,7 @@ impl Display for Part {
             Content::Changes(changes) => write!(f, "{} changes", changes.iter().len())?,
             Content::Leases(leases) => write!(f, "{} leases", leases.len())?,
             Content::Replies(replies) => write!(f, "{} replies", replies.len())?,
+            Content::Alarms(alarms) => write!(f, "{} alarms", alarms.len())?,
         }
         write!(f, " at revision {}", self.store.revision)
     }
