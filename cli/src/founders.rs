@@ -1,8 +1,13 @@
 //! The flags that name the founders of a cluster, as those of etcd do.
 
+use std::collections::BTreeMap;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::path::Path;
+use std::slice;
+
 use clap::Args;
 use model::{Fingerprint, NodeId, NodeSet};
-use server::{Address, Addresses, Config};
+use server::{Address, Addresses, Config, Place, Tls, Url};
 
 use crate::failure::Failure;
 
@@ -15,8 +20,9 @@ pub struct Founders {
     /// The name of this node
     #[arg(long, env = "ETCD_NAME", default_value = DEFAULT_NAME)]
     pub name: String,
-    /// The nodes that found the cluster, each with its URL for peers:
-    /// a=http://host-a:2380,b=http://host-b:2380,... Without it, this node founds one alone
+    /// The nodes that found the cluster, each with its URLs for peers:
+    /// a=http://host-a:2380,b=http://host-b:2380,... Without it, this node founds one alone. A node
+    /// with data ignores it
     #[arg(long, value_name = "NAME=URL", env = "ETCD_INITIAL_CLUSTER", value_delimiter = ',')]
     initial_cluster: Vec<String>,
     /// A text that distinguishes clusters with the same nodes
@@ -29,66 +35,178 @@ pub struct Founders {
     initial_cluster_token: String,
 }
 
+/// The nodes that a node knows at its first start, from its flags or from DNS.
+pub struct NodeList {
+    /// The URLs of each node by its name, sorted. No address appears twice.
+    nodes: BTreeMap<String, Vec<PeerUrl>>,
+    /// The name of this node, which is one of them.
+    own: String,
+}
+
+/// A URL for peers, and the address in it.
+#[derive(Clone)]
+pub struct PeerUrl {
+    pub text: String,
+    pub address: Address,
+}
+
 impl Founders {
     pub fn given_name(&self) -> Option<String> {
         (self.name != DEFAULT_NAME).then(|| self.name.clone())
     }
 
     pub fn are_listed(&self) -> bool {
-        !self.initial_cluster.is_empty()
+        self.entries().next().is_some()
     }
 
     pub fn own_url(&self) -> Option<Address> {
-        let mut listed = self.initial_cluster.iter().filter_map(|founder| founder.split_once('='));
-        Address::from_url(listed.find(|(name, _)| *name == self.name)?.1)
+        self.urls().into_iter().find(|(name, _)| *name == self.name)?.1.address().cloned()
     }
 
-    /// Returns the names and URLs in `--initial-cluster`.
-    pub fn urls(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.initial_cluster.iter().filter_map(|entry| entry.split_once('='))
+    /// Returns the valid names and URLs in `--initial-cluster`.
+    pub fn urls(&self) -> Vec<(String, Url)> {
+        let parts = self.entries().filter_map(|entry| entry.split_once('='));
+        parts.filter_map(|(name, url)| Some((name.into(), url.parse().ok()?))).collect()
+    }
+
+    fn entries(&self) -> impl Iterator<Item = &str> {
+        self.initial_cluster.iter().map(|entry| entry.trim()).filter(|entry| !entry.is_empty())
+    }
+
+    /// Returns the nodes in `--initial-cluster`, or this one alone with the addresses `own`.
+    pub fn list(&self, own: &[Address], tls: &Tls) -> Result<NodeList, Failure> {
+        let parse = |entry: &str| {
+            let parts = entry.split_once('=');
+            let url = parts.and_then(|(name, url)| Some((name.into(), PeerUrl::parse(url, tls)?)));
+            url.ok_or_else(|| {
+                Failure::new(format!("{entry} in --initial-cluster is not like a=http://host:2380"))
+            })
+        };
+        let mut urls = self.entries().map(parse).collect::<Result<Vec<_>, _>>()?;
+        if urls.is_empty() {
+            let url = |own: &Address| PeerUrl { text: tls.peer_url(own), address: own.clone() };
+            urls.extend(own.iter().map(|own| (self.name.clone(), url(own))));
+        }
+        NodeList::new(urls, &self.name)
+    }
+
+    /// Returns the place of the node that founds a cluster with the nodes of a list, in a folder.
+    pub fn place(&self, list: &NodeList, data: &Path) -> Result<Place, Failure> {
+        if list.nodes.len() > NodeSet::CAPACITY {
+            let most = NodeSet::CAPACITY;
+            return Err(Failure::new(format!("a cluster has at most {most} nodes")));
+        }
+        if list.nodes.contains_key("") {
+            return Err(Failure::new(
+                "a node in --initial-cluster has no name. To join a running cluster, add \
+                 --initial-cluster-state existing",
+            ));
+        }
+        let first_urls = list.nodes.iter().map(|(name, urls)| (name, &urls[0].address));
+        let derived = Fingerprint::of(&(&self.initial_cluster_token, Vec::from_iter(first_urls)));
+        let cluster = match list.nodes.len() {
+            1 => server::cluster_of_sole_founder(data, derived),
+            _ => derived,
+        };
+        let me = list.nodes.keys().take_while(|name| **name != list.own).count();
+        let texts = |urls: &[PeerUrl]| urls.iter().map(|url| url.text.clone()).collect();
+        let founders = list.nodes.iter().map(|(name, urls)| (name.clone(), texts(urls)));
+        Ok(Place::founder(cluster, NodeId(me as u16), founders.collect()))
     }
 
     /// Returns the configuration of a node that founds the cluster.
     pub fn configure(&self, own: Addresses, config: Config) -> Result<Config, Failure> {
-        let mut founders = Vec::new();
-        for founder in &self.initial_cluster {
-            let parts = founder.split_once('=').and_then(|(name, url)| {
-                let peers = Address::from_url(url)?;
-                Some((name.to_string(), peers))
-            });
-            founders.push(parts.ok_or_else(|| {
-                Failure::new(format!(
-                    "{founder} in --initial-cluster is not like a=http://host:2380"
-                ))
-            })?);
+        let place =
+            self.place(&self.list(slice::from_ref(&own.peers), &config.tls)?, &config.data)?;
+        Ok(place.configure(Some(&self.name), own, config))
+    }
+
+    /// Makes a folder that was restored with these flags remember the founders.
+    pub fn remember(&self, data: &Path) -> Result<(), Failure> {
+        let Some(own) = self.own_url() else { return Ok(()) };
+        let place = self.place(&self.list(&[own], &Tls::default())?, data)?;
+        place.save(data).map_err(|error| Failure::new(error.to_string()))
+    }
+}
+
+impl NodeList {
+    /// Returns the list with these names and URLs, in which this node has the name `own`.
+    pub fn new(urls: Vec<(String, PeerUrl)>, own: &str) -> Result<NodeList, Failure> {
+        for (index, (name, url)) in urls.iter().enumerate() {
+            if let Some((first, _)) = urls[..index].iter().find(|(_, it)| it.is_at(&url.address)) {
+                return Err(Failure::new(format!(
+                    "--initial-cluster has a duplicate URL: {} is listed for {first} and for \
+                     {name}. Give each node a URL of its own",
+                    url.text
+                )));
+            }
         }
-        if founders.is_empty() {
-            founders.push((self.name.clone(), own.peers.clone()));
+        let mut nodes = BTreeMap::<_, Vec<_>>::new();
+        urls.into_iter().for_each(|(name, url)| nodes.entry(name).or_default().push(url));
+        nodes.values_mut().for_each(|urls| urls.sort_by(|one, other| one.text.cmp(&other.text)));
+        if !nodes.contains_key(own) {
+            let error = format!("--initial-cluster does not contain this node, {own}");
+            return Err(Failure::new(error));
         }
-        founders.sort_by(|one, other| one.0.cmp(&other.0));
-        // A node can have several URLs. One is enough to reach it.
-        founders.dedup_by(|other, one| other.0 == one.0);
-        let position = founders.iter().position(|(name, _)| *name == self.name);
-        let me = position.ok_or_else(|| {
-            Failure::new(format!("--initial-cluster does not contain this node, {}", self.name))
-        })?;
-        if founders.len() > NodeSet::CAPACITY {
-            let most = NodeSet::CAPACITY;
-            return Err(Failure::new(format!("a cluster has at most {most} nodes")));
-        }
-        let me = NodeId(me as u16);
-        let derived = Fingerprint::of(&(&self.initial_cluster_token, &founders));
-        let cluster = match founders.len() {
-            1 => server::cluster_of_sole_founder(&config.data, derived),
-            _ => derived,
+        Ok(NodeList { nodes, own: own.into() })
+    }
+
+    /// Returns the URLs of this node, and those of all others.
+    pub fn own_and_other_urls(&self) -> (Vec<String>, Vec<String>) {
+        let urls = |is_own| {
+            let nodes = self.nodes.iter().filter(|(name, _)| (**name == self.own) == is_own);
+            nodes.flat_map(|(_, urls)| urls).map(|url| url.text.clone()).collect()
         };
-        let names = founders.iter().map(|(name, _)| name.clone());
-        let names = NodeId::first(founders.len()).zip(names).collect();
-        let members = founders.into_iter().map(|(name, peers)| match name == self.name {
-            true => own.clone(),
-            false => Addresses { clients: peers.clone(), peers },
-        });
-        let members = members.enumerate().map(|(node, member)| (NodeId(node as u16), member));
-        Ok(Config { me, cluster, members: members.collect(), names, ..config })
+        (urls(true), urls(false))
+    }
+
+    /// Checks that the list has the address that this node advertises, under this node's name. A
+    /// name that cannot be resolved yet may still come to mean the right host.
+    pub fn check_advertised(&self, advertised: &Address) -> Result<(), Failure> {
+        let (name, own) = (&self.own, &self.nodes[&self.own]);
+        let mut owners = self.nodes.iter();
+        let owner = owners.find(|(_, urls)| urls.iter().any(|url| url.is_at(advertised)));
+        let may_match = |url: &PeerUrl| url.resolves_like(advertised) != Some(false);
+        let problem = match owner {
+            Some((owner, _)) if owner == name => return Ok(()),
+            Some((owner, _)) => format!("gives that URL to {owner}"),
+            None if own.iter().any(may_match) => return Ok(()),
+            None => format!("lists it at {}", self.own_and_other_urls().0.join(",")),
+        };
+        Err(Failure::new(format!(
+            "{name} advertises {advertised} to its peers, but --initial-cluster {problem}. Correct \
+             --name, --initial-advertise-peer-urls or --initial-cluster"
+        )))
+    }
+}
+
+impl PeerUrl {
+    /// Parses a URL. Without a scheme, it has TLS if this node has.
+    fn parse(text: &str, tls: &Tls) -> Option<PeerUrl> {
+        let url: Url = text.parse().ok()?;
+        let address = url.address()?.clone();
+        let text = url.has_tls.map_or_else(|| tls.peer_url(&address), |_| url.to_string());
+        Some(PeerUrl { text, address })
+    }
+
+    /// Returns whether this URL has an address, as far as that is known without a look-up.
+    pub fn is_at(&self, address: &Address) -> bool {
+        let own = &self.address;
+        own.port == address.port && own.host.eq_ignore_ascii_case(&address.host)
+            || own.known().is_some_and(|known| address.known() == Some(known))
+    }
+
+    /// Returns whether this URL and an address lead to the same socket, or `None` if a name cannot
+    /// be resolved.
+    pub fn resolves_like(&self, address: &Address) -> Option<bool> {
+        if self.address.port != address.port {
+            return Some(false);
+        }
+        let resolve = |address: &Address| -> Option<Vec<SocketAddr>> {
+            let look_up = || (address.host.as_str(), address.port).to_socket_addrs().ok();
+            address.known().map(|known| vec![known]).or_else(|| Some(look_up()?.collect()))
+        };
+        let (own, others) = (resolve(&self.address)?, resolve(address)?);
+        Some(own.iter().any(|found| others.contains(found)))
     }
 }

@@ -13,12 +13,17 @@ pub fn has_lost_data(error: &Error) -> bool {
         || matches!(error, Error::Log(log) if log.damaged_file().is_some())
 }
 
-/// Returns the configuration of a founder that has joined again, or the same one. A sole founder
-/// without a log joins at once, because no other founder could refuse it.
-pub fn resume(config: Config, via: &JoinVia) -> Result<Config, Failure> {
+/// Returns whether a founder goes on as a member that joins. A sole founder without a log does so
+/// at once, because no other founder could refuse it.
+pub fn joins_at_once(config: &Config, via: &JoinVia) -> bool {
     let is_empty = !server::log::exists(&config.data).unwrap_or(false);
     let must_join = config.founders().len() == 1 && is_empty && !via.members.is_empty();
-    if config.has_joined || !(must_join || server::has_joined(&config.data)) {
+    must_join || server::has_joined(&config.data)
+}
+
+/// Returns the configuration of a founder that has joined again, or the same one.
+pub fn resume(config: Config, via: &JoinVia) -> Result<Config, Failure> {
+    if config.has_joined || !joins_at_once(&config, via) {
         return Ok(config);
     }
     let Config { data, listen, tls, .. } = &config;

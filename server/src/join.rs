@@ -3,9 +3,8 @@
 //! A node that has lost its data joins again the same way. It gets a new number, and its old self
 //! is removed, because nobody else can listen at its address.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,7 +16,6 @@ use api::etcd::etcdserverpb::{
     ResponseHeader,
 };
 use model::NodeId;
-use serde::{Deserialize, Serialize};
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
@@ -27,10 +25,9 @@ use crate::config::{self, Addresses, Config, Listen};
 use crate::error::Error;
 use crate::log;
 use crate::peers::PeersError;
+use crate::place::{MEMBER_FILE, Place};
+use crate::private;
 use crate::tls::Tls;
-
-/// The file in the data folder that holds the node's place in its cluster.
-const FILE: &str = "member.json";
 
 /// An empty file that exists while a learner has left the cluster and has not joined again. The
 /// cluster no longer knows its role then.
@@ -52,18 +49,9 @@ pub struct JoinVia {
     pub user: Option<(String, String)>,
 }
 
-/// The place of a node in its cluster.
-#[derive(Serialize, Deserialize)]
-struct Place {
-    cluster: u64,
-    node: u16,
-    /// The addresses of all members for their peers when this node joined.
-    peers: BTreeMap<u16, Address>,
-}
-
 /// Returns whether the folder belongs to a node that has joined a running cluster.
 pub fn has_joined(data: &Path) -> bool {
-    data.join(FILE).exists()
+    data.join(MEMBER_FILE).exists()
 }
 
 /// Asks for a new place, which [`join`] uses from then on. The old files stay where they are
@@ -81,9 +69,14 @@ pub fn join_again(
     let _lock = log::lock(data).map_err(Error::Log)?;
     let listen = listen.peers.unwrap_or_else(|| own.peers.listen());
     let place = ask_for_place(data, own, listen, via, tls)?;
+    take_place(data, &place)
+}
+
+/// Makes a locked folder that of a new member.
+pub(crate) fn take_place(data: &Path, place: &Place) -> Result<(), Error> {
     let saved = set_learner(data, false)
         .and_then(|()| move_old_files(data))
-        .and_then(|()| save(data, &data.join(FILE), &place));
+        .and_then(|()| place.write(data));
     saved.map_err(|error| Error::Join(cannot_write(data, &error)))
 }
 
@@ -95,7 +88,7 @@ fn cannot_write(data: &Path, error: &io::Error) -> String {
 fn set_learner(data: &Path, is_learner: bool) -> io::Result<()> {
     let file = data.join(LEARNER_FILE);
     if is_learner {
-        File::create(file)?;
+        private::create(file)?;
     } else if file.exists() {
         fs::remove_file(file)?;
     }
@@ -118,20 +111,9 @@ pub fn join(
     if !has_joined(data) || !log::exists(data).map_err(Error::Log)? {
         join_again(data, &own, &listen, via, &tls)?;
     }
-    let file = data.join(FILE);
-    let text = fs::read_to_string(&file)
-        .map_err(|error| Error::Join(format!("cannot read {}: {error}", file.display())))?;
-    let place: Place = serde_json::from_str(&text).map_err(|error| {
-        Error::Join(format!("{} is damaged: {error}. Restore it", file.display()))
-    })?;
-    let me = NodeId(place.node);
-    let others = place
-        .peers
-        .into_iter()
-        .map(|(node, peers)| (NodeId(node), Addresses { clients: peers.clone(), peers }));
-    let members = others.chain([(me, own)]).collect();
-    let usual = Config::founder(me, place.cluster, Vec::new(), data.to_owned());
-    Ok(Config { members, has_joined: true, listen, tls, ..usual })
+    let place = Place::of_joined_node(data)?;
+    let usual = Config::founder(NodeId(0), 0, Vec::new(), data.to_owned());
+    Ok(place.configure(None, own, Config { listen, tls, ..usual }))
 }
 
 /// Asks the members one after the other until one has added this node.
@@ -219,20 +201,20 @@ fn place_of(
 ) -> Option<Place> {
     let cluster = header?.cluster_id;
     let number = |member: &Member| config::node(cluster, member.id);
-    let node = number(member?)?.0;
-    let peers = members.iter().filter_map(|member| {
-        let peers = member.peer_ur_ls.iter().find_map(|url| Address::from_url(url))?;
-        Some((number(member)?.0, peers))
+    let members = members.iter().filter_map(|member| {
+        let (name, peers) = (member.name.clone(), member.peer_ur_ls.clone());
+        Some((number(member)?, store::Member { name, peers, ..store::Member::default() }))
     });
-    Some(Place { cluster, node, peers: peers.collect() })
+    Some(Place::new(cluster, number(member?)?, members).joined())
 }
 
 /// Moves the files of an earlier member of a cluster to a folder beside the new ones. They may be
 /// damaged, or the beginning of a log that the other members have refused.
 fn move_old_files(data: &Path) -> io::Result<()> {
     let entries: Vec<_> = fs::read_dir(data)?.collect::<Result<_, _>>()?;
-    let is_old =
-        |path: PathBuf| path.is_file() && !path.ends_with(log::LOCK) && !path.ends_with(FILE);
+    let is_old = |path: PathBuf| {
+        path.is_file() && !path.ends_with(log::LOCK) && !path.ends_with(MEMBER_FILE)
+    };
     let mut files = entries.iter().filter(|entry| is_old(entry.path())).peekable();
     if files.peek().is_none() {
         return Ok(());
@@ -240,16 +222,6 @@ fn move_old_files(data: &Path) -> io::Result<()> {
     let is_free = |folder: &PathBuf| !folder.exists();
     let old = (1..).map(|number| data.join(format!("old-{number}"))).find(is_free);
     let old = old.expect("There are more numbers than folders.");
-    fs::create_dir(&old)?;
+    private::create_dir(&old)?;
     files.try_for_each(|file| fs::rename(file.path(), old.join(file.file_name())))
-}
-
-/// Writes the file atomically: under another name first.
-fn save(data: &Path, file: &Path, place: &Place) -> io::Result<()> {
-    let temporary = data.join("member.json.new");
-    let mut new = File::create(&temporary)?;
-    new.write_all(serde_json::to_string(place)?.as_bytes())?;
-    new.sync_all()?;
-    fs::rename(&temporary, file)?;
-    File::open(data)?.sync_all()
 }

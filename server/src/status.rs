@@ -1,13 +1,13 @@
 //! The status of a node. The event loop writes it and the client services read it.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use model::{NodeId, NodeSet};
 use store::Directory;
-use store::etcd::Auth;
+use store::etcd::{Alarm as RaisedAlarm, AlarmKind, Auth};
 use tokio::sync::SetOnce;
 
 use crate::contacts::Contacts;
@@ -24,6 +24,7 @@ pub struct Status {
     term: AtomicU64,
     /// The leader's number plus one, or 0 if no leader is known.
     leader: AtomicU64,
+    leader_lost: LeaderLost,
     applied: AtomicU64,
     last: AtomicU64,
     size: AtomicU64,
@@ -44,6 +45,10 @@ pub struct Status {
     syncing_since: Mutex<Option<Instant>>,
     is_stalled: AtomicBool,
     is_corrupt: AtomicBool,
+    /// The alarms that clients have raised, and whether there is one of each kind.
+    raised: Mutex<BTreeSet<RaisedAlarm>>,
+    is_no_space_raised: AtomicBool,
+    is_corrupt_raised: AtomicBool,
     /// Whether a write was refused because the store would become too large.
     has_refused: AtomicBool,
     leader_changes: AtomicU64,
@@ -61,6 +66,16 @@ pub struct Status {
     traces: Mutex<VecDeque<Trace>>,
     /// The last changes of the leader.
     elections: Mutex<VecDeque<Election>>,
+}
+
+/// The time at which the node has last lost its leader, or has started.
+#[derive(Debug)]
+struct LeaderLost(Mutex<Instant>);
+
+impl Default for LeaderLost {
+    fn default() -> LeaderLost {
+        LeaderLost(Mutex::new(Instant::now()))
+    }
 }
 
 /// The number of measured requests and of elections that a node remembers.
@@ -107,6 +122,9 @@ impl Status {
         self.term.store(term, Ordering::Relaxed);
         remember(&self.elections, Election { at: SystemTime::now(), term, leader });
         let leader = leader.map_or(0, |node| u64::from(node.0) + 1);
+        if leader == 0 && self.leader.load(Ordering::Relaxed) != 0 {
+            *self.leader_lost.0.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
+        }
         if self.leader.swap(leader, Ordering::Relaxed) != leader && leader != 0 {
             self.leader_changes.fetch_add(1, Ordering::Relaxed);
         }
@@ -117,9 +135,14 @@ impl Status {
         *self.connected.lock().unwrap_or_else(PoisonError::into_inner) = nodes;
     }
 
+    /// Returns the nodes that this node reaches, including itself.
+    pub fn connected(&self) -> NodeSet {
+        *self.connected.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Returns whether the other voters would lack a connected majority without this node.
     pub fn is_needed_for_quorum(&self, node: NodeId) -> bool {
-        let connected = *self.connected.lock().unwrap_or_else(PoisonError::into_inner);
+        let connected = self.connected();
         connected.contains(node) && !self.other_started_voters(node).has_majority(connected)
     }
 
@@ -233,15 +256,50 @@ impl Status {
         }
     }
 
-    /// Returns whether the alarm NOSPACE is on: the disk is almost full, or the last write that
-    /// would have made the store larger was refused.
+    /// Sets the alarms that clients have raised.
+    pub fn set_raised_alarms(&self, alarms: &BTreeSet<RaisedAlarm>) {
+        let had_any = self.is_no_space_raised() || self.is_corrupt_raised.load(Ordering::Relaxed);
+        if alarms.is_empty() && !had_any {
+            return;
+        }
+        let mut raised = self.raised.lock().unwrap_or_else(PoisonError::into_inner);
+        if *raised == *alarms {
+            return;
+        }
+        let has = |kind| alarms.iter().any(|alarm| alarm.kind == kind);
+        self.is_no_space_raised.store(has(AlarmKind::NoSpace), Ordering::Relaxed);
+        self.is_corrupt_raised.store(has(AlarmKind::Corrupt), Ordering::Relaxed);
+        self.note_alarm(match alarms.is_subset(&raised) {
+            true => "A client has disarmed an alarm.",
+            false => "A client has raised an alarm: no keys are written.",
+        });
+        raised.clone_from(alarms);
+    }
+
+    /// Returns the alarms that clients have raised.
+    pub fn raised_alarms(&self) -> BTreeSet<RaisedAlarm> {
+        self.raised.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns whether a client has raised the alarm NOSPACE for any member.
+    pub fn is_no_space_raised(&self) -> bool {
+        self.is_no_space_raised.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether the alarm NOSPACE is on, for any reason.
     pub fn has_no_space(&self) -> bool {
+        self.lacks_space() || self.is_no_space_raised()
+    }
+
+    /// Returns whether the disk is almost full, or the last write that would have made the store
+    /// larger was refused.
+    pub fn lacks_space(&self) -> bool {
         self.is_disk_full() || self.has_refused.load(Ordering::Relaxed)
     }
 
-    /// Returns whether the states of the members differ.
+    /// Returns whether the states of the members differ, or a client has said so.
     pub fn is_corrupt(&self) -> bool {
-        self.is_corrupt.load(Ordering::Relaxed)
+        self.is_corrupt.load(Ordering::Relaxed) || self.is_corrupt_raised.load(Ordering::Relaxed)
     }
 
     /// Sets the members.
@@ -297,6 +355,16 @@ impl Status {
         // The event loop waits for the disk, so it cannot learn of an election.
         let is_known = !self.is_stalled.load(Ordering::Relaxed);
         leader.checked_sub(1).filter(|_| is_known).map(|number| NodeId(number as u16))
+    }
+
+    /// Returns for how long the node has not known a leader, or `None` if it knows one.
+    pub fn time_without_leader(&self) -> Option<Duration> {
+        if self.leader.load(Ordering::Relaxed) == 0 {
+            let lost = self.leader_lost.0.lock().unwrap_or_else(PoisonError::into_inner);
+            return Some(lost.elapsed());
+        }
+        let syncing = self.syncing_since.lock().unwrap_or_else(PoisonError::into_inner);
+        syncing.filter(|_| self.is_stalled.load(Ordering::Relaxed)).map(|since| since.elapsed())
     }
 
     /// Notes the beginning of a sync, or with `None` its end.

@@ -12,6 +12,10 @@ use core::fmt::{self, Display};
 use model::{NodeId, NodeSet};
 use serde::{Deserialize, Serialize};
 
+/// The numbers that a survivor leaves out: enough for a cluster of seven that has replaced all
+/// other members without it.
+const SKIPPED_NUMBERS: usize = 6;
+
 /// A member of the cluster.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Member {
@@ -127,6 +131,23 @@ impl Directory {
     /// Returns the members that have not started yet.
     pub fn unstarted(&self) -> NodeSet {
         self.with(|member| member.name.is_empty())
+    }
+
+    /// Returns the changes that leave `survivor` as the only member, with a vote, or `None` if it
+    /// is not a member.
+    ///
+    /// The others may have added members that the survivor has never heard of. So the changes also
+    /// use up the next numbers: such members then count as removed, and no later one is mistaken
+    /// for them.
+    pub fn changes_to_keep_only(&self, survivor: NodeId) -> Option<Vec<MemberChange>> {
+        let promotion = self.get(survivor)?.is_learner.then_some(MemberChange::Promote(survivor));
+        let others = self.members.keys().copied().filter(|node| *node != survivor);
+        let skipped = SKIPPED_NUMBERS.min(self.numbers_left() / 2) as u16;
+        let skips = (self.next..self.next + skipped).flat_map(|number| {
+            let nobody = Member { is_learner: true, ..Member::default() };
+            [MemberChange::Add(nobody), MemberChange::Remove(NodeId(number))]
+        });
+        Some(promotion.into_iter().chain(others.map(MemberChange::Remove)).chain(skips).collect())
     }
 
     fn with(&self, is_wanted: impl Fn(&Member) -> bool) -> NodeSet {

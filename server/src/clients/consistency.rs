@@ -19,6 +19,7 @@ use tonic::transport::Channel;
 use tracing::error;
 
 use super::service::EtcdService;
+use crate::address::Address;
 
 /// The time limit of a request to another member, which may read a few gigabytes.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -80,7 +81,9 @@ impl EtcdService {
         &self,
         member: &Member,
     ) -> Result<MaintenanceClient<Channel>, Status> {
-        let url = member.clients.first().ok_or(Error::Unhealthy)?;
+        // A Unix socket would lead to this machine.
+        let url = member.clients.iter().find(|url| Address::from_url(url).is_some());
+        let url = url.ok_or(Error::Unhealthy)?;
         let channel = self.config.tls.channel(url, TIMEOUT);
         let channel = channel.map_err(|error| Status::internal(error.to_string()))?;
         Ok(MaintenanceClient::new(channel))

@@ -8,13 +8,11 @@ use api::etcd::etcdserverpb::alarm_request::AlarmAction;
 use api::etcd::etcdserverpb::downgrade_request::DowngradeAction;
 use api::etcd::etcdserverpb::maintenance_server::Maintenance;
 use api::etcd::etcdserverpb::{
-    AlarmMember, AlarmRequest, AlarmResponse, AlarmType, DefragmentRequest, DefragmentResponse,
-    DowngradeRequest, DowngradeResponse, HashKvRequest, HashKvResponse, HashRequest, HashResponse,
-    MoveLeaderRequest, MoveLeaderResponse, SnapshotRequest, SnapshotResponse, StatusRequest,
-    StatusResponse,
+    AlarmRequest, AlarmResponse, DefragmentRequest, DefragmentResponse, DowngradeRequest,
+    DowngradeResponse, HashKvRequest, HashKvResponse, HashRequest, HashResponse, MoveLeaderRequest,
+    MoveLeaderResponse, SnapshotRequest, SnapshotResponse, StatusRequest, StatusResponse,
 };
-use store::MemberChange;
-use store::etcd::{Command, Etcd};
+use store::etcd::Etcd;
 use tonic::codegen::tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 
@@ -37,6 +35,9 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(5);
 /// The memory in bytes that a piece of a backup takes with its message.
 const PIECE_BYTES: usize = 1 << 20;
 
+/// etcd's text for a new leader that is not a voter.
+const BAD_TRANSFEREE: &str = "etcdserver: bad leader transferee";
+
 #[tonic::async_trait]
 impl Maintenance for EtcdService {
     async fn status(
@@ -49,13 +50,8 @@ impl Maintenance for EtcdService {
         // etcdctl divides by the size, and that of etcd's file is never 0.
         let size = (status.size() as i64).max(1);
         let leader = status.leader().map_or(0, |node| self.config.member_id(node));
-        let problems = [
-            (leader == 0, "etcdserver: no leader"),
-            (self.status.has_no_space(), "memberID alarm:NOSPACE"),
-            (status.is_corrupt(), "memberID alarm:CORRUPT"),
-        ];
-        let errors = problems.into_iter().filter(|(is_true, _)| *is_true);
-        let errors = errors.map(|(_, text)| text.to_string()).collect();
+        let no_leader = (leader == 0).then(|| Error::NoLeader.to_string());
+        let errors = no_leader.into_iter().chain(self.alarm_texts()).collect();
         Ok(Response::new(StatusResponse {
             header: Some(self.header().at(revision)),
             version: VERSION.to_string(),
@@ -73,8 +69,6 @@ impl Maintenance for EtcdService {
         }))
     }
 
-    /// Lists, raises or ends alarms. NOSPACE ends by itself when there is space again. CORRUPT ends
-    /// when somebody says so, or when the member is removed.
     async fn alarm(
         &self,
         request: Request<AlarmRequest>,
@@ -84,35 +78,8 @@ impl Maintenance for EtcdService {
             AlarmAction::Get => self.check_user(&request)?,
             _ => self.check_root(&request)?,
         }
-        let AlarmRequest { member_id, alarm, .. } = request.into_inner();
-        let node = self.config.node(member_id);
-        let is_meant = |kind: AlarmType| alarm == kind as i32 || alarm == AlarmType::None as i32;
-        let before = self.alarms();
-        let change = match (action, node) {
-            (AlarmAction::Activate, Some(node)) if alarm == AlarmType::Corrupt as i32 => {
-                Some(MemberChange::MarkCorrupt(node))
-            }
-            (AlarmAction::Deactivate, node)
-                if is_meant(AlarmType::Corrupt) && (node.is_some() || member_id == 0) =>
-            {
-                Some(MemberChange::ClearCorrupt(node))
-            }
-            _ => None,
-        };
-        if let Some(change) = change {
-            self.update(Command::Member(change)).await?;
-        }
-        if action == AlarmAction::Deactivate && is_meant(AlarmType::Nospace) {
-            self.status.set_refused(false);
-        }
+        let alarms = self.execute_alarm(request.into_inner()).await?;
         let header = Some(self.header().at(self.local_revision()));
-        let alarms = match action {
-            AlarmAction::Deactivate => {
-                let is_ended = |alarm: &AlarmMember| is_meant(alarm.alarm());
-                before.into_iter().filter(is_ended).collect()
-            }
-            _ => self.alarms(),
-        };
         Ok(Response::new(AlarmResponse { header, alarms }))
     }
 
@@ -175,12 +142,15 @@ impl Maintenance for EtcdService {
         request: Request<MoveLeaderRequest>,
     ) -> Result<Response<MoveLeaderResponse>, Status> {
         self.check_root(&request)?;
-        let target = self.node(request.into_inner().target_id)?;
         if self.status.leader() != Some(self.config.me) {
             return Err(Error::NotLeader.into());
         }
+        let target = self.config.node(request.into_inner().target_id);
+        let target = target.filter(|node| self.status.directory().voters().contains(*node));
+        let target = target.ok_or_else(|| Status::failed_precondition(BAD_TRANSFEREE))?;
         self.status.request_transfer(target);
-        let deadline = Instant::now() + TRANSFER_TIMEOUT;
+        let deadline =
+            Instant::now() + TRANSFER_TIMEOUT.max(2 * self.options.election_timeout().end);
         while self.status.leader() != Some(target) {
             if Instant::now() > deadline {
                 return Err(Error::TimedOut.into());
@@ -194,18 +164,6 @@ impl Maintenance for EtcdService {
 }
 
 impl EtcdService {
-    fn alarms(&self) -> Vec<AlarmMember> {
-        let alarm = |node, alarm: AlarmType| AlarmMember {
-            member_id: self.config.member_id(node),
-            alarm: alarm as i32,
-        };
-        let no_space = self.status.has_no_space();
-        let no_space = no_space.then(|| alarm(self.config.me, AlarmType::Nospace));
-        let corrupt = self.status.directory().corrupt();
-        let corrupt = corrupt.iter().map(|node| alarm(node, AlarmType::Corrupt));
-        no_space.into_iter().chain(corrupt).collect()
-    }
-
     /// Returns the checksum of this node's own state up to a revision, or to the current one.
     pub(super) async fn checksum(
         &self,

@@ -5,7 +5,7 @@
 
 use std::future::{pending, poll_fn};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use api::etcd::Error;
 use api::etcd::etcdserverpb::WatchRequest;
@@ -33,9 +33,9 @@ use crate::watches::{Delivery, Stream};
 /// The path of the service's only method.
 pub const PATH: &str = "/etcdserverpb.Watch/Watch";
 
-/// The time without a leader after which the watches of clients that require one end: about as long
-/// as in etcd, and several elections.
-const MAX_TIME_WITHOUT_LEADER: Duration = Duration::from_secs(3);
+/// The number of election timeouts without a leader after which the streams of clients that require
+/// one end, as in etcd.
+const MAX_TIMEOUTS_WITHOUT_LEADER: u32 = 3;
 
 /// The interval at which the leader is checked for them.
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -162,17 +162,11 @@ pub(super) async fn lose_leader(
     service: &EtcdService,
     is_open: impl Fn() -> bool,
 ) -> Option<Status> {
-    let mut lost_at = None;
+    let limit = service.election_patience() * MAX_TIMEOUTS_WITHOUT_LEADER;
     while is_open() {
         tokio::time::sleep(LEADER_CHECK_INTERVAL).await;
-        match service.status.leader() {
-            Some(_) => lost_at = None,
-            None => {
-                let lost_at = lost_at.get_or_insert_with(Instant::now);
-                if lost_at.elapsed() >= MAX_TIME_WITHOUT_LEADER {
-                    return Some(Error::NoLeader.into());
-                }
-            }
+        if service.status.time_without_leader().is_some_and(|time| time >= limit) {
+            return Some(Error::NoLeader.into());
         }
     }
     None

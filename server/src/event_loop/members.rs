@@ -14,11 +14,13 @@ use store::{Directory, Machine, Member, MemberChange, Operation, Replica, Reques
 
 use super::EventLoop;
 use super::address_book::AddressBook;
-use crate::address::Resolver;
+use crate::address::{Address, Resolver};
 use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;
+use crate::forced;
 use crate::peers::{Route, Target};
+use crate::place::Place;
 use crate::sole_founder::has_same_founder;
 use crate::urls::Urls;
 
@@ -53,6 +55,8 @@ pub struct Members {
     /// Whether the directory has had this node's own URLs since it started. If a client changes
     /// them later, they are what this node will have after its next start.
     is_published: bool,
+    /// The members that this node has removed by force; see `forced.rs`.
+    forced_out: NodeSet,
     /// The number of changes of the directory that this node has followed.
     followed: u64,
     /// The changes, the term, the leader and the voters at the last requests.
@@ -68,8 +72,13 @@ impl Members {
     /// Fails if the node is not one of its members.
     pub fn new(config: &Config, resolver: Resolver) -> Result<Members, Error> {
         let own = config.as_member(config.me, config.own_addresses()?);
-        let members = config.members.iter();
-        let members = members.map(|(node, member)| (*node, config.as_member(*node, member)));
+        // A configuration has only one URL of each member.
+        let place = Place::load(&config.data).ok().flatten().filter(|place| place.is_of(config));
+        let members = config.members.iter().map(|(node, addresses)| {
+            let member = config.as_member(*node, addresses);
+            let urls = place.as_ref().and_then(|place| place.urls(*node));
+            (*node, Member { peers: urls.map_or(member.peers, <[_]>::to_vec), ..member })
+        });
         let founders = members.clone().filter(|_| !config.has_joined);
         let address_book = AddressBook::new(&config.data);
         Ok(Members {
@@ -83,6 +92,7 @@ impl Members {
             sole_founder_of: config.is_sole_founder().then_some(config.cluster),
             resolved: 0,
             is_published: false,
+            forced_out: forced::removed_members(&config.data),
             has_current_addresses: config.names.is_empty(),
             at_start: None,
             followed: 0,
@@ -130,8 +140,16 @@ impl Members {
     ) -> Option<MemberChange> {
         match directory.get(me) {
             Some(known) if !self.is_published => {
-                let own = Member { is_learner: known.is_learner, ..self.own.clone() };
+                let own = own_entry(known, &self.own, self.has_current_addresses);
                 self.is_published = *known == own;
+                if self.is_published && !own.peers.iter().any(|url| self.own.peers.contains(url)) {
+                    let (listed, given) = (own.peers.join(","), self.own.peers.join(","));
+                    tracing::warn!(
+                        event = "peer-urls",
+                        "the cluster knows this node at {listed}, not at {given}. If it has moved, \
+                         run: etcdctl member update ID --peer-urls {given}"
+                    );
+                }
                 (!self.is_published).then_some(MemberChange::Publish(me, own))
             }
             None if leads && directory.is_empty() && !self.founders.is_empty() => {
@@ -140,6 +158,23 @@ impl Members {
             _ => None,
         }
     }
+}
+
+/// Returns the entry that a node publishes when it starts. As in etcd, only a client can move a
+/// node with a name: its flags may be old or missing. It does know whether its own port has TLS.
+fn own_entry(known: &Member, own: &Member, may_move: bool) -> Member {
+    let current = |url: &String| {
+        let is_same = |own: &&String| Address::from_url(own) == Address::from_url(url);
+        own.peers.iter().find(is_same).unwrap_or(url).clone()
+    };
+    // A node that joins with `--join` has added only its first URL.
+    let is_incomplete =
+        known.name.is_empty() && known.peers.iter().all(|url| own.peers.contains(&current(url)));
+    let peers = match may_move || is_incomplete {
+        true => own.peers.clone(),
+        false => known.peers.iter().map(current).collect(),
+    };
+    Member { peers, is_learner: known.is_learner, ..own.clone() }
 }
 
 impl<M, O> EventLoop<O, M>
@@ -195,7 +230,7 @@ where
         let replica = self.host.process();
         let has_started =
             self.status.directory().get(self.me).is_some_and(|me| !me.name.is_empty());
-        if has_started && !replica.is_repairing() {
+        if has_started && replica.serves_local_reads() {
             self.status.set_ready();
             self.report(NodeEvent::Ready);
         }
@@ -241,6 +276,7 @@ where
         if state == self.members.requested && now < self.members.repeat_at {
             return Ok(());
         }
+        let is_first = self.members.requested.0 == 0;
         (self.members.requested, self.members.repeat_at) = (state, now + RETRY_INTERVAL);
         // A removed node may be needed to commit its own removal from the voters.
         if let Some(voters) = settled {
@@ -249,6 +285,9 @@ where
             if gone.contains(self.me) && leader.is_none() {
                 return Err(Error::Removed);
             }
+            self.environment.peers.set_removed(gone);
+        } else if is_first {
+            let gone = directory.removed().intersection(self.members.forced_out);
             self.environment.peers.set_removed(gone);
         }
         let Some(leader) = leader else { return Ok(()) };

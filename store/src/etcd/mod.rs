@@ -14,6 +14,7 @@
 //! shares its trees, and takes constant time.
 //!
 
+mod alarms;
 mod auth;
 mod change_list;
 mod changes;
@@ -35,10 +36,13 @@ mod version;
 mod version_list;
 mod weight;
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use model::NodeId;
 
+pub use alarms::{Alarm, AlarmKind, MAX_ALARMS};
 pub use auth::{Auth, AuthChange, AuthError, Permission, ROOT, User};
 pub use check::{MAX_TXN_OPERATIONS, nested_limit};
 pub use command::{
@@ -70,6 +74,7 @@ pub struct Etcd {
     store: Store,
     directory: Directory,
     auth: Auth,
+    alarms: BTreeSet<Alarm>,
 }
 
 impl Etcd {
@@ -111,6 +116,11 @@ impl Etcd {
     /// Returns the users and roles.
     pub fn auth(&self) -> &Auth {
         &self.auth
+    }
+
+    /// Returns the alarms that clients have raised. [`Directory::corrupt`] has further ones.
+    pub fn alarms(&self) -> &BTreeSet<Alarm> {
+        &self.alarms
     }
 
     /// Checks that a user may see all leases: the keys of each must be readable.
@@ -234,9 +244,14 @@ impl Etcd {
                 self.store.replies.keep(key.clone(), &reply, time);
                 Ok(reply)
             }
-            Command::Member(change) => {
-                self.directory.apply(change.clone()).map(Reply::Member).map_err(Error::Member)
-            }
+            Command::Member(change) => self.change_member(change).map(Reply::Member),
+        }
+    }
+
+    fn change_member(&mut self, change: &MemberChange) -> Result<NodeId, Error> {
+        match Alarm::in_change(change) {
+            Some((alarm, is_raised)) => alarm.set(is_raised, &mut self.alarms).map(|()| NodeId(0)),
+            None => self.directory.apply(change.clone()).map_err(Error::Member),
         }
     }
 

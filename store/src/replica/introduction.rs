@@ -74,6 +74,12 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         self
     }
 
+    /// Returns the introductions with which this node takes part without waiting for the other
+    /// founders. That is safe only if they never take part again.
+    pub fn forced_introductions(&self) -> Introductions {
+        Introductions { is_welcome: true, ..self.introductions.clone() }
+    }
+
     /// Returns whether this node takes part: it is not a founder, or all founders have welcomed it.
     pub(super) fn is_introduced(&self) -> bool {
         self.introductions.is_welcome

@@ -17,7 +17,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         self.order.has_lost_after(self.state.slot)
     }
 
-    pub(super) fn serves_local_reads(&self) -> bool {
+    /// Returns whether the machine has all commands that this node had applied before it started.
+    pub fn serves_local_reads(&self) -> bool {
         self.has_state && !self.is_repairing()
     }
 

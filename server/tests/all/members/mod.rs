@@ -1,5 +1,7 @@
 //! Members that join, leave and lose their data, with real sockets and files.
 
+mod alarms;
+mod elections;
 pub(crate) mod node;
 mod repair;
 mod tls;

@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
-use api::etcd::etcdserverpb::{PutRequest, RangeRequest};
+use api::etcd::etcdserverpb::{MemberAddRequest, MemberPromoteRequest, PutRequest, RangeRequest};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use server::{Config, Credentials, Error, Listen, Tls, TlsFiles};
+use server::{Config, Credentials, Error, Listen, NodeEvent, Tls, TlsFiles};
 use tonic::Status;
 
 use super::node::{Node, TIMEOUT, addresses, config, runtime};
@@ -97,6 +98,31 @@ fn members_and_clients_identify_themselves() {
 
     other.certify(&folder);
     assert_eq!(read_as(&stranger, &first).expect("The new certificate is trusted."), 1);
+    first.stop().and(second.stop()).expect("The nodes stop without an error.");
+}
+
+/// Neither node has a certificate that the other accepts on its port for clients.
+#[test]
+fn an_added_member_needs_only_the_certificates_for_peers() {
+    let (runtime, data) = (runtime(), tempfile::tempdir().expect("A folder can be created."));
+    let certify = |authority: &Authority, name| load(authority.certify(&data.path().join(name)));
+    let peers = certify(&Authority::new(), "peers").peers;
+    let with_peers = |name| Tls { peers: peers.clone(), ..certify(&Authority::new(), name) };
+    let first = config(&[addresses()], 0, data.path());
+    let first = Node::start(Config { tls: with_peers("first"), ..first });
+    let own = addresses();
+    let [url, contact] = [&own, &first.own].map(|node| vec![format!("https://{}", node.peers)]);
+    let mut cluster = ClusterClient::new(runtime.block_on(async { first.channel() }));
+    let request = MemberAddRequest { peer_ur_ls: url.clone(), is_learner: true };
+    let added = runtime.block_on(cluster.member_add(request)).expect("The member is added.");
+    let id = added.into_inner().member.expect("The response names it.").id;
+
+    let usual = Config { tls: with_peers("second"), ..config(&[], 1, data.path()) };
+    let place = server::claim_place(&usual.data, &url, &contact, &usual.tls);
+    let second = Node::start(place.expect("It gets its place.").configure(Some("b"), own, usual));
+    second.wait_for(|event| matches!(event, NodeEvent::Ready));
+    second.put(&runtime, "key");
+    runtime.block_on(cluster.member_promote(MemberPromoteRequest { id })).expect("It may vote.");
     first.stop().and(second.stop()).expect("The nodes stop without an error.");
 }
 

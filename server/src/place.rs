@@ -1,0 +1,152 @@
+//! The place of a node in its cluster, which its data folder remembers. A node with data therefore
+//! does not depend on the flags of its first start.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
+
+use model::NodeId;
+use serde::{Deserialize, Serialize};
+use store::Member;
+
+use crate::address::Address;
+use crate::config::{Addresses, Config};
+use crate::error::Error;
+use crate::{log, private};
+
+/// The file with the place of a node that has joined a running cluster.
+pub(crate) const MEMBER_FILE: &str = "member.json";
+
+/// The file with the place of a founder.
+const FOUNDERS_FILE: &str = "founders.json";
+
+/// The number of a node, that of its cluster, and the members that it knew at its first start.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Place {
+    cluster: u64,
+    node: u16,
+    /// One address of each member for its peers.
+    peers: BTreeMap<u16, Address>,
+    /// The names and all URLs of the same members. The files of earlier versions lack them.
+    #[serde(default)]
+    members: BTreeMap<u16, Member>,
+    /// The name of the file says whether the node has joined.
+    #[serde(skip)]
+    has_joined: bool,
+}
+
+/// Returns whether a node has ever started in this folder.
+pub fn has_data(data: &Path) -> bool {
+    log::exists(data).unwrap_or(false) || log::owner(data).is_some()
+}
+
+impl Place {
+    /// Returns the place of a node that founds a cluster. Each founder has a name, and URLs for its
+    /// peers.
+    pub fn founder(cluster: u64, node: NodeId, founders: Vec<(String, Vec<String>)>) -> Place {
+        let nodes = NodeId::first(founders.len());
+        let member = |(name, peers)| Member { name, peers, ..Member::default() };
+        Place::new(cluster, node, nodes.zip(founders.into_iter().map(member)))
+    }
+
+    /// Returns the place of a founder that knows these members.
+    pub(crate) fn new(
+        cluster: u64,
+        node: NodeId,
+        members: impl IntoIterator<Item = (NodeId, Member)>,
+    ) -> Place {
+        let members: BTreeMap<_, _> = members.into_iter().map(|(node, it)| (node.0, it)).collect();
+        let peers = members.iter().filter_map(|(node, member)| {
+            Some((*node, member.peers.iter().find_map(|url| Address::from_url(url))?))
+        });
+        Place { cluster, node: node.0, peers: peers.collect(), members, has_joined: false }
+    }
+
+    /// Returns the same place for a node that joins a running cluster.
+    pub(crate) fn joined(self) -> Place {
+        Place { has_joined: true, ..self }
+    }
+
+    /// Returns the place that a folder remembers. That of a founder counts only for the log that it
+    /// was saved for, or while there is no intact one.
+    ///
+    /// # Errors
+    /// Fails if the place of a node that has joined cannot be read. The log has that of a founder.
+    pub fn load(data: &Path) -> Result<Option<Place>, Error> {
+        if data.join(MEMBER_FILE).exists() {
+            return Place::of_joined_node(data).map(Some);
+        }
+        Ok(read(&data.join(FOUNDERS_FILE)).ok().filter(|place| place.fits_log(data)))
+    }
+
+    /// Returns the place of a node that has joined a running cluster.
+    pub(crate) fn of_joined_node(data: &Path) -> Result<Place, Error> {
+        read(&data.join(MEMBER_FILE)).map(Place::joined).map_err(Error::Join)
+    }
+
+    /// Returns whether the log in a folder, if there is one, belongs to the node with this place.
+    pub fn fits_log(&self, data: &Path) -> bool {
+        log::owner(data).is_none_or(|it| (it.cluster, it.node) == (self.cluster, self.node))
+    }
+
+    /// Makes a folder remember this place, durably.
+    ///
+    /// # Errors
+    /// Fails if the folder is in use or cannot be written.
+    pub fn save(&self, data: &Path) -> Result<(), Error> {
+        let _lock = log::lock(data).map_err(Error::Log)?;
+        let fail = |error| Error::Config(format!("cannot write to {}: {error}", data.display()));
+        self.write(data).map_err(fail)
+    }
+
+    /// Does the same for a folder that this process has locked.
+    pub(crate) fn write(&self, data: &Path) -> io::Result<()> {
+        write_json(data, if self.has_joined { MEMBER_FILE } else { FOUNDERS_FILE }, self)
+    }
+
+    /// Returns the configuration of the node with this place, this name and these addresses.
+    pub fn configure(&self, name: Option<&str>, own: Addresses, config: Config) -> Config {
+        let me = NodeId(self.node);
+        let others = self.peers.iter().map(|(node, peers)| {
+            (NodeId(*node), Addresses { clients: peers.clone(), peers: peers.clone() })
+        });
+        let members = others.chain([(me, own)]).collect();
+        let founders = self.members.iter().filter(|_| !self.has_joined);
+        let names = founders.map(|(node, founder)| (NodeId(*node), founder.name.clone()));
+        let names = names.chain(name.map(|name| (me, name.to_string()))).collect();
+        Config { me, cluster: self.cluster, members, names, has_joined: self.has_joined, ..config }
+    }
+
+    /// Returns the address at which this node's peers first reached it.
+    pub(crate) fn own_address(&self) -> Option<&Address> {
+        self.peers.get(&self.node)
+    }
+
+    /// Returns whether this is the place of a node with a name that has this configuration.
+    pub(crate) fn is_of(&self, config: &Config) -> bool {
+        (self.cluster, self.node) == (config.cluster, config.me.0) && !config.names.is_empty()
+    }
+
+    /// Returns all URLs of a member for its peers, if the place has them.
+    pub(crate) fn urls(&self, node: NodeId) -> Option<&[String]> {
+        self.members.get(&node.0).map(|member| member.peers.as_slice())
+    }
+}
+
+fn read(file: &Path) -> Result<Place, String> {
+    let text =
+        fs::read(file).map_err(|error| format!("cannot read {}: {error}", file.display()))?;
+    serde_json::from_slice(&text)
+        .map_err(|error| format!("{} is damaged: {error}. Restore it", file.display()))
+}
+
+/// Writes a file of the data folder atomically and durably: under another name first.
+pub(crate) fn write_json(data: &Path, name: &str, value: &impl Serialize) -> io::Result<()> {
+    let temporary = data.join(format!("{name}.new"));
+    let mut new = private::create(&temporary)?;
+    new.write_all(&serde_json::to_vec(value)?)?;
+    new.sync_all()?;
+    fs::rename(&temporary, data.join(name))?;
+    File::open(data)?.sync_all()
+}

@@ -1,0 +1,7 @@
+//! Nodes with names, started and changed as the tools that manage etcd do it.
+
+mod discovery;
+mod forced;
+mod joining;
+mod node;
+mod restarts;
