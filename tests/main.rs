@@ -12,5 +12,6 @@ mod first_release;
 mod hostile_clients;
 mod lab_input;
 mod large_store;
+mod members;
 mod services;
 mod watches;

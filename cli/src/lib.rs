@@ -11,6 +11,8 @@ mod auth_flags;
 #[cfg(feature = "program")]
 mod bench;
 #[cfg(feature = "program")]
+mod bootstrap;
+#[cfg(feature = "program")]
 mod chaos;
 mod check;
 #[cfg(feature = "program")]
@@ -19,6 +21,8 @@ mod compare;
 mod config;
 #[cfg(feature = "program")]
 mod data_folder;
+#[cfg(feature = "program")]
+mod discovery;
 mod explore;
 mod failure;
 mod file;
@@ -46,8 +50,6 @@ mod memory;
 mod migrate;
 #[cfg(feature = "program")]
 mod named;
-#[cfg(feature = "program")]
-mod no_effect;
 mod plan;
 #[cfg(feature = "program")]
 mod preflight;

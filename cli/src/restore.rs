@@ -172,6 +172,7 @@ impl Target {
         let folder = NewFolder::begin(&self.data).map_err(fail)?;
         let wal = self.wal().map(NewFolder::begin).transpose().map_err(fail)?;
         folder.fill(backup, wal.as_ref(), founder).map_err(fail)?;
+        self.founders.remember(&self.data)?;
         wal.into_iter().chain([folder]).try_for_each(NewFolder::finish).map_err(fail)?;
         let (data, Founder { node, founders, .. }) = (self.data.display(), founder);
         Ok(format!("{data} is ready for {node} of a cluster of {founders} nodes."))
