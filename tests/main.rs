@@ -10,4 +10,5 @@ mod etcd_client;
 mod hostile_clients;
 mod large_store;
 mod services;
+mod settings;
 mod watches;
