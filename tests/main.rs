@@ -11,5 +11,6 @@ mod first_release;
 mod hostile_clients;
 mod lab_input;
 mod large_store;
+mod maelstrom;
 mod services;
 mod watches;
