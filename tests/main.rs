@@ -14,4 +14,5 @@ mod lab_input;
 mod large_store;
 mod members;
 mod services;
+mod settings;
 mod watches;

@@ -12,6 +12,9 @@ const MAX_DEPTH: usize = 8;
 /// The bytes that the aliases of a YAML file may repeat: a thousand times a section with paths.
 const MAX_REPEATED_BYTES: usize = 1 << 20;
 
+/// The characters that web pages and word processors put in place of spaces and quotes.
+const LOOKALIKES: [char; 5] = ['\u{a0}', '\u{2018}', '\u{2019}', '\u{201c}', '\u{201d}'];
+
 /// The language of a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Syntax {
@@ -39,6 +42,24 @@ pub type SyntaxError = (usize, String);
 /// # Errors
 /// Returns what is wrong with the text.
 pub fn parse(text: &str) -> Result<(Syntax, Vec<Entry>), SyntaxError> {
+    let (syntax, entries) = parse_either(text).map_err(|error| {
+        let mut lines = text.lines().map(|line| line.split('#').next().unwrap_or_default());
+        let line = lines.position(|line| line.contains(LOOKALIKES));
+        line.map_or(error, |index| lookalike(index + 1))
+    })?;
+    // YAML takes such quotes for a part of the value.
+    let is_quoted = |value: &String| syntax == Syntax::Yaml && value.starts_with(LOOKALIKES);
+    match entries.iter().find(|entry| entry.values.iter().any(is_quoted)) {
+        Some(entry) => Err(lookalike(entry.line)),
+        None => Ok((syntax, entries)),
+    }
+}
+
+fn lookalike(line: usize) -> SyntaxError {
+    (line, "there is a no-break space or a curly quote: type the plain one".into())
+}
+
+fn parse_either(text: &str) -> Result<(Syntax, Vec<Entry>), SyntaxError> {
     let mut entries = Vec::new();
     match DeTable::parse(text) {
         Ok(table) => {

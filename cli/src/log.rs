@@ -3,6 +3,7 @@
 //! The node and its libraries report events through `tracing`. A thread of its own writes them, so
 //! that a slow reader delays nothing. If it falls far behind, lines are lost.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 use std::io::Write;
 use std::path::PathBuf;
@@ -78,17 +79,19 @@ impl LogFlags {
     }
 
     /// Returns an error if a file cannot be written. Creates none.
-    pub fn check(&self) -> Result<(), Failure> {
-        self.log_outputs.iter().try_for_each(|output| match output {
-            Output::File(file) => preflight::check_file(file),
-            Output::Stdout | Output::Stderr => Ok(()),
-        })
+    pub fn check(&self, warnings: &mut Vec<String>) -> Result<(), Failure> {
+        for output in &self.log_outputs {
+            if let Output::File(file) = output {
+                warnings.extend(preflight::check_file(file)?);
+            }
+        }
+        Ok(())
     }
 
     /// Opens each output once.
     pub fn open(&self) -> Result<Outputs, Failure> {
         let mut outputs = Vec::<Box<dyn Write + Send>>::new();
-        for output in self.log_outputs.iter().collect::<std::collections::BTreeSet<_>>() {
+        for output in self.log_outputs.iter().collect::<BTreeSet<_>>() {
             outputs.push(match output {
                 Output::Stdout => Box::new(std::io::stdout()),
                 Output::Stderr => Box::new(std::io::stderr()),

@@ -5,32 +5,32 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 
 use rustix::fs::{Access, access};
+use rustix::io::Errno;
 
 use crate::failure::Failure;
 use crate::file::fail;
 
-/// Returns an error unless the folder can be written, or can be created with its parents.
-pub fn check_folder(folder: &Path) -> Result<(), Failure> {
+/// Returns an error unless the folder can be written, or can be created with its parents. Missing
+/// permissions are only a warning, because the node may run as another user.
+pub fn check_folder(folder: &Path) -> Result<Option<String>, Failure> {
     // A link that leads nowhere is in the way, too.
     let nearest = folder.ancestors().find(|path| path.symlink_metadata().is_ok());
     let nearest = nearest.unwrap_or(Path::new("."));
     if !nearest.is_dir() {
         return Err(fail(folder, format_args!("{} is not a folder", nearest.display())));
     }
-    access(nearest, Access::WRITE_OK | Access::EXEC_OK).map_err(|error| {
-        fail(folder, format_args!("this user cannot write to {}: {error}", nearest.display()))
-    })
+    check_access(folder, nearest, Access::WRITE_OK | Access::EXEC_OK)
 }
 
 /// Returns an error unless the file can be written, or can be created in an existing folder.
-pub fn check_file(file: &Path) -> Result<(), Failure> {
+/// Missing permissions are only a warning.
+pub fn check_file(file: &Path) -> Result<Option<String>, Failure> {
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
     let place = if file.exists() { file } else { folder.unwrap_or(Path::new(".")) };
     if file.is_dir() {
         return Err(fail(file, "cannot be written: it is a folder"));
     }
-    access(place, Access::WRITE_OK)
-        .map_err(|error| fail(file, format_args!("cannot be written: {error}")))
+    check_access(file, place, Access::WRITE_OK)
 }
 
 /// Returns why a node could not listen at an address. That is no error: the settings may be those
@@ -42,4 +42,12 @@ pub fn port_warning(address: SocketAddr) -> Option<String> {
         ErrorKind::AddrNotAvailable => format!("{address} is not an address of this machine"),
         _ => format!("this user cannot listen on {address}: {error}"),
     })
+}
+
+fn check_access(path: &Path, place: &Path, needed: Access) -> Result<Option<String>, Failure> {
+    match access(place, needed) {
+        Ok(()) => Ok(None),
+        Err(Errno::ACCESS) => Ok(Some(format!("this user cannot write {}", path.display()))),
+        Err(error) => Err(fail(path, format_args!("cannot be written: {error}"))),
+    }
 }

@@ -157,9 +157,11 @@ impl Serve {
     pub fn check(self, warnings: &mut Vec<String>) -> Result<String, Failure> {
         let transport = self.transport()?;
         let options = self.options(&transport, warnings)?;
-        self.log.check()?;
+        self.log.check(warnings)?;
         let folders = [Some(self.data()), options.wal_folder.clone()];
-        folders.iter().flatten().try_for_each(|folder| preflight::check_folder(folder))?;
+        for folder in folders.iter().flatten() {
+            warnings.extend(preflight::check_folder(folder)?);
+        }
         if !self.join.is_empty() {
             server::log::check_folder(&self.data()).map_err(|e| Failure::new(e.to_string()))?;
             let contacts: Vec<String> = self.join.iter().map(Url::to_string).collect();

@@ -19,8 +19,9 @@ use server::OrderProtocol;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::failure::{DAMAGED_LOG, Failure};
-use crate::print::print_or_continue;
+use crate::print::{print_notice, print_or_continue};
 use crate::systemd::Systemd;
+use environment::Environment;
 
 /// The maximum number of nodes, with the type that clap expects.
 const MAX_NODES: i64 = store::MAX_NODES as i64;
@@ -51,6 +52,8 @@ pub struct Up {
     /// Stop when standard input ends, because the parent process has exited
     #[arg(long, hide = true)]
     with_parent: bool,
+    #[arg(skip)]
+    environment: Environment,
 }
 
 /// An input of the running cluster.
@@ -65,7 +68,8 @@ pub enum Event {
 
 impl Up {
     /// Runs the cluster until it is asked to stop.
-    pub fn run(self) -> Result<(), Failure> {
+    pub fn run(mut self) -> Result<(), Failure> {
+        self.environment = Environment::read()?;
         let last = u32::from(self.base_port) + u32::from(PORTS_PER_NODE) * u32::from(self.nodes);
         if last > u32::from(u16::MAX) {
             return Err(Failure::new(format!(
@@ -73,7 +77,6 @@ impl Up {
                 self.nodes, self.base_port
             )));
         }
-        let has_tls = environment::check()? || self.tls.is_some();
         crate::data_folder::check_for_up(&self.data, self.nodes, self.order)?;
         let cluster = cluster_file::open(&self.data, self.nodes, self.order)?;
         let (sender, events) = mpsc::channel();
@@ -86,7 +89,11 @@ impl Up {
                 let _ = sender.send(Event::Stop);
             });
         }
-        let mut running = RunningCluster::new(&self, cluster, has_tls);
+        let mut running = RunningCluster::new(&self, cluster);
+        for variable in &self.environment.ignored {
+            let text = format!("{variable} is ignored: `synod up` chooses this for each node");
+            running.report(json!({ "event": "setting", "level": "warn", "text": text }), &text);
+        }
         for node in 0..self.nodes {
             running.nodes.push(self.spawn(node, cluster, &sender)?);
         }
@@ -129,6 +136,7 @@ impl Up {
         if self.order != OrderProtocol::default() {
             arguments.push(format!("--order={}", self.order));
         }
+        arguments.extend(self.environment.overrides.iter().cloned());
         arguments
     }
 
@@ -147,8 +155,8 @@ impl Up {
 struct RunningCluster<'a> {
     up: &'a Up,
     cluster: u64,
-    /// Whether clients connect with TLS.
-    has_tls: bool,
+    /// The warnings about settings that were printed. All nodes have the same variables.
+    warnings: BTreeSet<String>,
     systemd: Systemd,
     nodes: Vec<Process>,
     /// The nodes that have opened their ports.
@@ -171,11 +179,11 @@ struct RunningCluster<'a> {
 }
 
 impl<'a> RunningCluster<'a> {
-    fn new(up: &'a Up, cluster: u64, has_tls: bool) -> RunningCluster<'a> {
+    fn new(up: &'a Up, cluster: u64) -> RunningCluster<'a> {
         RunningCluster {
             up,
             cluster,
-            has_tls,
+            warnings: BTreeSet::new(),
             systemd: Systemd::from_environment(up.with_parent),
             nodes: Vec::new(),
             listening: BTreeSet::new(),
@@ -224,6 +232,13 @@ impl<'a> RunningCluster<'a> {
         let Ok(event) = serde_json::from_str::<Value>(line) else {
             return self.report(json!({ "event": "output", "node": node, "text": line }), line);
         };
+        if let Some(text) = event["text"].as_str().filter(|_| event["event"] == "setting") {
+            let subject = text.split(' ').next().unwrap_or_default();
+            let is_ignored = self.up.environment.ignored.iter().any(|variable| variable == subject);
+            if is_ignored || !self.warnings.insert(text.into()) {
+                return;
+            }
+        }
         if self.up.json {
             print_or_continue(line);
         }
@@ -285,7 +300,7 @@ impl<'a> RunningCluster<'a> {
         if self.leader.replace((term, leader)).is_none()
             && let Err(error) = self.systemd.report_ready()
         {
-            eprintln!("synod: cannot tell systemd that the cluster is ready: {error}");
+            print_notice(format_args!("cannot tell systemd that the cluster is ready: {error}"));
         }
         let event = json!({ "event": "ready", "leader": leader, "term": term });
         self.report(event, &format!("n{leader} leads term {term}."));
@@ -293,7 +308,7 @@ impl<'a> RunningCluster<'a> {
             self.has_printed_help = true;
             let first = (0..self.up.nodes).find(|node| !self.removed.contains(node));
             let clients = self.up.clients(first.unwrap_or(0));
-            let (scheme, endpoints) = match self.has_tls {
+            let (scheme, endpoints) = match self.up.tls.is_some() || self.up.environment.has_tls {
                 true => ("https", format!("https://{clients} --insecure-skip-tls-verify")),
                 false => ("http", clients.to_string()),
             };

@@ -21,8 +21,7 @@ use table::{FEATURE_GATES, Verdict};
 pub use value::check_path;
 
 /// The settings that `--node`, `--cluster` and `--members` replace.
-const REPLACED_BY_MEMBERS: [&str; 7] = [
-    "name",
+const REPLACED_BY_MEMBERS: [&str; 6] = [
     "initial-cluster",
     "initial-cluster-token",
     "initial-advertise-peer-urls",
@@ -107,7 +106,7 @@ impl Settings {
         for given in settings.choose(all) {
             settings.judge(given)?;
         }
-        settings.check_founders()?;
+        settings.remove_replaced();
         Ok(settings)
     }
 
@@ -195,16 +194,21 @@ impl Settings {
         Ok(())
     }
 
-    /// Refuses the settings that a node with `--members` would not use.
-    fn check_founders(&self) -> Result<(), String> {
+    /// Removes the settings that a node with `--members` does not use. Its name still gives its
+    /// data folder one.
+    fn remove_replaced(&mut self) {
         let find = |name: &str| self.obeyed.iter().find(|given| given.setting.name == name);
-        match find("members").zip(REPLACED_BY_MEMBERS.into_iter().find_map(find)) {
-            Some((members, other)) => Err(format!(
-                "{} is refused: {} names the founders and their addresses. Remove one of the two",
-                other.origin, members.origin
-            )),
-            None => Ok(()),
-        }
+        let Some(members) = find("members").map(|members| members.origin.clone()) else { return };
+        let names_folder = find("data").is_none();
+        self.obeyed.retain(|Given { setting, origin, .. }| {
+            let is_replaced = REPLACED_BY_MEMBERS.contains(&setting.name.as_str())
+                || (setting.name == "name" && !names_folder);
+            if is_replaced {
+                let why = format!("{members} names the founders and their addresses");
+                self.warnings.push(format!("{origin} is ignored: {why}"));
+            }
+            !is_replaced
+        });
     }
 
     /// Returns the error of clap as one line, with the place of the setting that it is about.

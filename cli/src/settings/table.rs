@@ -27,14 +27,13 @@ pub type Flag = (&'static str, Kind, Verdict);
 const BBOLT: Verdict = Ignored("Synod keeps its data in memory and in a log, not in bbolt");
 const CHECKPOINTS: Verdict =
     Ignored("Synod replaces its log by a checkpoint; see --checkpoint-bytes");
-const COMPACTION: Verdict = Ignored("a compaction does not block other requests");
+const COMPACTION: Verdict = Ignored("it paces writes to bbolt, and Synod compacts in memory");
 const COMPARISON: Verdict =
     Ignored("the leader compares the members at the interval of --corrupt-check-time");
 const LEASES: Verdict = Ignored("a lease keeps its remaining time when the leader changes");
 const SLOW_REQUESTS: Verdict = Ignored("the durations of requests are in /metrics, not in the log");
 const PEER_TIMEOUTS: Verdict = Ignored("the time limits of peers follow --election-timeout");
 const DEFRAGMENTATION: Verdict = Ignored("Synod needs no defragmentation");
-const READS: Verdict = Ignored("reads and writes never wait for each other's buffers");
 const NO_DISCOVERY: Verdict =
     Refused("Synod uses no discovery service; use --initial-cluster or --discovery-srv");
 const DISCOVERY: Verdict = Ignored("it applies to a discovery service, and Synod uses none");
@@ -132,6 +131,8 @@ const SECURITY: &[Flag] = &[
     ("client-cert-auth", Boolean, Supported),
     ("client-crl-file", Path, Supported),
     ("client-cert-allowed-hostname", List, Supported),
+    // etcd has this setting only in its file.
+    ("client-cert-allowed-cn", List, Supported),
     ("auto-tls", Boolean, Supported),
     ("peer-cert-file", Path, Supported),
     ("peer-key-file", Path, Supported),
@@ -194,7 +195,7 @@ const STORAGE: &[Flag] = &[
         Renamed("bootstrap-defrag-threshold-megabytes"),
     ),
     ("experimental-stop-grpc-service-on-defrag", Boolean, DEFRAGMENTATION),
-    ("experimental-txn-mode-write-with-shared-buffer", Boolean, READS),
+    ("experimental-txn-mode-write-with-shared-buffer", Boolean, BBOLT),
 ];
 
 const LOGS: &[Flag] = &[
@@ -290,12 +291,13 @@ pub const FEATURE_GATES: &[(&str, Verdict)] = &[
     ("PriorityRequest", Ignored("all requests have the same priority")),
     ("SetMemberLocalAddr", NO_LOCAL_ADDRESS),
     ("StopGRPCServiceOnDefrag", DEFRAGMENTATION),
-    ("TxnModeWriteWithSharedBuffer", READS),
+    ("TxnModeWriteWithSharedBuffer", BBOLT),
 ];
 
 /// The keys in sections of etcd's file, and their flags. A key that is not listed gets the prefix
 /// in [`SECTIONS`].
 pub const NESTED_KEYS: &[(&str, &str)] = &[
+    ("client-transport-security.allowed-cn", "client-cert-allowed-cn"),
     ("client-transport-security.allowed-hostname", "client-cert-allowed-hostname"),
     ("peer-transport-security.allowed-cn", "peer-cert-allowed-cn"),
     ("peer-transport-security.allowed-hostname", "peer-cert-allowed-hostname"),
