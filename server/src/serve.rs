@@ -35,6 +35,7 @@ use crate::request_queue::RequestQueue;
 use crate::roster::Roster;
 use crate::states::States;
 use crate::status::Status;
+use crate::timing::Timing;
 use crate::watches::Watches;
 
 /// The commands that are put into order.
@@ -272,11 +273,13 @@ fn start_watches(config: &Config, status: Arc<Status>) -> Result<Watches, Error>
 /// timeout remains, or nodes would split their votes.
 ///
 /// The node respects the last leader's lease from this time, too. That is safe, because an earlier
-/// process made all its promises before this one got the lock.
+/// process made all its promises before this one got the lock. No lease relies on the part of a
+/// long timeout that exceeds the usual one, so a node that starts skips it, as etcd does.
 fn start_time(order: OrderProtocol, options: &Options, log: &Log) -> Instant {
-    let (now, timeout) = (Instant::now(), options.election_timeout().start);
+    let (now, promised) = (Instant::now(), Timing::MIN_ELECTION_TIMEOUT);
+    let skipped = options.election_timeout().start - promised;
     match order {
-        OrderProtocol::Raft => now - (now - log.locked_at()).min(timeout),
+        OrderProtocol::Raft => now - (now - log.locked_at()).min(promised) - skipped,
         OrderProtocol::MultiPaxos => now,
     }
 }

@@ -82,7 +82,11 @@ const CLUSTER: &[Flag] = &[
     ("force-new-cluster", Boolean, Supported),
     ("heartbeat-interval", Integer, Supported),
     ("election-timeout", Integer, Supported),
-    ("initial-election-tick-advance", Boolean, Ignored("a node that starts deposes no leader")),
+    (
+        "initial-election-tick-advance",
+        Boolean,
+        Ignored("a node that starts campaigns early, and deposes no leader"),
+    ),
     ("pre-vote", Boolean, Ignored("Raft always asks for pre-votes")),
     (
         "strict-reconfig-check",
