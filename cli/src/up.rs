@@ -19,7 +19,7 @@ use server::OrderProtocol;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::failure::{DAMAGED_LOG, Failure};
-use crate::print::print_or_continue;
+use crate::print::{print_notice, print_or_continue};
 use crate::systemd::Systemd;
 use environment::Environment;
 
@@ -300,7 +300,7 @@ impl<'a> RunningCluster<'a> {
         if self.leader.replace((term, leader)).is_none()
             && let Err(error) = self.systemd.report_ready()
         {
-            eprintln!("synod: cannot tell systemd that the cluster is ready: {error}");
+            print_notice(format_args!("cannot tell systemd that the cluster is ready: {error}"));
         }
         let event = json!({ "event": "ready", "leader": leader, "term": term });
         self.report(event, &format!("n{leader} leads term {term}."));
