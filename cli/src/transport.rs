@@ -208,6 +208,7 @@ impl Transport {
         } else if matches!(&self.peers.identity, Identity::Files(it) if it.trusted.is_none()) {
             self.warnings.push("anybody can connect as a peer: add --peer-trusted-ca-file".into());
         }
+        self.peers.policy.allows_plain_peers = listen_peers.iter().any(|url| url.has_tls.is_some());
         set_plain(&mut self.peers, &[&advertise_peers[..], founders].concat());
     }
 }

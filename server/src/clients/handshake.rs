@@ -116,9 +116,10 @@ impl Refusals {
     }
 }
 
+/// Returns the common name of the client's certificate. Without one, the name is empty, as in etcd.
 fn common_name(stream: &TlsStream<ClientConnection>) -> Option<String> {
     let certificate = stream.get_ref().1.peer_certificates()?.first()?;
-    Certificate::parse(certificate).ok()?.common_name().map(str::to_string)
+    Some(Certificate::parse(certificate).ok()?.common_name().unwrap_or_default().into())
 }
 
 #[cfg(test)]

@@ -44,6 +44,7 @@ pub(crate) use inquiry::{Answerer, inquire};
 use listeners::Listeners;
 pub use outbound::MAX_QUEUED_BYTES;
 use outbound::{OutboundConnection, StateChange};
+use route::Mode;
 pub(crate) use route::Route;
 pub use route::Target;
 use stream::PeerStream;
@@ -283,7 +284,11 @@ impl Peers {
 
     /// Connects to a peer along a route that has at least one address.
     fn connect(&mut self, peer: NodeId, route: &Route) {
-        let attempts = route.attempts(self.credentials.is_some(), self.listeners.has_tls());
+        let attempts = route.attempts(match &self.credentials {
+            None => Mode::Plain,
+            Some(credentials) if !credentials.policy().allows_plain_peers => Mode::Tls,
+            Some(_) => Mode::ByScheme { prefers_tls: self.listeners.has_tls() },
+        });
         if let Some(connection) = self.outbound.iter_mut().find(|c| c.peer == peer) {
             return connection.move_to(attempts);
         }

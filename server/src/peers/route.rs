@@ -29,6 +29,18 @@ pub struct Route {
     pub hosts: Vec<String>,
 }
 
+/// How a node connects to its peers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Mode {
+    /// It has no certificate.
+    Plain,
+    /// It uses TLS whatever a URL says.
+    Tls,
+    /// It tries an `http` URL both ways: the peer may have restarted with TLS, and can publish its
+    /// new URL only once it has a leader. An `https` URL always has TLS.
+    ByScheme { prefers_tls: bool },
+}
+
 /// One way to connect to a peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Attempt {
@@ -50,19 +62,15 @@ impl Route {
     }
 
     /// Returns the ways to connect, in the order in which they are tried.
-    ///
-    /// A node with a certificate never connects to an `https` URL without TLS. It tries an `http`
-    /// URL both ways, its own way first: the peer may have restarted with TLS, and can publish its
-    /// new URL only once it has a leader. A node without a certificate has no TLS at all.
-    pub(super) fn attempts(&self, has_certificate: bool, prefers_tls: bool) -> Vec<Attempt> {
+    pub(super) fn attempts(&self, mode: Mode) -> Vec<Attempt> {
         let (mut first, mut second) = (Vec::new(), Vec::new());
         for (target, has_tls) in &self.targets {
             let attempt = |has_tls| Attempt { target: target.clone(), has_tls };
-            if has_certificate && *has_tls == Some(false) {
+            if let (Mode::ByScheme { prefers_tls }, Some(false)) = (mode, has_tls) {
                 first.push(attempt(prefers_tls));
                 second.push(attempt(!prefers_tls));
             } else {
-                first.push(attempt(has_certificate));
+                first.push(attempt(mode != Mode::Plain));
             }
         }
         [first, second].concat()
@@ -83,7 +91,8 @@ mod tests {
     fn every_address_is_tried_and_https_is_never_plain() {
         let urls = ["https://localhost:1", "http://127.0.0.2:2"].map(String::from);
         let route = Route::new(&urls, |address| address.all_known().unwrap_or_default());
-        let attempts = route.attempts(true, false).into_iter();
+        assert!(route.attempts(Mode::Tls).iter().all(|attempt| attempt.has_tls));
+        let attempts = route.attempts(Mode::ByScheme { prefers_tls: false }).into_iter();
         let attempts: Vec<_> =
             attempts.map(|it| (it.target.address.to_string(), it.has_tls)).collect();
         let expected = [

@@ -10,10 +10,14 @@ use rustls::pki_types::{
 };
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, OtherError};
-use x509_parser::asn1_rs::{Any, FromDer};
+use x509_parser::asn1_rs::{Any, FromDer, Oid};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{GeneralName, ParsedExtension};
+use x509_parser::oid_registry::{OID_X509_EXT_NAME_CONSTRAINTS, OID_X509_EXT_POLICY_CONSTRAINTS};
 use x509_parser::x509::X509Version;
+
+/// The extensions that restrict a chain even if they are not marked as critical.
+const CONSTRAINTS: [Oid<'_>; 2] = [OID_X509_EXT_NAME_CONSTRAINTS, OID_X509_EXT_POLICY_CONSTRAINTS];
 
 /// Ways to verify a signature.
 pub type Algorithms = [&'static dyn SignatureVerificationAlgorithm];
@@ -122,12 +126,15 @@ impl<'a> Certificate<'a> {
                 ParsedExtension::BasicConstraints(_)
                 | ParsedExtension::KeyUsage(_)
                 | ParsedExtension::ExtendedKeyUsage(_)
+                | ParsedExtension::CertificatePolicies(_)
                 | ParsedExtension::SubjectAlternativeName(_) => false,
-                ParsedExtension::NameConstraints(_) | ParsedExtension::ParseError { .. } => true,
-                _ => extension.critical,
+                _ => extension.critical || CONSTRAINTS.contains(&extension.oid),
             });
         unknown.map_or(Ok(()), |extension| {
-            Err(self.refusal(format_args!("has the unsupported extension {}", extension.oid)))
+            Err(self.refusal(match CONSTRAINTS.contains(&extension.oid) {
+                true => "has constraints that this chain breaks, or that cannot be checked".into(),
+                false => format!("has the unknown critical extension {}", extension.oid),
+            }))
         })
     }
 

@@ -1,9 +1,9 @@
 //! Verifies that a certificate leads to a trusted one, with the rules of Go and so of etcd.
 //!
 //! webpki verifies ordinary certificates. It refuses some that OpenSSL makes by default: those of
-//! version 1, and those that are marked as a CA. Their chains are walked here, with webpki's
-//! signature algorithms. Go is also stricter in one respect: a trusted certificate must be valid
-//! itself.
+//! version 1, and those that are marked as a CA. A chain that webpki refuses is therefore walked
+//! here, with webpki's signature algorithms. Go is also stricter in two respects: a trusted
+//! certificate must be valid itself, and the key usage of a CA must allow signing.
 
 use rustls::DistinguishedName;
 use rustls::pki_types::{CertificateDer, UnixTime};
@@ -12,7 +12,7 @@ use webpki::{EndEntityCert, KeyUsage, VerifiedPath};
 use super::certificate::{Algorithms, Certificate, Refusal, Usage};
 
 /// The maximum number of certificates that may accompany one. Real chains have up to three.
-const MAX_INTERMEDIATES: usize = 16;
+const MAX_INTERMEDIATES: usize = 10;
 
 /// The trusted certificates.
 #[derive(Clone, Debug, Default)]
@@ -83,23 +83,14 @@ impl<'a> Chain<'a> {
     fn verify(&self, root: &Certificate<'_>) -> Result<(), Refusal> {
         self.check_purpose(root)?;
         root.check_authority(0)?;
-        let usages = self.leaf.fields.extended_key_usage().ok().flatten();
-        let has_any_usage = usages.is_some_and(|usages| usages.value.any);
-        match self.leaf.is_version_3() && !self.leaf.fields.is_ca() && !has_any_usage {
-            true => self.verify_ordinary(root),
-            false => self.walk(root),
-        }
+        if self.is_ordinary_and_valid(root) { Ok(()) } else { self.walk(root) }
     }
 
-    fn verify_ordinary(&self, root: &Certificate<'_>) -> Result<(), Refusal> {
-        let refuse = |error| match error {
-            webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => {
-                self.unknown_issuer()
-            }
-            error => self.leaf.refusal(format_args!("has an invalid chain: {error}")),
-        };
-        let anchors = [webpki::anchor_from_trusted_cert(root.der).map_err(refuse)?];
-        let others: Vec<_> = self.intermediates.iter().map(|it| it.der.clone()).collect();
+    fn is_ordinary_and_valid(&self, root: &Certificate<'_>) -> bool {
+        let Ok(anchor) = webpki::anchor_from_trusted_cert(root.der) else { return false };
+        let Ok(leaf) = EndEntityCert::try_from(self.leaf.der) else { return false };
+        let signers = self.intermediates.iter().filter(|it| it.check_authority(0).is_ok());
+        let others: Vec<_> = signers.map(|it| it.der.clone()).collect();
         let usage = match self.usage {
             Usage::Server => KeyUsage::server_auth(),
             Usage::Client => KeyUsage::client_auth(),
@@ -108,11 +99,9 @@ impl<'a> Chain<'a> {
             let checked = root.check_authority(path.intermediate_certificates().count());
             checked.map_err(|_| webpki::Error::PathLenConstraintViolated)
         };
-        let leaf = EndEntityCert::try_from(self.leaf.der).map_err(refuse)?;
-        let (algorithms, now) = (self.algorithms, self.now);
+        let (algorithms, anchors, now) = (self.algorithms, [anchor], self.now);
         leaf.verify_for_usage(algorithms, &anchors, &others, now, usage, None, Some(&check_length))
-            .map(drop)
-            .map_err(refuse)
+            .is_ok()
     }
 
     /// Follows the signatures from the leaf to the root. Each step uses up a certificate, so the

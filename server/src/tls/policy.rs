@@ -50,6 +50,8 @@ pub struct TlsPolicy {
     pub ignores_common_name: bool,
     /// Whether a peer's certificate must name the peer's host or the address that it connects from.
     pub checks_peer_hosts: bool,
+    /// Whether this node may connect to a peer without TLS if the peer's URL begins with `http://`.
+    pub allows_plain_peers: bool,
     /// The versions and the cipher suites.
     pub ciphers: Ciphers,
     /// The addresses whose URLs begin with `http://`, although this node has a certificate.
