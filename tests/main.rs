@@ -15,4 +15,5 @@ mod large_store;
 mod members;
 mod services;
 mod settings;
+mod transport;
 mod watches;
