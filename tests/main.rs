@@ -16,4 +16,5 @@ mod maelstrom;
 mod members;
 mod services;
 mod settings;
+mod transport;
 mod watches;
