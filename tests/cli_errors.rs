@@ -144,28 +144,45 @@ fn invalid_arguments_are_rejected_before_any_work() {
 fn the_flags_of_kubeadm_are_accepted() {
     let folder = tempfile::tempdir().expect("A folder can be created.");
     let file = path(folder.path(), "etcd.toml");
-    let text = r#"
-        advertise-client-urls = "http://10.0.0.1:2379"
-        client-cert-auth = false
-        data-dir = "/var/lib/etcd"
+    let files = server::TlsFiles::self_signed(&folder.path().join("pki"), vec!["127.0.0.1".into()]);
+    let files = files.expect("A certificate can be made.");
+    let (certificate, key) = (files.certificate.display(), files.key.display());
+    let (data, clients) = (path(folder.path(), "etcd"), crate::cluster::free_ports(1));
+    let (peers, metrics) = (clients + 1, clients + 2);
+    let text = format!(
+        r#"
+        advertise-client-urls = "https://127.0.0.1:{clients}"
+        cert-file = "{certificate}"
+        client-cert-auth = true
+        data-dir = "{data}"
         experimental-initial-corrupt-check = true
         experimental-watch-progress-notify-interval = "5s"
         feature-gates = "InitialCorruptCheck=true"
-        initial-advertise-peer-urls = "http://10.0.0.1:2380"
-        initial-cluster = "one=http://10.0.0.1:2380"
-        initial-cluster-state = "new"
-        listen-client-urls = "http://127.0.0.1:2379,http://10.0.0.1:2379"
-        listen-metrics-urls = "http://127.0.0.1:2381"
-        listen-peer-urls = "http://10.0.0.1:2380"
+        initial-advertise-peer-urls = "https://127.0.0.1:{peers}"
+        key-file = "{key}"
+        listen-client-urls = "https://127.0.0.1:{clients},https://127.0.0.2:{clients}"
+        listen-metrics-urls = "http://127.0.0.1:{metrics}"
+        listen-peer-urls = "https://127.0.0.1:{peers}"
         name = "one"
+        peer-cert-file = "{certificate}"
         peer-client-cert-auth = true
+        peer-key-file = "{key}"
+        peer-trusted-ca-file = "{certificate}"
         snapshot-count = 10000
-    "#;
-    std::fs::write(&file, text).expect("A file can be written.");
-    let (out, error, code) = synod(&["config", "check", &file]);
-    assert_eq!((code, error.as_str()), (0, ""), "{out}");
-    std::fs::write(&file, "initial-cluster-state = \"existing\"").expect("It can be written.");
-    assert!(synod(&["config", "check", &file]).1.contains("use --join"));
+        trusted-ca-file = "{certificate}"
+        "#
+    );
+    for (state, others, role) in [
+        ("new", "", "found a cluster"),
+        ("existing", ",two=https://127.0.0.1:1", "joins a cluster"),
+    ] {
+        let list = format!("initial-cluster = \"one=https://127.0.0.1:{peers}{others}\"");
+        let text = format!("{text}\n{list}\ninitial-cluster-state = \"{state}\"");
+        std::fs::write(&file, text).expect("A file can be written.");
+        let (out, error, code) = synod(&["config", "check", &file]);
+        assert!(code == 0 && out.contains(role), "{out}{error}");
+        assert!(!Path::new(&data).exists());
+    }
 }
 
 #[test]

@@ -66,7 +66,9 @@ impl fmt::Display for Error {
                 f,
                 "the data folder is empty, but {by} remembers this node. It must not take part \
                  again, because it has forgotten what it promised to others: restore the folder, \
-                 or remove the node from the cluster and join as a new one with --join"
+                 or join as a new member with --join. `etcdctl member remove` and `member add` \
+                 work too, followed by a start in an empty folder with --initial-cluster-state \
+                 existing"
             ),
             Error::FoundedTwice { by } => write!(
                 f,
