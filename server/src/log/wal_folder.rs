@@ -70,8 +70,11 @@ pub(crate) fn use_wal_folder(dir: &Path, wal: &Path, identity: Identity) -> Resu
     let _wal_lock = (!is_same(dir, wal)).then(|| lock_unchecked(wal)).transpose()?;
     match owner(wal).filter(|_| !list_files(wal, &[".log"]).is_empty()) {
         Some(found) if found != identity => {
-            let (file, expected) = (wal.to_owned(), identity);
-            return Err(LogError::WrongOwner { file, found, expected });
+            let reason = format!(
+                "it has the segments of {found}, but this is {identity}. Each node needs a \
+                 --wal-dir of its own. If this node has lost its data folder, empty that one too"
+            );
+            return Err(LogError::refusal(wal, reason));
         }
         // The segment comes first: a note without segments means that they are lost.
         None if list_files(wal, &SUFFIXES).is_empty() => {

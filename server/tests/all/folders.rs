@@ -205,6 +205,11 @@ fn a_node_finds_its_segments_or_refuses_to_start() {
         assert!(Command::new("sh").args(["-c", command]).status().unwrap().success(), "{command}");
         assert_eq!(serve(&data, wal, &[]).unwrap(), expected);
     }
+    let other = Identity { node: 1, ..IDENTITY };
+    fs::remove_dir_all(&second).unwrap();
+    drop(Log::open_with(&second, other, 4096, |_| Ok(())).unwrap());
+    assert!(refusal(&folder.path().join("new"), Some(&second)).contains("segments of n1"));
+    assert!(refusal(&data, Some(&second)).contains("both"));
     // The disk is not mounted.
     fs::rename(&first, folder.path().join("elsewhere")).unwrap();
     assert!(refusal(&data, None).contains("neither"));
