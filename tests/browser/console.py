@@ -112,8 +112,7 @@ def check_login(browser, options):
     def expect_form(reason):
         wait_for(browser, "document.querySelector('#login').checkVisibility()", True)
         wait_for(browser, text_of("#refusal"), reason)
-        shown = browser.evaluate(text_of("main"))
-        expect([word for word in ["n0", "hello"] if word in shown], [], "what remains in the page")
+        wait_for(browser, f"/n0|hello/.test({text_of('main')})", False)
 
     name = "<i>ann</i>"
     with cluster(options):
@@ -147,6 +146,14 @@ def check_login(browser, options):
         root = json.load(call("auth/authenticate", {"name": "root", "password": "secret"}))["token"]
         call("auth/user/changepw", {"name": name, "password": "second"}, root).read()
         expect_form("The login has expired. Log in again.")
+        # A header on every request stands in for a certificate, which a browser sends by itself.
+        browser.call("Network.setExtraHTTPHeaders", headers={"authorization": root})
+        wait_for(browser, text_of("#name"), "root")
+        wait_for(browser, text_of("#keys .value"), "hello")
+        browser.click("#logout")
+        wait_for(browser, "document.querySelector('#login').checkVisibility()", True)
+        browser.call("Network.setExtraHTTPHeaders", headers={})
+        expect_form("")
         call("auth/disable", {}, root).read()
         wait_for(browser, "document.querySelector('main').checkVisibility()", True)
         leave(browser)

@@ -279,7 +279,8 @@ impl EtcdService {
     /// etcd, that is no login at the gateway: a browser sends it with the requests of any site.
     pub(super) fn refuses_certificate(&self, path: &str) -> bool {
         let is_gateway = path.starts_with("/v3/") || path.starts_with("/v3beta/");
-        is_gateway && self.certificate_user.is_some() && self.status.is_auth_enabled()
+        let has_name = self.certificate_user.as_deref().is_some_and(|name| name != NOBODY);
+        is_gateway && has_name && self.status.is_auth_enabled()
     }
 
     /// Runs a check of a request that members may send, too.

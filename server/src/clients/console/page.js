@@ -158,6 +158,9 @@ let token = "";
 /** The number of logins and logouts. A response from before the last one is dropped. */
 let session = 0;
 
+/** Whether the form is open although the browser's certificate names a user. */
+let isChangingUser = false;
+
 /** The errors after which a login helps, each with what the form says then. */
 const LOGIN_REASONS = new Map([
   ["etcdserver: user name is empty", ""],
@@ -184,9 +187,9 @@ async function call(path, request) {
 
 /** Forgets the token and everything that it has shown, and shows the form. */
 function askForLogin(reason) {
-  const isAsking = !element("login").hidden && !token;
+  const isAsking = !element("login").hidden && document.querySelector("main").hidden && !token;
   if (!isAsking) {
-    [token, session] = ["", session + 1];
+    [token, session, isChangingUser] = ["", session + 1, false];
     for (const part of document.querySelectorAll("main :is(table, ol, div, p)[id], #name")) {
       part.replaceChildren();
     }
@@ -201,11 +204,11 @@ function askForLogin(reason) {
 }
 
 function showSession(state) {
-  element("login").hidden = true;
+  element("login").hidden = !isChangingUser;
   element("session").hidden = !state.user;
   element("name").textContent = state.user ?? "";
-  // The browser sends a certificate with every request.
-  element("logout").hidden = !token;
+  // The browser sends a certificate with every request, and only a token can override it.
+  element("logout").textContent = token ? "Log out" : "Change the user";
   if (document.querySelector("main").hidden) showContent();
   document.querySelector("main").hidden = false;
 }
@@ -314,7 +317,8 @@ element("login").addEventListener("submit", async (event) => {
   element("password").value = "";
   try {
     token = (await call("/v3/auth/authenticate", { name, password })).token;
-    session += 1;
+    [session, isChangingUser] = [session + 1, false];
+    document.querySelector("main").hidden = true; // It is filled again for this user.
     showState();
   } catch (error) {
     element("refusal").textContent = error.message.includes("authentication failed")
@@ -323,6 +327,11 @@ element("login").addEventListener("submit", async (event) => {
   }
 });
 
-element("logout").addEventListener("click", () => askForLogin(""));
+element("logout").addEventListener("click", () => {
+  if (token) return askForLogin("");
+  isChangingUser = !isChangingUser;
+  element("login").hidden = !isChangingUser;
+  element("user").focus();
+});
 
 refresh();

@@ -1,7 +1,10 @@
 //! What the routes of the console give to whom.
 
-use rcgen::KeyPair;
+use std::sync::Arc;
+
+use rcgen::{CertificateParams, DnType, KeyPair};
 use serde_json::json;
+use server::{Credentials, TlsFiles};
 
 use super::node::{DENIED, INVALID_TOKEN, NO_USER, Node, encode};
 use super::tokens::jwt_keys;
@@ -50,4 +53,30 @@ fn members_report_to_a_node_that_cannot_sign_tokens() {
         let reports = members.iter().filter(|member| member["report"].is_object());
         assert_eq!(reports.count(), 3, "{members:?}");
     }
+}
+
+#[test]
+fn a_certificate_is_a_login_for_the_console_but_not_for_the_gateway() {
+    let (folder, key) = (tempfile::tempdir().unwrap(), KeyPair::generate().unwrap());
+    let mut parameters = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+    parameters.distinguished_name.push(DnType::CommonName, "root");
+    let write = |name, content: String| {
+        std::fs::write(folder.path().join(name), content).unwrap();
+        folder.path().join(name)
+    };
+    let certificate = write("certificate", parameters.self_signed(&key).unwrap().pem());
+    let files = TlsFiles {
+        trusted: Some(certificate.clone()),
+        certificate,
+        key: write("key", key.serialize_pem()),
+        requires_certificates: true,
+        is_self_signed: false,
+    };
+    let credentials = Arc::new(Credentials::load(files).unwrap());
+    let node =
+        Node::cluster(1, |config, _| config.tls.clients = Some(credentials.clone())).remove(0);
+    assert_eq!(node.http("", "GET /console", "").unwrap()["user"], "root");
+    let range = json!({ "key": encode("key") }).to_string();
+    node.http("", "POST /console/v3/kv/range", &range).expect("The certificate names root.");
+    assert!(node.read("", "key").is_err_and(|error| error.starts_with("CommonName of client")));
 }

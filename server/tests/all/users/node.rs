@@ -1,11 +1,12 @@
 //! A node with users, and requests to it as JSON.
 
 use std::io::{Read, Write};
-use std::net::TcpStream;
-use std::sync::mpsc;
+use std::net::{Ipv4Addr, TcpStream};
+use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use rustls::{ClientConfig, ClientConnection, StreamOwned};
 use serde_json::{Value, json};
 use server::{Config, NodeEvent, Options};
 use tempfile::TempDir;
@@ -24,6 +25,8 @@ pub const WRONG_PASSWORD: &str = "etcdserver: authentication failed, invalid use
 /// A running node, which stops when it is dropped.
 pub struct Node {
     address: String,
+    /// How this test connects, if the node needs TLS.
+    tls: Option<Arc<ClientConfig>>,
     running: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
     _data: TempDir,
 }
@@ -39,13 +42,14 @@ impl Node {
                 (config(&members, node, data.path()), Options::default());
             options.bcrypt_cost = 4;
             prepare(&mut config, &mut options);
+            let tls = config.tls.clients.as_ref().map(|credentials| credentials.client());
             let ((stop, stopped), (sender, events)) = (oneshot::channel(), mpsc::channel());
             let thread = thread::spawn(move || {
                 let stopped = async { _ = stopped.await };
                 server::serve_with(config, options, sender, stopped).expect("The node runs.");
             });
             let address = members[usize::from(node)].clients.to_string();
-            (Node { address, running: Some((stop, thread)), _data: data }, events)
+            (Node { address, tls, running: Some((stop, thread)), _data: data }, events)
         };
         let (nodes, events): (Vec<Node>, Vec<_>) = (0..nodes).map(start).unzip();
         for events in &events {
@@ -97,7 +101,11 @@ impl Node {
     /// Does the same for any method and path of HTTP.
     pub fn http(&self, token: &str, target: &str, body: &str) -> Result<Value, String> {
         let stream = TcpStream::connect(&self.address).expect("The node listens.");
-        exchange(stream, token, target, body)
+        let Some(tls) = self.tls.clone() else { return exchange(stream, token, target, body) };
+        let mut tls = ClientConfig::clone(&tls);
+        tls.alpn_protocols.clear();
+        let client = ClientConnection::new(tls.into(), Ipv4Addr::LOCALHOST.into());
+        exchange(StreamOwned::new(client.expect("It is valid."), stream), token, target, body)
     }
 
     pub fn channel(&self) -> Channel {
@@ -116,7 +124,7 @@ impl Drop for Node {
 }
 
 /// Sends one request of HTTP. Returns the JSON of the response, or the text of its error.
-pub fn exchange(
+fn exchange(
     mut stream: impl Read + Write,
     token: &str,
     target: &str,
