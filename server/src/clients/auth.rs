@@ -337,8 +337,10 @@ pub(super) fn requires_leader(headers: &HeaderMap) -> bool {
 
 /// Returns whether a request that failed may succeed with newer users and roles.
 pub(super) fn depends_on_users(status: &Status) -> bool {
+    let is = |error| status.message() == refused(error).to_string();
     matches!(status.code(), Code::PermissionDenied | Code::Unauthenticated)
-        || status.message() == refused(AuthError::OldRevision).to_string()
+        || is(AuthError::OldRevision)
+        || is(AuthError::UserEmpty)
 }
 
 /// Checks that a user may do everything. As in etcd, the revision of a token does not count here,
