@@ -137,7 +137,8 @@ impl Candidacy {
             _ => Command::Txn(withdrawal(&self.name, own)),
         };
         for _ in 0..WITHDRAWAL_ATTEMPTS {
-            match self.service.write(&self.caller, command.clone()).await.map_err(|e| e.code()) {
+            // The node does this by itself, because the client's token may have ended.
+            match self.service.update(command.clone()).await.map_err(|e| e.code()) {
                 Err(Code::Unavailable | Code::ResourceExhausted) => {}
                 _ => return,
             }

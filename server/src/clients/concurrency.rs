@@ -24,7 +24,7 @@ use store::etcd::{
 use tokio::sync::Notify;
 use tonic::{Request, Response, Status};
 
-use super::auth::Caller;
+use super::auth::{Caller, depends_on_users};
 use super::candidacy::{Candidacy, candidates};
 use super::response_memory::{Reservation, SMALL_RESPONSE};
 use super::service::EtcdService;
@@ -111,7 +111,11 @@ impl Election for EtcdService {
         let caller = self.caller(request.metadata().as_ref())?;
         let observer = Observer::new(self.clone(), caller, request.into_inner().name);
         Ok(Response::new(Box::pin(try_unfold(observer, |mut observer| async move {
-            Ok(Some((observer.next().await?, observer)))
+            match observer.next().await {
+                // As in etcd, the stream of a client that may not read ends without an error.
+                Err(status) if depends_on_users(&status) => Ok(None),
+                leader => Ok(Some((leader?, observer))),
+            }
         }))))
     }
 
