@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Tests the console of a cluster in a real browser: python3 tests/browser/console.py.
 
-It starts three nodes, writes a key, stops a node, and checks what the page shows. Then it logs in to
-a cluster with users. It needs Chromium.
+It starts three nodes, writes a key, stops a node, and checks what the page shows. Then it logs in
+to a cluster with users. It needs Chromium.
 
     --synod PATH            the program; by default that of the last release build
     --browser PATH          the browser; by default chromium from the path

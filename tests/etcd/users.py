@@ -96,12 +96,19 @@ class Server:
             return response.status, {"text": content.decode(errors="replace")}
         error = result.pop("error", None)
         if isinstance(error, dict):  # The error of a stream.
-            result = {"code": error.get("code", error.get("grpc_code")), "message": error["message"]}
+            code = error.get("code", error.get("grpc_code"))
+            result = {"code": code, "message": error["message"]}
         return response.status, result
 
 
 class UserRequests(Requests):
     """Draws random requests for every method."""
+
+    def __init__(self, seed: int) -> None:
+        super().__init__(seed)
+        self.elections = 0
+        # The winner of the last election.
+        self.leader: Json = {"name": text(b"a"), "key": text(b"a/7"), "lease": 7, "rev": 1}
 
     def password(self) -> Json:
         hashes = [text(HASH), text(HASH), text(b"no hash"), "no Base64!"]
@@ -147,18 +154,18 @@ class UserRequests(Requests):
 
     def concurrency_methods(self) -> dict[str, Callable[[], Json]]:
         def candidate() -> Json:
-            # A name has one lease, so nobody waits.
-            lease = self.any(*LEASES)
-            return {"name": text(b"%s/%d" % (self.any(b"a", b"b", b"c"), lease)), "lease": lease}
+            # Each name is new, so nobody waits.
+            self.elections += 1
+            name = b"%s/e%d" % (self.any(b"a", b"b", b"c"), self.elections)
+            return {"name": text(name), "lease": self.any(*LEASES)}
 
         def leader() -> Json:
-            key = b"%s/%d/%x" % (self.any(b"a", b"b"), lease := self.any(*LEASES), lease)
-            return {"key": text(key), "lease": lease, "rev": self.revision}
+            return {**self.leader, **self.maybe(0.3, rev=1)}
 
         return {
             "lock/lock": candidate, "lock/unlock": lambda: {"key": leader()["key"]},
             "election/campaign": candidate,
-            "election/leader": lambda: {"name": candidate()["name"]},
+            "election/leader": lambda: {"name": leader()["name"]},
             "election/proclaim": lambda: self.maybe(0.9, leader=leader()),
             "election/resign": lambda: self.maybe(0.9, leader=leader()),
         }
@@ -257,9 +264,9 @@ class Comparison:
             steps += [("auth/user/delete", {"name": user}),
                       ("auth/user/add", {"name": user, "password": "pw"}),
                       ("auth/user/grant", {"user": user, "role": role})]
-        for role, kind, (key, end) in [("writer", "READWRITE", RANGES[0]),
-                                       ("writer", "WRITE", RANGES[2]), ("reader", "READ", RANGES[0]),
-                                       ("reader", "READ", RANGES[2]), ("reader", "READ", RANGES[3])]:
+        grants = [("writer", "READWRITE", RANGES[0]), ("writer", "WRITE", RANGES[2]),
+                  *(("reader", "READ", RANGES[index]) for index in (0, 2, 3))]
+        for role, kind, (key, end) in grants:
             permission = {"key": text(key), "range_end": text(end), "permType": kind}
             steps.append(("auth/role/grant", {"name": role, "perm": permission}))
         for lease, key in zip(LEASES, [b"a/1", b"b", b"c"], strict=False):
@@ -273,7 +280,7 @@ class Comparison:
         # This change makes JWTs outdated, and ends the simple tokens of one user.
         self.send("root", "/v3/auth/user/changepw", {"name": "bob", "password": "pw"})
 
-    def prepare(self, caller: str) -> None:
+    def prepare(self, caller: str, path: str) -> None:
         """Gives a caller a new token, unless the point of the caller is to have an old one."""
         name = caller.removeprefix("Bearer ")
         if name in USERS:
@@ -281,8 +288,10 @@ class Comparison:
         elif caller.startswith("JWT"):
             status = self.send("stranger", "/v3/auth/status", {})[0][1]
             current = int(status["authRevision"])
+            # A later revision permits only writes, and etcd keeps the key of a failed candidate.
+            later = current if path.endswith(("/lock", "/campaign")) else current + 1
             token = jwt(username=self.requests.any(*USERS, "ghost"),
-                        revision=self.requests.any(current, current, current - 1, current + 1, 0),
+                        revision=self.requests.any(current, current, current - 1, later, 0),
                         **self.requests.maybe(0.1, exp=1), **self.requests.maybe(0.1, nbf=2**40))
             for server in self.servers:
                 server.tokens[caller] = token
@@ -310,14 +319,15 @@ class Comparison:
             for number, (caller, path, request) in enumerate(self.calls(has_jwts)):
                 if number % REQUESTS_PER_SETUP == 0:
                     self.set_up()
-                self.prepare(caller)
-                status = self.send(caller, path, request)[0][0]
+                self.prepare(caller, path)
+                status, content = self.send(caller, path, request)[0]
                 if status == 200 and path in ("/v3/auth/user/add", "/v3/auth/user/changepw"):
                     for password in sorted(set(PASSWORDS)):
                         login = {"name": request["name"], "password": password}
                         self.send("stranger", "/v3/auth/authenticate", login)
                 # An election has a leader only now, and an observer would otherwise wait.
                 if status == 200 and path == "/v3/election/campaign":
+                    self.requests.leader = content["leader"]
                     observer = self.requests.any(caller, "stranger", "bob since the setup")
                     self.send(observer, "/v3/election/observe", {"name": request["name"]})
 

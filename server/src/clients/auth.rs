@@ -138,9 +138,11 @@ impl EtcdService {
     fn check_query(&self, caller: &Caller, query: &Query) -> Result<(), Error> {
         self.check(caller, |auth, user| {
             check_access(auth, user, |name| auth.check_query(name, query))?;
-            // etcd compares the revisions again after a read, and then refuses a later one, too.
+            // After a read, etcd refuses a JWT with any other revision than the current one.
             match user.and_then(|user| user.revision) {
-                Some(revision) if revision > auth.revision => Err(AuthError::OldRevision),
+                Some(revision) if revision != 0 && revision != auth.revision && is_read(query) => {
+                    Err(AuthError::OldRevision)
+                }
                 _ => Ok(()),
             }
         })
@@ -363,6 +365,12 @@ fn check_access(
         // A transaction that names no key needs no user.
         Err(error) => check(NOBODY).map_err(|_| error),
     }
+}
+
+/// Returns whether etcd executes a query as a read. It treats nested transactions as writes.
+fn is_read(query: &Query) -> bool {
+    let is_range = |operation: &_| matches!(operation, &store::etcd::Operation::Range(_));
+    !matches!(query, Query::Txn(txn) if !txn.success.iter().chain(&txn.failure).all(is_range))
 }
 
 fn refused(error: AuthError) -> Error {

@@ -24,6 +24,7 @@ use super::auth::Caller;
 use super::maintenance::VERSION;
 use super::metrics::memory;
 use super::service::EtcdService;
+use crate::address::Address;
 
 pub use history::History;
 
@@ -144,7 +145,8 @@ impl EtcdService {
             return Some(status.map(tonic::Response::into_inner));
         }
         let mut calls = JoinSet::new();
-        for url in &member.clients {
+        // The URL of a Unix socket would lead to this machine.
+        for url in member.clients.iter().filter(|url| Address::from_url(url).is_some()) {
             let Ok(channel) = self.config.tls.channel(url, TIMEOUT) else { continue };
             let request = self.as_root(StatusRequest {}).ok()?;
             calls.spawn(async move { MaintenanceClient::new(channel).status(request).await });

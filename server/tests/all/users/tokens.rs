@@ -4,6 +4,10 @@ use api::etcd::etcdserverpb::lease_client::LeaseClient;
 use api::etcd::etcdserverpb::watch_client::WatchClient;
 use api::etcd::etcdserverpb::watch_request::RequestUnion;
 use api::etcd::etcdserverpb::{LeaseKeepAliveRequest, WatchCreateRequest, WatchRequest};
+use api::etcd::v3electionpb::LeaderRequest;
+use api::etcd::v3electionpb::election_client::ElectionClient;
+use api::etcd::v3lockpb::LockRequest;
+use api::etcd::v3lockpb::lock_client::LockClient;
 use serde_json::json;
 use server::JwtKeys;
 use tokio::sync::mpsc::unbounded_channel;
@@ -44,12 +48,37 @@ async fn a_stream_does_not_outlive_its_token() {
     assert_eq!(use_both().await, (reason, Some(INVALID_TOKEN.into())));
 }
 
+#[tokio::test]
+async fn a_candidate_whose_token_ends_does_not_keep_the_lock() {
+    let (node, root) = Node::start(|_, _| {});
+    node.add_user(&root, "alice");
+    node.ok(&root, "auth/user/grant", json!({ "user": "alice", "role": "root" }));
+    let alice = node.log_in("alice", "first").unwrap();
+    node.ok(&alice, "lease/grant", json!({ "ID": 7, "TTL": 600 }));
+    let holder = node.ok(&root, "lock/lock", json!({ "name": encode("lock") }));
+    let mut locks = LockClient::new(node.channel());
+    let lock = |token, lease| with_token(token, LockRequest { name: "lock".into(), lease });
+    let (mut own, request) = (locks.clone(), lock(&alice, 7));
+    let waiter = tokio::spawn(async move { own.lock(request).await });
+    while node.read(&root, "lock/7").unwrap()["count"] != "1" {
+        tokio::task::yield_now().await;
+    }
+    node.ok(&root, "auth/user/changepw", json!({ "name": "alice", "password": "second" }));
+    let observe = with_token(&alice, LeaderRequest { name: "lock".into() });
+    let leaders = ElectionClient::new(node.channel()).observe(observe).await;
+    assert_eq!(leaders.unwrap().into_inner().message().await.unwrap(), None);
+    node.ok(&root, "lock/unlock", json!({ "key": holder["key"] }));
+    assert_eq!(waiter.await.unwrap().unwrap_err().message(), INVALID_TOKEN);
+    locks.lock(lock(&root, 0)).await.expect("The lock is free.");
+}
+
 #[test]
 fn an_outdated_jwt_is_refused_only_for_keys() {
     let keys = jwt_keys("HS256", "priv-key", "a secret");
     let (node, root) = Node::start(|config, _| config.jwt = Some(keys.clone()));
     node.add_user(&root, "alice"); // These are four changes with one token.
     assert_eq!(node.read(&root, "own").unwrap_err(), OUTDATED);
+    assert_eq!(node.call(&root, "kv/txn", json!({})).unwrap_err(), OUTDATED);
     let alice = node.log_in("alice", "first").unwrap();
     node.ok(&alice, "lease/grant", json!({ "ID": 7, "TTL": 600 }));
     node.ok(&alice, "kv/put", json!({ "key": encode("own"), "lease": 7 }));
