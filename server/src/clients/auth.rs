@@ -138,9 +138,11 @@ impl EtcdService {
     fn check_query(&self, caller: &Caller, query: &Query) -> Result<(), Error> {
         self.check(caller, |auth, user| {
             check_access(auth, user, |name| auth.check_query(name, query))?;
-            // etcd compares the revisions again after a read, and then refuses a later one, too.
+            // After a read, etcd refuses a JWT with any other revision than the current one.
             match user.and_then(|user| user.revision) {
-                Some(revision) if revision > auth.revision => Err(AuthError::OldRevision),
+                Some(revision) if revision != 0 && revision != auth.revision && is_read(query) => {
+                    Err(AuthError::OldRevision)
+                }
                 _ => Ok(()),
             }
         })
@@ -279,7 +281,8 @@ impl EtcdService {
     /// etcd, that is no login at the gateway: a browser sends it with the requests of any site.
     pub(super) fn refuses_certificate(&self, path: &str) -> bool {
         let is_gateway = path.starts_with("/v3/") || path.starts_with("/v3beta/");
-        is_gateway && self.certificate_user.is_some() && self.status.is_auth_enabled()
+        let has_name = self.certificate_user.as_deref().is_some_and(|name| name != NOBODY);
+        is_gateway && has_name && self.status.is_auth_enabled()
     }
 
     /// Runs a check of a request that members may send, too.
@@ -336,8 +339,10 @@ pub(super) fn requires_leader(headers: &HeaderMap) -> bool {
 
 /// Returns whether a request that failed may succeed with newer users and roles.
 pub(super) fn depends_on_users(status: &Status) -> bool {
+    let is = |error| status.message() == refused(error).to_string();
     matches!(status.code(), Code::PermissionDenied | Code::Unauthenticated)
-        || status.message() == refused(AuthError::OldRevision).to_string()
+        || is(AuthError::OldRevision)
+        || is(AuthError::UserEmpty)
 }
 
 /// Checks that a user may do everything. As in etcd, the revision of a token does not count here,
@@ -360,6 +365,12 @@ fn check_access(
         // A transaction that names no key needs no user.
         Err(error) => check(NOBODY).map_err(|_| error),
     }
+}
+
+/// Returns whether etcd executes a query as a read. It treats nested transactions as writes.
+fn is_read(query: &Query) -> bool {
+    let is_range = |operation: &_| matches!(operation, &store::etcd::Operation::Range(_));
+    !matches!(query, Query::Txn(txn) if !txn.success.iter().chain(&txn.failure).all(is_range))
 }
 
 fn refused(error: AuthError) -> Error {
