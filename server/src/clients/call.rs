@@ -13,6 +13,7 @@ use super::EtcdService;
 use super::call_metrics::CountedCall;
 use super::grpc::grpc_head;
 use super::kv::KvRequest;
+use super::response_memory::Reserved;
 
 const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 
@@ -57,11 +58,11 @@ impl Call {
 
 impl Responder {
     /// Sends the response. The client may have disconnected or given up, so errors are ignored.
-    fn respond(mut self, message: Result<Bytes, Status>) {
+    fn respond(mut self, message: Result<Reserved, Status>) {
         let code = message.as_ref().err().map_or(Code::Ok, Status::code);
         self.counted.finish(code);
         let message = match message {
-            Ok(message) => message,
+            Ok(message) => message.into_bytes(),
             Err(status) => {
                 _ = self.response.send_response(status.into_http(), true);
                 return;

@@ -26,7 +26,7 @@ use super::incoming::Incoming;
 use super::kv::IDEMPOTENCY_KEY;
 use super::other_services::{body_of, call_streaming, call_unary};
 use super::outgoing::Responses;
-use crate::guarded::guarded;
+use super::response_memory::Reserved;
 
 /// The time that the head of a stream waits for the first response. As in etcd, an error before
 /// that response decides the status of HTTP.
@@ -206,8 +206,8 @@ async fn unary(
     message: Bytes,
     service: &Arc<EtcdService>,
 ) -> Result<Bytes, Status> {
-    let response = call_unary(head, message, service).await?;
-    to_json(route, response, |json| json, service).await
+    let Reserved(response, reservation) = call_unary(head, message, service).await?;
+    Ok(Reserved(to_json(route, response, |json| json, service).await?, reservation).into_bytes())
 }
 
 /// Converts one response to JSON, which `wrap` completes.
@@ -219,8 +219,7 @@ async fn to_json(
 ) -> Result<Bytes, Status> {
     let converted = service.workers.convert(message.len(), move || {
         let json = route.response(&message[MESSAGE_HEADER..]).map_err(Status::internal)?;
-        // The message holds the reservation of memory for this response.
-        Ok(guarded(wrap(json).into(), message))
+        Ok(wrap(json).into())
     });
     converted.await?
 }

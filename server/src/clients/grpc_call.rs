@@ -21,8 +21,8 @@ use super::grpc::{CallOptions, ENCODING, grpc_head, until};
 use super::incoming::{Incoming, RequestBody};
 use super::other_services::{REFLECTION, body_of, call_streaming, call_unary, wait_for_node};
 use super::outgoing::{Responses, unless_reset, wait_for_room};
+use super::response_memory::Reserved;
 use super::{EtcdService, watch};
-use crate::guarded::guarded;
 
 /// A call whose request has arrived.
 enum Begun {
@@ -140,15 +140,20 @@ async fn send_all(
     loop {
         wait_for_room(stream).await?;
         let Some(message) = unless_reset(stream, responses.next()).await? else { return Ok(()) };
-        _ = stream.send_data(encode(message, has_gzip, service).await?, false);
+        let message = encode(Reserved(message, None), has_gzip, service).await?;
+        _ = stream.send_data(message, false);
     }
 }
 
 /// Compresses a response if the client compresses.
-async fn encode(message: Bytes, has_gzip: bool, service: &EtcdService) -> Result<Bytes, Status> {
-    if !has_gzip {
-        return Ok(message);
+async fn encode(
+    response: Reserved,
+    has_gzip: bool,
+    service: &EtcdService,
+) -> Result<Bytes, Status> {
+    let Reserved(mut message, reservation) = response;
+    if has_gzip {
+        message = service.workers.convert(message.len(), move || deflate(&message)).await?;
     }
-    // The message holds the reservation of memory for this response.
-    Ok(service.workers.convert(message.len(), || guarded(deflate(&message), message)).await?)
+    Ok(Reserved(message, reservation).into_bytes())
 }

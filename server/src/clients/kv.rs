@@ -19,9 +19,8 @@ use super::EtcdService;
 use super::auth::{Caller, depends_on_users};
 use super::grpc::{deadline_exceeded, until};
 use super::request_memory::SMALL_REQUEST;
-use super::response_memory::{Reservation, SMALL_RESPONSE};
+use super::response_memory::{Reservation, Reserved, SMALL_RESPONSE};
 use crate::event_loop::ClientOperation;
-use crate::guarded::guarded;
 
 /// The header with which a client can repeat a write safely.
 pub static IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -60,7 +59,7 @@ impl KvRequest {
     pub fn execute(
         self,
         message: Bytes,
-        respond: impl FnOnce(Result<Bytes, Status>) + Send + 'static,
+        respond: impl FnOnce(Result<Reserved, Status>) + Send + 'static,
     ) {
         let auth = self.service.status.auth_version();
         match self.operation(&message) {
@@ -85,7 +84,7 @@ impl KvRequest {
         operation: ClientOperation<Etcd>,
         auth: (bool, u64),
         message: Bytes,
-        respond: impl FnOnce(Result<Bytes, Status>) + Send + 'static,
+        respond: impl FnOnce(Result<Reserved, Status>) + Send + 'static,
     ) {
         let is_update = matches!(operation, Operation::Update(_));
         // A read keeps its message while it waits.
@@ -108,12 +107,10 @@ impl KvRequest {
             }
             let bytes = reply.weight();
             if bytes <= SMALL_RESPONSE {
-                return respond(self.encode(reply));
+                return respond(self.encode(reply, None));
             }
             match self.service.memory.try_reserve(bytes) {
-                Some(reserved) if bytes < LARGE => {
-                    respond(self.encode(reply).map(|response| guarded(response, reserved)));
-                }
+                Some(reserved) if bytes < LARGE => respond(self.encode(reply, Some(reserved))),
                 reserved => {
                     let reply = (is_update || reserved.is_some()).then_some(reply);
                     tokio::spawn(async move {
@@ -153,7 +150,7 @@ impl KvRequest {
         bytes: usize,
         reply: Option<Reply>,
         reserved: Option<Reservation>,
-    ) -> Result<Bytes, Status> {
+    ) -> Result<Reserved, Status> {
         let reserved = match reserved {
             Some(reserved) => reserved,
             None => self.service.memory.reserve_in_time(bytes).await?,
@@ -164,13 +161,13 @@ impl KvRequest {
         };
         let workers = self.service.workers.clone();
         let encoded = workers.run(move || match reply.weight() <= MAX_RESPONSE {
-            true => self.encode(reply),
+            true => self.encode(reply, Some(reserved)),
             false => Err(Error::Refused(StoreError::ReplyTooLarge).into()),
         });
-        Ok(guarded(encoded.await??, reserved))
+        encoded.await?
     }
 
-    fn encode(&self, reply: Reply) -> Result<Bytes, Status> {
-        Ok(self.method.response(self.service.header(), reply)?)
+    fn encode(&self, reply: Reply, reserved: Option<Reservation>) -> Result<Reserved, Status> {
+        Ok(Reserved(self.method.response(self.service.header(), reply)?, reserved))
     }
 }

@@ -26,9 +26,8 @@ use tonic::{Code, Status};
 use super::auth::requires_leader;
 use super::kv::KvRequest;
 use super::outgoing::Responses;
-use super::response_memory::SMALL_RESPONSE;
+use super::response_memory::{Reserved, SMALL_RESPONSE};
 use super::{EtcdService, range_stream, watch};
-use crate::guarded::guarded;
 
 /// The services that describe all others to tools such as grpcurl.
 pub const REFLECTION: [&str; 2] =
@@ -66,7 +65,7 @@ pub async fn call_unary(
     head: Parts,
     message: Bytes,
     service: &Arc<EtcdService>,
-) -> Result<Bytes, Status> {
+) -> Result<Reserved, Status> {
     let _claim = service.requests.claim(message.len())?;
     wait_for_node(&head, service).await?;
     let Some(method) = Method::from_path(head.uri.path()) else {
@@ -85,7 +84,7 @@ async fn call_within_limits(
     head: &Parts,
     message: Bytes,
     service: &Arc<EtcdService>,
-) -> Result<Bytes, Status> {
+) -> Result<Reserved, Status> {
     let is_read = READS.contains(&head.uri.path());
     if !is_read && message.len() > MESSAGE_HEADER + service.config.limits.request_bytes {
         return Err(Error::RequestTooLarge.into());
@@ -98,10 +97,10 @@ async fn call_within_limits(
     let response = execute().await?;
     let bytes = response.len();
     if bytes <= SMALL_RESPONSE {
-        return Ok(response);
+        return Ok(Reserved(response, None));
     }
     if let Some(reserved) = service.memory.try_reserve(bytes) {
-        return Ok(guarded(response, reserved));
+        return Ok(Reserved(response, Some(reserved)));
     }
     // A read waits for memory without its response, and is executed again.
     let kept = (!is_read).then_some(response);
@@ -110,7 +109,7 @@ async fn call_within_limits(
         Some(response) => response,
         None => execute().await?,
     };
-    Ok(guarded(response, reserved))
+    Ok(Reserved(response, Some(reserved)))
 }
 
 /// Returns a status with the code that etcd has for it. Its Lock and Election services keep only

@@ -1,5 +1,6 @@
 //! Limits the memory and the time of requests that have arrived only in part.
 
+use std::mem::replace;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -27,6 +28,10 @@ const MAX_TIME: Duration = Duration::from_secs(60);
 
 /// The same while the node is short of memory: 3.4 Mbit/s.
 const MAX_TIME_WHILE_SHORT: Duration = Duration::from_secs(5);
+
+/// The interval at which these times are checked. While the node is short of memory, a request must
+/// also grow in each interval.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The memory that the requests of a connection use.
 #[derive(Clone, Default, Debug)]
@@ -82,6 +87,8 @@ pub struct Arrival {
     claim: Option<Claim>,
     /// The time of the first poll, and the next check of the time.
     timer: Option<(Instant, Pin<Box<Sleep>>)>,
+    /// The number of bytes that had arrived at the last check.
+    checked: usize,
 }
 
 impl Arrival {
@@ -98,14 +105,16 @@ impl Arrival {
             Ok(claim) => self.claim = Some(claim),
             Err(error) => return Poll::Ready(error.into()),
         }
-        let start = || (Instant::now(), Box::pin(sleep(MAX_TIME_WHILE_SHORT)));
+        let start = || (Instant::now(), Box::pin(sleep(CHECK_INTERVAL)));
         let (begun, check) = self.timer.get_or_insert_with(start);
         loop {
             ready!(check.as_mut().poll(context));
-            if begun.elapsed() >= MAX_TIME || (bytes > SMALL_REQUEST && memory.is_short()) {
+            let (age, has_grown) = (begun.elapsed(), bytes > replace(&mut self.checked, bytes));
+            let must_hurry = bytes > SMALL_REQUEST && memory.is_short();
+            if age >= MAX_TIME || (must_hurry && (age >= MAX_TIME_WHILE_SHORT || !has_grown)) {
                 return Poll::Ready(Status::deadline_exceeded("the request arrives too slowly"));
             }
-            check.set(sleep(MAX_TIME_WHILE_SHORT));
+            check.set(sleep(CHECK_INTERVAL));
         }
     }
 }
@@ -129,11 +138,13 @@ mod tests {
         assert!(connections[3].claim(PER_CONNECTION).is_ok());
     }
 
-    /// Returns whether a request of this size and age ends at its next check.
+    /// Returns whether a request of this size and age ends at its next check. It had
+    /// 10,000 bytes at the last one.
     async fn ends(memory: &RequestMemory, bytes: usize, age: Duration) -> bool {
         let mut check = Box::pin(sleep(Duration::ZERO));
         check.as_mut().await;
-        let mut arrival = Arrival { claim: None, timer: Some((Instant::now() - age, check)) };
+        let mut arrival =
+            Arrival { claim: None, checked: 10_000, timer: Some((Instant::now() - age, check)) };
         poll_fn(|context| Poll::Ready(arrival.poll(context, memory, bytes).is_ready())).await
     }
 
@@ -145,5 +156,7 @@ mod tests {
         let _others = [(); 2].map(|()| node.for_connection().claim(PER_CONNECTION).unwrap());
         assert!(ends(&node, 1 << 20, MAX_TIME_WHILE_SHORT).await);
         assert!(!ends(&node, 1, MAX_TIME_WHILE_SHORT).await);
+        assert!(ends(&node, 10_000, CHECK_INTERVAL).await);
+        assert!(!ends(&node, 10_001, CHECK_INTERVAL).await);
     }
 }

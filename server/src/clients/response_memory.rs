@@ -5,8 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use api::etcd::Error;
+use bytes::Bytes;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use crate::guarded::guarded;
 use crate::watches::Backlog;
 
 /// The size in bytes up to which a response needs no reservation. On all 16,384 streams of a
@@ -58,6 +60,20 @@ struct Counts {
 pub struct Reservation {
     _permits: [OwnedSemaphorePermit; 2],
     counts: Arc<Counts>,
+}
+
+/// The message of a response, with its memory unless it is small.
+#[derive(Debug)]
+pub struct Reserved(pub Bytes, pub Option<Reservation>);
+
+impl Reserved {
+    /// Returns the bytes, which keep the reservation until the last of them is sent.
+    pub fn into_bytes(self) -> Bytes {
+        match self {
+            Reserved(bytes, Some(reservation)) => guarded(bytes, reservation),
+            Reserved(bytes, None) => bytes,
+        }
+    }
 }
 
 impl ResponseMemory {
