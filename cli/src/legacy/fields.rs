@@ -81,7 +81,7 @@ pub fn current_variant<'n>(of: &str, name: &'n str) -> &'n str {
     if of == "Fault" { current(RENAMED_FAULTS, name) } else { name }
 }
 
-fn current<'n>(renamed: Renamed, name: &'n str) -> &'n str {
+fn current(renamed: Renamed, name: &str) -> &str {
     renamed.iter().find(|(_, former)| *former == name).map_or(name, |(current, _)| current)
 }
 
