@@ -126,6 +126,7 @@ const DEPENDENCIES: &[(&str, &[&str])] = &[
             "store",
             "lab",
             "bytes",
+            "rustix",
             "serde",
             "serde_json",
         ],
