@@ -150,7 +150,7 @@ fn our_protocols_serve_maelstroms_workloads() {
         let child = Command::new(program)
             .args(["maelstrom", "test", workload, "--protocol", protocol, "--json"])
             .args(["--seconds", "4", "--rate", "50", "--latency", "3"])
-            .args(["--partition", "--loss", "2"])
+            .args(["--partition", "--loss", "2", "--recovery", "3"])
             .args(more)
             .stdout(Stdio::piped())
             .spawn();
@@ -192,7 +192,8 @@ fn a_test_finds_a_guarantee_that_a_protocol_does_not_give() {
 
 #[test]
 fn a_challenge_reports_its_measurements_and_whether_it_is_met() {
-    let (measured, code) = json(&["maelstrom", "glomers", "3b", "--seconds", "1"]);
+    let (measured, code) =
+        json(&["maelstrom", "glomers", "3b", "--seconds", "2", "--recovery", "2"]);
     assert_eq!((code, &measured["is_met"]), (0, &Value::Bool(true)), "{measured}");
     assert!(measured["propagation_ms"]["max"].as_f64() < Some(5_000.0), "{measured}");
     let rejected = synod(&["maelstrom", "glomers", "7"]);

@@ -1,18 +1,25 @@
 //! `synod maelstrom`: our protocols as Maelstrom nodes, and a harness that tests any nodes.
 
+use std::fmt::{self, Display};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, Subcommand};
-use histories::transactions::IsolationModel;
-use maelstrom::harness::{self, Config, LatencyDistribution, MAX_NODES};
+use clap::{Args, Subcommand, value_parser};
+use histories::transactions::ExpectedIsolation;
+use maelstrom::harness::{
+    self, Concurrency, Config, LatencyDistribution, MAX_NODES, Options, Percentiles, Topology,
+};
 use maelstrom::node::{self, Protocol};
 use maelstrom::{CHALLENGES, Challenge, Measurement, Workload};
 use model::Named;
+use serde::Serialize;
 use serde_json::json;
 
 use crate::failure::{Failure, UNKNOWN, VIOLATION, conclude};
 use crate::watch::interrupt;
+
+/// The largest number of seconds or milliseconds in a flag. The clock can add 31 years.
+const MAX_TIME: u64 = 1_000_000_000;
 
 /// The arguments of `synod maelstrom`.
 #[derive(Args)]
@@ -28,7 +35,7 @@ enum Command {
     Node(Node),
     /// Test nodes, ours or any others, with network, faults, clients and checkers
     #[command(after_help = protocols())]
-    Test(Test),
+    Test(Box<Test>),
     /// Run the Gossip Glomers challenges (fly.io/dist-sys) on our nodes in real time, and print the
     /// measurements beside the targets
     Glomers(Glomers),
@@ -50,28 +57,38 @@ struct Node {
     counter: bool,
 }
 
+/// The flags of a test. Maelstrom's names for them work too.
 #[derive(Args)]
 struct Test {
     /// echo, unique-ids, broadcast, g-set, g-counter, pn-counter, kafka, lin-kv, txn-list-append
     /// or txn-rw-register
-    workload: Workload,
+    #[arg(required_unless_present = "workload_flag")]
+    workload: Option<Workload>,
+    #[arg(short = 'w', long = "workload", hide = true, conflicts_with = "workload")]
+    workload_flag: Option<Workload>,
     /// The program that is a node, with its arguments; by default a protocol of this program
     #[arg(last = true, value_name = "PROGRAM")]
     program: Vec<String>,
+    #[arg(long, hide = true)]
+    bin: Option<String>,
     /// The protocol, if there is no PROGRAM
     #[arg(long, default_value = "store", value_parser = node::find)]
     protocol: &'static Protocol,
     /// How many nodes
-    #[arg(long, default_value_t = 3)]
+    #[arg(long, alias = "node-count", default_value_t = 3)]
     nodes: usize,
     /// How long clients send requests, in seconds
-    #[arg(long, default_value_t = 10)]
+    #[arg(long, alias = "time-limit", default_value_t = 10, value_parser = time())]
     seconds: u64,
     /// How many requests all clients together send per second
     #[arg(long, default_value_t = 50)]
     rate: u32,
+    /// How many clients: a number, or 2n for two at each node [default: 1n; 2n for lin-kv, kafka
+    /// and transactions]
+    #[arg(long, value_name = "CLIENTS")]
+    concurrency: Option<Concurrency>,
     /// The average latency of messages between nodes, in milliseconds
-    #[arg(long, default_value_t = 0)]
+    #[arg(long, default_value_t = 0, value_parser = time())]
     latency: u64,
     /// The distribution of latencies: constant, uniform or exponential
     #[arg(long, default_value = "constant")]
@@ -82,17 +99,45 @@ struct Test {
     /// Partition the network repeatedly
     #[arg(long)]
     partition: bool,
+    #[arg(long, hide = true, value_parser = ["partition"])]
+    nemesis: Option<String>,
+    /// How long partitions and the times between them last on average, in seconds [default: 10, or
+    /// a third of a shorter test]
+    #[arg(long, alias = "nemesis-interval", value_name = "SECONDS", value_parser = seconds)]
+    partition_interval: Option<Duration>,
+    /// How long nodes have to recover before the final reads, in seconds
+    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
+    recovery: Duration,
+    /// The neighbours of nodes in broadcast: grid, line, total, tree2, tree3 or tree4
+    #[arg(long, default_value = "grid")]
+    topology: Topology,
     /// Let clients of lin-kv only read and write
     #[arg(long)]
     no_cas: bool,
-    /// The isolation that transactions must have, as in synod verify --isolation
-    #[arg(long, default_value = "strict-serializable")]
-    isolation: IsolationModel,
+    /// The isolation levels that transactions must have, as in synod verify --isolation
+    #[arg(long, alias = "consistency-models", default_value = "strict-serializable")]
+    #[arg(value_delimiter = ',')]
+    isolation: Vec<ExpectedIsolation>,
+    /// How many keys of transactions, or logs, are in use at a time
+    #[arg(long, default_value_t = 10, value_parser = value_parser!(u16).range(1..))]
+    key_count: u16,
+    /// The maximum number of operations in a transaction
+    #[arg(long, default_value_t = 4, value_parser = value_parser!(u16).range(1..))]
+    max_txn_length: u16,
+    /// The number of writes after which a key of transactions, or a log, is replaced
+    #[arg(long, default_value_t = 16, value_parser = value_parser!(u64).range(1..))]
+    max_writes_per_key: u64,
     /// Require that every request succeeds
     #[arg(long)]
     total: bool,
+    /// The fraction of requests that must succeed: 0 to 1, or total
+    #[arg(long, value_name = "FRACTION", default_value = "0", value_parser = fraction)]
+    availability: f64,
+    // The standard error of nodes is always printed.
+    #[arg(long = "log-stderr", hide = true)]
+    _log_stderr: bool,
     /// How long a node may take to respond to init, in seconds
-    #[arg(long, default_value_t = 10)]
+    #[arg(long, default_value_t = 10, value_parser = time())]
     init: u64,
     /// Decides the harness's random choices; the timing of the nodes is not repeatable
     #[arg(long, default_value_t = 1)]
@@ -110,8 +155,11 @@ struct Glomers {
     /// The challenges: 1, 2, 3a to 3e, 4, 5a to 5c, 6a to 6c; by default all
     challenges: Vec<String>,
     /// How long clients send requests, in seconds; by default as long as each challenge states
-    #[arg(long)]
+    #[arg(long, value_parser = time())]
     seconds: Option<u64>,
+    /// How long nodes have to recover before the final reads, in seconds
+    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
+    recovery: Duration,
     /// Decides the harness's random choices
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -121,8 +169,8 @@ struct Glomers {
 }
 
 impl Maelstrom {
-    /// Runs the command. A test exits with 0 if it is valid, 1 if not, or 2 if it was stopped
-    /// early.
+    /// Runs the command. A test exits with 0 if it is valid, 1 if it has found a violation, or 2 if
+    /// it cannot decide.
     pub fn run(self) -> Result<(), Failure> {
         match self.command {
             Command::Node(Node { protocol, counter }) => {
@@ -155,9 +203,44 @@ fn protocols() -> String {
 fn protocols_as_json() -> Vec<serde_json::Value> {
     let as_json = |protocol: &Protocol| {
         let names: Vec<String> = protocol.workloads.iter().map(Workload::to_string).collect();
-        json!({ "name": protocol.name, "description": protocol.description, "workloads": names })
+        let Protocol { name, description, .. } = protocol;
+        json!({ "name": name, "description": description, "what": description, "workloads": names })
     };
     node::PROTOCOLS.iter().map(as_json).collect()
+}
+
+/// Returns the parser of a whole number of seconds or milliseconds.
+fn time() -> clap::builder::RangedU64ValueParser {
+    value_parser!(u64).range(..=MAX_TIME)
+}
+
+fn seconds(text: &str) -> Result<Duration, String> {
+    let seconds = text.parse().ok().filter(|seconds| (0.0..=MAX_TIME as f64).contains(seconds));
+    seconds.map(Duration::from_secs_f64).ok_or(format!("write 0 to {MAX_TIME} seconds"))
+}
+
+fn fraction(text: &str) -> Result<f64, &'static str> {
+    let fraction = if text == "total" { Some(1.0) } else { text.parse().ok() };
+    fraction.filter(|fraction| (0.0..=1.0).contains(fraction)).ok_or("write 0 to 1, or total")
+}
+
+/// A result whose JSON has two fields under a second name as well, for programs that read those.
+#[derive(Serialize)]
+struct WithAliases<'r, R> {
+    #[serde(flatten)]
+    result: &'r R,
+    /// `indefinite`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unknown: Option<u64>,
+    /// `propagation_ms`; `None` if the result omits that field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stable_ms: Option<Option<Percentiles>>,
+}
+
+impl<R: Display> Display for WithAliases<'_, R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.result.fmt(f)
+    }
 }
 
 /// Returns the path of this program.
@@ -173,30 +256,14 @@ impl Test {
             return Err(Failure::new(why));
         }
         crate::trace::can_draw(self.diagram.as_deref())?;
-        let (program, arguments) = match self.program.split_first() {
-            Some((program, arguments)) => (PathBuf::from(program), arguments.to_vec()),
-            None => (this_program()?, self.arguments()?),
-        };
-        let config = Config {
-            duration: Duration::from_secs(self.seconds),
-            rate: self.rate,
-            latency: Duration::from_millis(self.latency),
-            latency_distribution: self.latency_dist,
-            loss_ppm: (self.loss * 10_000.0) as u32,
-            partitions: self.partition,
-            cas: !self.no_cas,
-            isolation: self.isolation,
-            total_availability: self.total,
-            init_timeout: Duration::from_secs(self.init),
-            seed: self.seed,
-            ..Config::new(self.workload, program, arguments, self.nodes)
-        };
-        let report = harness::run(&config, interrupt()).map_err(Failure::new)?;
-        crate::print_report(&report, self.json)?;
-        let code = match (report.is_valid(), report.interrupted) {
-            (true, false) => 0,
-            (true, true) => UNKNOWN,
-            (false, _) => VIOLATION,
+        let report = harness::run_with(&self.config()?, &self.options(), interrupt());
+        let report = report.map_err(Failure::new)?;
+        let (unknown, stable_ms) = (Some(report.indefinite), report.propagation_ms.map(Some));
+        crate::print_report(&WithAliases { result: &report, unknown, stable_ms }, self.json)?;
+        let code = match (report.is_violated(), report.is_valid() && !report.interrupted) {
+            (true, _) => VIOLATION,
+            (false, true) => 0,
+            (false, false) => UNKNOWN,
         };
         let drawn = match &self.diagram {
             Some(file) => crate::trace::write_unfolded(&report.trace, file),
@@ -205,13 +272,49 @@ impl Test {
         conclude(code, drawn)
     }
 
+    fn config(&self) -> Result<Config, Failure> {
+        let workload = self.workload.or(self.workload_flag).expect("One of the two is required.");
+        let mut command = self.bin.iter().chain(&self.program).cloned();
+        let (program, arguments) = match command.next() {
+            Some(program) => (PathBuf::from(program), command.collect()),
+            None => (this_program()?, self.arguments(workload)?),
+        };
+        let config = Config::new(workload, program, arguments, self.nodes);
+        Ok(Config {
+            duration: Duration::from_secs(self.seconds),
+            rate: self.rate,
+            latency_distribution: self.latency_dist,
+            loss_ppm: (self.loss * 10_000.0) as u32,
+            partitions: self.partition || self.nemesis.is_some(),
+            cas: !self.no_cas,
+            total_availability: self.total || self.availability == 1.0,
+            init_timeout: Duration::from_secs(self.init),
+            recovery_time: self.recovery,
+            seed: self.seed,
+            ..config.with_latency(Duration::from_millis(self.latency))
+        })
+    }
+
+    fn options(&self) -> Options {
+        let mut options = Options::default();
+        options.concurrency = self.concurrency;
+        options.topology = self.topology;
+        options.partition_interval = self.partition_interval;
+        options.availability = self.availability;
+        options.isolation.clone_from(&self.isolation);
+        options.keys = self.key_count.into();
+        options.max_operations = self.max_txn_length.into();
+        options.max_writes_per_key = self.max_writes_per_key;
+        options
+    }
+
     /// Returns the arguments with which this program is a node.
-    fn arguments(&self) -> Result<Vec<String>, Failure> {
-        let Test { protocol, workload, .. } = self;
-        if protocol.serves(*workload) {
-            return Ok(protocol.arguments(*workload));
+    fn arguments(&self, workload: Workload) -> Result<Vec<String>, Failure> {
+        let protocol = self.protocol;
+        if protocol.serves(workload) {
+            return Ok(protocol.arguments(workload));
         }
-        let serving = node::PROTOCOLS.iter().filter(|protocol| protocol.serves(*workload));
+        let serving = node::PROTOCOLS.iter().filter(|protocol| protocol.serves(workload));
         let names: Vec<&str> = serving.map(|protocol| protocol.name).collect();
         let (name, names) = (protocol.name, names.join(", "));
         Err(Failure::new(format!("{name} does not serve {workload}; these protocols do: {names}")))
@@ -228,6 +331,7 @@ impl Glomers {
         for challenge in chosen {
             let mut config = challenge.config(this_program()?).map_err(Failure::new)?;
             config.seed = self.seed;
+            config.recovery_time = self.recovery;
             config.duration = self.seconds.map_or(config.duration, Duration::from_secs);
             let report = harness::run(&config, interrupt()).map_err(Failure::new)?;
             if report.interrupted {
@@ -238,7 +342,9 @@ impl Glomers {
                 return conclude(if all_met { 0 } else { VIOLATION }, Err(Failure::new(why)));
             }
             let measurement = challenge.measure(&report);
-            crate::print_report(&measurement, self.json)?;
+            let stable_ms = Some(measurement.propagation_ms);
+            let printed = WithAliases { result: &measurement, unknown: None, stable_ms };
+            crate::print_report(&printed, self.json)?;
             all_met &= measurement.is_met;
         }
         conclude(if all_met { 0 } else { VIOLATION }, Ok(()))

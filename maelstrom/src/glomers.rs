@@ -174,14 +174,14 @@ impl Challenge {
     /// The protocol cannot be a node.
     pub fn config(&self, program: PathBuf) -> Result<Config, String> {
         let arguments = node::find(self.protocol)?.arguments(self.workload);
+        let config = Config::new(self.workload, program, arguments, self.nodes);
         Ok(Config {
             duration: Duration::from_secs(self.seconds),
             rate: self.rate,
-            latency: Duration::from_millis(self.latency_ms),
             partitions: self.partitions,
             total_availability: self.total_availability,
             isolation: self.isolation,
-            ..Config::new(self.workload, program, arguments, self.nodes)
+            ..config.with_latency(Duration::from_millis(self.latency_ms))
         })
     }
 
@@ -205,7 +205,7 @@ impl Challenge {
             latency_ms: report.latency_ms,
             propagation_ms: report.propagation_ms,
             findings: report.findings.clone(),
-            is_met: report.is_valid() && self.targets.iter().all(is_met),
+            is_met: report.is_valid() && !report.interrupted && self.targets.iter().all(is_met),
         }
     }
 }

@@ -35,6 +35,11 @@ impl Workload {
     pub fn is_counter(self) -> bool {
         matches!(self, Workload::GCounter | Workload::PnCounter)
     }
+
+    /// Returns whether a test ends with a time of recovery and with reads at every node.
+    pub(crate) fn has_final_reads(self) -> bool {
+        self.is_counter() || matches!(self, Workload::Broadcast | Workload::GSet | Workload::Kafka)
+    }
 }
 
 impl FromStr for Workload {

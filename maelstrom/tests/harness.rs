@@ -1,24 +1,30 @@
 //! Tests the harness with correct nodes, with faulty ones that the checkers must catch, and with
 //! programs that are not nodes.
 //!
-//! The nodes are this same program, started with the name of a node.
+//! The nodes are this same program, started with `--node`.
 
-use std::collections::BTreeMap;
-use std::io::{BufRead, Write};
+mod nodes;
+
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use maelstrom::Workload;
 use maelstrom::harness::{Config, Report, run};
-use serde_json::{Value, json};
+use model::Named;
 
 fn main() {
-    match std::env::args().nth(1) {
-        Some(node) if NODES.contains(&node.as_str()) => run_node(&node),
-        _ => TESTS.iter().for_each(|(name, test)| {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    if let [flag, node, workload] = &arguments[..]
+        && flag == "--node"
+    {
+        return nodes::run(node, workload);
+    }
+    let filter = arguments.iter().find(|argument| !argument.starts_with('-'));
+    for (name, test) in TESTS {
+        if filter.is_none_or(|filter| name.contains(filter)) {
             test();
             println!("test {name} ... ok");
-        }),
+        }
     }
 }
 
@@ -28,230 +34,172 @@ const TESTS: &[(&str, fn())] = &[
     ("a_missing_program_is_reported", missing_program),
     ("a_node_that_does_not_read_does_not_block_the_harness", blocked_node),
     ("a_response_that_maelstrom_would_reject_is_reported", invalid_response),
-    ("a_correct_set_passes_and_faulty_ones_do_not", sets),
-    ("a_correct_log_passes_and_faulty_ones_do_not", logs),
+    ("in_every_workload_a_correct_node_passes_and_isolated_ones_do_not", every_workload),
+    ("what_maelstrom_allows_passes", unusual_nodes),
+    ("each_fault_violates_its_property", faulty_nodes),
+    ("sessions_are_checked_if_the_isolation_has_them", sessions),
+    ("an_interrupted_test_blames_no_node", interrupted),
+    ("times_are_those_of_maelstrom", times),
 ];
 
-/// The nodes, by name.
-const NODES: &[&str] = &[
-    "garbage",
-    "no-body",
-    "dies",
-    "wrong-src",
-    "wrong-dest",
-    "silent",
-    "refuses",
-    "wrong-reply-number",
-    "blocked",
-    "extra-field",
-    "set",
-    "set-loses",
-    "set-duplicates",
-    "log",
-    "log-loses",
-    "log-duplicates",
-    "log-skips",
-    "log-repeats",
-    "log-reuses-offsets",
-];
+/// How long a test waits for something that never comes. Other requests need much less.
+const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Runs a short test of one of the nodes.
-fn test(workload: Workload, node: &str) -> Result<Report, String> {
+/// Returns a short test of one of the nodes.
+fn config(workload: Workload, node: &str, nodes: usize) -> Config {
     let program = std::env::current_exe().expect("This program has a path.");
-    let config = Config {
-        duration: Duration::from_millis(600),
-        rate: 1000,
-        init_timeout: Duration::from_millis(if node == "silent" { 300 } else { 10_000 }),
-        request_timeout: Duration::from_millis(500),
+    let arguments = vec!["--node".into(), node.into(), workload.to_string()];
+    Config {
+        duration: Duration::from_millis(800),
+        rate: 400,
+        request_timeout: TIMEOUT,
         recovery_time: Duration::from_millis(50),
-        ..Config::new(workload, program, vec![node.to_string()], 1)
+        ..Config::new(workload, program, arguments, nodes)
+    }
+}
+
+fn test(config: &Config) -> Result<Report, String> {
+    run(config, &AtomicBool::new(false))
+}
+
+/// Runs all cases at once, because each mostly waits.
+fn for_all<T: Sync>(cases: &[T], check: impl Fn(&T) + Sync) {
+    std::thread::scope(|scope| cases.iter().for_each(|case| drop(scope.spawn(|| check(case)))));
+}
+
+/// Runs a test, which must violate this property, or none.
+fn check(config: &Config, property: Option<&str>) {
+    let node = &config.arguments[1];
+    let report = test(config).unwrap_or_else(|why| panic!("{node}: {why}"));
+    let is_expected = match property {
+        None => report.is_valid() && report.ok > 20,
+        Some(property) => report.findings.iter().any(|finding| finding.property == property),
     };
-    run(&config, &AtomicBool::new(false))
+    assert!(is_expected, "{node} must violate {property:?}: {report}");
 }
 
 fn invalid_nodes() {
     let cases = [
-        ("garbage", "n0 wrote a line that is not a message: hello, world"),
+        ("garbage", "n0 wrote a line that is not a message: hello, \\u{1b}[2Jworld"),
         ("no-body", "the body is not an object"),
-        ("dies", "n0 exited by itself: exit status: 3; last lines on standard error:\n  goodbye"),
+        ("dies", "by itself: exit status: 3; last lines on standard error:\n  good\\u{7}bye"),
         ("wrong-src", "with src \"n7\"; src must be its own name, n0"),
         ("wrong-dest", "n0 sent a message to \"x9\", which does not exist; there are n0 to n0"),
-        ("silent", "n0 did not respond to init within 0.3 s; last lines of n0 on standard error"),
+        ("wrong-client", "n0 sent a message to \"c99\", which does not exist"),
+        ("silent", "n0 did not respond to init within 2 s; last lines of n0 on standard error"),
+        ("floods", "n0 did not respond to init within 2 s"),
         ("refuses", "n0 rejected init: \"not today\""),
         ("wrong-reply-number", "in_reply_to 8; it must be the msg_id, 1"),
+        ("ignores-topology", "n0 did not respond to topology within 2 s"),
     ];
-    for (node, words) in cases {
-        let why = test(Workload::Echo, node).map(|report| report.to_string());
-        let why = why.expect_err("The node is invalid.");
+    for_all(&cases, |(node, words)| {
+        let config = Config { init_timeout: TIMEOUT, ..config(Workload::Broadcast, node, 1) };
+        let why = test(&config).map(|report| report.to_string()).expect_err(node);
         assert!(why.contains(words), "{node}: {why}");
-    }
+    });
 }
 
 fn missing_program() {
     let program = "/there/is/no/such/program";
     let config = Config::new(Workload::Echo, program.into(), Vec::new(), 1);
-    let why = run(&config, &AtomicBool::new(false)).expect_err("The program is missing.");
+    let why = test(&config).expect_err("The program is missing.");
     assert!(why.starts_with(&format!("cannot start {program}")), "{why}");
 }
 
 /// The harness writes more to this node than a pipe holds.
 fn blocked_node() {
-    let report = test(Workload::TxnListAppend, "blocked").expect("The node responds to init.");
+    let config = config(Workload::TxnListAppend, "blocked", 1);
+    let config = Config { rate: 10_000, request_timeout: Duration::from_micros(100), ..config };
+    let report = test(&config).expect("The node responds to init.");
     assert_eq!((report.ok, report.findings[0].property.as_str()), (0, "availability"), "{report}");
 }
 
 fn invalid_response() {
-    let report = test(Workload::Echo, "extra-field").expect("The node responds to init.");
-    let text = report.to_string();
+    let report = test(&config(Workload::Echo, "extra-field", 1));
+    let text = report.expect("The node responds to init.").to_string();
     assert!(text.contains("Maelstrom rejects the field \"more\""), "{text}");
 }
 
-fn sets() {
-    check(Workload::GSet, "set", None);
-    check(Workload::GSet, "set-loses", Some("no lost elements"));
-    check(Workload::GSet, "set-duplicates", Some("no duplicates"));
-}
-
-fn logs() {
-    check(Workload::Kafka, "log", None);
-    check(Workload::Kafka, "log-loses", Some("no lost messages"));
-    check(Workload::Kafka, "log-duplicates", Some("no duplicates"));
-    check(Workload::Kafka, "log-skips", Some("no gaps within a poll"));
-    check(Workload::Kafka, "log-repeats", Some("increasing offsets across polls"));
-    check(Workload::Kafka, "log-reuses-offsets", Some("one message per offset"));
-}
-
-/// Tests a node, which must violate this property, or none.
-fn check(workload: Workload, node: &str, property: Option<&str>) {
-    let report = test(workload, node).expect("The node responds to init.");
-    assert!(report.ok > 20, "{node}: {report}");
-    let violated: Vec<&str> =
-        report.findings.iter().map(|finding| finding.property.as_str()).collect();
-    match property {
-        None => assert_eq!(violated, Vec::<&str>::new(), "{node}: {report}"),
-        Some(property) => assert!(violated.contains(&property), "{node}: {report}"),
-    }
-}
-
-/// The state of a node.
-#[derive(Default)]
-struct State {
-    set: Vec<Value>,
-    logs: BTreeMap<String, Vec<(u64, Value)>>,
-    committed: BTreeMap<String, Value>,
-    count: u64,
-}
-
-fn run_node(node: &str) {
-    let mut state = State::default();
-    for line in std::io::stdin().lock().lines().map_while(Result::ok) {
-        let request: Value = serde_json::from_str(&line).expect("The harness writes JSON.");
-        let (mut src, mut dest) = (request["dest"].clone(), request["src"].clone());
-        let mut body = match request["body"]["type"].as_str() {
-            Some("init") => init(node),
-            _ => state.respond(node, &request["body"]),
+fn every_workload() {
+    for_all(Workload::ALL, |&workload| {
+        let property = match workload {
+            Workload::Echo => "echo",
+            Workload::UniqueIds => "uniqueness",
+            Workload::Broadcast | Workload::GSet => "no lost elements",
+            Workload::GCounter | Workload::PnCounter => "sum",
+            Workload::Kafka => "one message per offset",
+            Workload::LinKv => "linearizability",
+            Workload::TxnListAppend | Workload::TxnRwRegister => "strict-serializable",
         };
-        if node == "wrong-reply-number" {
-            body["in_reply_to"] = json!(8);
-        } else if body.is_object() {
-            body["in_reply_to"] = request["body"]["msg_id"].clone();
-        }
-        match node {
-            "wrong-src" => src = json!("n7"),
-            "wrong-dest" => dest = json!("x9"),
-            _ => {}
-        }
-        let mut output = std::io::stdout().lock();
-        writeln!(output, "{}", json!({ "src": src, "dest": dest, "body": body }))
-            .expect("The harness reads standard output.");
-    }
+        check(&config(workload, "right", 3), None);
+        check(&config(workload, "isolated", 3), Some(property));
+    });
 }
 
-fn init(node: &str) -> Value {
-    match node {
-        "garbage" => println!("hello, world"),
-        "no-body" => return json!(7),
-        "silent" => {
-            eprintln!("still warming up");
-            std::thread::park();
-        }
-        "refuses" => return json!({ "type": "error", "code": 11, "text": "not today" }),
-        _ => {}
-    }
-    json!({ "type": "init_ok" })
+fn unusual_nodes() {
+    let cases = [
+        (Workload::Echo, "initializes-from-a-service"),
+        (Workload::LinKv, "lin-kv"),
+        (Workload::Kafka, "lags"),
+        (Workload::Kafka, "busy"),
+        (Workload::GSet, "busy"),
+    ];
+    for_all(&cases, |&(workload, node)| check(&config(workload, node, 3), None));
 }
 
-impl State {
-    fn respond(&mut self, node: &str, body: &Value) -> Value {
-        self.count += 1;
-        match body["type"].as_str().unwrap_or_default() {
-            _ if node == "dies" => {
-                eprintln!("goodbye");
-                std::process::exit(3);
-            }
-            "txn" if node == "blocked" => loop {
-                std::thread::park();
-            },
-            "echo" if node == "extra-field" => {
-                json!({ "type": "echo_ok", "echo": body["echo"], "more": 1 })
-            }
-            "echo" => json!({ "type": "echo_ok", "echo": body["echo"] }),
-            "add" => {
-                let times = match node {
-                    "set-loses" if self.count.is_multiple_of(9) => 0,
-                    "set-duplicates" if self.count.is_multiple_of(9) => 2,
-                    _ => 1,
-                };
-                self.set.extend(std::iter::repeat_n(body["element"].clone(), times));
-                json!({ "type": "add_ok" })
-            }
-            "read" => json!({ "type": "read_ok", "value": self.set }),
-            "send" => self.send(node, body),
-            "poll" => self.poll(node, body),
-            "commit_offsets" => {
-                for (key, offset) in body["offsets"].as_object().into_iter().flatten() {
-                    self.committed.insert(key.clone(), offset.clone());
-                }
-                json!({ "type": "commit_offsets_ok" })
-            }
-            "list_committed_offsets" => {
-                json!({ "type": "list_committed_offsets_ok", "offsets": self.committed })
-            }
-            _ => json!({ "type": "error", "code": 10, "text": "not supported" }),
-        }
-    }
+fn faulty_nodes() {
+    let cases = [
+        (Workload::Echo, "busy", "total availability"),
+        (Workload::UniqueIds, "ids-from-messages", "uniqueness"),
+        (Workload::UniqueIds, "one-is-mute", "availability"),
+        (Workload::GSet, "loses", "no lost elements"),
+        (Workload::GSet, "duplicates", "no duplicates"),
+        (Workload::GSet, "no-add", "availability"),
+        (Workload::GCounter, "no-read", "availability"),
+        (Workload::LinKv, "no-cas", "availability"),
+        (Workload::LinKv, "lww-kv", "linearizability"),
+        (Workload::Kafka, "no-send", "availability"),
+        (Workload::Kafka, "loses", "no lost messages"),
+        (Workload::Kafka, "duplicates", "no duplicates"),
+        (Workload::Kafka, "skips", "no gaps within a poll"),
+        (Workload::Kafka, "repeats", "increasing offsets across polls"),
+        (Workload::Kafka, "reuses-offsets", "one message per offset"),
+    ];
+    for_all(&cases, |&(workload, node, property)| {
+        check(&config(workload, node, 2), Some(property));
+    });
+}
 
-    fn send(&mut self, node: &str, body: &Value) -> Value {
-        let log = self.logs.entry(body["key"].to_string()).or_default();
-        let is_faulty = self.count.is_multiple_of(9);
-        // Offsets may be sparse.
-        let offset = match log.last() {
-            Some((last, _)) if node == "log-reuses-offsets" && is_faulty => *last,
-            _ => 2 * self.count,
-        };
-        if node != "log-loses" || !is_faulty {
-            log.push((offset, body["msg"].clone()));
-        }
-        if node == "log-duplicates" && is_faulty {
-            log.push((offset + 1, body["msg"].clone()));
-        }
-        json!({ "type": "send_ok", "offset": offset })
-    }
+/// A transaction that only reads may be serialized before all others, unless its client has written.
+fn sessions() {
+    let cases = [
+        (Workload::TxnListAppend, "serializable", false),
+        (Workload::TxnListAppend, "strong-session-serializable", true),
+        (Workload::TxnRwRegister, "serializable", false),
+        (Workload::TxnRwRegister, "strong-session-snapshot-isolation", true),
+    ];
+    for_all(&cases, |&(workload, name, is_violated)| {
+        let isolation = name.parse().expect("The level exists.");
+        let config = Config { isolation, ..config(workload, "reads-the-beginning", 1) };
+        check(&config, is_violated.then_some(name));
+    });
+}
 
-    fn poll(&mut self, node: &str, body: &Value) -> Value {
-        let mut response = json!({ "type": "poll_ok", "msgs": {} });
-        for (key, from) in body["offsets"].as_object().into_iter().flatten() {
-            let mut from = from.as_u64().unwrap_or(0);
-            if node == "log-repeats" {
-                from = from.saturating_sub(3);
-            }
-            let log = self.logs.get(&json!(key).to_string()).into_iter().flatten();
-            let mut pairs: Vec<_> = log.filter(|(offset, _)| *offset >= from).take(20).collect();
-            if node == "log-skips" && pairs.len() > 2 {
-                pairs.remove(1);
-            }
-            response["msgs"][key] = json!(pairs);
-        }
-        response
-    }
+fn interrupted() {
+    for_all(Workload::ALL, |&workload| {
+        let report = run(&config(workload, "right", 2), &AtomicBool::new(true));
+        let text = report.expect("The nodes start.").to_string();
+        assert!(text.ends_with("stopped early: unknown"), "{text}");
+    });
+}
+
+fn times() {
+    let times = |workload, latency| {
+        let config = Config::new(workload, "node".into(), Vec::new(), 1);
+        let config = config.with_latency(Duration::from_millis(latency));
+        [config.init_timeout, config.request_timeout, config.recovery_time].map(|t| t.as_secs())
+    };
+    assert_eq!(times(Workload::GSet, 700), [10, 5, 10]);
+    assert_eq!(times(Workload::LinKv, 0), [10, 1, 10]);
+    assert_eq!(times(Workload::LinKv, 700), [10, 7, 10]);
 }

@@ -4,35 +4,40 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use histories::models::{Register, RegisterInput, RegisterOutput};
-use histories::transactions::{self, IsolationModel, Workload as TransactionWorkload};
-use histories::{Limits, Recorder, Verdict};
+use histories::transactions::{self, ExpectedIsolation, Workload as TransactionWorkload};
+use histories::{Judgement, Limits, Recorder, Verdict};
 use serde_json::{Value as Json, json};
 
 use super::config::Config;
+use super::line::quote;
 use super::operation::{Operation, Outcome, successful};
-use super::report::{Finding, Percentiles};
+use super::options::Options;
+use super::report::{Finding, Percentiles, UNKNOWN, Violations};
 use crate::Workload;
 
 /// How long the check of a history may take.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Checks all operations of a test.
-pub(super) fn check(config: &Config, operations: &[Operation]) -> Vec<Finding> {
-    let nodes = config.nodes;
+pub(super) fn check(config: &Config, options: &Options, operations: &[Operation]) -> Vec<Finding> {
+    let isolation = || match &options.isolation[..] {
+        [] => vec![config.isolation.into()],
+        levels => levels.to_vec(),
+    };
     match config.workload {
         Workload::Echo => check_echo(operations),
         Workload::UniqueIds => check_unique_ids(operations),
         Workload::Broadcast | Workload::GSet => {
             let fields = set_fields(config.workload).expect("Both workloads use sets.");
-            check_set(nodes, operations, fields)
+            check_set(operations, fields)
         }
-        Workload::GCounter | Workload::PnCounter => check_counter(nodes, operations),
+        Workload::GCounter | Workload::PnCounter => check_counter(operations),
         Workload::LinKv => check_registers(operations),
         Workload::TxnListAppend => {
-            check_transactions(operations, TransactionWorkload::ListAppend, config.isolation)
+            check_transactions(operations, TransactionWorkload::ListAppend, &isolation())
         }
         Workload::TxnRwRegister => {
-            check_transactions(operations, TransactionWorkload::RwRegister, config.isolation)
+            check_transactions(operations, TransactionWorkload::RwRegister, &isolation())
         }
         Workload::Kafka => unreachable!("Logs have a checker of their own."),
     }
@@ -48,19 +53,45 @@ pub(super) fn set_fields(workload: Workload) -> Option<(&'static str, &'static s
     }
 }
 
-/// Checks that at least one request succeeded.
-pub(super) fn check_availability(operations: &[Operation]) -> Option<Finding> {
-    let is_available = operations.iter().any(Operation::is_ok);
-    (!is_available).then(|| Finding::new("availability", "no request has succeeded".into()))
+/// A successful read of a set.
+struct SetRead<'o> {
+    operation: &'o Operation,
+    elements: BTreeSet<String>,
+    /// An element that the response has more than once.
+    duplicate: Option<String>,
 }
 
-/// Checks that every request succeeded.
-pub(super) fn check_total_availability(operations: &[Operation]) -> Option<Finding> {
-    let mut others = operations.iter().filter(|operation| !operation.is_ok());
-    let first = others.next()?;
-    let (node, body, count) = (first.request.node, &first.request.body, 1 + others.count());
-    let text = format!("{body} did not succeed at {node} ({count} such requests)");
-    Some(Finding::new("total availability", text))
+fn set_reads<'o>(operations: &'o [Operation], list: &str) -> Vec<SetRead<'o>> {
+    let read = |(operation, body): (&'o Operation, &Json)| {
+        let mut read = SetRead { operation, elements: BTreeSet::new(), duplicate: None };
+        for element in body[list].as_array().into_iter().flatten() {
+            read.duplicate = read.elements.replace(quote(element)).or(read.duplicate);
+        }
+        read
+    };
+    successful(operations, "read").map(read).collect()
+}
+
+/// Returns when each element was first known to be in the set, from an acknowledgement or a read.
+fn known_since(
+    operations: &[Operation],
+    reads: &[SetRead<'_>],
+    element: &str,
+) -> BTreeMap<String, u64> {
+    let mut known: BTreeMap<String, u64> = BTreeMap::new();
+    let mut note = |name: &String, at: u64| match known.get_mut(name) {
+        Some(first) => *first = at.min(*first),
+        None => drop(known.insert(name.clone(), at)),
+    };
+    for operation in operations.iter().filter(|operation| operation.is_ok()) {
+        if let Some(element) = operation.request.body.get(element) {
+            note(&quote(element), operation.ended);
+        }
+    }
+    for read in reads {
+        read.elements.iter().for_each(|name| note(name, read.operation.ended));
+    }
+    known
 }
 
 /// Returns how long each element of a set took to reach all nodes: from the first proof that it was
@@ -69,170 +100,145 @@ pub(super) fn propagation_times(
     operations: &[Operation],
     (list, element): (&str, &str),
 ) -> Percentiles {
-    let reads: Vec<(&Operation, BTreeSet<String>)> = successful(operations, "read")
-        .map(|(operation, body)| {
-            let elements = body[list].as_array().into_iter().flatten();
-            (operation, elements.map(Json::to_string).collect())
-        })
-        .collect();
-    let mut added: BTreeMap<String, u64> = BTreeMap::new();
-    let mut note_addition = |name: &str, at: u64| {
-        let first = added.entry(name.to_string()).or_insert(at);
-        *first = at.min(*first);
-    };
-    for operation in operations.iter().filter(|operation| operation.is_ok()) {
-        if !operation.request.body[element].is_null() {
-            note_addition(&operation.request.body[element].to_string(), operation.ended);
-        }
-    }
-    for (operation, elements) in &reads {
-        elements.iter().for_each(|name| note_addition(name, operation.ended));
-    }
+    let reads = set_reads(operations, list);
     let duration = |(name, added): (&String, &u64)| {
-        let lacks = |(_, elements): &&(&Operation, BTreeSet<String>)| !elements.contains(name);
-        let last = reads.iter().filter(lacks).map(|(operation, _)| operation.began).max();
+        let lacking = reads.iter().filter(|read| !read.elements.contains(name));
+        let last = lacking.map(|read| read.operation.began).max();
         last.map_or(0, |last| last.saturating_sub(*added))
     };
-    Percentiles::of(added.iter().map(duration).collect())
+    Percentiles::of(known_since(operations, &reads, element).iter().map(duration).collect())
 }
 
 fn check_echo(operations: &[Operation]) -> Vec<Finding> {
-    let echoes = successful(operations, "echo");
-    let wrong = echoes.filter(|(operation, body)| body["echo"] != operation.request.body["echo"]);
-    let finding = |(operation, body): (&Operation, &Json)| {
+    let mut violations = Violations::default();
+    for (operation, body) in successful(operations, "echo") {
         let (sent, returned) = (&operation.request.body["echo"], &body["echo"]);
-        Finding::new(
-            "echo",
-            format!("{} received {sent} and returned {returned}", operation.request.node),
-        )
-    };
-    wrong.map(finding).collect()
+        if sent != returned {
+            let node = operation.request.node;
+            violations
+                .add("echo", || format!("{node} received {sent} and returned {}", quote(returned)));
+        }
+    }
+    violations.into_findings()
 }
 
 fn check_unique_ids(operations: &[Operation]) -> Vec<Finding> {
     let mut generated: BTreeMap<String, &Operation> = BTreeMap::new();
-    let mut findings = Vec::new();
+    let mut violations = Violations::default();
     for (operation, body) in successful(operations, "generate") {
-        let id = body["id"].to_string();
-        if let Some(other) = generated.insert(id.clone(), operation) {
+        if let Some(other) = generated.insert(body["id"].to_string(), operation) {
             let (first, second) = (other.request.node, operation.request.node);
-            let text = format!("{id} was generated by {first} and again by {second}");
-            findings.push(Finding::new("uniqueness", text));
+            violations.add("uniqueness", || {
+                format!("{} was generated by {first} and again by {second}", quote(&body["id"]))
+            });
         }
     }
-    findings
+    violations.into_findings()
 }
 
-/// Checks that each final read has every acknowledged element, and that no read has a duplicate or
-/// an element that was not added.
-fn check_set(
-    nodes: usize,
-    operations: &[Operation],
-    (list, element): (&str, &str),
-) -> Vec<Finding> {
-    let mut acknowledged = BTreeSet::new();
-    let mut possible = BTreeSet::new();
-    for operation in
-        operations.iter().filter(|operation| !operation.request.body[element].is_null())
-    {
-        let name = operation.request.body[element].to_string();
-        match operation.outcome {
-            Outcome::Ok(_) => drop(acknowledged.insert(name.clone())),
-            Outcome::Failed(_) => continue,
-            Outcome::Indefinite => {}
-        }
-        possible.insert(name);
-    }
-    let mut findings = Vec::new();
-    let mut final_reads = 0;
-    for (operation, body) in successful(operations, "read") {
+/// Checks that each final read has every element that was acknowledged or read before, and that no
+/// read has a duplicate or an element that was not added.
+fn check_set(operations: &[Operation], (list, element): (&str, &str)) -> Vec<Finding> {
+    let additions = operations.iter().filter_map(|operation| {
+        let name = quote(operation.request.body.get(element)?);
+        (!matches!(operation.outcome, Outcome::Failed(_))).then_some((name, operation.began))
+    });
+    let additions: BTreeMap<String, u64> = additions.collect();
+    let reads = set_reads(operations, list);
+    let known = known_since(operations, &reads, element);
+    let mut violations = Violations::default();
+    for SetRead { operation, elements, duplicate } in &reads {
         let node = operation.request.node;
-        let elements = body[list].as_array().into_iter().flatten();
-        let mut read: BTreeSet<String> = BTreeSet::new();
-        for name in elements.map(Json::to_string) {
-            if let Some(duplicate) = read.replace(name) {
-                let text = format!("a read at {node} has {duplicate} twice");
-                findings.push(Finding::new("no duplicates", text));
-            }
+        if let Some(duplicate) = duplicate {
+            violations.add("no duplicates", || format!("a read at {node} has {duplicate} twice"));
         }
-        if let Some(unknown) = read.difference(&possible).next() {
-            let text = format!("a read at {node} has {unknown}, which was not added");
-            findings.push(Finding::new("no creation", text));
+        let was_added = |name: &String| additions.get(name).is_some_and(|&at| at < operation.ended);
+        if let Some(name) = elements.iter().find(|name| !was_added(name)) {
+            violations
+                .add("no creation", || format!("a read at {node} has {name}, which was not added"));
         }
         if !operation.request.is_final {
             continue;
         }
-        final_reads += 1;
-        let lost: Vec<&String> = acknowledged.difference(&read).collect();
-        if let Some(first) = lost.first() {
-            let count = lost.len();
-            let text = format!(
-                "the addition of {first} was acknowledged, but the final read at {node} does not \
-                 have it ({count} such elements)"
-            );
-            findings.push(Finding::new("no lost elements", text));
+        let earlier = known.iter().filter(|(name, at)| **at < operation.began && was_added(name));
+        let mut lost = earlier.filter(|(name, _)| !elements.contains(*name));
+        if let Some((first, _)) = lost.next() {
+            violations.add("no lost elements", || {
+                format!(
+                    "{first} was acknowledged or read, but the final read at {node} lacks it and \
+                     {} more",
+                    lost.count()
+                )
+            });
         }
     }
-    findings.extend(check_final_reads(final_reads, nodes));
-    findings
+    violations.into_findings()
 }
 
-/// Checks that every node responded to a final read.
-fn check_final_reads(count: usize, nodes: usize) -> Option<Finding> {
-    let text = || format!("only {count} of {nodes} nodes responded to a final read");
-    (count < nodes).then(|| Finding::new("availability", text()))
-}
-
-/// Checks that each final read is a possible sum of the additions.
-fn check_counter(nodes: usize, operations: &[Operation]) -> Vec<Finding> {
-    let (mut min, mut max) = (0i64, 0i64);
-    for operation in operations.iter().filter(|operation| operation.request.body["type"] == "add") {
+/// Checks that each final read is the sum of all acknowledged additions and of some indefinite
+/// ones.
+fn check_counter(operations: &[Operation]) -> Vec<Finding> {
+    let (mut acknowledged, mut extras) = (0, BTreeSet::from([0]));
+    for operation in operations.iter().filter(|operation| operation.kind() == "add") {
         let delta = operation.request.body["delta"].as_i64().unwrap_or(0);
         match operation.outcome {
-            Outcome::Ok(_) => (min, max) = (min + delta, max + delta),
-            Outcome::Indefinite => (min, max) = (min + delta.min(0), max + delta.max(0)),
+            Outcome::Ok(_) => acknowledged += delta,
+            Outcome::Indefinite => {
+                let with_delta: Vec<i64> = extras.iter().map(|extra| extra + delta).collect();
+                extras.extend(with_delta);
+            }
             Outcome::Failed(_) => {}
         }
     }
-    let mut findings = Vec::new();
-    let reads = successful(operations, "read").filter(|(operation, _)| operation.request.is_final);
-    let reads: Vec<_> = reads.collect();
-    for (operation, body) in &reads {
-        let value = body["value"].as_i64();
-        if !value.is_some_and(|value| (min..=max).contains(&value)) {
-            let (node, value) = (operation.request.node, &body["value"]);
-            let text =
-                format!("the final read at {node} is {value}, but the sum is {min} to {max}");
-            findings.push(Finding::new("sum", text));
+    let sums: BTreeSet<i64> = extras.iter().map(|extra| acknowledged + extra).collect();
+    let expected = match (sums.first(), sums.last()) {
+        (Some(min), Some(max)) if min < max => {
+            format!("no choice of the indefinite additions gives that sum ({min} to {max})")
+        }
+        _ => format!("the sum is {acknowledged}"),
+    };
+    let mut violations = Violations::default();
+    for (operation, body) in successful(operations, "read") {
+        let (node, value) = (operation.request.node, &body["value"]);
+        if operation.request.is_final && !value.as_i64().is_some_and(|value| sums.contains(&value))
+        {
+            violations
+                .add("sum", || format!("the final read at {node} is {value}, but {expected}"));
         }
     }
-    findings.extend(check_final_reads(reads.len(), nodes));
-    findings
+    violations.into_findings()
 }
 
 /// Checks that every key is a linearizable register.
 fn check_registers(operations: &[Operation]) -> Vec<Finding> {
-    let mut keys: BTreeMap<String, Vec<&Operation>> = BTreeMap::new();
-    for operation in operations {
-        keys.entry(operation.request.body["key"].to_string()).or_default().push(operation);
+    let mut violations = Violations::default();
+    for (operation, body) in successful(operations, "read") {
+        let (node, key, value) =
+            (operation.request.node, &operation.request.body["key"], &body["value"]);
+        if !value.is_null() && !value.is_i64() {
+            violations.add("linearizability", || {
+                format!("key {key}: {node} returned {}, which no client wrote", quote(value))
+            });
+            return violations.into_findings();
+        }
     }
-    let mut findings = Vec::new();
-    for (key, operations) in keys {
-        let history = register_history(&operations).finish();
+    let mut keys: BTreeMap<Option<u64>, Vec<&Operation>> = BTreeMap::new();
+    for operation in operations {
+        keys.entry(operation.request.body["key"].as_u64()).or_default().push(operation);
+    }
+    for operations in keys.values() {
+        let key = &operations[0].request.body["key"];
+        let history = register_history(operations).finish();
         let limits = Limits { time: Some(CHECK_TIMEOUT), ..Limits::default() };
         match histories::check(&Register::default(), &history, &limits, Instant::now()).verdict {
             Verdict::Holds { .. } => {}
-            Verdict::Violated { explanation, .. } => {
-                let text = format!("key {key}: {}", explanation.join(" "));
-                findings.push(Finding::new("linearizability", text));
-            }
-            Verdict::Unknown { covered, .. } => {
-                let text = format!("key {key} is too hard to check in time: {covered}");
-                findings.push(Finding::new("unknown", text));
-            }
+            Verdict::Violated { explanation, .. } => violations
+                .add("linearizability", || format!("key {key}: {}", explanation.join(" "))),
+            Verdict::Unknown { covered, .. } => violations
+                .add(UNKNOWN, || format!("key {key} is too hard to check in time: {covered}")),
         }
     }
-    findings
+    violations.into_findings()
 }
 
 /// Returns the invocations and completions of all operations in the order of time. The flag is true
@@ -251,12 +257,15 @@ fn events<'o>(operations: impl Iterator<Item = &'o Operation>) -> Vec<(u64, bool
 fn check_transactions(
     operations: &[Operation],
     workload: TransactionWorkload,
-    isolation: IsolationModel,
+    isolation: &[ExpectedIsolation],
 ) -> Vec<Finding> {
     if !operations.iter().any(Operation::is_ok) {
         // The verifier rejects an empty history. The lack of availability is a finding of its own.
         return Vec::new();
     }
+    // A process is a session: the transactions of one client. An indefinite transaction ends the
+    // session, because it may take effect after the client's later ones.
+    let mut sessions: BTreeMap<u64, u64> = BTreeMap::new();
     let mut text = String::new();
     for (at, is_completion, operation) in events(operations.iter()) {
         let (kind, value) = match (is_completion, &operation.outcome) {
@@ -265,16 +274,23 @@ fn check_transactions(
             (true, Outcome::Failed(_)) => ("fail", &operation.request.body["txn"]),
             (true, Outcome::Indefinite) => ("info", &operation.request.body["txn"]),
         };
-        // Each transaction has its own process. Times already order those of one client.
-        let (f, process) = ("txn", operation.number);
+        let client = operation.request.client;
+        let (f, process) = ("txn", *sessions.entry(client).or_insert(operation.number));
+        if kind == "info" {
+            sessions.remove(&client);
+        }
         let event = json!({ "type": kind, "f": f, "value": value, "process": process, "time": at });
         text.push_str(&format!("{event}\n"));
     }
     let limits = Limits { time: Some(CHECK_TIMEOUT), ..Limits::default() };
-    let property = isolation.to_string();
-    match transactions::verify_against(&text, workload, isolation, &limits) {
-        Ok(report) if report.exit_code() == 0 => Vec::new(),
-        Ok(report) => vec![Finding::new(&property, report.to_string())],
+    let names: Vec<String> = isolation.iter().map(ExpectedIsolation::to_string).collect();
+    let property = names.join(", ");
+    match transactions::verify_each(&text, workload, isolation, &limits) {
+        Ok(report) => match report.exit_code() {
+            0 => Vec::new(),
+            1 => vec![Finding::new(&property, report.to_string())],
+            _ => vec![Finding::new(UNKNOWN, report.to_string())],
+        },
         Err(error) => vec![Finding::new(&property, error.to_string())],
     }
 }
@@ -362,8 +378,85 @@ mod tests {
         let times = propagation_times(&operations, ("messages", "message"));
         // 7: from 10 to 30. 8: from 31, the end of the first read that has it, to 45. 9: none.
         assert_eq!((times.median, times.max), (14.0, 20.0), "{times}");
-        assert_eq!(check_total_availability(&operations[3..]), None);
-        let finding = check_total_availability(&operations).expect("One request is indefinite.");
-        assert!(finding.text.contains("\"message\":8") && finding.text.contains("(1 such"));
+    }
+
+    fn final_read(response: Json) -> Operation {
+        let mut read = operation(json!({ "type": "read" }), (90, 91), Outcome::Ok(response));
+        read.request.is_final = true;
+        read
+    }
+
+    fn properties(findings: Vec<Finding>) -> Vec<String> {
+        findings.into_iter().map(|finding| finding.property).collect()
+    }
+
+    #[test]
+    fn an_indefinite_element_must_stay_once_it_was_read() {
+        let add = operation(json!({ "type": "add", "element": 0 }), (10, 11), Outcome::Indefinite);
+        let read = |at, value| {
+            operation(
+                json!({ "type": "read" }),
+                (at, at + 1),
+                Outcome::Ok(json!({ "value": value })),
+            )
+        };
+        let violated = |read: Operation| {
+            let operations = [add.clone(), read, final_read(json!({ "value": null }))];
+            properties(check_set(&operations, ("value", "element")))
+        };
+        assert_eq!(violated(read(20, json!([]))), [""; 0]);
+        assert_eq!(violated(read(20, json!([0]))), ["no lost elements"]);
+        assert_eq!(violated(read(20, json!(["0"]))), ["no creation"]);
+        assert_eq!(violated(read(1, json!([0]))), ["no creation", "no lost elements"]);
+    }
+
+    #[test]
+    fn an_indefinite_addition_counts_wholly_or_not_at_all() {
+        let add = |delta: i64, outcome| {
+            operation(json!({ "type": "add", "delta": delta }), (0, 1), outcome)
+        };
+        let is_valid = |value: &i64| {
+            let operations = [
+                add(2, Outcome::Ok(json!({}))),
+                add(4, Outcome::Indefinite),
+                add(-3, Outcome::Indefinite),
+                add(1, Outcome::Failed(11)),
+                final_read(json!({ "value": value })),
+            ];
+            check_counter(&operations).is_empty()
+        };
+        assert_eq!((-9..9).filter(is_valid).collect::<Vec<_>>(), [-1, 2, 3, 6]);
+    }
+
+    #[test]
+    fn a_register_does_not_hold_text() {
+        let body = json!({ "type": "read", "key": 0 });
+        let read = operation(body, (0, 1), Outcome::Ok(json!({ "value": "3" })));
+        assert_eq!(properties(check_registers(&[read])), ["linearizability"]);
+    }
+
+    #[test]
+    fn a_session_sees_its_writes_unless_they_are_indefinite() {
+        let violated = |is_acknowledged: bool, reader: u64| {
+            let transaction = |number: u64, client, request: Json, response: Option<Json>| {
+                let outcome =
+                    response.map_or(Outcome::Indefinite, |op| Outcome::Ok(json!({ "txn": [op] })));
+                let times = (2 * number, 2 * number + 1);
+                let mut operation = operation(json!({ "txn": [request] }), times, outcome);
+                (operation.number, operation.request.client) = (number, client);
+                operation
+            };
+            let (append, read) = (json!(["append", 0, 1]), json!(["r", 0, null]));
+            let operations = [
+                transaction(0, 1, append.clone(), is_acknowledged.then_some(append)),
+                transaction(1, reader, read.clone(), Some(read.clone())),
+                transaction(2, 3, read, Some(json!(["r", 0, [1]]))),
+            ];
+            let isolation = ["strong-session-serializable".parse().expect("The level exists.")];
+            properties(check_transactions(&operations, TransactionWorkload::ListAppend, &isolation))
+        };
+        assert_eq!(violated(true, 1), ["strong-session-serializable"]);
+        assert_eq!(violated(true, 2), [""; 0]);
+        assert_eq!(violated(false, 1), [""; 0]);
     }
 }

@@ -1,75 +1,133 @@
 //! The clients of all workloads but Kafka's.
 
-use model::{NodeId, Random};
+use std::collections::BTreeSet;
+
+use model::Random;
 use serde_json::{Value as Json, json};
 
 use super::checker::{self, set_fields};
 use super::config::Config;
 use super::kafka::KafkaClients;
-use super::operation::{CLIENTS, Clients, Operation, Request};
+use super::keys::KeyPool;
+use super::operation::{Clients, Operation};
+use super::options::Options;
 use super::report::{Finding, Percentiles};
 use crate::Workload;
 
-/// How many keys are in use at a time.
-const KEYS: u64 = 5;
+/// How many clients of lin-kv share a register. More would make its history hard to check.
+const CLIENTS_PER_REGISTER: usize = 10;
 
-/// The number of writes after which a key is no longer used, so that lists stay short and checks
-/// fast.
-const WRITES_PER_KEY: u64 = 16;
+/// The number of requests after which a new register replaces an old one.
+const REQUESTS_PER_REGISTER: u64 = 64;
 
-/// The maximum number of operations in a transaction.
-const MAX_OPERATIONS: u64 = 4;
+/// How many different values registers hold, as in Maelstrom.
+const VALUES: u64 = 5;
 
 /// Returns the clients of a test.
-pub(super) fn clients(config: &Config) -> Box<dyn Clients> {
+pub(super) fn clients<'t>(config: &'t Config, options: &'t Options) -> Box<dyn Clients + 't> {
     let random = Random::child(config.seed, "clients");
-    match config.workload {
-        Workload::Kafka => Box::new(KafkaClients::new(config.nodes, random)),
-        _ => Box::new(SimpleClients {
-            config: config.clone(),
-            random,
-            requests: 0,
-            is_busy: vec![false; CLIENTS],
-            has_sent_final_reads: false,
-        }),
+    let keys = KeyPool::new(options);
+    if config.workload == Workload::Kafka {
+        return Box::new(KafkaClients::new(keys, random));
     }
+    let registers = options.clients(config).div_ceil(CLIENTS_PER_REGISTER) as u64;
+    Box::new(SimpleClients {
+        config,
+        options,
+        random,
+        keys,
+        registers: (0..registers).map(Register::new).collect(),
+        last_number: None,
+        finished: BTreeSet::new(),
+    })
 }
 
-/// Clients that choose each request independently of all earlier responses.
-struct SimpleClients {
-    config: Config,
+/// Clients that remember nothing from one request to the next.
+struct SimpleClients<'t> {
+    config: &'t Config,
+    options: &'t Options,
     random: Random,
-    /// How many requests were sent.
-    requests: u64,
-    /// Whether each client waits for a response.
-    is_busy: Vec<bool>,
-    /// Whether the final reads were sent.
-    has_sent_final_reads: bool,
+    keys: KeyPool,
+    /// The registers of lin-kv that are in use.
+    registers: Vec<Register>,
+    /// The last element or payload.
+    last_number: Option<u64>,
+    /// The clients whose final read has succeeded.
+    finished: BTreeSet<u64>,
 }
 
-impl SimpleClients {
-    /// Returns one of the keys in use. They change as requests are sent.
-    fn key(&mut self) -> u64 {
-        self.requests / (WRITES_PER_KEY * KEYS) * KEYS + self.random.below(KEYS)
+/// A key of lin-kv.
+struct Register {
+    key: u64,
+    requests: u64,
+    /// The value of the last write that succeeded.
+    value: Option<u64>,
+}
+
+impl Register {
+    fn new(key: u64) -> Register {
+        Register { key, requests: 0, value: None }
+    }
+}
+
+impl SimpleClients<'_> {
+    /// Returns 0, 1, 2 and so on.
+    fn next_number(&mut self) -> u64 {
+        *self.last_number.insert(self.last_number.map_or(0, |last| last + 1))
     }
 
-    fn body(&mut self) -> Json {
-        self.requests += 1;
-        let count = self.requests;
+    /// Returns a read, a write or a compare-and-set, in Maelstrom's ratio of 3 to 1 to 2.
+    fn register_request(&mut self) -> Json {
+        let count = self.registers.len() as u64;
+        let register = &mut self.registers[self.random.below(count) as usize];
+        if register.requests == REQUESTS_PER_REGISTER {
+            *register = Register::new(register.key + count);
+        }
+        register.requests += 1;
+        let (key, value) = (register.key, self.random.below(VALUES));
+        match self.random.below(6) {
+            0..3 => json!({ "type": "read", "key": key }),
+            3..5 if self.config.cas => {
+                // Some comparison must succeed even in a short test, so half expect a likely value.
+                let likely = register.value.filter(|_| self.random.chance(1, 2));
+                let from = likely.unwrap_or_else(|| self.random.below(VALUES));
+                json!({ "type": "cas", "key": key, "from": from, "to": value })
+            }
+            _ => json!({ "type": "write", "key": key, "value": value }),
+        }
+    }
+
+    fn transaction(&mut self, write: &str) -> Json {
+        let count = 1 + self.random.below(self.options.max_operations);
+        let operation = |_| match self.random.chance(1, 2) {
+            true => json!(["r", self.keys.read(&mut self.random), null]),
+            false => {
+                let (key, value) = self.keys.write(&mut self.random);
+                json!([write, key, value])
+            }
+        };
+        json!({ "type": "txn", "txn": (0..count).map(operation).collect::<Json>() })
+    }
+}
+
+impl Clients for SimpleClients<'_> {
+    fn next_request(&mut self, _: u64) -> Json {
         match self.config.workload {
-            Workload::Echo => json!({ "type": "echo", "echo": format!("Please echo {count}") }),
+            Workload::Echo => {
+                json!({ "type": "echo", "echo": format!("Please echo {}", self.next_number()) })
+            }
             Workload::UniqueIds => json!({ "type": "generate" }),
             Workload::Broadcast if self.random.chance(1, 2) => {
-                json!({ "type": "broadcast", "message": count })
+                json!({ "type": "broadcast", "message": self.next_number() })
             }
             Workload::GSet if self.random.chance(1, 2) => {
-                json!({ "type": "add", "element": count })
+                json!({ "type": "add", "element": self.next_number() })
             }
-            Workload::GCounter if self.random.chance(1, 2) => {
+            Workload::GCounter if self.random.chance(1, 3) => {
                 json!({ "type": "add", "delta": self.random.below(5) })
             }
             Workload::PnCounter if self.random.chance(1, 2) => {
-                json!({ "type": "add", "delta": self.random.below(11) as i64 - 5 })
+                json!({ "type": "add", "delta": self.random.below(10) as i64 - 5 })
             }
             Workload::Broadcast | Workload::GSet | Workload::GCounter | Workload::PnCounter => {
                 json!({ "type": "read" })
@@ -81,67 +139,26 @@ impl SimpleClients {
         }
     }
 
-    fn register_request(&mut self) -> Json {
-        let (key, value) = (self.key(), self.random.below(5));
-        match self.random.below(if self.config.cas { 3 } else { 2 }) {
-            0 => json!({ "type": "read", "key": key }),
-            1 => json!({ "type": "write", "key": key, "value": value }),
-            _ => {
-                let from = self.random.below(5);
-                json!({ "type": "cas", "key": key, "from": from, "to": value })
-            }
+    fn handle_outcome(&mut self, operation: &Operation) -> Option<Json> {
+        let request = &operation.request;
+        if operation.is_ok() && request.is_final {
+            self.finished.insert(request.client);
         }
-    }
-
-    fn transaction(&mut self, write: &str) -> Json {
-        let count = 1 + self.random.below(MAX_OPERATIONS);
-        let operations: Vec<Json> = (0..count)
-            .map(|number| {
-                let key = self.key();
-                match self.random.chance(1, 2) {
-                    true => json!(["r", key, null]),
-                    // The value is unique, because a transaction has fewer than 16 operations.
-                    false => json!([write, key, self.requests * 16 + number]),
-                }
-            })
-            .collect();
-        json!({ "type": "txn", "txn": operations })
-    }
-}
-
-impl Clients for SimpleClients {
-    fn next_request(&mut self) -> Option<Request> {
-        let client = self.is_busy.iter().position(|is_busy| !is_busy)?;
-        self.is_busy[client] = true;
-        let body = self.body();
-        let node = NodeId(((self.random.bits() >> 1) % self.config.nodes as u64) as u16);
-        Some(Request { client: client as u64 + 1, node, body, is_final: false })
-    }
-
-    fn handle_outcome(&mut self, operation: &Operation) {
-        if let Some(is_busy) = self.is_busy.get_mut(operation.request.client as usize - 1) {
-            *is_busy = false;
+        if operation.is_ok()
+            && let Some(value) = request.body.get("value").or(request.body.get("to"))
+            && let Some(register) = self.registers.iter_mut().find(|r| request.body["key"] == r.key)
+        {
+            register.value = value.as_u64();
         }
+        None
     }
 
-    /// Sets and counters are read at every node, by new clients.
-    fn final_requests(&mut self) -> Vec<Request> {
-        let workload = self.config.workload;
-        let has_final_reads = set_fields(workload).is_some() || workload.is_counter();
-        if std::mem::replace(&mut self.has_sent_final_reads, true) || !has_final_reads {
-            return Vec::new();
-        }
-        let read = |node: NodeId| Request {
-            client: (CLIENTS + node.index() + 1) as u64,
-            node,
-            body: json!({ "type": "read" }),
-            is_final: true,
-        };
-        (0..self.config.nodes).map(|node| read(NodeId(node as u16))).collect()
+    fn final_request(&mut self, client: u64) -> Option<Json> {
+        (!self.finished.contains(&client)).then(|| json!({ "type": "read" }))
     }
 
-    fn check(&self, operations: &[Operation]) -> Vec<Finding> {
-        checker::check(&self.config, operations)
+    fn check(&self, operations: &[Operation], _: bool) -> Vec<Finding> {
+        checker::check(self.config, self.options, operations)
     }
 
     fn propagation_times(&self, operations: &[Operation]) -> Option<Percentiles> {

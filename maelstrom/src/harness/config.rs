@@ -54,9 +54,12 @@ const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a client waits for a response, as in Maelstrom.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The time between the end of faults and the final reads. Maelstrom waits ten seconds, but the
-/// slowest of our protocols elects a leader within one.
-const RECOVERY_TIME: Duration = Duration::from_secs(3);
+/// How long a client of lin-kv waits at least, as in Maelstrom.
+const LIN_KV_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The time between the end of faults and the final reads, as in Maelstrom. A correct node may need
+/// all of it, and a faulty one may lose data during it.
+const RECOVERY_TIME: Duration = Duration::from_secs(10);
 
 /// The maximum number of nodes in a test. Each costs three pipes and three threads, and a process
 /// may usually open 1,024 files.
@@ -86,10 +89,23 @@ impl Config {
             isolation: IsolationModel::STRICT_SERIALIZABLE,
             total_availability: false,
             init_timeout: INIT_TIMEOUT,
-            request_timeout: REQUEST_TIMEOUT,
+            request_timeout: request_timeout(workload, Duration::ZERO),
             recovery_time: RECOVERY_TIME,
             seed: 1,
         }
+    }
+
+    /// Returns the test with this average latency, and with Maelstrom's request timeout for it.
+    #[must_use]
+    pub fn with_latency(self, latency: Duration) -> Config {
+        Config { latency, request_timeout: request_timeout(self.workload, latency), ..self }
+    }
+}
+
+fn request_timeout(workload: Workload, latency: Duration) -> Duration {
+    match workload {
+        Workload::LinKv => latency.saturating_mul(10).max(LIN_KV_TIMEOUT),
+        _ => REQUEST_TIMEOUT,
     }
 }
 

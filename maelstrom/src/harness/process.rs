@@ -1,17 +1,18 @@
 //! The processes of the nodes.
 
 use std::collections::VecDeque;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{self, Sender};
+use std::sync::mpsc::{self, Sender, SyncSender};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use serde_json::Value as Json;
+use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::config::Config;
+use super::line::{self, escape, shorten};
 use crate::Message;
 
 /// What a node's process does.
@@ -33,7 +34,7 @@ const STDERR_LINES: usize = 10;
 /// How long a process may take to exit after it has closed its standard output.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A node's process. Dropping it kills the process.
+/// A node's process. Dropping it kills the process and its children.
 pub(super) struct Process {
     child: Child,
     /// A separate thread writes, so that a node that does not read cannot block the harness.
@@ -49,7 +50,7 @@ impl Process {
     pub(super) fn start(
         config: &Config,
         node: usize,
-        outputs: Sender<Output>,
+        outputs: SyncSender<Output>,
     ) -> Result<Process, String> {
         let program = config.program.display();
         let mut child = Command::new(&config.program)
@@ -75,9 +76,11 @@ impl Process {
         let last_lines = Arc::clone(&kept);
         thread::spawn(move || {
             for_each_line(stderr, |line| {
-                eprintln!("n{node}: {line}");
+                let line = escape(line);
+                // The node must go on even if nobody reads the harness's standard error.
+                let _ = io::stderr().write_all(format!("n{node}: {line}\n").as_bytes());
                 if let Ok(mut kept) = kept.lock() {
-                    kept.push_back(line.to_string());
+                    kept.push_back(shorten(&line));
                     if kept.len() > STDERR_LINES {
                         kept.pop_front();
                     }
@@ -86,18 +89,27 @@ impl Process {
             });
         });
         thread::spawn(move || {
-            for_each_line(stdout, |line| outputs.send(parse(node, line)).is_ok());
+            for_each_line(stdout, |text| {
+                let output = match line::parse(text) {
+                    Ok(message) => Output::Message(node, message),
+                    Err(why) => Output::Invalid(node, format!("{} ({why})", shorten(text))),
+                };
+                outputs.send(output).is_ok()
+            });
             let _ = outputs.send(Output::Closed(node));
         });
         Ok(Process { child, stdin: Some(sender), stderr: last_lines })
     }
 
-    /// Writes a message to the node's standard input.
-    pub(super) fn write(&self, message: &Message) {
-        let mut line = serde_json::to_vec(message).expect("A message can be written as JSON.");
-        line.push(b'\n');
+    /// Writes a message with its number in the network to the node's standard input.
+    pub(super) fn write(&self, id: u64, message: &Message) {
         // The exit of a process is reported separately.
-        let _ = self.stdin.as_ref().map(|stdin| stdin.send(line));
+        let _ = self.stdin.as_ref().map(|stdin| stdin.send(line::format(id, message).into_bytes()));
+    }
+
+    /// Returns whether the process has exited. Its children may keep its standard output open.
+    pub(super) fn has_exited(&mut self) -> bool {
+        matches!(self.child.try_wait(), Ok(Some(_)))
     }
 
     /// Returns how the process exited, with its last lines on standard error.
@@ -129,14 +141,22 @@ impl Process {
         let lines: Vec<String> = lines.iter().map(|line| format!("  {line}")).collect();
         (!lines.is_empty()).then(|| lines.join("\n"))
     }
+
+    /// Kills the process and its children: a node may ignore the end of its input, and may be the
+    /// child of a script.
+    pub(super) fn kill(&mut self) {
+        // The input stays open until then, or the node might write errors about its end.
+        if let Some(_stdin) = self.stdin.take() {
+            let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
+            let _ = self.child.kill();
+            let _ = self.child.wait();
+        }
+    }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
-        drop(self.stdin.take());
-        // A node may ignore the end of its input.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.kill();
     }
 }
 
@@ -156,25 +176,5 @@ fn for_each_line(source: Option<impl Read>, mut handle: impl FnMut(&str) -> bool
                 }
             }
         }
-    }
-}
-
-fn parse(node: usize, line: &str) -> Output {
-    let invalid = |why: &str| Output::Invalid(node, format!("{} ({why})", shorten(line)));
-    match serde_json::from_str::<Message>(line) {
-        Ok(message) if message.body["type"].is_string() => Output::Message(node, message),
-        Ok(Message { body: Json::Object(_), .. }) => invalid("the body has no type"),
-        Ok(_) => invalid("the body is not an object"),
-        Err(error) => invalid(&error.to_string()),
-    }
-}
-
-/// How many characters of an invalid line an error shows.
-const MAX_SHOWN: usize = 300;
-
-fn shorten(line: &str) -> String {
-    match line.char_indices().nth(MAX_SHOWN) {
-        None => line.to_string(),
-        Some((end, _)) => format!("{}...", &line[..end]),
     }
 }

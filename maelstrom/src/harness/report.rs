@@ -5,6 +5,11 @@ use std::fmt::{self, Display};
 use serde::Serialize;
 use simulator::trace::Trace;
 
+use super::line::printable;
+
+/// The property of a finding that is no violation: the test cannot decide.
+pub(super) const UNKNOWN: &str = "unknown";
+
 /// What happened in a test, and what was wrong.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
@@ -22,7 +27,7 @@ pub struct Report {
     pub failed: u64,
     /// How many requests may or may not have taken effect.
     pub indefinite: u64,
-    /// How many messages nodes sent each other, per request.
+    /// How many messages nodes and services sent each other, per request.
     pub messages_per_request: f64,
     /// How long responses took.
     pub latency_ms: Percentiles,
@@ -39,19 +44,43 @@ pub struct Report {
     pub trace: Trace,
 }
 
-/// A violation.
+/// A violation, or the reason why a test cannot decide.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Finding {
-    /// The property that is violated.
+    /// The property that is violated, or `unknown`.
     pub property: String,
     /// What contradicts it.
     pub text: String,
 }
 
 impl Finding {
-    /// Returns a violation of this property.
+    /// Returns a violation of this property. The text may quote a node.
     pub(super) fn new(property: &str, text: String) -> Finding {
-        Finding { property: property.to_string(), text }
+        let lines: Vec<String> = text.lines().map(printable).collect();
+        Finding { property: property.to_string(), text: lines.join("\n") }
+    }
+}
+
+/// The first violation of each property, and how many there are.
+#[derive(Default)]
+pub(super) struct Violations(Vec<(&'static str, String, u64)>);
+
+impl Violations {
+    /// Counts a violation.
+    pub(super) fn add(&mut self, property: &'static str, text: impl FnOnce() -> String) {
+        match self.0.iter_mut().find(|(known, ..)| *known == property) {
+            Some((.., count)) => *count += 1,
+            None => self.0.push((property, text(), 1)),
+        }
+    }
+
+    /// Returns one finding for each property.
+    pub(super) fn into_findings(self) -> Vec<Finding> {
+        let finding = |(property, text, count)| match count {
+            1 => Finding::new(property, text),
+            _ => Finding::new(property, format!("{text} ({count} such cases)")),
+        };
+        self.0.into_iter().map(finding).collect()
     }
 }
 
@@ -73,7 +102,8 @@ impl Percentiles {
     pub(super) fn of(mut nanoseconds: Vec<u64>) -> Percentiles {
         nanoseconds.sort_unstable();
         let at = |share: f64| {
-            let index = (share * nanoseconds.len().saturating_sub(1) as f64).round() as usize;
+            let index = (share * nanoseconds.len() as f64) as usize;
+            let index = index.min(nanoseconds.len().saturating_sub(1));
             nanoseconds.get(index).map_or(0.0, |&duration| duration as f64 / 1e6)
         };
         Percentiles { median: at(0.5), p95: at(0.95), p99: at(0.99), max: at(1.0) }
@@ -81,9 +111,25 @@ impl Percentiles {
 }
 
 impl Report {
-    /// Returns whether the test has found no violation.
+    /// Returns whether the test has no findings.
     pub fn is_valid(&self) -> bool {
         self.findings.is_empty()
+    }
+
+    /// Returns whether the test has found a violation. A test that cannot decide is neither valid
+    /// nor violated.
+    pub fn is_violated(&self) -> bool {
+        self.findings.iter().any(|finding| finding.property != UNKNOWN)
+    }
+
+    /// Returns the verdict in a few words.
+    pub(super) fn verdict(&self) -> &'static str {
+        match (self.is_violated(), self.interrupted, self.is_valid()) {
+            (true, ..) => "INVALID",
+            (false, true, _) => "stopped early: unknown",
+            (false, false, false) => "unknown",
+            (false, false, true) => "valid",
+        }
     }
 }
 
@@ -98,17 +144,16 @@ impl Display for Report {
             writeln!(f, "propagation to all nodes: {propagation}")?;
         }
         self.findings.iter().try_for_each(|finding| writeln!(f, "{finding}"))?;
-        f.write_str(match (self.is_valid(), self.interrupted) {
-            (true, false) => "valid",
-            (true, true) => "stopped early: unknown",
-            (false, _) => "INVALID",
-        })
+        f.write_str(self.verdict())
     }
 }
 
 impl Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "VIOLATED {}: {}", self.property, self.text)
+        match self.property.as_str() {
+            UNKNOWN => write!(f, "UNKNOWN: {}", self.text),
+            property => write!(f, "VIOLATED {property}: {}", self.text),
+        }
     }
 }
 

@@ -2,336 +2,295 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
-use model::Random;
+use model::{NodeId, Random};
 use serde_json::{Value as Json, json};
 
-use super::checker::{check_availability, check_total_availability};
+use super::availability;
 use super::clients::clients;
 use super::config::Config;
-use super::network::Network;
+use super::network::{Network, STOP_INTERVAL};
 use super::operation::{Clients, Operation, Outcome, Request};
-use super::process::Output;
+use super::options::{MAX_CLIENTS, Options};
+use super::partitions::PartitionSchedule;
 use super::report::{Finding, Percentiles, Report};
 use super::response_format;
-use super::services::Services;
+use super::setup::set_up;
 use crate::message::is_definite;
-use crate::{Message, Workload};
+use crate::{ErrorCode, Message, Workload};
 
-/// How long a partition lasts, and how long it takes until the next one begins.
-const PARTITION_TIME: Duration = Duration::from_secs(3);
+/// How long a client waits before it repeats a final read.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The maximum time for final reads, as in Maelstrom. Without a limit, clients would wait forever
-/// for messages that the nodes have lost.
-const FINAL_READS_TIMEOUT: Duration = Duration::from_secs(10);
+/// How far requests may fall behind their schedule and still be sent, so that late timers do not
+/// lower the rate and busy clients do not cause a burst.
+const MAX_LAG: Duration = Duration::from_millis(50);
 
-/// Runs the nodes and their clients, and checks what the clients saw. Once `stop` is set, clients
-/// stop early.
+/// Runs the nodes and their clients, and checks what the clients saw. Once `stop` is set, the test
+/// ends early.
 ///
 /// # Errors
-/// A node cannot be started, does not respond to `init`, writes something invalid, or exits by
-/// itself.
+/// A node cannot be started, does not respond to `init` or `topology`, writes something invalid, or
+/// exits by itself.
 pub fn run(config: &Config, stop: &AtomicBool) -> Result<Report, String> {
-    let (sender, outputs) = mpsc::channel();
-    let network = Network::start(config, &sender)?;
+    run_with(config, &Options::default(), stop)
+}
+
+/// Does the same as [`run`], with further settings.
+///
+/// # Errors
+/// As for [`run`]; or some node would have no client.
+pub fn run_with(config: &Config, options: &Options, stop: &AtomicBool) -> Result<Report, String> {
+    let (nodes, count) = (config.nodes, options.clients(config));
+    if nodes == 0 || !(nodes..=MAX_CLIENTS).contains(&count) {
+        return Err(format!(
+            "a test of {nodes} nodes needs one client for each node and at most {MAX_CLIENTS}, \
+             not {count}"
+        ));
+    }
+    let mut network = Network::start(config)?;
+    set_up(&mut network, config, options.topology, stop)?;
+    let new_worker = |index| Worker::new(NodeId((index % nodes) as u16), network.new_client());
     let mut run = Run {
         config,
+        options,
+        stop,
+        workers: (0..count).map(new_worker).collect(),
         network,
-        outputs,
-        services: Services::new(config.seed),
-        pending: BTreeMap::new(),
-        last: 0,
+        clients: clients(config, options),
+        schedule: PartitionSchedule::new(config, options.partition_interval(config)),
+        has_responded: vec![false; nodes],
+        requests: 0,
+        last_time: 0,
         operations: Vec::new(),
-        reported: 0,
         invalid_responses: BTreeMap::new(),
-        partitions: 0,
-        sending_time: Duration::ZERO,
         interrupted: false,
     };
-    run.initialize()?;
-    let mut clients = clients(config);
-    run.send_requests(&mut *clients, stop)?;
+    let sending_time = run.send_requests()?;
+    run.wait_for_responses()?;
     run.network.heal();
-    run.wait(config.recovery_time)?;
-    run.send_final_reads(&mut *clients)?;
-    Ok(run.report(&*clients))
+    // Nothing that follows can make such a test valid.
+    let is_invalid = !run.invalid_responses.is_empty() || !run.has_responded.contains(&true);
+    match config.workload.has_final_reads() {
+        _ if is_invalid => {}
+        true => run.send_final_reads()?,
+        false => run.probe_silent_nodes()?,
+    }
+    run.network.check_processes()?;
+    let is_complete = !is_invalid && !run.interrupted;
+    Ok(run.report(sending_time, is_complete))
 }
 
-/// A request that waits for its response.
+/// The place of one client at a time. It stays with one node, as in Maelstrom.
+struct Worker {
+    node: NodeId,
+    client: u64,
+    /// The `msg_id` of the client's last request. Each client counts from 1.
+    last_id: u64,
+    /// The request that waits for its response.
+    pending: Option<Pending>,
+    /// The request that the client sends next, at once.
+    queued: Option<Json>,
+    /// When the last request ended.
+    idle_since: Option<Instant>,
+}
+
+impl Worker {
+    fn new(node: NodeId, client: u64) -> Worker {
+        Worker { node, client, last_id: 0, pending: None, queued: None, idle_since: None }
+    }
+
+    /// Returns whether the client may repeat a request.
+    fn may_retry(&self) -> bool {
+        self.pending.is_none() && self.idle_since.is_none_or(|at| at.elapsed() >= RETRY_INTERVAL)
+    }
+}
+
 struct Pending {
+    number: u64,
     request: Request,
-    sent: Instant,
+    began: u64,
+    deadline: Instant,
 }
 
-struct Run<'c> {
-    config: &'c Config,
+struct Run<'t> {
+    config: &'t Config,
+    options: &'t Options,
+    stop: &'t AtomicBool,
     network: Network,
-    outputs: Receiver<Output>,
-    services: Services,
-    /// By client and number.
-    pending: BTreeMap<(u64, u64), Pending>,
-    /// The number of the last request.
-    last: u64,
+    clients: Box<dyn Clients + 't>,
+    workers: Vec<Worker>,
+    schedule: PartitionSchedule,
+    /// Whether a request to each node has had a response, if only an error.
+    has_responded: Vec<bool>,
+    /// How many requests were sent.
+    requests: u64,
+    /// The latest time in the history.
+    last_time: u64,
     operations: Vec<Operation>,
-    /// How many operations were reported to the clients.
-    reported: usize,
     /// By type of request: the first response that Maelstrom would reject, and how many there were.
     invalid_responses: BTreeMap<String, (String, u64)>,
-    partitions: u64,
-    /// How long clients sent requests.
-    sending_time: Duration,
     interrupted: bool,
 }
 
 impl Run<'_> {
-    /// Sends `init` to all nodes, and waits for their responses.
-    fn initialize(&mut self) -> Result<(), String> {
-        let names: Vec<String> = (0..self.config.nodes).map(|node| format!("n{node}")).collect();
-        for name in &names {
-            let body = json!({
-                "type": "init", "msg_id": 1, "node_id": name, "node_ids": names,
-            });
-            self.send_as_harness(name, body);
-        }
-        let deadline = Instant::now() + self.config.init_timeout;
-        let mut missing = names.clone();
-        while !missing.is_empty() {
-            let Some(message) = self.receive(deadline)? else {
-                return Err(self.describe_missing_nodes(&missing));
-            };
-            let Message { src, .. } = &message;
-            match message.kind() {
-                "init_ok" if message.in_reply_to() != Some(1) => {
-                    let number = &message.body["in_reply_to"];
-                    return Err(format!(
-                        "{src} responded to init with in_reply_to {number}; it must be the \
-                         msg_id, 1"
-                    ));
-                }
-                "init_ok" => missing.retain(|name| name != src),
-                "error" if message.dest == "c0" => {
-                    return Err(format!("{src} rejected init: {}", message.body["text"]));
-                }
-                _ => self.route(message)?,
-            }
-        }
-        if self.config.workload == Workload::Broadcast {
-            self.send_topology(&names);
-        }
-        Ok(())
-    }
-
-    fn send_as_harness(&mut self, node: &str, body: Json) {
-        let message = Message { src: "c0".into(), dest: node.into(), body };
-        self.network.send_from_client(&message);
-    }
-
-    /// Describes which nodes have not responded to `init`, with what they wrote to standard error.
-    fn describe_missing_nodes(&mut self, missing: &[String]) -> String {
-        let (nodes, seconds) = (missing.join(", "), self.config.init_timeout.as_secs_f64());
-        let mut text = format!("{nodes} did not respond to init within {seconds} s");
-        for name in missing {
-            let node = self.network.node(name);
-            if let Some(lines) = node.and_then(|node| self.network.process(node).last_stderr()) {
-                text += &format!("; last lines of {name} on standard error:\n{lines}");
-            }
-        }
-        text
-    }
-
-    /// Sends each node its neighbours in a grid that is two nodes wide.
-    fn send_topology(&mut self, names: &[String]) {
-        let is_adjacent = |a: usize, b: usize| {
-            let (row, column) = (a / 2, a % 2);
-            row.abs_diff(b / 2) + column.abs_diff(b % 2) == 1
-        };
-        let neighbours = |node: usize| -> Vec<&String> {
-            let others = (0..names.len()).filter(|&other| is_adjacent(node, other));
-            others.map(|other| &names[other]).collect()
-        };
-        let topology: serde_json::Map<String, Json> =
-            (0..names.len()).map(|node| (names[node].clone(), json!(neighbours(node)))).collect();
-        for name in names {
-            let body = json!({ "type": "topology", "msg_id": 2, "topology": topology });
-            self.send_as_harness(name, body);
-        }
-    }
-
-    /// Sends requests at the configured rate, and begins and ends partitions meanwhile.
-    fn send_requests(
-        &mut self,
-        clients: &mut dyn Clients,
-        stop: &AtomicBool,
-    ) -> Result<(), String> {
+    /// Sends requests at random times and at the configured rate, and begins and ends partitions
+    /// meanwhile. Returns how long that took.
+    fn send_requests(&mut self) -> Result<Duration, String> {
+        let Config { duration, rate, seed, .. } = *self.config;
+        let mut random = Random::child(seed, "requests");
+        let gaps = Duration::ZERO..Duration::from_secs(2) / rate.max(1);
+        let mut next_request = if rate == 0 { duration } else { Duration::ZERO };
         let begin = Instant::now();
-        let interval = Duration::from_secs(1) / self.config.rate.max(1);
-        let (mut next_request, mut next_partition) = (begin, begin + PARTITION_TIME);
-        let mut random = Random::child(self.config.seed, "partitions");
-        while begin.elapsed() < self.config.duration {
-            if stop.load(Ordering::Relaxed) {
-                self.interrupted = true;
-                break;
+        while let now = begin.elapsed()
+            && now < duration
+            && !self.is_stopped()
+        {
+            if self.schedule.next_change.is_some_and(|at| at <= now) {
+                self.network.set_partition(self.schedule.change(now));
             }
-            self.step(next_request.min(next_partition))?;
-            let now = Instant::now();
-            if now >= next_partition {
-                next_partition = now + PARTITION_TIME;
-                if self.config.partitions {
-                    self.partitions += u64::from(self.network.toggle_partition(&mut random));
-                }
+            self.send_queued(false);
+            let mut wake = self.schedule.next_change.map_or(duration, |at| at.min(duration));
+            if now < next_request {
+                wake = wake.min(next_request);
+            } else if let Some(worker) = self.choose_idle_worker(&mut random) {
+                self.send_next(worker);
+                next_request = next_request.max(now.saturating_sub(MAX_LAG));
+                next_request += random.duration(&gaps);
+                wake = wake.min(next_request);
             }
-            if now >= next_request {
-                next_request += interval;
-                if let Some(request) = clients.next_request() {
-                    self.send(request);
-                }
-            }
-            self.expire_requests();
-            self.report_outcomes(clients);
+            self.step(begin + wake)?;
         }
-        self.sending_time = begin.elapsed();
-        Ok(())
+        Ok(begin.elapsed())
     }
 
-    /// Sends final reads until the clients have no more.
-    fn send_final_reads(&mut self, clients: &mut dyn Clients) -> Result<(), String> {
-        let deadline = Instant::now() + FINAL_READS_TIMEOUT;
-        loop {
-            while !self.pending.is_empty() && Instant::now() < deadline {
-                self.step(deadline.min(Instant::now() + self.config.request_timeout))?;
-                self.expire_requests();
-            }
-            self.report_outcomes(clients);
-            let requests = clients.final_requests();
-            if requests.is_empty() || Instant::now() >= deadline {
-                break;
-            }
-            requests.into_iter().for_each(|request| self.send(request));
-        }
-        for ((_, number), pending) in std::mem::take(&mut self.pending) {
-            self.complete(number, pending, Outcome::Indefinite);
+    /// Returns a random idle worker. Those that have not had a turn come first, so that even a
+    /// short test reaches every node.
+    fn choose_idle_worker(&self, random: &mut Random) -> Option<usize> {
+        let idle = (0..self.workers.len()).filter(|&worker| self.workers[worker].pending.is_none());
+        let idle: Vec<usize> = idle.collect();
+        let unused = idle.iter().find(|&&worker| self.workers[worker].idle_since.is_none());
+        unused.or_else(|| idle.get(random.below(idle.len() as u64) as usize)).copied()
+    }
+
+    /// Waits until every request has had a response or has timed out.
+    fn wait_for_responses(&mut self) -> Result<(), String> {
+        while self.workers.iter().any(|worker| worker.pending.is_some()) && !self.is_stopped() {
+            self.step(Instant::now() + STOP_INTERVAL)?;
         }
         Ok(())
     }
 
-    fn send(&mut self, request: Request) {
-        self.last += 1;
-        let mut body = request.body.clone();
-        body["msg_id"] = json!(self.last);
-        let (src, dest) = (format!("c{}", request.client), format!("n{}", request.node.0));
-        let key = (request.client, self.last);
-        self.pending.insert(key, Pending { request, sent: Instant::now() });
-        self.network.send_from_client(&Message { src, dest, body });
-    }
-
-    /// Completes the requests that have waited too long. They may or may not have taken effect.
-    fn expire_requests(&mut self) {
-        let is_late = |pending: &Pending| pending.sent.elapsed() >= self.config.request_timeout;
-        let late: Vec<(u64, u64)> = self
-            .pending
-            .iter()
-            .filter(|(_, pending)| is_late(pending))
-            .map(|(key, _)| *key)
-            .collect();
-        for key in late {
-            let pending = self.pending.remove(&key).expect("The key was just found.");
-            self.complete(key.1, pending, Outcome::Indefinite);
-        }
-    }
-
-    fn complete(&mut self, number: u64, pending: Pending, outcome: Outcome) {
-        let Pending { request, sent } = pending;
-        let began = self.network.nanoseconds(sent);
-        let ended = self.network.nanoseconds(Instant::now());
-        self.operations.push(Operation { number, request, began, ended, outcome });
-    }
-
-    /// Reports all new outcomes to the clients.
-    fn report_outcomes(&mut self, clients: &mut dyn Clients) {
-        let new = &self.operations[self.reported..];
-        new.iter().for_each(|operation| clients.handle_outcome(operation));
-        self.reported = self.operations.len();
-    }
-
-    /// Keeps the network running for some time.
-    fn wait(&mut self, duration: Duration) -> Result<(), String> {
-        let end = Instant::now() + duration;
-        while Instant::now() < end {
+    /// Waits for the recovery time, then lets a new client in each place read until it has read
+    /// everything. That may take two request timeouts, which are Maelstrom's 10 s by default.
+    fn send_final_reads(&mut self) -> Result<(), String> {
+        let end = Instant::now() + self.config.recovery_time;
+        while Instant::now() < end && !self.is_stopped() {
             self.step(end)?;
         }
-        Ok(())
+        (0..self.workers.len()).for_each(|worker| self.replace_client(worker));
+        let end = Instant::now() + self.config.request_timeout * 2;
+        let mut unfinished: Vec<usize> = (0..self.workers.len()).collect();
+        while Instant::now() < end && !self.is_stopped() {
+            self.send_queued(true);
+            unfinished.retain(|&worker| {
+                if !self.workers[worker].may_retry() {
+                    return true;
+                }
+                let body = self.clients.final_request(self.workers[worker].client);
+                body.map(|body| self.send(worker, body, true)).is_some()
+            });
+            if unfinished.is_empty() {
+                break;
+            }
+            self.step(end)?;
+        }
+        self.wait_for_responses()
     }
 
-    /// Delivers the messages that have arrived, then handles one output of a node. Returns at the
-    /// deadline or at the next arrival.
+    /// Sends more requests to the nodes that have never responded, for the recovery time at most. A
+    /// correct node may have been cut off, or a short test may not have reached it.
+    fn probe_silent_nodes(&mut self) -> Result<(), String> {
+        let end = Instant::now() + self.config.recovery_time;
+        while self.has_responded.contains(&false) && Instant::now() < end && !self.is_stopped() {
+            for worker in 0..self.config.nodes {
+                if !self.has_responded[worker] && self.workers[worker].pending.is_none() {
+                    self.send_next(worker);
+                }
+            }
+            self.step(end)?;
+        }
+        self.wait_for_responses()
+    }
+
+    fn is_stopped(&mut self) -> bool {
+        self.interrupted |= self.stop.load(Ordering::Relaxed);
+        self.interrupted
+    }
+
+    /// Runs the network until something happens, or until the deadline.
     fn step(&mut self, deadline: Instant) -> Result<(), String> {
-        for (number, message) in self.network.arrived() {
-            if self.services.contains(&message.dest) {
-                let response = self.services.handle(&message);
-                self.network.send(response);
-            } else {
-                self.network.deliver(number, &message);
-            }
+        let timeouts = self.workers.iter().filter_map(|worker| worker.pending.as_ref());
+        let deadline = deadline.min(Instant::now() + STOP_INTERVAL);
+        let deadline = timeouts.map(|pending| pending.deadline).fold(deadline, Instant::min);
+        if let Some((client, response)) = self.network.step(deadline)? {
+            self.handle_response(client, response);
         }
-        let next = self.network.next_arrival().map_or(deadline, |at| at.min(deadline));
-        if let Some(message) = self.receive(next)? {
-            self.route(message)?;
+        let now = Instant::now();
+        for worker in 0..self.workers.len() {
+            if let Some(pending) = self.workers[worker].pending.take_if(|p| p.deadline <= now) {
+                self.complete(worker, pending, Outcome::Indefinite);
+            }
         }
         Ok(())
     }
 
-    /// Returns the next message that a node sends, or `None` at the deadline.
-    fn receive(&mut self, deadline: Instant) -> Result<Option<Message>, String> {
-        let timeout = deadline.saturating_duration_since(Instant::now());
-        match self.outputs.recv_timeout(timeout) {
-            Ok(Output::Message(node, message)) if message.src == format!("n{node}") => {
-                Ok(Some(message))
+    fn replace_client(&mut self, worker: usize) {
+        let Worker { node, idle_since, .. } = self.workers[worker];
+        self.workers[worker] =
+            Worker { idle_since, ..Worker::new(node, self.network.new_client()) };
+    }
+
+    /// Sends the workload's next request from an idle worker.
+    fn send_next(&mut self, worker: usize) {
+        if self.clients.crashes() {
+            self.replace_client(worker);
+        }
+        let body = self.clients.next_request(self.workers[worker].client);
+        self.send(worker, body, false);
+    }
+
+    fn send_queued(&mut self, is_final: bool) {
+        for worker in 0..self.workers.len() {
+            if let Some(body) = self.workers[worker].queued.take() {
+                self.send(worker, body, is_final);
             }
-            Ok(Output::Message(node, Message { src, dest, .. })) => Err(format!(
-                "n{node} sent a message to {dest} with src {src:?}; src must be its own name, \
-                 n{node}"
-            )),
-            Ok(Output::Invalid(node, line)) => Err(format!(
-                "n{node} wrote a line that is not a message: {line}\n\
-                 (each line on standard output must be a JSON object with src, dest and body; \
-                 standard error may contain anything)"
-            )),
-            Ok(Output::Closed(node)) => {
-                let status = self.network.process(node).exit_status();
-                Err(format!("n{node} exited by itself: {status}"))
-            }
-            Err(_) => Ok(None),
         }
     }
 
-    /// Passes a message of a node to its client, or to the network.
-    fn route(&mut self, message: Message) -> Result<(), String> {
-        let client: Option<u64> = message.dest.strip_prefix('c').and_then(|name| name.parse().ok());
-        let Some(client) = client else {
-            let Message { src, dest, .. } = &message;
-            if self.network.node(dest).is_none() && !self.services.contains(dest) {
-                let last = self.config.nodes - 1;
-                return Err(format!(
-                    "{src} sent a message to {dest:?}, which does not exist; there are n0 to \
-                     n{last}, clients with pending requests, lin-kv, seq-kv, lww-kv and lin-tso"
-                ));
-            }
-            self.network.send(message);
-            return Ok(());
+    fn send(&mut self, worker: usize, body: Json, is_final: bool) {
+        let (began, deadline) = (self.now(), Instant::now() + self.config.request_timeout);
+        let Worker { node, client, last_id, pending, .. } = &mut self.workers[worker];
+        self.requests += 1;
+        *last_id += 1;
+        let mut numbered = body.clone();
+        numbered["msg_id"] = json!(last_id);
+        self.network.request(*client, *node, numbered);
+        let request = Request { client: *client, node: *node, body, is_final };
+        *pending = Some(Pending { number: self.requests, request, began, deadline });
+    }
+
+    /// Completes the request that a message responds to. Late and duplicate responses are ignored.
+    fn handle_response(&mut self, client: u64, response: Message) {
+        let is_receiver = |worker: &Worker| {
+            worker.client == client && response.in_reply_to() == Some(worker.last_id)
         };
-        self.network.send_to_client(&message);
-        let Some(number) = message.in_reply_to() else {
-            return Ok(());
-        };
-        // Late and duplicate responses are ignored.
-        let Some(pending) = self.pending.remove(&(client, number)) else {
-            return Ok(());
-        };
-        let outcome = self.outcome(&pending.request, message);
-        self.complete(number, pending, outcome);
-        Ok(())
+        let Some(worker) = self.workers.iter().position(is_receiver) else { return };
+        let Some(pending) = self.workers[worker].pending.take() else { return };
+        self.has_responded[pending.request.node.index()] = true;
+        let outcome = self.outcome(&pending.request, response);
+        self.complete(worker, pending, outcome);
     }
 
     fn outcome(&mut self, request: &Request, response: Message) -> Outcome {
@@ -342,29 +301,67 @@ impl Run<'_> {
         match response_format::check(self.config.workload, &request.body, &response.body) {
             Ok(()) => Outcome::Ok(response.body),
             Err(why) => {
-                let kind = request.body["type"].to_string();
                 let text = format!("{} {why}", response.src);
-                self.invalid_responses.entry(kind).or_insert((text, 0)).1 += 1;
+                self.invalid_responses.entry(request.kind().into()).or_insert((text, 0)).1 += 1;
                 Outcome::Indefinite
             }
         }
     }
 
-    fn report(self, clients: &dyn Clients) -> Report {
-        let operations = &self.operations;
+    fn complete(&mut self, worker: usize, pending: Pending, mut outcome: Outcome) {
+        use Workload::{LinKv, TxnListAppend, TxnRwRegister, UniqueIds};
+        let Pending { number, request, began, .. } = pending;
+        if outcome == Outcome::Indefinite && request.is_read() {
+            outcome = Outcome::Failed(ErrorCode::Timeout as u64);
+        }
+        let operation = Operation { number, request, began, ended: self.now(), outcome };
+        self.workers[worker].queued = self.clients.handle_outcome(&operation);
+        self.workers[worker].idle_since = Some(Instant::now());
+        // After an indefinite outcome, Maelstrom replaces the clients of all other workloads.
+        let stays =
+            matches!(self.config.workload, LinKv | TxnListAppend | TxnRwRegister | UniqueIds);
+        if operation.outcome == Outcome::Indefinite && !stays {
+            self.replace_client(worker);
+        }
+        self.operations.push(operation);
+    }
+
+    /// Returns a time for the history that is later than all earlier ones.
+    fn now(&mut self) -> u64 {
+        self.last_time = self.network.nanoseconds(Instant::now()).max(self.last_time + 1);
+        self.last_time
+    }
+
+    fn check(&mut self, is_complete: bool) -> Vec<Finding> {
+        let (config, options) = (self.config, self.options);
+        // A request that Ctrl-C has cut short may have taken effect, but has not failed.
+        let fraction = availability::check_fraction(config, options, &self.operations);
+        for worker in 0..self.workers.len() {
+            if let Some(pending) = self.workers[worker].pending.take() {
+                self.complete(worker, pending, Outcome::Indefinite);
+            }
+        }
         let invalid = self.invalid_responses.values().map(|(text, count)| {
             Finding::new("response format", format!("{text} ({count} such responses)"))
         });
         let mut findings: Vec<Finding> = invalid.collect();
-        findings.extend(clients.check(operations));
-        findings.extend(check_availability(operations));
-        if self.config.total_availability {
-            findings.extend(check_total_availability(operations));
+        findings.extend(self.clients.check(&self.operations, is_complete));
+        if !self.interrupted {
+            let is_silent = |node: &NodeId| is_complete && !self.has_responded[node.index()];
+            let silent: Vec<NodeId> = NodeId::first(config.nodes).filter(is_silent).collect();
+            findings.extend(availability::check(config, &self.operations, &silent));
         }
-        if self.interrupted {
-            // Responses may be missing because the test was interrupted.
-            findings.retain(|finding| finding.property != "availability");
+        if is_complete {
+            findings.extend(availability::check_final_reads(config, &self.operations));
         }
+        findings.extend(fraction.filter(|_| !self.interrupted || config.total_availability));
+        findings
+    }
+
+    fn report(mut self, sending_time: Duration, is_complete: bool) -> Report {
+        self.network.stop_nodes();
+        let findings = self.check(is_complete);
+        let operations = &self.operations;
         let count = |is: fn(&Outcome) -> bool| {
             operations.iter().filter(|operation| is(&operation.outcome)).count() as u64
         };
@@ -372,28 +369,25 @@ impl Run<'_> {
         let latencies = latencies.map(|operation| operation.ended - operation.began).collect();
         let messages = self.network.messages_between_nodes() as f64;
         let mut trace = self.network.trace(&self.config.workload.to_string());
-        let verdict = match (findings.is_empty(), self.interrupted) {
-            (true, false) => "valid",
-            (true, true) => "stopped early",
-            (false, _) => "invalid",
-        };
-        trace.subject = format!("{}: {verdict}", trace.subject);
         let texts: Vec<String> = findings.iter().map(Finding::to_string).collect();
         trace.violation = (!texts.is_empty()).then(|| texts.join(" "));
-        Report {
+        let mut report = Report {
             workload: self.config.workload.to_string(),
             nodes: self.config.nodes,
-            seconds: self.sending_time.as_secs_f64(),
+            seconds: sending_time.as_secs_f64(),
             interrupted: self.interrupted,
             ok: count(|outcome| matches!(outcome, Outcome::Ok(_))),
             failed: count(|outcome| matches!(outcome, Outcome::Failed(_))),
             indefinite: count(|outcome| matches!(outcome, Outcome::Indefinite)),
             messages_per_request: messages / operations.len().max(1) as f64,
             latency_ms: Percentiles::of(latencies),
-            propagation_ms: clients.propagation_times(operations),
-            partitions: self.partitions,
+            propagation_ms: self.clients.propagation_times(operations),
+            partitions: self.schedule.count,
             findings,
             trace,
-        }
+        };
+        let verdict = report.verdict().to_lowercase();
+        report.trace.subject = format!("{}: {verdict}", report.trace.subject);
+        report
     }
 }

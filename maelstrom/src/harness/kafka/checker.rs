@@ -8,8 +8,9 @@ use std::ops::Bound;
 
 use serde_json::Value as Json;
 
+use super::super::line::{escape, quote};
 use super::super::operation::{Operation, Outcome, successful};
-use super::super::report::Finding;
+use super::super::report::{Finding, Violations};
 
 /// What clients have seen of one log.
 #[derive(Default)]
@@ -20,8 +21,8 @@ struct Log {
     sent: BTreeSet<u64>,
     /// The offsets in polls.
     polled: BTreeSet<u64>,
-    /// The messages that clients sent, and whether each may be in the log.
-    requested: BTreeMap<String, bool>,
+    /// The messages that clients sent: when, and whether each may be in the log.
+    requested: BTreeMap<String, (u64, bool)>,
 }
 
 impl Log {
@@ -34,37 +35,28 @@ impl Log {
 
 type Logs = BTreeMap<String, Log>;
 
-/// The first violation of each property, and how many there are.
-#[derive(Default)]
-struct Violations(BTreeMap<&'static str, (String, u64)>);
-
-impl Violations {
-    fn add(&mut self, property: &'static str, text: impl FnOnce() -> String) {
-        self.0.entry(property).or_insert_with(|| (text(), 0)).1 += 1;
-    }
-}
-
-/// Checks all logs.
-pub(super) fn check(operations: &[Operation]) -> Vec<Finding> {
+/// Checks all logs. A message that no poll returned is a violation only if the final polls are
+/// complete.
+pub(super) fn check(operations: &[Operation], is_complete: bool) -> Vec<Finding> {
     let mut violations = Violations::default();
     let logs = read(operations, &mut violations);
     for (key, log) in &logs {
-        check_log(key, log, &mut violations);
+        check_log(&escape(key), log, &mut violations);
+        if is_complete {
+            check_all_polled(key, log, &mut violations);
+        }
     }
     check_clients(operations, &logs, &mut violations);
-    let finding = |(property, (text, count)): (&str, (String, u64))| {
-        Finding::new(property, format!("{text} ({count} such cases)"))
-    };
-    violations.0.into_iter().map(finding).collect()
+    violations.into_findings()
 }
 
 /// Returns the offsets and messages that a poll returned for one log, in order.
 fn pairs(log: &Json) -> Option<Vec<(u64, String)>> {
     let pair = |pair: &Json| {
         let [offset, message] = &pair.as_array()?[..] else { return None };
-        Some((offset.as_u64()?, message.to_string()))
+        Some((offset.as_u64()?, quote(message)))
     };
-    log.as_array()?.iter().map(pair).collect()
+    log.as_array().into_iter().flatten().map(pair).collect()
 }
 
 fn read(operations: &[Operation], violations: &mut Violations) -> Logs {
@@ -74,7 +66,8 @@ fn read(operations: &[Operation], violations: &mut Violations) -> Logs {
         let (node, body) = (operation.request.node, &operation.request.body);
         let log = logs.entry(body["key"].as_str().unwrap_or_default().to_string()).or_default();
         let message = body["msg"].to_string();
-        log.requested.insert(message.clone(), !matches!(operation.outcome, Outcome::Failed(_)));
+        let has_failed = matches!(operation.outcome, Outcome::Failed(_));
+        log.requested.insert(message.clone(), (operation.began, !has_failed));
         if let Outcome::Ok(response) = &operation.outcome {
             let Some(offset) = response["offset"].as_u64() else {
                 violations.add("integer offsets", || {
@@ -90,12 +83,18 @@ fn read(operations: &[Operation], violations: &mut Violations) -> Logs {
         for (key, list) in response["msgs"].as_object().into_iter().flatten() {
             let Some(pairs) = pairs(list) else {
                 let node = operation.request.node;
-                violations
-                    .add("integer offsets", || format!("{node} responded to a poll with {list}"));
+                violations.add("integer offsets", || {
+                    format!("{node} responded to a poll with {}", quote(list))
+                });
                 continue;
             };
             let log = logs.entry(key.clone()).or_default();
             for (offset, message) in pairs {
+                if log.requested.get(&message).is_some_and(|(sent, _)| operation.ended < *sent) {
+                    violations.add("no creation", || {
+                        format!("a poll returned {message} from {key} before it was sent")
+                    });
+                }
                 log.polled.insert(offset);
                 log.messages.entry(offset).or_default().insert(message);
             }
@@ -122,13 +121,17 @@ fn check_log(key: &str, log: &Log, violations: &mut Violations) {
                 });
             }
             let property = match log.requested.get(message) {
-                Some(true) => continue,
-                Some(false) => "no failed messages",
+                Some((_, true)) => continue,
+                Some((_, false)) => "no failed messages",
                 None => "no creation",
             };
             violations.add(property, || format!("{message} is at offset {offset} of {key}"));
         }
     }
+}
+
+/// Checks that some poll returned each acknowledged message of one log.
+fn check_all_polled(key: &str, log: &Log, violations: &mut Violations) {
     let highest = log.polled.last().copied();
     for &offset in log.sent.difference(&log.polled) {
         let message = log.messages[&offset].first().cloned().unwrap_or_default();
@@ -178,12 +181,13 @@ fn check_clients(operations: &[Operation], logs: &Logs, violations: &mut Violati
                     let Some(log) = logs.get(key) else { continue };
                     let offsets = pairs(list).unwrap_or_default();
                     let offsets: Vec<u64> = offsets.iter().map(|(offset, _)| *offset).collect();
-                    check_poll(client, key, log, &offsets, violations);
+                    let name = escape(key);
+                    check_poll(client, &name, log, &offsets, violations);
                     let (Some(&first), Some(&last)) = (offsets.first(), offsets.last()) else {
                         continue;
                     };
                     if let Some(before) = polled.insert((client, key.clone()), last) {
-                        check_successive_polls(client, key, log, (before, first), violations);
+                        check_successive_polls(client, &name, log, (before, first), violations);
                     }
                 }
             }
@@ -267,7 +271,7 @@ mod tests {
     }
 
     fn violated(operations: &[Operation]) -> Vec<String> {
-        check(operations).into_iter().map(|finding| finding.property).collect()
+        check(operations, true).into_iter().map(|finding| finding.property).collect()
     }
 
     /// Returns a history of three messages at sparse offsets, all of which were polled.
