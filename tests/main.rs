@@ -12,6 +12,7 @@ mod first_release;
 mod hostile_clients;
 mod lab_input;
 mod large_store;
+mod maelstrom;
 mod members;
 mod services;
 mod settings;
