@@ -303,8 +303,7 @@ fn register_history(operations: &[&Operation]) -> Recorder<RegisterInput, Regist
         events(operations.iter().copied()).into_iter().enumerate()
     {
         let at = index as u64;
-        // Each request has its own process. Times already order those of one client.
-        let process = operation.number;
+        let process = operation.request.client;
         let body = &operation.request.body;
         let kind = body["type"].as_str().unwrap_or_default();
         let number = |field: &str| body[field].as_i64();
@@ -334,7 +333,7 @@ fn register_history(operations: &[&Operation]) -> Recorder<RegisterInput, Regist
             (true, Outcome::Failed(_)) => recorder.fail(at, process),
             (true, Outcome::Indefinite) => recorder.info(at, process),
         };
-        recorded.expect("Each request begins once, and ends later.");
+        recorded.expect("A client has one request at a time.");
     }
     recorder
 }
