@@ -170,7 +170,7 @@ fn faulty_nodes() {
     });
 }
 
-/// A transaction that only reads may be serialized before all others, unless its client has written.
+/// A read-only transaction may be serialized before all others, unless its client has written.
 fn sessions() {
     let cases = [
         (Workload::TxnListAppend, "serializable", false),
