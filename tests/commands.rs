@@ -149,8 +149,8 @@ fn our_protocols_serve_maelstroms_workloads() {
         let program = env!("CARGO_BIN_EXE_synod");
         let child = Command::new(program)
             .args(["maelstrom", "test", workload, "--protocol", protocol, "--json"])
-            .args(["--seconds", "4", "--rate", "50", "--latency", "3", "--concurrency", "4n"])
-            .args(["--partition", "--loss", "2", "--recovery", "3"])
+            .args(["--seconds", "8", "--rate", "30", "--latency", "3", "--concurrency", "4n"])
+            .args(["--partition", "--partition-interval", "2", "--loss", "2", "--recovery", "3"])
             .args(more)
             .stdout(Stdio::piped())
             .spawn();
