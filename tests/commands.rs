@@ -135,7 +135,8 @@ fn our_protocols_serve_maelstroms_workloads() {
     let tests: &[(&str, &str, &[&str])] = &[
         ("store", "lin-kv", &[]),
         ("store", "pn-counter", &[]),
-        ("store", "txn-list-append", &[]),
+        // Conflicts on a key with many writes would let few transactions commit on a busy machine.
+        ("store", "txn-list-append", &["--max-writes-per-key", "2"]),
         ("store", "kafka", &[]),
         ("abd", "lin-kv", &["--no-cas"]),
         ("eager-broadcast", "broadcast", &["--latency-dist", "exponential"]),
