@@ -47,9 +47,7 @@ impl Roster {
         let answer = match tls.peers.as_deref() {
             None if url.is_secure() => return Err("it needs TLS: add --peer-cert-file".into()),
             // As for all connections to peers, an `http` URL may lead to a port with TLS.
-            Some(own)
-                if url.has_tls == Some(false) && tls.peer_url(address).starts_with("http:") =>
-            {
+            Some(own) if url.has_tls == Some(false) && own.policy().allows_plain_peers => {
                 inquire(address, Some(own)).or_else(|_| inquire(address, None))
             }
             own => inquire(address, own),
