@@ -4,10 +4,12 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::mpsc;
 
+use chaos::process::{Output, Process};
 use etcd_client::{Client, ConnectOptions, GetOptions};
 
-use crate::cluster::{Cluster, free_ports};
+use crate::cluster::{Cluster, DEADLINE, free_ports};
 
 /// Returns a file or a folder that another program has written.
 fn sample(name: &str) -> PathBuf {
@@ -168,4 +170,47 @@ fn no_node_starts_empty_beside_restored_data() {
         let (code, output) = run(&line);
         assert!(code == 2 && output.contains(advice), "{line}: {output}");
     }
+}
+
+/// Runs a node with a name until it is ready. Returns its content.
+async fn serve_named(folder: &Path, port: u16, flags: &str) -> String {
+    let line =
+        format!("serve --json --with-parent {flags}").replace('@', &folder.to_string_lossy());
+    let (sender, output) = mpsc::channel();
+    let arguments = Vec::from_iter(line.split(' ').map(String::from));
+    let program = Path::new(env!("CARGO_BIN_EXE_synod"));
+    let _node = Process::spawn(program, &arguments, move |line| _ = sender.send(line)).unwrap();
+    loop {
+        match output.recv_timeout(DEADLINE).unwrap() {
+            Output::Line(line) if line.contains(r#""event":"serving""#) => break,
+            Output::Line(_) => {}
+            Output::Exited(exit) => panic!("{line}: {exit}"),
+        }
+    }
+    let options = ConnectOptions::new().with_user("root", "secret");
+    content(&mut Client::connect([format!("127.0.0.1:{port}")], Some(options)).await.unwrap()).await
+}
+
+#[tokio::test]
+async fn a_node_with_the_flags_of_etcd_moves_its_data_and_then_its_segments() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), free_ports(1));
+    let (folder, expected) = (folder.path(), "10: a=2 b=2 c=1 leased=x");
+    let [clients, peers] = [port, port + 1].map(|port| format!("http://127.0.0.1:{port}"));
+    let flags = format!(
+        "--name=a --listen-client-urls={clients} --advertise-client-urls={clients} \
+         --listen-peer-urls={peers} --initial-advertise-peer-urls={peers}"
+    );
+    run(folder, "mkdir -p etcd/member/snap && head -c -32 \"$BACKUP\" > etcd/member/snap/db");
+    let before = entries(folder);
+    let (code, refusal) = run(folder, &format!("synod serve {flags} --data-dir etcd"));
+    assert!(code == 2 && entries(folder) == before, "{refusal}");
+    let (code, output) = run(folder, refusal.split('`').nth(1).unwrap());
+    assert!(code == 0 && folder.join("etcd/synod/founders.json").exists(), "{output}");
+    let flags = format!("{flags} --data-dir=@/etcd/synod");
+    assert_eq!(serve_named(folder, port, &flags).await, expected);
+    run(folder, "mkdir wal && mv etcd/synod/0*.log wal");
+    assert_eq!(serve_named(folder, port, &format!("{flags} --wal-dir=@/wal")).await, expected);
+    run(folder, r#"echo '{"version": 2}' > etcd/synod/member.json"#);
+    let (code, refusal) = run(folder, &format!("synod serve {}", flags.replace('@', ".")));
+    assert!(code == 2 && refusal.contains("a later version"), "{refusal}");
 }

@@ -100,6 +100,15 @@ impl Bootstrap {
         }
     }
 
+    /// Returns the flags with which `synod restore` prepares the folder of this node.
+    pub fn restore_flags(&self, named: &Named, own: &Addresses) -> String {
+        if self.discovery.domain().is_some() {
+            return "--name NAME --initial-cluster NAME=PEER_URL,...".into();
+        }
+        let advertised = named.advertised_peers().first().map(ToString::to_string);
+        named.founders.to_flags(&advertised.unwrap_or_else(|| format!("http://{}", own.peers)))
+    }
+
     fn check_sources(&self, founders: &Founders) -> Result<(), Failure> {
         match self.discovery.domain().is_some() && founders.are_listed() {
             true => Err(Failure::new("choose one of --initial-cluster and --discovery-srv")),

@@ -7,6 +7,7 @@ use std::slice;
 
 use clap::Args;
 use model::{Fingerprint, NodeId, NodeSet};
+use server::log::quoted;
 use server::{Address, Addresses, Config, Place, Tls, Url};
 
 use crate::failure::Failure;
@@ -53,6 +54,17 @@ pub struct PeerUrl {
 impl Founders {
     pub fn given_name(&self) -> Option<String> {
         (self.name != DEFAULT_NAME).then(|| self.name.clone())
+    }
+
+    /// Returns these flags as words of a shell. Without a list, this node is alone at `own`.
+    pub fn to_flags(&self, own: &str) -> String {
+        let list = match self.are_listed() {
+            true => Vec::from_iter(self.entries()).join(","),
+            false => format!("{}={own}", self.name),
+        };
+        let [name, list, token] =
+            [&self.name, &list, &self.initial_cluster_token].map(|it| quoted(Path::new(it)));
+        format!("--name={name} --initial-cluster={list} --initial-cluster-token={token}")
     }
 
     pub fn are_listed(&self) -> bool {

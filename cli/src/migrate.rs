@@ -7,7 +7,7 @@ use server::{Backup, Download, Tls};
 
 use crate::access::ClientTls;
 use crate::failure::Failure;
-use crate::print::print_or_continue;
+use crate::print::{print_notice, print_or_continue};
 use crate::restore::Target;
 
 /// The interval at which the progress of the transfer is printed.
@@ -39,9 +39,9 @@ impl Migrate {
         self.target.check()?;
         let download = self.fetch(&tls)?;
         if !download.is_current() {
-            eprintln!(
-                "synod: WARNING: the member serves no linearizable read, so its backup may lack \
-                 the latest writes"
+            print_notice(
+                "WARNING: the member serves no linearizable read, so its backup may lack \
+                 the latest writes",
             );
         }
         let backup = Backup::from_download(download).map_err(fail)?;
@@ -58,7 +58,7 @@ impl Migrate {
                 if printed.elapsed() >= PROGRESS_INTERVAL {
                     printed = Instant::now();
                     let total = size.saturating_add(remaining);
-                    eprintln!("Fetched {} of {} MiB.", size >> 20, total >> 20);
+                    print_notice(format_args!("fetched {} of {} MiB", size >> 20, total >> 20));
                 }
             };
             match Download::fetch(url, tls, user.as_ref(), progress) {

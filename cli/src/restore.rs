@@ -12,7 +12,7 @@ use crate::data_folder::up_flags;
 use crate::failure::Failure;
 use crate::founders::Founders;
 use crate::named::local;
-use crate::print::print_or_continue;
+use crate::print::{print_notice, print_or_continue};
 use crate::up;
 
 /// The maximum number of nodes, with the type that clap expects.
@@ -84,7 +84,7 @@ impl Restore {
             )));
         }
         if self.initial_memory_map_size.is_some() {
-            eprintln!("synod: --initial-memory-map-size has no effect: no file is mapped");
+            print_notice("--initial-memory-map-size has no effect: no file is mapped");
         }
         self.target.check()?;
         let check = if self.skip_hash_check { HashCheck::Skipped } else { HashCheck::Required };
@@ -125,7 +125,7 @@ impl Target {
             backup.bump_revision(self.bump_revision).map_err(fail)?;
         }
         for warning in backup.warnings() {
-            eprintln!("synod: WARNING about the backup: {warning}");
+            print_notice(format_args!("WARNING about the backup: {warning}"));
         }
         let next_step = match self.single_node()? {
             Some(founder) => self.restore_node(&backup, founder)?,
@@ -172,8 +172,9 @@ impl Target {
         let folder = NewFolder::begin(&self.data).map_err(fail)?;
         let wal = self.wal().map(NewFolder::begin).transpose().map_err(fail)?;
         folder.fill(backup, wal.as_ref(), founder).map_err(fail)?;
-        self.founders.remember(&self.data)?;
         wal.into_iter().chain([folder]).try_for_each(NewFolder::finish).map_err(fail)?;
+        // Without this file, the node needs the same flags at its first start.
+        self.founders.remember(&self.data)?;
         let (data, Founder { node, founders, .. }) = (self.data.display(), founder);
         Ok(format!("{data} is ready for {node} of a cluster of {founders} nodes."))
     }

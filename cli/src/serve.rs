@@ -104,6 +104,9 @@ impl Serve {
     pub fn run(self, mut warnings: Vec<String>) -> Result<(), Failure> {
         let transport = self.transport()?;
         let options = self.options(&transport, &mut warnings)?;
+        self.check_folder(&options)?;
+        let followed = server::follow_moved_segments(&self.data(), &options);
+        followed.map_err(|error| Failure::new(error.to_string()))?;
         if !server::log::exists(&self.data()).unwrap_or(false) {
             memory::use_small_pages(); // There is no store to load.
         }
@@ -162,8 +165,8 @@ impl Serve {
         for folder in folders.iter().flatten() {
             warnings.extend(preflight::check_folder(folder)?);
         }
+        self.check_folder(&options)?;
         if !self.join.is_empty() {
-            server::log::check_folder(&self.data()).map_err(|e| Failure::new(e.to_string()))?;
             let contacts: Vec<String> = self.join.iter().map(Url::to_string).collect();
             return Ok(format!("The node joins a cluster through {}.", contacts.join(", ")));
         }
@@ -181,6 +184,17 @@ impl Serve {
              {data}.",
             own.clients, own.peers
         ))
+    }
+
+    /// Refuses a foreign data folder before anything reads or writes it. A node that has numbers
+    /// leaves that to the server.
+    fn check_folder(&self, options: &Options) -> Result<(), Failure> {
+        if self.node.is_some() {
+            return Ok(());
+        }
+        let flags = self.bootstrap.restore_flags(&self.named, &self.own());
+        let checked = server::check_folder_of_node(&self.data(), options, self.order, flags);
+        checked.map_err(|error| Failure::new(error.to_string()))
     }
 
     /// Returns the options, and adds the warnings about the values of flags.

@@ -8,6 +8,7 @@ use crate::format_1;
 use crate::log::{self, Identity, LogError};
 use crate::options::Options;
 use crate::order::OrderProtocol;
+use crate::place::Place;
 
 /// Checks that a node can start in its folders. Changes nothing.
 ///
@@ -32,16 +33,44 @@ fn wal_folder<'a>(config: &'a Config, options: &'a Options) -> &'a Path {
     options.wal_folder.as_deref().unwrap_or(&config.data)
 }
 
-/// Refuses a foreign data folder, with the command that restores a backup for this very node.
+/// Finds the log of a node whose segments were moved to `options.wal_folder` while it was down.
+/// Without them, its data folder looks like that of a node that has lost its log.
+///
+/// # Errors
+/// Fails if a folder is in use or cannot be written.
+pub fn follow_moved_segments(data: &Path, options: &Options) -> Result<(), Error> {
+    let Some(wal) = options.wal_folder.as_deref() else { return Ok(()) };
+    let Some(owner) = log::owner(wal).filter(|_| !log::exists(data).unwrap_or(false)) else {
+        return Ok(());
+    };
+    let is_own = log::owner(data) == Some(owner)
+        || Place::load(data)?.is_some_and(|place| place.fits_log(wal));
+    if is_own { log::use_wal_folder(data, wal, owner).map_err(Error::Log) } else { Ok(()) }
+}
+
 fn check_data_folder(config: &Config, options: &Options) -> Result<(), LogError> {
     let (node, cluster, nodes) = (config.me.0, config.cluster, config.members.len());
-    let mut flags = format!("--node {node} --cluster {cluster:016x} --nodes {nodes}");
-    if config.order != OrderProtocol::default() {
-        flags += &format!(" --order {}", config.order);
+    let flags = format!("--node {node} --cluster {cluster:016x} --nodes {nodes}");
+    check_folder_of_node(&config.data, options, config.order, flags)
+}
+
+/// Refuses a foreign data folder, with the command that restores a backup for this very node.
+/// `flags` name the node to `synod restore`.
+///
+/// # Errors
+/// Fails if the folder belongs to etcd, to a later version or to `synod up`.
+pub fn check_folder_of_node(
+    data: &Path,
+    options: &Options,
+    order: OrderProtocol,
+    mut flags: String,
+) -> Result<(), LogError> {
+    if order != OrderProtocol::default() {
+        flags += &format!(" --order {order}");
     }
     if let Some(wal) = &options.wal_folder {
         flags += &format!(" --wal-dir {}", log::quoted(&wal.join("synod-wal")));
     }
-    log::check_folder_with(&config.data, &flags)?;
-    log::check_is_one_node(&config.data, &flags)
+    log::check_folder_with(data, &flags)?;
+    log::check_is_one_node(data, &flags)
 }

@@ -57,7 +57,7 @@ pub use clients::{JwtKeys, Retention};
 pub use config::{
     Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, Listen, parse_duration,
 };
-pub use data_folder::check_data;
+pub use data_folder::{check_data, check_folder_of_node, follow_moved_segments};
 pub use error::Error;
 pub use event::NodeEvent;
 pub use event_loop::{saved_peer_address, saved_urls};

@@ -24,8 +24,16 @@ use crate::private;
 const BEGIN: u64 = 1;
 
 /// The endings of the names that show that a node or a cluster has used a folder.
-const USED: [&str; 7] =
-    [".log", ".checkpoint", ".first", ".next", "member.json", "wal.json", "cluster.json"];
+const USED: [&str; 8] = [
+    ".log",
+    ".checkpoint",
+    ".first",
+    ".next",
+    "member.json",
+    "forced.json",
+    "wal.json",
+    "cluster.json",
+];
 
 /// A node of a new cluster whose data folder is prepared.
 #[derive(Clone, Copy, Debug)]

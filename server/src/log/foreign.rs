@@ -52,8 +52,9 @@ pub fn check_folder_with(dir: &Path, flags: &str) -> Result<(), LogError> {
         Some(file) => format!(
             "it is a data folder of etcd, which Synod leaves as it is. Stop etcd, copy its data \
              with `synod restore {} --skip-hash-check --data-dir {} {flags}`, and start with the \
-             folder of that command. All nodes of a cluster must restore the same file. While etcd \
-             runs, `synod migrate URL` copies its data as well",
+             folders of that command. All nodes of a cluster must restore the same file. While \
+             etcd runs, `synod migrate URL` copies its data as well. A node that joins a cluster \
+             needs only an empty folder",
             quoted(&file),
             quoted(&dir.join("synod")),
         ),

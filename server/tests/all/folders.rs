@@ -90,6 +90,7 @@ fn the_sample_of_every_version_is_served() {
         ("v1", "9: a b c"),
         ("v2", "2: key"),
         ("v3", "2: key"),
+        ("v3-alarm", "2: large"),
         ("v3-checkpoint", "10: a c d e f g large"),
     ];
     assert_eq!(fs::read_dir(samples()).unwrap().count(), expected.len(), "A sample is not served.");
