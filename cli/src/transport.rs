@@ -5,10 +5,11 @@
 //! such a certificate. Earlier versions of Synod use it at every port, so ignoring it would open
 //! an upgraded node to everybody and cut it off from its peers. Every such case gets a warning.
 
+use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use server::{Addresses, Credentials, Error, Tls, TlsFiles, Url, Urls};
+use server::{Address, Addresses, Credentials, Error, Tls, TlsFiles, Url, Urls};
 
 use crate::failure::Failure;
 use crate::named::{MemberUrls, Named};
@@ -25,6 +26,8 @@ pub struct Transport {
     clients: Side,
     peers: Side,
     data: PathBuf,
+    /// Why the node cannot listen on this machine. A check may run on another one.
+    foreign_hosts: Vec<String>,
 }
 
 /// The URLs of other members that the flags name.
@@ -52,7 +55,7 @@ impl Others {
 }
 
 impl Transport {
-    /// Checks the URLs and the certificates of a node. It writes nothing and opens no port.
+    /// Checks the URLs and the certificates of a node. It writes nothing and does not listen.
     ///
     /// # Errors
     /// Fails if flags contradict each other, or if a file cannot be used.
@@ -70,7 +73,9 @@ impl Transport {
             clients: flags.clients().map_err(Failure::new)?,
             peers: flags.peers().map_err(Failure::new)?,
             data: data.into(),
+            foreign_hosts: Vec::new(),
         };
+        transport.resolve_listen_hosts();
         let (clients, peers) = (&transport.clients, &transport.peers);
         let (has_client_tls, has_peer_tls) = (clients.has_certificate(), peers.has_certificate());
         transport.check_advertised(own, others).map_err(Failure::new)?;
@@ -94,8 +99,11 @@ impl Transport {
     /// Returns the node's credentials. Certificates that it makes itself are in its data folder.
     ///
     /// # Errors
-    /// Fails if a file cannot be read or written.
+    /// Fails if a file cannot be read or written, or if a listen URL names another machine.
     pub fn load(&self) -> Result<Tls, Failure> {
+        if let Some(reason) = self.foreign_hosts.first() {
+            return Err(Failure::new(reason.clone()));
+        }
         let make = |side: &Side, folder: &str, urls: [&[Url]; 2]| {
             let Identity::SelfSigned(years) = side.identity else { return Ok(None) };
             let folder = self.data.join("tls").join(folder);
@@ -109,6 +117,33 @@ impl Transport {
         let peers = make(&self.peers, "peers", [advertise_peers, listen_peers])?;
         let given = self.given.clone();
         Ok(Tls { clients: clients.or(given.clients), peers: peers.or(given.peers) })
+    }
+
+    /// Replaces each name in a listen URL by those of its addresses that this machine has.
+    fn resolve_listen_hosts(&mut self) {
+        let Urls { listen_clients, listen_http, listen_metrics, listen_peers, .. } = &mut self.urls;
+        for urls in [listen_clients, listen_http, listen_metrics, listen_peers] {
+            for url in std::mem::take(urls) {
+                let Some(name) = url.address().filter(|it| it.known().is_none()).cloned() else {
+                    urls.push(url);
+                    continue;
+                };
+                let mut found = own_addresses(&name);
+                if found.is_empty() {
+                    self.foreign_hosts.push(format!(
+                        "cannot listen at {url}, because {} has no address of this machine. Use \
+                         an IP address, or 0.0.0.0 for all",
+                        name.host
+                    ));
+                    // The other checks go on with this address; `load` refuses the start.
+                    found.push(SocketAddr::from(([127, 0, 0, 1], name.port)));
+                }
+                for address in found {
+                    urls.push(Url { has_tls: url.has_tls, ..Url::from(Address::from(address)) });
+                }
+            }
+        }
+        self.warnings.extend(self.foreign_hosts.clone());
     }
 
     /// Checks the URLs at which this node does not listen itself.
@@ -211,6 +246,12 @@ impl Transport {
         self.peers.policy.allows_plain_peers = listen_peers.iter().any(|url| url.has_tls.is_some());
         set_plain(&mut self.peers, &[&advertise_peers[..], founders].concat());
     }
+}
+
+/// Returns the addresses of a name that belong to this machine. Only those can be bound.
+fn own_addresses(name: &Address) -> Vec<SocketAddr> {
+    let found = (name.host.as_str(), name.port).to_socket_addrs().into_iter().flatten();
+    found.filter(|address| UdpSocket::bind((address.ip(), 0)).is_ok()).collect()
 }
 
 /// Reads the certificate of one side, if it is in a file.

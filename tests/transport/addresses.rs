@@ -22,6 +22,15 @@ fn the_address_of_all_interfaces_includes_both_families() {
     assert_eq!(machine.listed("http://127.0.0.1:@0", "clientURLs"), "http://localhost:@0");
 }
 
+/// The system resolves the name `127.2` to 127.0.0.2 without a name server.
+#[test]
+fn a_name_in_a_listen_url_stands_for_its_own_addresses() {
+    let machine = Machine::new();
+    let _node = machine.serve("--listen-client-urls=http://127.2:@0");
+    assert!(machine.answers("http://127.0.0.2:@0", None));
+    assert!(!machine.answers("http://127.0.0.1:@0", None));
+}
+
 /// Nobody listens at the first URL of `b`, and at only the last address of `localhost`.
 #[test]
 fn every_url_and_every_address_of_a_member_is_tried() {

@@ -107,7 +107,8 @@ fn contradictions_are_refused_before_anything_is_written() {
         ("--auto-tls --self-signed-cert-validity=0", "at least 1"),
         ("--auto-tls --listen-client-urls=https://127.0.0.1:@1", "a port of its own"),
         ("--listen-metrics-urls=http://0.0.0.0:@0", "a port of its own"),
-        ("--listen-client-urls=http://node.invalid:@0", "node.invalid is not an IP address"),
+        // The system resolves this name to 203.0.113.1 without a name server.
+        ("--listen-client-urls=http://203.0.28929:@0", "has no address of this machine"),
     ] {
         let mut all = flags.to_string();
         for usual in ["--listen-client-urls=127.0.0.1:@0", "--listen-peer-urls=127.0.0.1:@1"] {
