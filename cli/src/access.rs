@@ -14,17 +14,17 @@ use crate::failure::Failure;
 pub struct ClientTls {
     /// Trust the certificates in this file, instead of the public CAs of this machine. Addresses
     /// that begin with http:// stay without TLS
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", env = "ETCDCTL_CACERT")]
     cacert: Option<PathBuf>,
     /// The certificate of this client, if the cluster requires one
-    #[arg(long, value_name = "FILE", requires = "key")]
+    #[arg(long, value_name = "FILE", env = "ETCDCTL_CERT", requires = "key")]
     cert: Option<PathBuf>,
     /// The key of that certificate
-    #[arg(long, value_name = "FILE", requires = "cert")]
+    #[arg(long, value_name = "FILE", env = "ETCDCTL_KEY", requires = "cert")]
     key: Option<PathBuf>,
     /// Accept any certificate, such as one that a node has made itself. Anybody on the path can
     /// then read what is sent
-    #[arg(long, conflicts_with = "cacert")]
+    #[arg(long)]
     insecure_skip_tls_verify: bool,
 }
 

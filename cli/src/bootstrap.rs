@@ -100,6 +100,19 @@ impl Bootstrap {
         }
     }
 
+    /// Returns a warning if the node is to join, but an earlier start has made it a founder.
+    pub fn warning(&self, data: &Path) -> Option<String> {
+        let is_waiting =
+            server::has_data(data) && !server::has_joined(data) && !server::knows_members(data);
+        (is_waiting && self.initial_cluster_state == ClusterState::Existing).then(|| {
+            format!(
+                "--initial-cluster-state existing is ignored: {} belongs to a founder whose \
+                 cluster has not begun. To join a running cluster instead, empty that folder",
+                data.display()
+            )
+        })
+    }
+
     /// Returns the flags with which `synod restore` prepares the folder of this node.
     pub fn restore_flags(&self, named: &Named, own: &Addresses) -> String {
         if self.discovery.domain().is_some() {

@@ -33,6 +33,17 @@ pub fn check_file(file: &Path) -> Result<Option<String>, Failure> {
     check_access(file, place, Access::WRITE_OK)
 }
 
+/// Returns an error if another program listens at an address.
+pub fn check_port_is_free(address: SocketAddr) -> Result<(), Failure> {
+    match TcpListener::bind(address) {
+        Err(error) if error.kind() == ErrorKind::AddrInUse => Err(Failure::new(format!(
+            "the port {address} is in use: stop the program that listens there, or choose another \
+             port"
+        ))),
+        _ => Ok(()),
+    }
+}
+
 /// Returns why a node could not listen at an address. That is no error: the settings may be those
 /// of a running node, or of another machine.
 pub fn port_warning(address: SocketAddr) -> Option<String> {

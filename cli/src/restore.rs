@@ -100,6 +100,14 @@ impl Target {
                 "--mark-compacted and a --bump-revision above 0 need each other: give both or none",
             ));
         }
+        let of_serve = std::env::var_os("ETCD_DATA_DIR").filter(|folder| !folder.is_empty());
+        if of_serve.is_some_and(|folder| folder != self.data.as_os_str()) {
+            let data = self.data.display();
+            print_notice(format_args!(
+                "WARNING: the backup goes to {data}, but ETCD_DATA_DIR names another folder for \
+                 `synod serve`. --data-dir chooses the folder"
+            ));
+        }
         let urls = &self.initial_advertise_peer_urls;
         let own = self.founders.own_url();
         if let Some(first) = urls.first()

@@ -105,6 +105,10 @@ impl Serve {
         let transport = self.transport()?;
         let options = self.options(&transport, &mut warnings)?;
         self.check_folder(&options)?;
+        if !(self.join.is_empty() && self.rejoin.is_empty()) {
+            // A join changes the members, and uses up a number.
+            options.urls.ports().try_for_each(preflight::check_port_is_free)?;
+        }
         let followed = server::follow_moved_segments(&self.data(), &options);
         followed.map_err(|error| Failure::new(error.to_string()))?;
         if !server::log::exists(&self.data()).unwrap_or(false) {
@@ -170,6 +174,10 @@ impl Serve {
             let contacts: Vec<String> = self.join.iter().map(Url::to_string).collect();
             return Ok(format!("The node joins a cluster through {}.", contacts.join(", ")));
         }
+        if options.forces_new_cluster && !server::has_data(&self.data()) {
+            warnings
+                .push(format!("--force-new-cluster finds no data in {}", self.data().display()));
+        }
         let role = self.bootstrap.describe(&self.data()).filter(|_| self.node.is_none());
         let config = self.config(transport.given, None)?;
         let own = config.own_addresses().map_err(|error| Failure::new(error.to_string()))?;
@@ -178,7 +186,10 @@ impl Serve {
         warnings.extend(options.urls.ports().filter_map(preflight::port_warning));
         let (number, data) = (config.members.len(), config.data.display());
         let name = config.as_member(config.me, own).name;
-        let role = role.unwrap_or_else(|| format!("is one of {number} that found a cluster"));
+        let role = role.unwrap_or_else(|| match number {
+            1 => "starts a new cluster alone".into(),
+            _ => format!("is one of the {number} founders of a cluster"),
+        });
         Ok(format!(
             "The node {name} {role}. Clients reach it at {}, and peers at {}. Its data is in \
              {data}.",
@@ -213,6 +224,15 @@ impl Serve {
         let mut options = self.auth.apply(self.tuning.options()?);
         options.urls = transport.urls.clone();
         warnings.extend(options.wal_folder.as_deref().and_then(server::private::warning));
+        warnings.extend(self.bootstrap.warning(&self.data()));
+        let data = self.data();
+        if !self.join.is_empty() && server::has_data(&data) && !server::has_joined(&data) {
+            warnings.push(format!(
+                "--join replaces the founder in {} by a new member, and moves its files to a \
+                 subfolder. --rejoin does that only if the data is lost",
+                data.display()
+            ));
+        }
         Ok(options)
     }
 

@@ -58,7 +58,8 @@ fn check_data_folder(config: &Config, options: &Options) -> Result<(), LogError>
 /// `flags` name the node to `synod restore`.
 ///
 /// # Errors
-/// Fails if the folder belongs to etcd, to a later version or to `synod up`.
+/// Fails if the folder belongs to etcd, to a later version or to `synod up`, or if it is unused
+/// although the folder of the segments has some.
 pub fn check_folder_of_node(
     data: &Path,
     options: &Options,
@@ -72,5 +73,6 @@ pub fn check_folder_of_node(
         flags += &format!(" --wal-dir {}", log::quoted(&wal.join("synod-wal")));
     }
     log::check_folder_with(data, &flags)?;
-    log::check_is_one_node(data, &flags)
+    log::check_is_one_node(data, &flags)?;
+    options.wal_folder.iter().try_for_each(|wal| log::check_segments_have_data(data, wal))
 }

@@ -67,8 +67,8 @@ impl fmt::Display for Error {
                 "the data folder is empty, but {by} remembers this node. It must not take part \
                  again, because it has forgotten what it promised to others: restore the folder, \
                  or join as a new member with --join. `etcdctl member remove` and `member add` \
-                 work too, followed by a start in an empty folder with --initial-cluster-state \
-                 existing"
+                 work too: then delete the files that this start has made in the folder, and start \
+                 with --initial-cluster-state existing"
             ),
             Error::FoundedTwice { by } => write!(
                 f,
@@ -78,8 +78,8 @@ impl fmt::Display for Error {
             ),
             Error::Join(reason) => write!(f, "cannot join the cluster: {reason}"),
             Error::Removed => f.write_str(
-                "this node was removed from the cluster, so it has stopped; its data folder is no \
-                 longer needed",
+                "this node was removed from the cluster, so it has stopped. To join again, it \
+                 needs an empty data folder",
             ),
             Error::System(error) => {
                 write!(f, "the operating system refused a thread or a poll: {error}")

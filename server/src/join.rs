@@ -1,7 +1,7 @@
 //! Joins a running cluster: asks it for a place, and remembers the answer in the data folder.
 //!
 //! A node that has lost its data joins again the same way. It gets a new number, and its old self
-//! is removed, because nobody else can listen at its address.
+//! is removed, unless that member still answers.
 
 use std::fs::{self, File};
 use std::io;
@@ -11,12 +11,14 @@ use std::time::Duration;
 
 use api::etcd::etcdserverpb::auth_client::AuthClient;
 use api::etcd::etcdserverpb::cluster_client::ClusterClient;
+use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use api::etcd::etcdserverpb::{
     AuthenticateRequest, Member, MemberAddRequest, MemberListRequest, MemberRemoveRequest,
-    ResponseHeader,
+    ResponseHeader, StatusRequest,
 };
 use model::NodeId;
 use tonic::metadata::AsciiMetadataValue;
+use tonic::service::Interceptor;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
@@ -35,6 +37,13 @@ const LEARNER_FILE: &str = "learner";
 
 /// The time limit of each request: an election and the commit of a change.
 const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time that a member has to show that it runs, before a node with its address replaces it.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The ends of the errors for a stranger, for a certificate that names no user, and for a user
+/// without the role root.
+const NOT_ROOT: [&str; 3] = ["user name is empty", "user name not found", "permission denied"];
 
 /// The header with which a list of members names each one that is to remain a learner. The list
 /// itself also shows a future voter as a learner, until it has caught up.
@@ -138,8 +147,11 @@ fn ask_for_place(
     for contact in &via.members {
         match runtime.block_on(ask(data, own, contact, via, tls)) {
             Ok(place) => return Ok(place),
-            Err(status) if status.message().ends_with("user name is empty") => {
+            Err(status) if NOT_ROOT.iter().any(|end| status.message().ends_with(end)) => {
                 reasons.push(format!("{contact} checks users: add --join-user root:PASSWORD"));
+            }
+            Err(status) if status.message() == "transport error" => {
+                reasons.push(format!("{contact} does not answer as a member's URL for clients"));
             }
             Err(status) => reasons.push(format!("{contact}: {}", status.message())),
         }
@@ -159,12 +171,13 @@ async fn ask(
     let channel = tls.channel(&tls.client_url(contact), TIMEOUT);
     let channel = channel.map_err(|error| Status::internal(error.to_string()))?;
     let token = log_in(channel.clone(), via).await?;
-    let mut cluster = ClusterClient::with_interceptor(channel, move |mut request: Request<()>| {
+    let add_token = move |mut request: Request<()>| {
         if let Some(token) = &token {
             request.metadata_mut().insert("token", token.clone());
         }
         Ok(request)
-    });
+    };
+    let mut cluster = ClusterClient::with_interceptor(channel, add_token.clone());
     let all = cluster.member_list(MemberListRequest { linearizable: true }).await?;
     let (headers, all, _) = all.into_parts();
     let is_own = |url: &String| Address::from_url(url).as_ref() == Some(&own.peers);
@@ -173,6 +186,13 @@ async fn ask(
             // An operator has added it, perhaps as a learner, and no node has started as it yet.
             let place = place_of(all.header.as_ref(), Some(member), &all.members);
             return place.ok_or_else(|| Status::internal("the list of members is incomplete"));
+        }
+        if is_running(member, tls, add_token.clone()).await {
+            return Err(Status::already_exists(format!(
+                "the member {} is running at {}: correct --initial-advertise-peer-urls, or stop \
+                 that member",
+                member.name, own.peers
+            )));
         }
         let mut learners = headers.get_all(LEARNER_HEADER).iter();
         set_learner(data, learners.any(|id| *id == member.id.to_string()))
@@ -184,6 +204,21 @@ async fn ask(
     let added = cluster.member_add(request).await?.into_inner();
     let place = place_of(added.header.as_ref(), added.member.as_ref(), &added.members);
     place.ok_or_else(|| Status::internal("the member's reply has no place in it"))
+}
+
+/// Returns whether a member answers at one of its URLs for clients.
+async fn is_running(member: &Member, tls: &Tls, add_token: impl Interceptor + Clone) -> bool {
+    for url in &member.client_ur_ls {
+        let Ok(channel) = tls.channel(url, PROBE_TIMEOUT) else { continue };
+        let mut client = MaintenanceClient::with_interceptor(channel, add_token.clone());
+        let status = client.status(StatusRequest {}).await.ok();
+        // A proxy in front of several members may lead to another one.
+        if status.and_then(|it| it.into_inner().header).is_some_and(|it| it.member_id == member.id)
+        {
+            return true;
+        }
+    }
+    false
 }
 
 /// Returns the token of the user, if there is one and the cluster checks users.

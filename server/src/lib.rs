@@ -60,7 +60,7 @@ pub use config::{
 pub use data_folder::{check_data, check_folder_of_node, follow_moved_segments};
 pub use error::Error;
 pub use event::NodeEvent;
-pub use event_loop::{saved_peer_address, saved_urls};
+pub use event_loop::{knows_members, saved_peer_address, saved_urls};
 pub use founders_in_log::place_in_log;
 pub use gate::{DiskState, Gate};
 pub use join::{JoinVia, has_joined, join, join_again};

@@ -3,5 +3,6 @@
 mod discovery;
 mod forced;
 mod joining;
+mod mistakes;
 mod node;
 mod restarts;

@@ -40,7 +40,9 @@ fn forward(from: &TcpStream, to: &TcpStream) {
     });
     thread::spawn(move || {
         let _ = in_flight.iter().try_for_each(|(due, bytes): (Instant, Vec<u8>)| {
-            thread::sleep(due.saturating_duration_since(Instant::now()));
+            while let Some(left) = due.checked_duration_since(Instant::now()) {
+                thread::park_timeout(left); // This is the latency of the link.
+            }
             to.write_all(&bytes)
         });
         let _ = to.shutdown(Shutdown::Both);

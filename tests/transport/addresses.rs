@@ -52,8 +52,10 @@ fn every_url_and_every_address_of_a_member_is_tried() {
     .collect::<Vec<_>>();
     nodes.iter_mut().for_each(|node| node.wait_for("ready to serve"));
     assert_eq!(machine.listed("http://localhost:@0", "peerURLs"), format!("{b},{a}"));
-    let mut joined = machine
-        .spawn("serve --name=c --join=http://localhost:@0/ --listen=http://127.0.0.1:@6/http://127.0.0.1:@7/");
+    let mut joined = machine.spawn(
+        "serve --name=c --join=http://localhost:@0/ \
+            --listen=http://127.0.0.1:@6/http://127.0.0.1:@7/",
+    );
     joined.wait_for("ready to serve");
 }
 

@@ -167,5 +167,6 @@ fn a_common_name_is_a_user_only_with_client_cert_auth() {
     assert!(top("--user=root:secret").1.contains("leads term"));
     node.stop();
     let _node = machine.serve(&flags("--client-cert-auth"));
-    assert!(top("").1.contains("leads term"), "{}", top("").1);
+    // The node may not have elected itself yet.
+    assert!(top("").1.contains("Revision"), "{}", top("").1);
 }

@@ -28,8 +28,10 @@ fn everything_that_nodes_and_commands_write_is_private() {
     let mut puts = (0..10_000)
         .map(|_| machine.http(&machine.client(None), "http://127.0.0.1:@0", "/v3/kv/put", &put));
     assert!(puts.any(|put| put.is_ok() && has_checkpoint()));
-    let joined = machine
-        .serve("--data=all/b --join=127.0.0.1:@0 --peer-auto-tls --listen-peer-urls=127.0.0.1:@2 --listen-client-urls=127.0.0.1:@1");
+    let joined = machine.serve(
+        "--data=all/b --join=127.0.0.1:@0 --peer-auto-tls \
+            --listen-peer-urls=127.0.0.1:@2 --listen-client-urls=127.0.0.1:@1",
+    );
     first.wait_for("connected to n1");
     let (is_success, output) = machine.synod("migrate http://127.0.0.1:@0 --data=all/c --nodes=1");
     assert!(is_success, "{output}");

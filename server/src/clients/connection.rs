@@ -118,7 +118,8 @@ async fn begin(
 ) {
     let path = request.uri().path();
     let method = Method::from_path(path);
-    if method.is_none() && !is_grpc(&request) && Route::from_grpc_path(path).is_none() {
+    let is_http = method.is_none() && !is_grpc(&request) && Route::from_grpc_path(path).is_none();
+    if is_http && !service.is_only_for_grpc {
         tokio::spawn(http::serve_stream(request, response, service.clone()));
         return;
     }

@@ -138,7 +138,9 @@ async fn serve_connection(
         (Purpose::Metrics, false) => return http::serve(stream, service, true).await,
         _ => {}
     }
-    let service = Arc::new(service.for_connection(user, has_tls));
+    let mut service = service.for_connection(user, has_tls);
+    service.is_only_for_grpc = matches!(acceptor.listener.purpose, Purpose::Grpc);
+    let service = Arc::new(service);
     let memory = service.memory.clone();
     let mut served = match is_http2 {
         true => tokio::spawn(connection::serve(stream, service)),

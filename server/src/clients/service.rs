@@ -53,6 +53,8 @@ pub struct EtcdService {
     pub(super) certificate_user: Option<Arc<str>>,
     /// Whether the connection of the client has TLS.
     pub(super) has_tls: bool,
+    /// Whether its port leaves everything but gRPC to another one.
+    pub(super) is_only_for_grpc: bool,
     header: Header,
 }
 
@@ -84,6 +86,7 @@ impl EtcdService {
             auth_turn: Arc::default(),
             certificate_user: None,
             has_tls: false,
+            is_only_for_grpc: false,
             header,
         }
     }

@@ -36,6 +36,11 @@ impl AddressBook {
     }
 }
 
+/// Returns whether the node with this data folder has ever learned the members from its log.
+pub fn knows_members(data: &Path) -> bool {
+    AddressBook::new(data).load().is_some_and(|directory| !directory.is_empty())
+}
+
 /// Returns the address at which peers reached the node with this data folder when it last ran.
 pub fn saved_peer_address(data: &Path) -> Option<Address> {
     let me = NodeId(log::owner(data)?.node);

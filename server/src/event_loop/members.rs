@@ -146,8 +146,9 @@ impl Members {
                     let (listed, given) = (own.peers.join(","), self.own.peers.join(","));
                     tracing::warn!(
                         event = "peer-urls",
-                        "the cluster knows this node at {listed}, not at {given}. If it has moved, \
-                         run: etcdctl member update ID --peer-urls {given}"
+                        "the log has this node at {listed}, not at {given}. If it has moved, and \
+                         `etcdctl member list` still shows the old URL, run: etcdctl member update \
+                         ID --peer-urls {given}"
                     );
                 }
                 (!self.is_published).then_some(MemberChange::Publish(me, own))

@@ -36,7 +36,7 @@ use crate::recovery::encode_summary;
 use crate::request_queue::{RequestError, RequestQueue, Response};
 use crate::status::Status;
 use crate::timing::ELECTION_TIMEOUT;
-pub use address_book::{saved_peer_address, saved_urls};
+pub use address_book::{knows_members, saved_peer_address, saved_urls};
 use batching::Batching;
 pub use checkpoints::{Checkpoints, one_per_frame, write_records};
 use clock::Clock;

@@ -52,7 +52,9 @@ pub use repair::DamagedLog;
 pub(crate) use rewrite::{convert_format_1, create_from_checkpoint};
 pub use segment::SEGMENT;
 use segment::SegmentPreparer;
-pub(crate) use wal_folder::{check_wal_folder, set_segments_aside, use_wal_folder};
+pub(crate) use wal_folder::{
+    check_segments_have_data, check_wal_folder, set_segments_aside, use_wal_folder,
+};
 
 use crate::gate::Gate;
 
@@ -136,7 +138,7 @@ impl Log {
             file: wal.join("*.log"),
             evidence: evidence.into(),
         };
-        if created && (from.is_some() || wal != dir) {
+        if created && (from.is_some() || exists(dir)?) {
             return Err(missing(&format!("{} shows that the node had a log", dir.display())));
         }
         if created {

@@ -9,7 +9,7 @@ use std::fs;
 use std::path::Path;
 
 use super::error::LogError;
-use super::folder::{exists, lock, lock_unchecked, owner};
+use super::folder::{LOCK, exists, lock, lock_unchecked, owner};
 use super::foreign::{check_segment_folder, quoted};
 use super::format::{Identity, new_header};
 use super::segment::{self, SEGMENT, list_files};
@@ -18,6 +18,22 @@ use crate::private;
 
 /// The suffixes of the files that say where a log begins and what it contains.
 const SUFFIXES: [&str; 2] = [".log", ".first"];
+
+/// What to do about segments that do not belong to the data folder. They may be the only copy.
+const ADVICE: &str = "Check --data-dir, and that its disk is mounted; each node needs a --wal-dir \
+    of its own. If the data folder is lost, move the segments aside and replace the node";
+
+/// Refuses segments beside a data folder that no node has used. Changes nothing.
+pub(crate) fn check_segments_have_data(dir: &Path, wal: &Path) -> Result<(), LogError> {
+    match owner(wal).filter(|_| !dir.join(LOCK).exists() && owner(dir).is_none()) {
+        Some(found) => {
+            let dir = dir.display();
+            let reason = format!("it has the segments of {found}, but {dir} has no data. {ADVICE}");
+            Err(LogError::refusal(wal, reason))
+        }
+        None => Ok(()),
+    }
+}
 
 /// Checks that the segments of a data folder can be in `wal`. Changes nothing.
 pub(crate) fn check_wal_folder(dir: &Path, wal: &Path) -> Result<(), LogError> {
@@ -70,10 +86,8 @@ pub(crate) fn use_wal_folder(dir: &Path, wal: &Path, identity: Identity) -> Resu
     let _wal_lock = (!is_same(dir, wal)).then(|| lock_unchecked(wal)).transpose()?;
     match owner(wal).filter(|_| !list_files(wal, &[".log"]).is_empty()) {
         Some(found) if found != identity => {
-            let reason = format!(
-                "it has the segments of {found}, but this is {identity}. Each node needs a \
-                 --wal-dir of its own. If this node has lost its data folder, empty that one too"
-            );
+            let reason =
+                format!("it has the segments of {found}, but this is {identity}. {ADVICE}");
             return Err(LogError::refusal(wal, reason));
         }
         // The segment comes first: a note without segments means that they are lost.

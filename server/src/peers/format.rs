@@ -190,7 +190,12 @@ impl fmt::Display for CloseReason {
             CloseReason::WrongVersion(v) => {
                 write!(f, "it uses protocol version {v}, but this program uses version {VERSION}")
             }
-            CloseReason::WrongCluster(cluster) => write!(f, "it belongs to cluster {cluster:016x}"),
+            CloseReason::WrongCluster(cluster) => write!(
+                f,
+                "it belongs to cluster {cluster:016x}. Founders need the same --initial-cluster \
+                 and token; a node that joins needs an empty folder and --initial-cluster-state \
+                 existing, or --join"
+            ),
             CloseReason::WrongOrder(number) => match OrderProtocol::from_number(*number) {
                 Some(order) => write!(f, "it runs with --order {order}: all nodes need the same"),
                 None => write!(f, "it orders commands by an unknown protocol ({number})"),

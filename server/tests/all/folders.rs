@@ -229,3 +229,14 @@ fn a_damaged_segment_is_repaired_in_its_own_folder() {
     let (_, opened) = Log::open(data.path(), IDENTITY, |_| Ok(())).unwrap();
     assert_eq!((opened.created, opened.segments), (false, 1));
 }
+
+#[test]
+fn segments_that_were_moved_away_are_missed() {
+    let (data, wal) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    serve(data.path(), None, &[]).unwrap();
+    assert!(refusal(data.path(), Some(wal.path())).contains("move them"));
+    let is_segment = |file: &PathBuf| file.file_name().unwrap().to_string_lossy().starts_with('0');
+    files(data.path()).into_keys().filter(is_segment).for_each(|it| fs::remove_file(it).unwrap());
+    let Err(Error::Log(error)) = serve(data.path(), None, &[]) else { panic!("It starts empty.") };
+    assert!(error.to_string().contains("is missing"), "{error}");
+}

@@ -1,0 +1,34 @@
+//! A wrong flag of a node that joins changes nothing in the cluster.
+
+use std::net::TcpListener;
+
+use super::node::{Node, found, members, wait_for_voters};
+
+fn join(via: &Node) -> String {
+    format!("--join=http://127.0.0.1:{}", via.port)
+}
+
+#[tokio::test]
+async fn the_url_of_a_running_member_does_not_replace_it() {
+    let [a, b, _c] = found(["a", "b", "c"]).await;
+    let mut client = a.client().await;
+    wait_for_voters(&mut client, 3).await;
+    let before = members(&mut client).await;
+    let copied = format!("--initial-advertise-peer-urls={}", b.peer_url());
+    let (code, output) = Node::new("d").run(&[&join(&a), &copied]);
+    assert!(code == Some(2) && output.contains("the member b is running"), "{output}");
+    assert_eq!(members(&mut client).await, before);
+}
+
+#[tokio::test]
+async fn a_node_that_cannot_start_is_not_added() {
+    let (mut a, mut b, wal) = (Node::new("a"), Node::new("b"), tempfile::tempdir().unwrap());
+    let wal = format!("--wal-dir={}", wal.path().display());
+    a.start(&[&wal]);
+    let (code, output) = b.run(&[&join(&a), &wal]);
+    assert!(code == Some(2) && output.contains("Check --data-dir"), "{output}");
+    let _taken = TcpListener::bind(("127.0.0.1", b.port)).unwrap();
+    let (code, output) = b.run(&[&join(&a)]);
+    assert!(code == Some(2) && output.contains("is in use"), "{output}");
+    assert_eq!(members(&mut a.client().await).await.len(), 1);
+}
