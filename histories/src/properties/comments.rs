@@ -5,16 +5,19 @@
 use std::collections::{HashMap, HashSet};
 
 use super::report::Finding;
-use super::{RecordedHistory, completed, name};
+use super::{RecordedHistory, completed, name, possible};
 use crate::read::Value;
 
 /// Checks every read for missing comments.
 pub(super) fn check(history: &RecordedHistory) -> Finding {
     let is_write = |f: &str| matches!(f, "write" | "insert" | "add");
-    let all = history.operations().iter().filter(|operation| is_write(&operation.input.f));
-    let writes: HashMap<String, _> =
-        all.map(|operation| (operation.input.value.to_string(), operation)).collect();
-    let mut ended: Vec<_> = writes.iter().filter(|(_, write)| write.returned().is_some()).collect();
+    // A comment that is written twice exists from the first end on, and not before the first call.
+    let (mut writes, mut ended) = (HashMap::new(), Vec::new());
+    for write in possible(history, is_write) {
+        let comment = write.input.value.to_string();
+        ended.extend(write.returned().map(|_| (comment.clone(), write)));
+        writes.entry(comment).or_insert(write);
+    }
     ended.sort_unstable_by_key(|(_, write)| write.returned());
     let (mut reads, mut violations) = (0, Vec::new());
     for (operation, output) in completed(history, |f| f == "read") {
@@ -29,9 +32,13 @@ pub(super) fn check(history: &RecordedHistory) -> Finding {
         let Some((latest, write)) = known.max_by_key(|(_, write)| write.called) else {
             continue;
         };
+        if Some(write.called) > operation.returned() {
+            let read = name(history, operation);
+            violations.push(format!("{read} returned {latest} before any client wrote it."));
+        }
         let mut before =
             ended.iter().take_while(|(_, other)| other.returned() < Some(write.called));
-        if let Some((missing, other)) = before.find(|(comment, _)| !seen.contains(*comment)) {
+        if let Some((missing, other)) = before.find(|(comment, _)| !seen.contains(comment)) {
             violations.push(format!(
                 "{} returned {latest} but not {missing}: {} had ended before {} began.",
                 name(history, operation),

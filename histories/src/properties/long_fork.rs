@@ -15,10 +15,10 @@ type Read<'h> = (&'h RecordedOperation, Vec<bool>);
 
 /// Compares all reads of the same keys.
 pub(super) fn check(history: &RecordedHistory) -> Finding {
-    let mut written = HashSet::new();
+    let mut written = HashMap::new();
     for operation in history.operations() {
-        for (f, key, _) in micro_operations(&operation.input.value) {
-            if f != "r" && !written.insert(key.clone()) {
+        for (f, key, value) in micro_operations(&operation.input.value) {
+            if f != "r" && written.insert(key.clone(), value).is_some() {
                 let why =
                     format!("Key {key} is written twice, but reads only show whether it was.");
                 return Finding::unknown(&why);
@@ -26,13 +26,20 @@ pub(super) fn check(history: &RecordedHistory) -> Finding {
         }
     }
     let mut groups: HashMap<Vec<String>, Vec<Read<'_>>> = HashMap::new();
-    let mut reads = 0;
+    let (mut reads, mut violations) = (0, Vec::new());
     for (operation, output) in completed(history, |_| true) {
         let read = micro_operations(output);
         if read.is_empty() || read.iter().any(|(f, ..)| *f != "r") {
             continue;
         }
         reads += 1;
+        for (_, key, value) in read.iter().filter(|(.., value)| **value != Value::Nil) {
+            if written.get(key) != Some(value) {
+                let read = name(history, operation);
+                violations
+                    .push(format!("{read} returned {value} for {key}, which no client wrote."));
+            }
+        }
         let seen: BTreeMap<String, bool> =
             read.into_iter().map(|(_, key, value)| (key, *value != Value::Nil)).collect();
         let (keys, seen) = seen.into_iter().unzip();
@@ -42,12 +49,18 @@ pub(super) fn check(history: &RecordedHistory) -> Finding {
         return Finding::unknown("No transaction that only reads returned.");
     }
     let count = groups.len();
-    let mut violations = Vec::new();
+    let mut grouped = HashSet::new();
+    let shared = groups.keys().flatten().filter(|key| !grouped.insert(*key)).min().cloned();
     for (keys, mut group) in groups {
         // If each read saw what the one with the next fewer writes saw, so did all.
         group.sort_by_key(|(_, seen)| seen.iter().filter(|seen| **seen).count());
         let forks = group.windows(2).filter_map(|pair| fork(history, &keys, &pair[0], &pair[1]));
         violations.extend(forks);
+    }
+    if let Some(key) = shared.filter(|_| violations.is_empty()) {
+        let why =
+            format!("Two reads of key {key} do not have the same keys, so a fork could hide.");
+        return Finding::unknown(&why);
     }
     violations.sort_unstable();
     Finding::new([("reads", reads), ("groups of keys", count)], violations)

@@ -26,7 +26,7 @@ use std::time::Instant;
 pub use report::Report;
 
 use crate::error::{ReadError, ReadErrorKind};
-use crate::history::{History, Operation, Recorder};
+use crate::history::{History, Operation, Outcome, Recorder};
 use crate::independent::{Judged, judge};
 use crate::read::{Kind, RawEvent, Recording, Value, Warnings};
 
@@ -179,6 +179,16 @@ fn completed<'h>(
     operations
         .filter(move |operation| is_wanted(&operation.input.f))
         .filter_map(|operation| operation.output().map(|output| (operation, output)))
+}
+
+/// Returns the operations that may have taken effect. `is_wanted` selects them by the names of
+/// their functions.
+fn possible<'h>(
+    history: &'h RecordedHistory,
+    is_wanted: impl Fn(&str) -> bool + 'h,
+) -> impl Iterator<Item = &'h RecordedOperation> {
+    let operations = history.operations().iter().filter(move |it| is_wanted(&it.input.f));
+    operations.filter(|operation| !matches!(operation.outcome, Outcome::Failed))
 }
 
 /// Names an operation: `read by client 3 (lines 4 to 7)`.

@@ -12,7 +12,7 @@ pub(super) fn check(history: &RecordedHistory) -> Finding {
     let (mut all, mut some, mut none) = (0, 0, 0);
     let mut violations = Vec::new();
     for (operation, output) in completed(history, |f| f == "read") {
-        let Some(found) = keys(output) else {
+        let Some(found) = keys(output).filter(|found| is_meaningful(found)) else {
             let why = "A read must return [key [...]], with nil for each key that it did not find.";
             return Finding::unknown(why);
         };
@@ -44,4 +44,9 @@ fn keys(output: &Value) -> Option<&[Value]> {
         [_, Value::List(found)] => Some(found),
         found => Some(found),
     }
+}
+
+/// Returns whether a read marks the keys that it did not find in a way that this check sees.
+fn is_meaningful(found: &[Value]) -> bool {
+    !found.is_empty() && !found.contains(&Value::Bool(false))
 }

@@ -12,7 +12,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::report::Finding;
-use super::{PropertyOptions, RecordedHistory, completed, list, name};
+use super::{PropertyOptions, RecordedHistory, completed, list, name, possible};
 use crate::read::Value;
 
 /// An element that a client tried to add.
@@ -46,7 +46,7 @@ pub(super) fn check(history: &RecordedHistory, options: PropertyOptions) -> Find
     let mut elements: Vec<Element> = Vec::new();
     let mut numbers = HashMap::new();
     let mut called = Vec::new();
-    for operation in history.operations().iter().filter(|operation| &*operation.input.f == "add") {
+    for operation in possible(history, |f| f == "add") {
         let name = operation.input.value.to_string();
         let number = *numbers.entry(name.clone()).or_insert(elements.len());
         if number == elements.len() {
@@ -73,6 +73,10 @@ pub(super) fn check(history: &RecordedHistory, options: PropertyOptions) -> Find
                 )),
                 Some(&number) if !present.insert(number) => violations
                     .push(format!("{} returned {element} twice.", name(history, operation))),
+                Some(&number) if Some(called[number]) > ended => violations.push(format!(
+                    "{} returned {element} before any client added it.",
+                    name(history, operation)
+                )),
                 Some(_) => {}
             }
         }

@@ -1,6 +1,8 @@
 //! The functions and values that each property needs. A check looks only at some operations, so
 //! without these rules it would pass a history of another workload.
 
+use std::collections::BTreeSet;
+
 use super::Property;
 use crate::read::{RawEvent, Value, micro_operation};
 use crate::wording::is_misspelling;
@@ -47,6 +49,9 @@ pub(super) fn check_call(property: Property, f: &str, call: &RawEvent) -> Result
         Property::LongFork => return check_transaction(call.needed_value(f)?).map(|()| true),
     };
     if !own.contains(&f) {
+        if f.to_ascii_lowercase().split(['-', '_']).any(|word| word == "read") && f.len() > 4 {
+            return Err(format!("{name} would not check {f}: rename it to read"));
+        }
         let is_misspelt = own.iter().any(|known| is_misspelling(f, known));
         return match is_misspelt || FUNCTIONS.iter().any(|known| f.eq_ignore_ascii_case(known)) {
             true => Err(format!("{name} has {}, not {f}: choose another model", own.join(", "))),
@@ -74,7 +79,7 @@ pub(super) fn check_response(
     if property == Property::LongFork {
         let is_read = |operation| micro_operation(operation).is_ok_and(|(f, ..)| f == "r");
         return match argument.list().is_none_or(|operations| operations.iter().any(is_read)) {
-            true => check_transaction(response.needed_value(f)?),
+            true => check_reads(argument, response.needed_value(f)?),
             false => Ok(()),
         };
     }
@@ -98,6 +103,21 @@ pub(super) fn check_response(
     match is_valid {
         true => Ok(()),
         false => Err(format!("a read of {} returns {expected}, not {result}", property.name())),
+    }
+}
+
+/// Errors if a response is no transaction, or lacks keys that its call reads.
+fn check_reads(call: &Value, response: &Value) -> Result<(), String> {
+    check_transaction(response)?;
+    let keys = |value: &Value| -> BTreeSet<String> {
+        let operations = value.list().unwrap_or(&[]).iter().flat_map(micro_operation);
+        operations.map(|(_, key, _)| key.to_string()).collect()
+    };
+    match keys(call).is_subset(&keys(response)) {
+        true => Ok(()),
+        false => {
+            Err("the response has other keys than its call: record a missing key as nil".into())
+        }
     }
 }
 

@@ -10,6 +10,7 @@
 
 use std::collections::HashMap;
 
+use super::enqueues::Enqueues;
 use super::event::Kind;
 use super::raw_event::RawEvent;
 use super::value::Value;
@@ -28,6 +29,7 @@ pub(super) fn complete(
         enqueued: 0,
         changed: false,
         events: Vec::new(),
+        enqueues: Enqueues::default(),
     };
     let mut expects_calls = events.iter().any(|(_, event)| event.kind == Kind::Invoke);
     for (index, (line, event)) in events.into_iter().enumerate() {
@@ -80,6 +82,7 @@ struct Completion {
     open: HashMap<Client, Open>,
     /// How many elements clients tried to add.
     enqueued: usize,
+    enqueues: Enqueues,
     changed: bool,
     events: Vec<(Place, u64, RawEvent)>,
 }
@@ -89,6 +92,7 @@ impl Completion {
         let (client, place) = (event.process.clone(), at(index));
         let is_drain = event.f.as_deref() == Some("drain");
         self.enqueued += usize::from(event.f.as_deref() == Some("enqueue"));
+        self.enqueues.note(index, &event);
         if event.kind == Kind::Invoke {
             let open = if is_drain { Open::Drain { place, line } } else { Open::Operation };
             self.open.insert(client.clone(), open);
@@ -158,10 +162,11 @@ impl Completion {
                 RawEvent { kind: Kind::Invoke, f, ..event.clone() },
             ));
         };
-        // No event of another client came between the two.
-        let was_alone = called + 2 == ended;
+        // The dequeues follow each other at the end if no event of another client came in between.
+        // Otherwise they overlap, unless their order is wrong wherever they are placed.
+        let is_serial = called + 2 == ended || self.enqueues.contradict(event, elements);
         for (number, element) in (1..).zip(elements.iter().chain([&Value::Nil])) {
-            let process = match was_alone {
+            let process = match is_serial {
                 true => event.process.clone(),
                 false => Client::Named(format!("{}, element {number}", event.process).into()),
             };
@@ -173,7 +178,7 @@ impl Completion {
                 value: Some(value),
                 error: Value::Nil,
             };
-            let place = if was_alone { ended } else { called };
+            let place = if is_serial { ended } else { called };
             self.events.push((place, since, dequeue(Kind::Invoke, Value::Nil)));
             self.events.push((ended, line, dequeue(Kind::Ok, element.clone())));
         }

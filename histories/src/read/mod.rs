@@ -33,7 +33,8 @@
 pub mod array;
 pub mod complete;
 pub mod edn;
-pub mod event;
+pub mod enqueues;
+mod event;
 mod events;
 mod fields;
 pub mod jepsen_log;

@@ -4,6 +4,7 @@ mod brute_force;
 mod corpora;
 mod explanations;
 mod formats;
+mod impossible_reads;
 mod jepsen_recordings;
 mod levels;
 mod limits;

@@ -5,7 +5,7 @@ use histories::transactions::{IsolationModel, Workload};
 use histories::{Expectation, Judgement, Level, Limits, ReadError, Verifier};
 
 /// Returns the exit code and the report or error, followed by the warnings.
-fn verify(model: &str, text: &str) -> (u8, String) {
+pub fn verify(model: &str, text: &str) -> (u8, String) {
     fn outcome(result: Result<impl Judgement, ReadError>) -> (u8, String) {
         result.map_or_else(|error| (2, error.to_string()), |it| (it.exit_code(), it.to_string()))
     }

@@ -1,6 +1,6 @@
 //! The notation of counters.
 
-use super::terms::{expect_same, failure, function_of, integer, number, reject_key};
+use super::terms::{boolean, expect_same, failure, function_of, integer, number, reject_key};
 use crate::models::{Counter, CounterInput, CounterOutput};
 use crate::read::event::{Event, Kind, Term};
 use crate::read::layout::ValueLayout;
@@ -47,6 +47,9 @@ impl Notation for Counter {
             return Ok(failure(event));
         }
         Ok(Response::Output(match input {
+            CounterInput::Add(_) if boolean(&event.value) == Some(false) => {
+                return Err("the add returned false: record it with the type fail".into());
+            }
             CounterInput::Add(_) => CounterOutput::Added,
             CounterInput::AddAndGet(added) => match &event.value {
                 Term::List(pair) if pair.len() == 2 => {

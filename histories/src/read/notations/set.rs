@@ -39,7 +39,6 @@ impl Notation for Set {
                 Term::List(list) => {
                     let mut elements = list.iter().map(integer).collect::<Result<Vec<_>, _>>()?;
                     elements.sort_unstable();
-                    elements.dedup();
                     SetOutput::Elements(elements.into())
                 }
                 other => return Err(format!("expected a set, found {}", other.kind())),
