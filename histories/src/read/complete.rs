@@ -32,6 +32,13 @@ pub(super) fn complete(
         enqueues: Enqueues::default(),
     };
     let mut expects_calls = events.iter().any(|(_, event)| event.kind == Kind::Invoke);
+    if !expects_calls {
+        warnings.add(
+            "the history has no calls, so any operation may have begun at any earlier time, and a \
+             stale read cannot be found. Record a call before each request"
+                .into(),
+        );
+    }
     for (index, (line, event)) in events.into_iter().enumerate() {
         if expects_calls && event.kind == Kind::Ok && !completion.open.contains_key(&event.process)
         {

@@ -12,6 +12,10 @@ use crate::wording::is_misspelling;
 /// The names of our fields.
 const NAMES: [&str; 7] = ["process", "type", "f", "key", "value", "error", "time"];
 
+/// Other names under which recorders write a time or a position. They only serve the warning about
+/// times that go back.
+const TIMES: [&str; 6] = ["time", "timestamp", "ts", "time_ns", "time_ms", "index"];
+
 /// The fields that have been read so far.
 #[derive(Default)]
 pub(super) struct Fields {
@@ -19,6 +23,8 @@ pub(super) struct Fields {
     values: [Option<Value>; NAMES.len()],
     /// The unknown names that resemble one of ours, each with the index of that one.
     doubtful: Vec<(String, usize)>,
+    /// The first field of [`TIMES`].
+    other_time: Option<Value>,
 }
 
 impl Fields {
@@ -27,6 +33,9 @@ impl Fields {
         let Some(index) = NAMES.iter().position(|known| *known == name) else {
             let resembled = NAMES.iter().position(|known| resembles(name, known));
             self.doubtful.extend(resembled.map(|index| (name.to_owned(), index)));
+            if TIMES.iter().any(|time| name.eq_ignore_ascii_case(time)) {
+                self.other_time.get_or_insert(value);
+            }
             return Ok(());
         };
         match self.values[index].replace(value) {
@@ -63,7 +72,10 @@ impl Fields {
             Some(other) => return Err(format!("the function f is {}, not a name", other.kind())),
         };
         let error = error.unwrap_or(Value::Nil);
-        Ok(RawLine::Event(RawEvent { process, kind, f, key, value, error }, time))
+        Ok(RawLine::Event(
+            RawEvent { process, kind, f, key, value, error },
+            time.or(self.other_time),
+        ))
     }
 }
 
@@ -76,6 +88,7 @@ fn resembles(name: &str, known: &str) -> bool {
             is_misspelling(name, known)
                 || is_among(&["proc", "pid", "process_id", "process-id", "processid", "thread"])
                 || is_among(&["client", "client_id", "client-id", "clientid"])
+                || is_among(&["worker", "tid"])
         }
         "value" => is_misspelling(name, known) || is_among(&["val"]),
         "time" => false,

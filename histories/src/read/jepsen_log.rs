@@ -21,6 +21,10 @@ const LOG_LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL
 /// The name of the logger that writes events, as old and new versions of Jepsen print it.
 const LOGGERS: [&str; 2] = ["jepsen.util - ", "jepsen.util: "];
 
+/// The number of words after which the error must begin if no tab marks it: those of a transaction
+/// with 80 operations.
+const MAX_VALUE_WORDS: usize = 256;
+
 /// Returns whether the line looks like a line of a log or of `history.txt`.
 pub(super) fn is_log(line: &str) -> bool {
     begins_with_level(line) || logged(line).is_some() || is_event(line)
@@ -54,6 +58,7 @@ pub fn dated_event(line: &str) -> Result<Line, String> {
 pub(super) fn raw_dated_event(line: &str) -> Result<RawLine, String> {
     match logged(line) {
         Some(event) if is_event(event) || has_keywords(event) => parse(event),
+        None if is_event(line) && has_keywords(line) => parse(line),
         _ => Ok(RawLine::Other),
     }
 }
@@ -69,10 +74,12 @@ fn is_event(line: &str) -> bool {
     kind.strip_prefix(':').is_some_and(|kind| Kind::from_name(kind).is_some())
 }
 
-/// Returns whether the line has a number and two keywords, like an event of any type.
+/// Returns whether the line has a number, a type and a keyword, like an event that may be misspelt.
 fn has_keywords(line: &str) -> bool {
     let (process, rest) = split_word(line);
-    process.parse::<u64>().is_ok() && rest.starts_with(':') && split_word(rest).1.starts_with(':')
+    let (kind, rest) = split_word(rest);
+    let is_type = kind.starts_with(':') || Kind::from_name(kind).is_some();
+    process.parse::<u64>().is_ok() && is_type && rest.starts_with(':')
 }
 
 fn parse(event: &str) -> Result<RawLine, String> {
@@ -93,13 +100,23 @@ fn parse(event: &str) -> Result<RawLine, String> {
     let Some(f) = f.strip_prefix(':') else {
         return Err(format!("{f:?} is not a function"));
     };
-    let (value, error) = value.split_once('\t').unwrap_or((value, ""));
+    let (value, error) = value.split_once('\t').unwrap_or_else(|| split_error(kind, value));
     let value = Some(value.trim()).filter(|value| !value.is_empty()).map(edn::value).transpose()?;
     let error = match error.trim() {
         "" => Value::Nil,
         error => edn::value(error).unwrap_or_else(|_| Value::Text(error.into())),
     };
     Ok(RawLine::Event(RawEvent { process, kind, f: Some(f.into()), key: None, value, error }, None))
+}
+
+/// Splits a value from the error after it, in a line whose tabs have become spaces.
+fn split_error(kind: Kind, text: &str) -> (&str, &str) {
+    if matches!(kind, Kind::Invoke | Kind::Ok) || edn::value(text).is_ok() {
+        return (text, "");
+    }
+    // Each attempt reads the text again, so a long line gets only some.
+    let mut splits = text.match_indices(' ').take(MAX_VALUE_WORDS).map(|(at, _)| text.split_at(at));
+    splits.find(|(value, _)| edn::value(value).is_ok()).unwrap_or((text, ""))
 }
 
 fn begins_with_level(line: &str) -> bool {

@@ -74,11 +74,17 @@ fn number(time: &Value) -> Option<f64> {
     }
 }
 
-/// Splits a date into the local time, without zeros at the end of a fraction, and the zone.
+/// Splits a date or a time of day into the local time, without zeros at the end of a fraction, and
+/// the zone.
 fn date(time: &Value) -> Option<(&str, &str)> {
     const DAY: usize = "2024-05-01".len();
-    let text = time.untagged().name().filter(|text| text.as_bytes().get(4) == Some(&b'-'))?;
-    let zone = text.get(DAY..)?.find(['Z', '+', '-']).map_or(text.len(), |at| DAY + at);
+    let text = time.untagged().name()?;
+    let day = match text.as_bytes() {
+        [_, _, _, _, b'-', ..] => DAY,
+        [_, _, b':', ..] => 0,
+        _ => return None,
+    };
+    let zone = text.get(day..)?.find(['Z', '+', '-']).map_or(text.len(), |at| day + at);
     let (local, zone) = text.split_at(zone);
     let has_fraction = local.contains('.');
     Some((

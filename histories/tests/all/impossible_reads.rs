@@ -68,3 +68,28 @@ fn responses_that_say_nothing_or_say_no_are_refused() {
         expect("sequential", &serial(&[["write", "1", "1"], ["read", "1", result]]), 2, "nil for");
     }
 }
+
+#[test]
+fn a_history_that_hides_the_order_of_its_events_gets_a_warning() {
+    expect("register", "0 ok write 1, 1 ok read nil", 0, "has no calls");
+    let joined = history(&serial(&[["read", "nil", "nil"]]));
+    for (name, [late, early]) in [("ts", ["9", "2"]), ("time", [r#""10:00:09""#, r#""10:00:02""#])]
+    {
+        let text = joined.replacen("nil}", &format!("nil :{name} {late}}}"), 1);
+        let (_, report) =
+            verify("register", &text.replace("nil}", &format!("nil :{name} {early}}}")));
+        assert!(report.contains("the time goes back"), "{report}");
+    }
+}
+
+#[test]
+fn a_log_loses_no_event_whatever_has_happened_to_its_lines() {
+    let dated = "2024-05-01 10:00:00,123 INFO [jepsen worker 0] jepsen.util: ";
+    let call = format!("{dated}0\t:invoke\t:read\tnil\n");
+    assert_eq!(verify("register", &format!("{call}0\t:ok\t:read\t2\n")).0, 1);
+    let (code, report) = verify("register", &format!("{call}{dated}0\tok\t:read\t2\n"));
+    assert!(code == 2 && report.contains("no event type"), "{report}");
+    let pasted =
+        "0 :invoke :write 1\n0 :info :write 1 :timeout\n1 :invoke :read nil\n1 :ok :read 1\n";
+    assert_eq!(verify("register", pasted).0, 0);
+}
