@@ -28,12 +28,36 @@ pub(super) fn check(config: &Config, operations: &[Operation], silent: &[NodeId]
     if !names.is_empty() {
         findings.push(violation(format!("{} never responded to a client", names.join(", "))));
     }
+    if findings.is_empty() && !config.partitions && config.loss_ppm == 0 {
+        findings.extend(check_stalls(config, operations));
+    }
     let is_sent = |kind| operations.iter().any(|operation| operation.kind() == kind);
     if config.workload.has_final_reads() && !["add", "broadcast", "send"].into_iter().any(is_sent) {
         let text = "clients added nothing; raise the time or the rate";
         findings.push(Finding::new(UNKNOWN, text.into()));
     }
     findings
+}
+
+/// Finds a node that has stopped serving in a test without faults. The requests that it no longer
+/// answers violate nothing, so the test says little about it.
+fn check_stalls(config: &Config, operations: &[Operation]) -> Option<Finding> {
+    let timeout = config.request_timeout.as_nanos() as u64;
+    NodeId::first(config.nodes).find_map(|node| {
+        let own = || operations.iter().filter(move |it| it.request.node == node);
+        let has_timed_out =
+            |it: &Operation| it.outcome == Outcome::Indefinite && it.ended - it.began >= timeout;
+        let last_response = own().filter(|it| !has_timed_out(it)).map(|it| it.ended).max()?;
+        let unanswered = own().filter(|it| has_timed_out(it) && it.began >= last_response);
+        let since = unanswered.map(|it| it.began).min()?;
+        // A stall at the very end may be one lost request, which a correct node can have.
+        let second_half = config.duration.as_nanos() as u64 / 2;
+        (since < second_half).then(|| {
+            let seconds = last_response as f64 / 1e9;
+            let text = format!("{node} did not respond after {seconds:.1} s, without any fault");
+            Finding::new(UNKNOWN, text)
+        })
+    })
 }
 
 /// Checks that a final read of a set or a counter succeeded at every node.
@@ -123,6 +147,21 @@ mod tests {
         assert_eq!(properties(Outcome::Indefinite), ["availability"]);
         assert_eq!(properties(Outcome::Failed(10)), ["availability"]);
         assert_eq!(properties(Outcome::Failed(22)), ["unknown"]);
+    }
+
+    #[test]
+    fn a_node_that_hangs_without_a_fault_is_not_valid() {
+        let at = |began: u64, seconds: u64, outcome| {
+            let [began, ended] = [began, began + seconds].map(|time| time * 1_000_000_000);
+            Operation { began, ended, ..operation("generate", outcome) }
+        };
+        let answer = |began| at(began, 0, Outcome::Ok(json!({})));
+        let ids = config(Workload::UniqueIds);
+        let hung = [answer(0), at(1, 5, Outcome::Indefinite)];
+        assert!(check(&ids, &hung, &[])[0].text.contains("n0 did not respond after 0.0 s"));
+        let recovered = [answer(0), at(1, 5, Outcome::Indefinite), answer(6)];
+        assert!(check(&ids, &recovered, &[]).is_empty());
+        assert!(check(&Config { partitions: true, ..ids }, &hung, &[]).is_empty());
     }
 
     #[test]

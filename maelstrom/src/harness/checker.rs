@@ -311,6 +311,8 @@ fn register_history(operations: &[&Operation]) -> Recorder<RegisterInput, Regist
             (false, _) => {
                 let input = match kind {
                     "write" => RegisterInput::Write(number("value")),
+                    // Such a comparison has found that the key does not exist.
+                    "cas" if operation.outcome == Outcome::Failed(20) => RegisterInput::Read,
                     "cas" => RegisterInput::Cas(number("from"), number("to")),
                     _ => RegisterInput::Read,
                 };
@@ -324,10 +326,10 @@ fn register_history(operations: &[&Operation]) -> Recorder<RegisterInput, Regist
                 };
                 recorder.ok(at, process, output)
             }
-            (true, Outcome::Failed(20)) if kind == "read" => {
+            (true, Outcome::Failed(20)) if kind != "write" => {
                 recorder.ok(at, process, RegisterOutput::Value(None))
             }
-            (true, Outcome::Failed(20 | 22)) if kind == "cas" => {
+            (true, Outcome::Failed(22)) if kind == "cas" => {
                 recorder.ok(at, process, RegisterOutput::Swapped(false))
             }
             (true, Outcome::Failed(_)) => recorder.fail(at, process),
@@ -353,6 +355,16 @@ mod tests {
     fn read(at: u64, elements: &[u64]) -> Operation {
         let response = json!({ "messages": elements });
         operation(json!({ "type": "read" }), (at, at + 1_000_000), Outcome::Ok(response))
+    }
+
+    #[test]
+    fn a_comparison_finds_a_key_that_exists() {
+        let write = json!({ "type": "write", "key": 0, "value": 1 });
+        let write = || operation(write.clone(), (0, 1), Outcome::Ok(json!({})));
+        let cas = json!({ "type": "cas", "key": 0, "from": 2, "to": 3 });
+        let cas = |error| operation(cas.clone(), (2, 3), Outcome::Failed(error));
+        assert!(check_registers(&[write(), cas(22)]).is_empty());
+        assert_eq!(check_registers(&[write(), cas(20)]).len(), 1);
     }
 
     /// An addition is known from its acknowledgement or from the first read that has it, whichever
