@@ -146,3 +146,15 @@ fn renamed_fields_are_printed_under_both_names() {
         }
     }
 }
+
+#[test]
+fn former_counterexamples_replay() {
+    for name in [
+        "ricart-agrawala.reply-inside",
+        "ricart-agrawala.defer-always",
+        "increasing-timeout.never-grow",
+    ] {
+        let replay = synod("story -", sample(&format!("first_release/{name}.story")).as_bytes());
+        assert!(replay.code == 0 && replay.out.contains("violation: "), "{name}: {replay:?}");
+    }
+}

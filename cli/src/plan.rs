@@ -35,14 +35,7 @@ pub fn check(plan: &Plan) -> Result<(), String> {
                  occur: raise heal, or remove the fault"
             ));
         }
-        let rates = match scheduled.fault {
-            Fault::Omission { sent_ppm, received_ppm, .. } => [sent_ppm, received_ppm],
-            Fault::PacketFaults { loss_ppm, duplicate_ppm, .. } => [loss_ppm, duplicate_ppm],
-            _ => continue,
-        };
-        rates
-            .into_iter()
-            .try_for_each(|ppm| check_rate(&format!("a rate of faults[{index}]"), ppm))?;
+        check_fault(&format!("faults[{index}]"), &scheduled.fault)?;
     }
     // Clients continue for one settling span at least, unless the plan is quiet.
     let end = if plan.quiet { heal } else { heal + settle };
@@ -53,6 +46,42 @@ pub fn check(plan: &Plan) -> Result<(), String> {
         )),
         None => Ok(()),
     }
+}
+
+fn check_fault(name: &str, fault: &Fault) -> Result<(), String> {
+    let time = match *fault {
+        Fault::Crash { down, .. }
+        | Fault::DamageLog { down, .. }
+        | Fault::RepairableDamage { down, .. }
+        | Fault::LoseFrames { down, .. } => down,
+        Fault::Pause { span, .. }
+        | Fault::Partition { span, .. }
+        | Fault::Block { span, .. }
+        | Fault::Hold { span, .. }
+        | Fault::StallDisk { span, .. }
+        | Fault::Omission { span, .. }
+        | Fault::PacketFaults { span, .. } => span,
+        Fault::ClockForward { by, .. } | Fault::ClockBack { by, .. } => by,
+        Fault::ClockRate { .. } => 0,
+    };
+    if time > MAX_TIME {
+        return Err(format!(
+            "{name} has a time of {time}, but the longest is {MAX_TIME} nanoseconds"
+        ));
+    }
+    let rates = match *fault {
+        Fault::Partition { from, to, .. } if from == to && from.len() == 1 => {
+            return Err(format!(
+                "{name} has {from} on both sides. The sides are sets of bits: n0 is 1, n1 is 2, n2 \
+                 is 4"
+            ));
+        }
+        Fault::ClockRate { ppm, .. } if ppm < 0 => [ppm.unsigned_abs(), 0],
+        Fault::Omission { sent_ppm, received_ppm, .. } => [sent_ppm, received_ppm],
+        Fault::PacketFaults { loss_ppm, duplicate_ppm, .. } => [loss_ppm, duplicate_ppm],
+        _ => return Ok(()),
+    };
+    rates.into_iter().try_for_each(|ppm| check_rate(&format!("a rate of {name}"), ppm))
 }
 
 fn check_conditions(conditions: &Conditions) -> Result<(), String> {
@@ -88,6 +117,23 @@ fn check_rate(name: &str, ppm: u32) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use model::{NodeId, NodeSet};
+    use simulator::timed::Fault;
+
+    #[test]
+    fn a_fault_that_cannot_be_obeyed_is_refused() {
+        let (node, one) = (NodeId(0), NodeSet::first(1));
+        for (fault, reason) in [
+            (Fault::Pause { node, span: u64::MAX }, "the longest is"),
+            (Fault::ClockForward { node, by: u64::MAX }, "the longest is"),
+            (Fault::ClockRate { node, ppm: -2_000_000 }, "at most 1000000"),
+            (Fault::Partition { from: one, to: one, both: true, span: 1 }, "on both sides"),
+        ] {
+            let error = super::check_fault("faults[0]", &fault).unwrap_err();
+            assert!(error.contains(reason), "{error}");
+        }
+    }
+
     #[test]
     fn every_drawn_plan_is_accepted() {
         for entry in lab::REGISTRY.iter() {

@@ -121,6 +121,11 @@ impl Sim {
         let name = self.protocol.as_deref().expect("clap requires a protocol without --all");
         let entry = lab::find(name).map_err(Failure::new)?;
         if let Some(file) = self.replay.as_ref().or(self.plan.as_ref()) {
+            if self.seed != 1 || self.runs.is_some() {
+                crate::print::print_notice(
+                    "--seed and --runs have no effect: the file fixes one run",
+                );
+            }
             return self.replay(entry, file);
         }
         if let Some(file) = &self.draw {

@@ -93,6 +93,14 @@ fn difference(text: &str, now: &str) -> Option<String> {
     if !text.lines().any(|line| line.trim() == "---") {
         return None;
     }
+    if legacy::has_reworded_violation(text, now) {
+        print_notice("the story records its violation in other words than this version has");
+        let without_violation = |story: &str| {
+            let lines = story.lines().filter(|line| !line.trim().starts_with("violation: "));
+            lines.collect::<Vec<_>>().join("\n")
+        };
+        return difference(&without_violation(text), &without_violation(now));
+    }
     if !legacy::has_former_effects(text) {
         // An editor may indent lines, and add or remove empty ones at the end.
         let [text, now] = [text, now]

@@ -9,5 +9,5 @@ mod variant;
 
 pub use failure::{is_former_failure, reproduce};
 pub use fields::{add_former_fields, current_field, current_variant};
-pub use story::{adapt, comparable_effects, has_former_effects};
+pub use story::{adapt, comparable_effects, has_former_effects, has_reworded_violation};
 pub use variant::current_settings;

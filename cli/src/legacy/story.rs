@@ -7,7 +7,8 @@ use simulator::story::{self, StoryHeader};
 use super::variant::{current_mutant, current_parameter};
 
 /// The protocols that have gained invariants or steps since the first release.
-const EXTENDED: [&str; 3] = ["paxos", "raft", "store"];
+const EXTENDED: [&str; 6] =
+    ["paxos", "raft", "store", "ricart-agrawala", "ben-or", "deterministic-consensus"];
 
 /// Returns the story with a first command under which it can be replayed, if that is not its own.
 pub fn adapt(runs: &Runs, settings: &Settings, text: &str) -> Option<String> {
@@ -21,7 +22,7 @@ pub fn adapt(runs: &Runs, settings: &Settings, text: &str) -> Option<String> {
         (*name, *value) = (current_name.to_string(), current_value.to_string());
     }
     let renamed = story::with_header(text, &header);
-    if EXTENDED.contains(&&*header.subject)
+    if (EXTENDED.contains(&&*header.subject) || has_former_effects(text))
         && runs.story(settings, &renamed).is_err()
         && let Some(relaxed) = relax(runs, settings, &header, text)
     {
@@ -64,6 +65,18 @@ pub fn has_former_effects(text: &str) -> bool {
         line.contains(", alarms: ")
             || matches!(words[..], [_, "tells" | "holds", _] | [_, "saves", "Life" | "Copy"])
     })
+}
+
+/// Returns whether a story is a counterexample whose violation the replay words differently. Its
+/// first line repeats the violation, unless a rule for single steps was broken.
+pub fn has_reworded_violation(text: &str, replay: &str) -> bool {
+    let violation = |story| effects(story).find_map(|line| line.strip_prefix("violation: "));
+    let comment = text.lines().next().and_then(|line| line.trim().strip_prefix("# "));
+    let (Some(comment), Some(today)) = (comment, violation(replay)) else { return false };
+    match violation(text) {
+        Some(recorded) => recorded == comment && recorded != today,
+        None => comment.starts_with("a step of a node:"),
+    }
 }
 
 /// Returns the effects that both releases describe alike: messages, outputs, and that there is a
