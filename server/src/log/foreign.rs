@@ -58,7 +58,8 @@ pub fn check_folder_with(dir: &Path, flags: &str) -> Result<(), LogError> {
             quoted(&file),
             quoted(&dir.join("synod")),
         ),
-        None if dir.join("member/wal").is_dir() || dir.join("member/snap").is_dir() => {
+        // --wal-dir may name the place at which etcd has its own log.
+        None if has_etcd_log(&dir.join("member/wal")) || dir.join("member/snap").is_dir() => {
             "it is a data folder of etcd that lacks member/snap/db. Prepare another folder with \
              `synod restore BACKUP`, or with `synod migrate URL` while etcd runs"
                 .into()
@@ -84,13 +85,17 @@ pub(crate) fn check_is_one_node(dir: &Path, flags: &str) -> Result<(), LogError>
 /// Checks that a folder has neither the log of etcd nor that of a later Synod.
 pub(super) fn check_segment_folder(dir: &Path) -> Result<(), LogError> {
     check_versions(dir)?;
-    let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
-    if has_log(dir) || !files.any(|file| file.path().extension() == Some("wal".as_ref())) {
+    if has_log(dir) || !has_etcd_log(dir) {
         return Ok(());
     }
     let reason = "it has the write-ahead log of etcd, which Synod leaves as it is. Choose another \
                   folder, and copy the data with `synod restore BACKUP` or `synod migrate URL`";
     Err(LogError::refusal(dir, reason.into()))
+}
+
+fn has_etcd_log(dir: &Path) -> bool {
+    let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
+    files.any(|file| file.path().extension() == Some("wal".as_ref()))
 }
 
 fn has_log(dir: &Path) -> bool {

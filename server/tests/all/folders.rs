@@ -240,3 +240,11 @@ fn segments_that_were_moved_away_are_missed() {
     let Err(Error::Log(error)) = serve(data.path(), None, &[]) else { panic!("It starts empty.") };
     assert!(error.to_string().contains("is missing"), "{error}");
 }
+
+#[test]
+fn the_segments_can_be_where_etcd_has_its_log() {
+    let data = tempfile::tempdir().unwrap();
+    let wal = data.path().join("member/wal");
+    fs::create_dir_all(&wal).unwrap();
+    assert_eq!(serve(data.path(), Some(&wal), &["a"]).unwrap(), "2: a");
+}
