@@ -172,6 +172,22 @@ fn no_node_starts_empty_beside_restored_data() {
     }
 }
 
+#[test]
+fn founders_with_different_backups_are_not_one_cluster() {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = |data: &str, flags: &str| {
+        let list = "--initial-cluster a=http://127.0.0.1:1,b=http://127.0.0.1:2";
+        let line = format!("synod restore \"$BACKUP\" --data {data} {list} {flags}");
+        assert_eq!(run(folder.path(), &line).0, 0);
+        let data = folder.path().join(data);
+        let place = server::Place::load(&data).unwrap().expect("The place fits the log.");
+        place.cluster()
+    };
+    assert_eq!(cluster("a", "--name a"), cluster("b", "--name b"));
+    let bumped = cluster("bumped", "--name b --bump-revision 9 --mark-compacted");
+    assert_ne!(cluster("again", "--name a"), bumped);
+}
+
 /// Runs a node with a name until it is ready. Returns its content.
 async fn serve_named(folder: &Path, port: u16, flags: &str) -> String {
     let line =

@@ -173,7 +173,7 @@ fn the_flags_of_kubeadm_are_accepted() {
         "#
     );
     for (state, others, role) in [
-        ("new", "", "found a cluster"),
+        ("new", "", "starts a new cluster"),
         ("existing", ",two=https://127.0.0.1:1", "joins a cluster"),
     ] {
         let list = format!("initial-cluster = \"one=https://127.0.0.1:{peers}{others}\"");

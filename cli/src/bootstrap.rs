@@ -53,9 +53,22 @@ impl Bootstrap {
             let place = claim(&list, &own, &config, via)?;
             return Ok(place.configure(Some(&founders.name), own, config));
         }
-        let place = founders.place(&list, &config.data)?;
+        let mut place = founders.place(&list, &config.data)?;
+        // The flags do not give the number of a cluster that was restored, or that has grown. Its
+        // members would not refuse this node, but ignore it.
+        let (urls, others) = list.own_and_other_urls();
+        match server::member_elsewhere(place.cluster(), &urls, &others, &config.tls) {
+            Some(true) => place = claim(&list, &own, &config, via)?,
+            Some(false) => {
+                return Err(Failure::new(
+                    "a running cluster has added this node: start it with \
+                     --initial-cluster-state existing",
+                ));
+            }
+            None => {}
+        }
         let config = place.configure(Some(&founders.name), own, config);
-        if !rejoin::joins_at_once(&config, via) {
+        if !config.has_joined && !rejoin::joins_at_once(&config, via) {
             place.save(&config.data).map_err(fail)?;
         }
         Ok(config)

@@ -133,11 +133,10 @@ impl Founders {
         Ok(place.configure(Some(&self.name), own, config))
     }
 
-    /// Makes a folder that was restored with these flags remember the founders.
-    pub fn remember(&self, data: &Path) -> Result<(), Failure> {
-        let Some(own) = self.own_url() else { return Ok(()) };
-        let place = self.place(&self.list(&[own], &Tls::default())?, data)?;
-        place.save(data).map_err(|error| Failure::new(error.to_string()))
+    /// Returns the place of this node, if the flags list it.
+    pub fn listed_place(&self, data: &Path) -> Result<Option<Place>, Failure> {
+        let Some(own) = self.own_url() else { return Ok(None) };
+        self.place(&self.list(&[own], &Tls::default())?, data).map(Some)
     }
 }
 

@@ -6,7 +6,7 @@ use chaos::store;
 use clap::Args;
 use model::NodeId;
 use server::log::quoted;
-use server::{Addresses, Backup, Config, Founder, HashCheck, NewFolder, OrderProtocol, Url};
+use server::{Addresses, Backup, Config, Founder, HashCheck, NewFolder, OrderProtocol, Place, Url};
 
 use crate::data_folder::up_flags;
 use crate::failure::Failure;
@@ -177,12 +177,16 @@ impl Target {
     }
 
     fn restore_node(&self, backup: &Backup, founder: Founder) -> Result<String, Failure> {
+        let place = self.founders.listed_place(&self.data)?.filter(|_| self.node.is_none());
+        let place = place.map(|place| place.restored_from(backup.digest()));
+        let cluster = place.as_ref().map_or(founder.cluster, Place::cluster);
+        let founder = Founder { cluster, ..founder };
         let folder = NewFolder::begin(&self.data).map_err(fail)?;
         let wal = self.wal().map(NewFolder::begin).transpose().map_err(fail)?;
         folder.fill(backup, wal.as_ref(), founder).map_err(fail)?;
         wal.into_iter().chain([folder]).try_for_each(NewFolder::finish).map_err(fail)?;
-        // Without this file, the node needs the same flags at its first start.
-        self.founders.remember(&self.data)?;
+        // The flags of the first start cannot tell the number of the cluster.
+        place.iter().try_for_each(|place| place.save(&self.data)).map_err(fail)?;
         let (data, Founder { node, founders, .. }) = (self.data.display(), founder);
         Ok(format!("{data} is ready for {node} of a cluster of {founders} nodes."))
     }

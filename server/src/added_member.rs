@@ -81,6 +81,20 @@ pub fn claim_place(
     }
 }
 
+/// Asks the nodes at `others` once whether they are in another cluster than `cluster`, in which a
+/// member has one of the URLs `own`. Returns whether that member has started.
+pub fn member_elsewhere(
+    cluster: u64,
+    own: &[String],
+    others: &[String],
+    tls: &Tls,
+) -> Option<bool> {
+    let (rosters, _) = ask_all(&others.iter().cloned().collect(), tls);
+    let foreign = rosters.iter().filter(|roster| roster.cluster != cluster);
+    let members = foreign.flat_map(|roster| roster.directory.members());
+    members.filter(|(_, it)| has_url(it, own)).map(|(_, it)| !it.name.is_empty()).max()
+}
+
 /// Asks all nodes at once. Returns their answers, and why the others have given none.
 fn ask_all(urls: &BTreeSet<String>, tls: &Tls) -> (Vec<Roster>, Vec<String>) {
     let (mut rosters, mut reasons) = (Vec::new(), Vec::new());

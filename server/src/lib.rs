@@ -49,7 +49,7 @@ mod url;
 mod urls;
 mod watches;
 
-pub use added_member::{ClaimError, claim_place};
+pub use added_member::{ClaimError, claim_place, member_elsewhere};
 pub use address::Address;
 pub use api::etcd::Limits;
 pub use backup::{Backup, Download, HashCheck, fetch_backup};

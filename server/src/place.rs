@@ -63,6 +63,22 @@ impl Place {
         Place { cluster, node: node.0, peers: peers.collect(), members, has_joined: false }
     }
 
+    /// Returns the place of a founder that begins with a backup that has this digest. Founders with
+    /// another backup, or with none, are then in another cluster. In the same one, they would agree
+    /// on a log and apply it to different states.
+    #[must_use]
+    pub fn restored_from(self, digest: u64) -> Place {
+        match self.peers.len() {
+            1 => self,
+            _ => Place { cluster: model::Fingerprint::of(&(self.cluster, digest)), ..self },
+        }
+    }
+
+    /// Returns the number of the cluster.
+    pub fn cluster(&self) -> u64 {
+        self.cluster
+    }
+
     /// Returns the same place for a node that joins a running cluster.
     pub(crate) fn joined(self) -> Place {
         Place { has_joined: true, ..self }

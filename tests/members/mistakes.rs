@@ -1,8 +1,10 @@
 //! A wrong flag of a node that joins changes nothing in the cluster.
 
 use std::net::TcpListener;
+use std::time::Instant;
 
-use super::node::{Node, found, members, wait_for_voters};
+use super::node::{EXISTING, Node, found, has, list, members, wait_for_voters};
+use crate::cluster::DEADLINE;
 
 fn join(via: &Node) -> String {
     format!("--join=http://127.0.0.1:{}", via.port)
@@ -31,4 +33,23 @@ async fn a_node_that_cannot_start_is_not_added() {
     let (code, output) = b.run(&[&join(&a)]);
     assert!(code == Some(2) && output.contains("is in use"), "{output}");
     assert_eq!(members(&mut a.client().await).await.len(), 1);
+}
+
+#[tokio::test]
+async fn an_added_node_does_not_found_a_second_cluster() {
+    let ([a], mut b) = (found(["a"]).await, Node::new("b"));
+    let mut client = a.client().await;
+    b.add(&mut client, true).await;
+    let list = list([&a, &b]);
+    let (code, output) = b.run(&[&list]);
+    assert!(code == Some(2) && output.contains("--initial-cluster-state existing"), "{output}");
+    b.start(&[&list, EXISTING]);
+    let deadline = Instant::now() + DEADLINE;
+    while members(&mut client).await[1].1.is_empty() {
+        assert!(Instant::now() < deadline, "The node publishes its name in time.");
+    }
+    b.lose_data();
+    assert_eq!(b.run(&[&list]).0, Some(3), "It has started before.");
+    b.start(&[&list, &format!("--rejoin=http://127.0.0.1:{}", a.port)]);
+    assert!(has(&mut b.client().await, "key").await);
 }

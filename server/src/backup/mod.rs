@@ -69,6 +69,16 @@ impl Backup {
         &self.warnings
     }
 
+    /// Returns a number that differs between backups with different revisions, keys or users.
+    pub fn digest(&self) -> u64 {
+        let (state, auth) = (self.state(), self.auth());
+        let keys = state.checksum(state.revision()).ok();
+        // Enabling authentication draws a new secret.
+        let secret = auth.is_enabled.then_some(auth.secret);
+        let users = (&auth.users, &auth.roles, secret);
+        model::Fingerprint::of(&(state.revision(), state.compacted(), keys, users))
+    }
+
     /// Returns the users and roles.
     pub fn auth(&self) -> &Auth {
         self.state.auth()

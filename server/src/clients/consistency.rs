@@ -60,7 +60,21 @@ impl EtcdService {
             if node == self.config.me {
                 continue;
             }
-            let Ok(other) = self.checksum_of(member, own.hash_revision).await else { continue };
+            let other = match self.checksum_of(member, own.hash_revision).await {
+                Ok(other) => other,
+                // The member lags, or has compacted the revision.
+                Err(status) if status.code() == tonic::Code::OutOfRange => continue,
+                Err(status) => {
+                    tracing::warn!(
+                        event = "not-compared",
+                        member = node.0,
+                        "cannot compare the state of {node}: {}. If it runs, check that its URL \
+                         for clients accepts this node's certificate, or --client-cert-file",
+                        status.message()
+                    );
+                    continue;
+                }
+            };
             // The checksum depends on the compaction, which may happen in between.
             if other.compact_revision == own.compact_revision {
                 let group = if other.hash == own.hash { &mut equal } else { &mut different };

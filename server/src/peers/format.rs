@@ -192,9 +192,9 @@ impl fmt::Display for CloseReason {
             }
             CloseReason::WrongCluster(cluster) => write!(
                 f,
-                "it belongs to cluster {cluster:016x}. Founders need the same --initial-cluster \
-                 and token; a node that joins needs an empty folder and --initial-cluster-state \
-                 existing, or --join"
+                "it belongs to cluster {cluster:016x}. Founders need the same --initial-cluster, \
+                 token and backup; a node that joins needs an empty folder and \
+                 --initial-cluster-state existing, or --join"
             ),
             CloseReason::WrongOrder(number) => match OrderProtocol::from_number(*number) {
                 Some(order) => write!(f, "it runs with --order {order}: all nodes need the same"),
