@@ -206,7 +206,7 @@ async fn unary(
     message: Bytes,
     service: &Arc<EtcdService>,
 ) -> Result<Bytes, Status> {
-    let Reserved(response, reservation) = call_unary(head, message, service).await?;
+    let (Reserved(response, reservation), _) = call_unary(head, message, service).await?;
     Ok(Reserved(to_json(route, response, |json| json, service).await?, reservation).into_bytes())
 }
 

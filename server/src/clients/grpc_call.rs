@@ -26,8 +26,8 @@ use super::{EtcdService, watch};
 
 /// A call whose request has arrived.
 enum Begun {
-    /// It has this response, which is ready to send.
-    Unary(Bytes),
+    /// It has this response, which is ready to send, and this metadata.
+    Unary(Bytes, HeaderMap),
     Streaming(Responses),
     /// It is a stream of watchers, which writes its responses itself.
     Watch(Box<Request<Body>>),
@@ -59,12 +59,15 @@ pub async fn execute(
         }
     };
     let mut head = grpc_head();
+    if let Begun::Unary(_, metadata) = &begun {
+        head.headers_mut().extend(metadata.clone());
+    }
     if options.has_gzip {
         head.headers_mut().insert(&ENCODING, HeaderValue::from_static("gzip"));
     }
     let Ok(mut stream) = send.send_response(head, false) else { return };
     let mut status = Status::new(Code::Ok, "");
-    if let Begun::Unary(message) = begun {
+    if let Begun::Unary(message, _) = begun {
         _ = stream.send_data(message, false);
     } else if let Begun::Streaming(responses) = begun {
         let sent = send_all(responses, &mut stream, options.has_gzip, &service);
@@ -95,8 +98,8 @@ async fn begin(
             let message = Body::new(Full::new(message));
             return call_streaming(head, message, service).await.map(Begun::Streaming);
         }
-        let response = call_unary(head, message, service).await?;
-        return encode(response, has_gzip, service).await.map(Begun::Unary);
+        let (response, metadata) = call_unary(head, message, service).await?;
+        return Ok(Begun::Unary(encode(response, has_gzip, service).await?, metadata));
     }
     let messages = try_unfold((incoming, service.clone()), move |(mut incoming, service)| {
         Box::pin(async move {

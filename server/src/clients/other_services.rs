@@ -19,7 +19,7 @@ use tokio::sync::oneshot;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::codegen::http::request::Parts;
-use tonic::codegen::http::{Request, Response};
+use tonic::codegen::http::{HeaderMap, Request, Response};
 use tonic::server::NamedService;
 use tonic::{Code, Status};
 
@@ -57,7 +57,7 @@ pub async fn wait_for_node(head: &Parts, service: &EtcdService) -> Result<(), St
     Ok(())
 }
 
-/// Executes a call with one request and one response.
+/// Executes a call with one request and one response. Returns the response and its metadata.
 ///
 /// # Errors
 /// Returns the status of a call that has failed.
@@ -65,7 +65,7 @@ pub async fn call_unary(
     head: Parts,
     message: Bytes,
     service: &Arc<EtcdService>,
-) -> Result<Reserved, Status> {
+) -> Result<(Reserved, HeaderMap), Status> {
     let _claim = service.requests.claim(message.len())?;
     wait_for_node(&head, service).await?;
     let Some(method) = Method::from_path(head.uri.path()) else {
@@ -76,7 +76,7 @@ pub async fn call_unary(
     let respond = |response| _ = sender.send(response); // The client may be gone.
     let request = KvRequest::new(service.clone(), method, &head.headers, None);
     request.execute(message.slice(MESSAGE_HEADER..), respond);
-    response.await.map_err(|_| Error::Stopped)?
+    Ok((response.await.map_err(|_| Error::Stopped)??, HeaderMap::new()))
 }
 
 /// Limits the size of the request and the memory of the response, as the KV service does.
@@ -84,32 +84,34 @@ async fn call_within_limits(
     head: &Parts,
     message: Bytes,
     service: &Arc<EtcdService>,
-) -> Result<Reserved, Status> {
+) -> Result<(Reserved, HeaderMap), Status> {
     let is_read = READS.contains(&head.uri.path());
     if !is_read && message.len() > MESSAGE_HEADER + service.config.limits.request_bytes {
         return Err(Error::RequestTooLarge.into());
     }
     let execute = async || {
         let request = Request::from_parts(head.clone(), Body::new(Full::new(message.clone())));
-        let response = Responses::new(dispatch(request, service.clone()).await)?.next().await?;
-        response.ok_or_else(|| Status::from(Error::UnexpectedReply))
+        let response = dispatch(request, service.clone()).await;
+        let metadata = response.headers().clone();
+        let response = Responses::new(response)?.next().await?;
+        Ok::<_, Status>((response.ok_or(Error::UnexpectedReply)?, metadata))
     };
-    let response = execute().await?;
+    let (response, metadata) = execute().await?;
     let bytes = response.len();
     if bytes <= SMALL_RESPONSE {
-        return Ok(Reserved(response, None));
+        return Ok((Reserved(response, None), metadata));
     }
     if let Some(reserved) = service.memory.try_reserve(bytes) {
-        return Ok(Reserved(response, Some(reserved)));
+        return Ok((Reserved(response, Some(reserved)), metadata));
     }
     // A read waits for memory without its response, and is executed again.
-    let kept = (!is_read).then_some(response);
+    let kept = (!is_read).then_some((response, metadata));
     let reserved = service.memory.reserve_in_time(bytes).await?;
-    let response = match kept {
-        Some(response) => response,
+    let (response, metadata) = match kept {
+        Some(kept) => kept,
         None => execute().await?,
     };
-    Ok(Reserved(response, Some(reserved)))
+    Ok((Reserved(response, Some(reserved)), metadata))
 }
 
 /// Returns a status with the code that etcd has for it. Its Lock and Election services keep only
