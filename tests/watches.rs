@@ -239,3 +239,16 @@ fn probes_and_metrics_are_served() {
     assert!(metrics.contains("\netcd_server_has_leader 1\n"), "{metrics}");
     assert!(metrics.contains("etcd_disk_wal_fsync_duration_seconds_count"), "{metrics}");
 }
+
+#[tokio::test]
+async fn a_long_history_comes_in_fragments_of_one_response() {
+    let cluster = Cluster::new(1);
+    let mut client = cluster.client(0).await;
+    for _ in 0..3 {
+        put(&mut client, "key", &"x".repeat(1 << 20)).await;
+    }
+    let options = WatchOptions::new().with_start_revision(1).with_fragment();
+    let (_watcher, mut stream) = client.watch("key", Some(options)).await.unwrap();
+    let first = tokio::time::timeout(DEADLINE, stream.message()).await.unwrap().unwrap().unwrap();
+    assert!(format!("{first:?}").contains("fragment: true"), "More fragments follow.");
+}

@@ -29,6 +29,10 @@ const CHANGES_AT_ONCE: usize = 2048;
 /// a response can be larger. Client libraries of gRPC accept 4 MiB by default.
 const RESPONSE_BYTES: usize = 1 << 20;
 
+/// The same for a response in fragments, which the client joins: an eighth of what the streams of a
+/// connection may leave unread.
+const FRAGMENTED_BYTES: usize = 16 << 20;
+
 /// The maximum number of ranges in a list of watched keys.
 const MOST_LISTED: usize = 100;
 
@@ -377,10 +381,16 @@ impl Dispatcher {
             Some((id, watcher.watch.keys.clone()))
         };
         let group: Vec<(WatcherId, Keys)> = group.into_iter().filter_map(keys_of).collect();
+        let wants_fragments = |(id, _): &(WatcherId, Keys)| {
+            let watcher = self.streams.get(&id.0).and_then(|stream| stream.watchers.get(&id.1));
+            watcher.is_some_and(|watcher| watcher.watch.fragment)
+        };
+        let limit =
+            if group.iter().any(wants_fragments) { FRAGMENTED_BYTES } else { RESPONSE_BYTES };
         let (mut batch, mut bytes, mut last) = (Batch::default(), 0, 0);
         for kv in changes {
             // The client may not read, so it gets about one response at a time.
-            if bytes >= RESPONSE_BYTES && kv.mod_revision > last {
+            if bytes >= limit && kv.mod_revision > last {
                 reached = last;
                 break;
             }

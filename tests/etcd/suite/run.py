@@ -34,8 +34,7 @@ LEFT_OUT = {
     "TestWatchFragmentDisable": "a long history comes in several responses",
     "TestV3LeaseCheckpoint": "a new leader prolongs leases, as etcd's does with its usual settings",
     "TestV3RangeStreamPartialThenCompacted": "a compaction does not end a stream that has begun",
-    "TestTLSClientCipherSuitesMismatch": "the ciphers cannot be chosen",
-    "TestV3AlarmDeactivate": "the alarm NOSPACE follows the free space alone",
+    "TestTLSClientCipherSuitesMismatch": "cluster.go does not pass the ciphers on",
     "TestBalancerUnderServerStopInflightSerializableGetOnRestart":
         "a node that stopped before the first heartbeat of its cluster waits for a leader",
     # Go uses the first pattern that matches the beginning of a name, so these must come last.
