@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, DEADLINE, free_ports};
 
 /// Returns a file or a folder that another program has written.
 fn sample(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../server/tests").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../systems/etcd/server/tests").join(name)
 }
 
 /// Runs a line of a shell in a folder. Returns its exit code and all its output.

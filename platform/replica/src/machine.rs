@@ -8,6 +8,10 @@ use model::Value;
 
 use crate::{Directory, MemberChange};
 
+/// The number of searches that are prefetched together. A core waits for about that many cache
+/// lines at once, and their leaves take a small part of its cache.
+pub const PREFETCHED_AT_ONCE: usize = 32;
+
 /// A deterministic state machine that turns commands into replies.
 ///
 /// The same commands in the same order produce the same state and the same replies on every node.

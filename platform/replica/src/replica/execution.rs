@@ -20,8 +20,7 @@ use model::order::Order;
 
 use super::transfer::Sessions;
 use super::{Command, Indication, Origin, Replica, Timer, Update};
-use crate::Machine;
-use crate::tree::PREFETCHED_AT_ONCE;
+use crate::{Machine, PREFETCHED_AT_ONCE};
 
 /// The number of commands that a replica executes before it handles messages again. A put takes
 /// about 3 µs, so these take 3 ms: a fraction of the interval between two heartbeats.

@@ -22,8 +22,8 @@ use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::hash::{Hash, Hasher};
 
-pub use node::PREFETCHED_AT_ONCE;
 use node::{Leaf, Node};
+use replica::PREFETCHED_AT_ONCE;
 
 pub use bounds::shared_len;
 pub use entry::{Entry, NewEntry, Position};

@@ -1,16 +1,13 @@
-//! Replicated state machines, and the replica that runs one over any total order.
+//! Replicated state machines: the replica that runs one over any total order, and its members.
 #![no_std]
 extern crate alloc;
 
 mod directory;
-pub mod etcd;
 mod machine;
 mod replica;
-mod tree;
-pub mod watched;
 
 pub use directory::{Directory, Member, MemberChange, MemberError};
-pub use machine::Machine;
+pub use machine::{Machine, PREFETCHED_AT_ONCE};
 pub use replica::{
     COMMANDS_AT_ONCE, Checkpoint, Command, FORWARD_WEIGHT, ITEMS_AT_ONCE, Indication,
     Introductions, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES, Message, Operation, Origin,

@@ -17,6 +17,8 @@ use alloc::sync::Arc;
 use alloc::vec::{self, Vec};
 use core::hint::black_box;
 
+use replica::PREFETCHED_AT_ONCE;
+
 use super::block::{Block, Part, is_large};
 use super::bounds::Bounds;
 use super::entry::{NewEntry, Position};
@@ -41,10 +43,6 @@ const WRITES_PER_CHECK: u64 = 4;
 /// The number of splits after which an idle node is packed. That copies at most eight blocks for
 /// each split.
 const MIN_SPLITS: usize = MAX_NODES.div_ceil(8);
-
-/// The number of searches that are prefetched together. A core waits for about that many cache
-/// lines at once, and their leaves take a small part of its cache.
-pub const PREFETCHED_AT_ONCE: usize = 32;
 
 /// The number of steps in which a block grows to its maximum size. The writes between two steps use
 /// its free space.

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/tour.md")
+PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../docs/tour.md")
 END = "end of the output"
 
 

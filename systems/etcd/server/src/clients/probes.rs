@@ -6,11 +6,15 @@ use hyper::{Method, Response, StatusCode, Uri};
 use percent_encoding::percent_decode_str;
 use serde_json::json;
 use store::etcd::{Keys, Query, Range};
+use tokio::time::timeout;
 use tonic::body::Body;
 
 use super::EtcdService;
 use super::http_response::{json, not_found, plain, text};
 use super::maintenance::VERSION;
+
+/// The problem of a node whose state does not show yet that it has started.
+const NO_STATE: &str = "the node has no state yet";
 
 /// A condition for a node to be alive or ready.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -91,9 +95,19 @@ impl EtcdService {
             true => Some("ALARM CORRUPT".into()),
             false => self.problem(is_local, is_excluded(uri, "NOSPACE")).await,
         };
+        let problem = match problem {
+            None if !is_local => self.missing_state().await,
+            problem => problem,
+        };
         self.handled.add_health(problem.is_none());
         let (health, reason) = (problem.is_none().to_string(), problem.unwrap_or_default());
         json(status_of(reason.is_empty()), &json!({ "health": health, "reason": reason }))
+    }
+
+    /// Waits until the node is ready, as a client's request would. Returns the problem otherwise.
+    async fn missing_state(&self) -> Option<String> {
+        let ready = timeout(self.options.request_timeout(), self.status.wait_until_ready());
+        ready.await.err().map(|_| NO_STATE.into())
     }
 
     /// Runs checks. The response lists them if one fails, or if the client asks for that.
@@ -119,7 +133,7 @@ impl EtcdService {
         match check {
             Check::Responds if !self.status.is_ready() => None,
             // The read would wait for the state, and longer than a probe does.
-            Check::LocalRead if !self.status.is_ready() => Some("the node has no state yet".into()),
+            Check::LocalRead if !self.status.is_ready() => Some(NO_STATE.into()),
             Check::Responds | Check::LocalRead => self.problem(true, true).await,
             Check::Read => self.problem(false, true).await,
             Check::NotCorrupt => {

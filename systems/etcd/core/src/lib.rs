@@ -1,0 +1,14 @@
+//! The state machine of etcd, and the replica that runs it.
+#![no_std]
+extern crate alloc;
+
+pub mod etcd;
+mod tree;
+pub mod watched;
+
+pub use replica::{
+    COMMANDS_AT_ONCE, Checkpoint, Command, Directory, FORWARD_WEIGHT, ITEMS_AT_ONCE, Indication,
+    Introductions, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES, Machine, Member, MemberChange,
+    MemberError, Message, Operation, Origin, RETRY_INTERVAL, Record, Replica, ReplicaMutant,
+    Request, StatePart, Timer, Work,
+};
