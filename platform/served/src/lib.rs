@@ -6,11 +6,13 @@
 #![no_std]
 extern crate alloc;
 
+mod hello;
 mod interface;
 mod report;
 
 use model::{NodeId, Process, Value};
 
+pub use hello::{Hello, Refusal};
 pub use interface::{Connection, Exit, Input, Output, Peer, Peers};
 pub use report::{Member, Report};
 
