@@ -3,10 +3,12 @@
 extern crate alloc;
 
 mod directory;
+pub mod joiner;
 mod machine;
 mod replica;
 
 pub use directory::{Directory, Member, MemberChange, MemberError};
+pub use joiner::{Joiner, JoinerMutant};
 pub use machine::{Machine, PREFETCHED_AT_ONCE};
 pub use replica::{
     COMMANDS_AT_ONCE, Checkpoint, Command, FORWARD_WEIGHT, ITEMS_AT_ONCE, Indication,

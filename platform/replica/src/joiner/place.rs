@@ -1,0 +1,97 @@
+//! The place of a node in its cluster, and the data folder that remembers it.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use model::NodeId;
+use serde::{Deserialize, Serialize};
+
+use crate::directory::Member;
+
+/// The number of a node, that of its cluster, and the members that it knew at its first start.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Place {
+    /// The number of the cluster.
+    pub cluster: u64,
+    /// The number of this node.
+    pub node: NodeId,
+    /// The members, this node included.
+    pub members: BTreeMap<NodeId, Member>,
+    /// Whether the node has joined a running cluster. Otherwise the members are its founders.
+    pub has_joined: bool,
+}
+
+/// What the data folder of a node holds when it starts. The default is an empty folder.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Folder {
+    /// The place that it remembers.
+    pub place: Option<Place>,
+    /// Whether it has a log.
+    pub has_log: bool,
+    /// Whether a node has ever run in it: it has a log, or the remains of one.
+    pub has_data: bool,
+    /// Whether a learner has begun to leave the cluster, and has not joined again. The cluster
+    /// forgets the role of a member that it removes.
+    pub is_learner: bool,
+}
+
+/// A change of the data folder.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Record {
+    /// Sets [`Folder::is_learner`].
+    Learner(bool),
+    /// Moves everything out of the way but the place of a node that has joined. Nothing is deleted.
+    SetAside,
+    /// Sets the place.
+    Place(Place),
+}
+
+impl Place {
+    /// Returns the place of one of these founders.
+    pub fn founder(cluster: u64, node: NodeId, founders: Vec<Member>) -> Place {
+        let members = NodeId::first(founders.len()).zip(founders).collect();
+        Place { cluster, node, members, has_joined: false }
+    }
+
+    /// Returns whether the node founds its cluster alone.
+    pub fn is_sole_founder(&self) -> bool {
+        !self.has_joined && self.members.len() == 1
+    }
+}
+
+impl Folder {
+    /// Changes this value as a record changes a real folder.
+    pub fn apply(&mut self, record: &Record) {
+        match record {
+            Record::Learner(is_learner) => self.is_learner = *is_learner,
+            Record::SetAside => {
+                *self = Folder { place: self.joined_place().cloned(), ..Folder::default() };
+            }
+            Record::Place(place) => self.place = Some(place.clone()),
+        }
+    }
+
+    /// Returns the place, if it is that of a node that has joined.
+    pub(super) fn joined_place(&self) -> Option<&Place> {
+        self.place.as_ref().filter(|place| place.has_joined)
+    }
+}
+
+impl Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let role = if self.has_joined { "member" } else { "founder" };
+        write!(f, "{role} {} of cluster {:x}", self.node, self.cluster)
+    }
+}
+
+impl Display for Record {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Record::Learner(true) => f.write_str("was a learner"),
+            Record::Learner(false) => f.write_str("was a voter"),
+            Record::SetAside => f.write_str("old files aside"),
+            Record::Place(place) => place.fmt(f),
+        }
+    }
+}
