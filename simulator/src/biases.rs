@@ -6,7 +6,7 @@ use model::{NodeId, NodeSet, Random};
 use crate::Failures;
 use crate::timed::{Conditions, CrashPoint, Fault, MILLIS, SECONDS};
 
-use crate::plan::{Operation, Scale, ScheduledFault, log_uniform};
+use crate::schedule::{Operation, Scale, ScheduledFault, log_uniform};
 
 /// One run in this many has a given bias.
 const RARITY: u64 = 4;

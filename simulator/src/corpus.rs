@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use model::Random;
 
-use crate::plan::{Plan, ScheduledFault, log_uniform};
+use crate::plan::Plan;
 use crate::run::{Options, draw, failures, sized};
+use crate::schedule::{ScheduledFault, log_uniform};
 use crate::timed::{Fault, MICROS, SECONDS};
 use crate::{AnySubject, Failures};
 

@@ -6,7 +6,8 @@ use crate::Failures;
 use crate::timed::Fault;
 use model::{NodeId, NodeSet};
 
-use crate::plan::{Plan, ScheduledFault};
+use crate::plan::Plan;
+use crate::schedule::ScheduledFault;
 
 impl Plan {
     /// Returns the plan without one of its nodes; the numbers of all later nodes decrease by one.
@@ -185,7 +186,8 @@ mod tests {
     use crate::{Faults, SystemModel};
     use model::{NodeId, NodeSet};
 
-    use crate::plan::{Plan, Scale, ScheduledFault};
+    use crate::plan::Plan;
+    use crate::schedule::{Scale, ScheduledFault};
 
     /// A plan stays within the failures of the model that it was drawn for, and some plans use them
     /// fully: a model that tolerates less does not tolerate those plans.

@@ -9,7 +9,8 @@ use model::{NodeSet, Random};
 use monitors::Monitor;
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{Plan, Scale, ScheduledFault};
+use crate::plan::Plan;
+use crate::schedule::{Scale, ScheduledFault};
 use crate::workload::{Clients, HistoryVerdict};
 
 /// The number of settling spans that a run gets before a liveness guarantee counts as violated.

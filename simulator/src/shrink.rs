@@ -8,8 +8,9 @@ use crate::{AnySubject, Timing, Violation};
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{Plan, ScheduledFault};
+use crate::plan::Plan;
 use crate::run::{Options, Outcome, failures, perform, perform_with_notes};
+use crate::schedule::ScheduledFault;
 use crate::story_search::{StoryGoal, count_events};
 
 /// A failing run after shrinking. It can be saved as JSON and replayed.

@@ -5,7 +5,8 @@ use std::collections::VecDeque;
 use model::{NodeId, NodeSet};
 use monitors::InterfaceEvent;
 
-use crate::plan::{Operation, Plan};
+use crate::plan::Plan;
+use crate::schedule::Operation;
 
 /// The result of checking the client history of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -12,7 +12,7 @@ use super::clock::Clock;
 use super::conditions::Conditions;
 use super::fault_counts::FaultCounts;
 use super::held::HeldMessages;
-use super::network::Network;
+use super::network::{InFlight, Network};
 use super::queue::{Item, Queue, Slab};
 use super::rest::Rest;
 use super::{Standstill, Violation};
@@ -331,16 +331,4 @@ impl Environment {
             recorder.begin(self.now, node, what, text.to_string());
         }
     }
-}
-
-/// A packet in flight.
-#[derive(Clone)]
-pub(super) struct InFlight {
-    pub(super) from: NodeId,
-    pub(super) to: NodeId,
-    /// The position of the message among all messages sent in the run.
-    pub(super) number: u64,
-    pub(super) message: AnyValue,
-    /// Whether the packet is lost because its sender has crashed.
-    pub(super) is_lost: bool,
 }

@@ -6,7 +6,6 @@ use model::{NodeId, Random};
 
 use super::conditions::Conditions;
 use super::fault::CrashPoint;
-use super::page_cache::WrittenLog;
 use super::timers::Timers;
 use crate::any::{AnyTimer, AnyValue, BoxedProcess};
 
@@ -16,6 +15,14 @@ pub(super) enum Input {
     Request(AnyValue),
     /// The sender, the number of the message among all that were sent, and its content.
     Message(NodeId, u64, AnyValue),
+}
+
+/// The part of a log that survives a power cut.
+pub(super) struct WrittenLog {
+    /// The process that recovers from it.
+    pub(super) process: BoxedProcess,
+    /// The number of its frames.
+    pub(super) frames: u64,
 }
 
 /// The hardware of one node, and its place in the simulation's schedule.

@@ -2,7 +2,7 @@
 
 use model::{NodeId, NodeSet, Random};
 
-use super::environment::InFlight;
+use super::network::InFlight;
 
 /// The messages that are held back, and the links on which further ones will be. They arrive after
 /// a number of changes, which are restarts of nodes and elections of leaders. A message from an

@@ -34,11 +34,12 @@ use crate::trace::{Clock, EventKind, Recorder, Trace};
 pub use crate::violation::Violation;
 use byzantine::ByzantineNodes;
 pub use conditions::{Conditions, MICROS, MILLIS, SECONDS, Spread};
+use environment::Environment;
 pub use environment::Notes;
-use environment::{Environment, InFlight};
 pub use fault::{CRASH_TIMEOUT, CrashPoint, Fault};
 pub use fault_counts::FaultCounts;
 use hardware::{Hardware, Input};
+use network::InFlight;
 use queue::Item;
 pub use standstill::{NodeAtEnd, Standstill};
 

@@ -4,6 +4,19 @@ use model::{NodeId, NodeSet, Random};
 
 use super::conditions::Conditions;
 use super::fault_counts::FaultCounts;
+use crate::any::AnyValue;
+
+/// A packet in flight.
+#[derive(Clone)]
+pub(super) struct InFlight {
+    pub(super) from: NodeId,
+    pub(super) to: NodeId,
+    /// The position of the message among all messages sent in the run.
+    pub(super) number: u64,
+    pub(super) message: AnyValue,
+    /// Whether the packet is lost because its sender has crashed.
+    pub(super) is_lost: bool,
+}
 
 /// One direction between two nodes. Each link has its own random generator, so that events on one
 /// link do not change what happens on another.

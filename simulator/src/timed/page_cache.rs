@@ -9,17 +9,8 @@
 //! node also loses the frames after it.
 
 use super::Simulation;
-use super::hardware::Hardware;
-use crate::any::BoxedProcess;
+use super::hardware::{Hardware, WrittenLog};
 use crate::trace::EventKind;
-
-/// The part of a log that survives a power cut.
-pub(super) struct WrittenLog {
-    /// The process that recovers from it.
-    process: BoxedProcess,
-    /// The number of its frames.
-    frames: u64,
-}
 
 impl Hardware {
     /// Notes that the next frame of the log reaches only the page cache.

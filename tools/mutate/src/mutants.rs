@@ -9,8 +9,8 @@ use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{ImplItemFn, ItemFn, ItemImpl, ReturnType, Type};
 
-use crate::operators::{Change, Operator};
-use crate::sites::{self, Use};
+use crate::operators::{Change, Operator, Use};
+use crate::sites;
 use crate::sound::mentions;
 use crate::targets::{self, Target};
 

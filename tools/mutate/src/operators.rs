@@ -7,7 +7,18 @@ use serde::{Deserialize, Serialize};
 use syn::spanned::Spanned;
 use syn::{BinOp, Expr, LitInt};
 
-use crate::sites::Use;
+/// What the value of an expression is used for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Use {
+    /// It has no value: the expression may be removed.
+    Nothing,
+    /// It is a boolean.
+    Bool,
+    /// Anything else.
+    Value,
+    /// The expression must not return, as in the `else` of a `let`.
+    Never,
+}
 
 /// A kind of change.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use proc_macro2::Span;
 use syn::spanned::Spanned;
 use syn::{BinOp, Block, Expr, Lit, Pat, Stmt, UnOp};
 
-use crate::operators::{self, Change, Operator};
+use crate::operators::{self, Change, Operator, Use};
 use crate::sound;
 
 /// A place in a file with the changes that are possible there.
@@ -20,19 +20,6 @@ pub struct Site {
     pub range: Range<usize>,
     /// The changes, each with the bytes that describe it best to a reader.
     pub changes: Vec<Change>,
-}
-
-/// What the value of an expression is used for.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Use {
-    /// It has no value: the expression may be removed.
-    Nothing,
-    /// It is a boolean.
-    Bool,
-    /// Anything else.
-    Value,
-    /// The expression must not return, as in the `else` of a `let`.
-    Never,
 }
 
 /// The constants that may replace a boolean expression.

@@ -5,11 +5,6 @@ use super::keys::Keys;
 use super::reply::{OperationReply, TxnReply};
 use super::store::Store;
 
-/// The number of versions that a request may visit before it counts as long. Each takes about 50 ns
-/// to read, and a few times as long to return or to delete, so a request that is not long takes
-/// less than a millisecond. The estimate itself visits at most as many.
-pub const QUICK_VERSIONS: usize = 1024;
-
 impl Command {
     /// Returns whether the command may visit more versions than a quick one.
     pub(super) fn is_long(&self, store: &Store) -> bool {

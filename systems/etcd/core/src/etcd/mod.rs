@@ -16,6 +16,7 @@
 
 mod alarms;
 mod auth;
+mod authorization;
 mod change_list;
 mod changes;
 mod check;
@@ -50,7 +51,6 @@ pub use command::{
     Command, Compact, Compare, DeleteRange, LeaseCommand, Operand, Operation, Put, Query, Range,
     Relation, SortOrder, SortTarget, Txn,
 };
-pub use duration::QUICK_VERSIONS;
 pub use keys::Keys;
 pub use leases::{MAX_TTL, MIN_TTL};
 pub use replies::REPLY_TTL;
@@ -62,7 +62,9 @@ pub use reply::{
 use crate::{Directory, Machine, MemberChange};
 use leases::Lease;
 use store::Store;
-pub use store::{COMPACTED_AT_ONCE, COMPACTED_PER_CHANGE, COMPACTED_PER_WRITE, ScanSteps, Steps};
+pub use store::{
+    COMPACTED_AT_ONCE, COMPACTED_PER_CHANGE, COMPACTED_PER_WRITE, QUICK_VERSIONS, ScanSteps, Steps,
+};
 pub use transfer::Part;
 use version::Version;
 

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::changes::Changes;
 use super::command::{DeleteRange, Put};
-use super::duration::QUICK_VERSIONS;
 use super::keys::Keys;
 use super::leases::{Lease, Leases};
 use super::replies::Replies;
@@ -34,6 +33,11 @@ pub const COMPACTED_PER_WRITE: usize = 2;
 /// thus processed at least twice as fast as they are added, so a compaction of n changes is
 /// complete after at most n / 2 further changes.
 pub const COMPACTED_PER_CHANGE: usize = 2;
+
+/// The number of versions that a request may visit before it counts as long. Each takes about 50 ns
+/// to read, and a few times as long to return or to delete, so a request that is not long takes
+/// less than a millisecond. The estimate itself visits at most as many.
+pub const QUICK_VERSIONS: usize = 1024;
 
 /// How much the store does at a time. It is the same on all nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]

@@ -48,6 +48,23 @@ pub enum Part<'a> {
     New(NewEntry<'a>),
 }
 
+impl<'a> View<'a> {
+    /// Returns the entries with some indices, as a part of another block.
+    pub fn part(self, range: Range<usize>) -> Part<'a> {
+        Part::Old(self, range)
+    }
+
+    /// Returns the entries before an index, as a part of another block.
+    pub fn part_before(self, end: usize) -> Part<'a> {
+        self.part(0..end)
+    }
+
+    /// Returns the entries from an index on, as a part of another block.
+    pub fn part_from(self, begin: usize) -> Part<'a> {
+        self.part(begin..self.len)
+    }
+}
+
 impl Part<'_> {
     fn len(&self) -> usize {
         match self {

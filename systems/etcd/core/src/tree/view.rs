@@ -5,7 +5,6 @@ use core::ops::Range;
 
 use bytes::Bytes;
 
-use super::block::Part;
 use super::entry::{Entry, Position, compare_names};
 use super::numbers::take_number;
 
@@ -43,21 +42,6 @@ impl<'a> View<'a> {
     /// Returns the number of bytes of all heads and values.
     pub fn content_size(&self) -> usize {
         self.values_end() + self.table - self.heads
-    }
-
-    /// Returns the entries with some indices, as a part of another block.
-    pub fn part(self, range: Range<usize>) -> Part<'a> {
-        Part::Old(self, range)
-    }
-
-    /// Returns the entries before an index, as a part of another block.
-    pub fn part_before(self, end: usize) -> Part<'a> {
-        self.part(0..end)
-    }
-
-    /// Returns the entries from an index on, as a part of another block.
-    pub fn part_from(self, begin: usize) -> Part<'a> {
-        self.part(begin..self.len)
     }
 
     /// Returns the entry with an index, if there is one.
