@@ -25,7 +25,7 @@ build() {
 echo "== 1 of 3: a program that records its profile"
 # The store uses none of these crates, and optimising them would take most of the time.
 unoptimised=()
-for crate in synod lab simulator checker specifications monitors histories chaos draw maelstrom; do
+for crate in synod lab simulator checker specifications monitors histories faults chaos draw maelstrom; do
     unoptimised+=(--config "profile.dist.package.$crate.opt-level=0")
 done
 build recording -Cprofile-generate "${unoptimised[@]}"

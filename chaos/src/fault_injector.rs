@@ -6,7 +6,7 @@ use simulator::timed::Fault;
 use crate::link_faults::LinkFaults;
 
 /// A cluster that faults can be injected into.
-pub(crate) trait Target {
+pub trait Target {
     /// Kills a node, as `kill -9` does, if it is running.
     fn kill(&mut self, node: NodeId);
 
@@ -44,22 +44,22 @@ pub(crate) trait Target {
 
 /// What has been injected into a cluster so far.
 #[derive(Debug)]
-pub(crate) struct FaultInjector {
+pub struct FaultInjector {
     nodes: usize,
     links: LinkFaults,
     /// How many faults have begun.
-    pub(crate) count: u64,
+    pub count: u64,
 }
 
 impl FaultInjector {
     /// Returns an injector for this many nodes.
-    pub(crate) fn new(nodes: usize) -> FaultInjector {
+    pub fn new(nodes: usize) -> FaultInjector {
         FaultInjector { nodes, links: LinkFaults::none(nodes), count: 0 }
     }
 
     /// Makes all links lose this many millionths of messages until the faults heal. This is not
     /// counted as a fault.
-    pub(crate) fn lose_messages(&mut self, target: &mut impl Target, loss_ppm: u32) {
+    pub fn lose_messages(&mut self, target: &mut impl Target, loss_ppm: u32) {
         let always = Fault::PacketFaults { loss_ppm, duplicate_ppm: 0, span: u64::MAX };
         self.links.update(&always, true);
         target.set_links(&self.links);
@@ -69,7 +69,7 @@ impl FaultInjector {
     ///
     /// # Errors
     /// A node cannot be started, or its files cannot be changed.
-    pub(crate) fn inject(
+    pub fn inject(
         &mut self,
         target: &mut impl Target,
         fault: &Fault,
@@ -127,7 +127,7 @@ impl FaultInjector {
     ///
     /// # Errors
     /// A node cannot be started.
-    pub(crate) fn heal(&mut self, target: &mut impl Target, core: NodeSet) -> Result<(), String> {
+    pub fn heal(&mut self, target: &mut impl Target, core: NodeSet) -> Result<(), String> {
         self.links = LinkFaults::none(self.nodes);
         target.set_links(&self.links);
         for node in NodeId::first(self.nodes) {

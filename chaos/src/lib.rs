@@ -3,24 +3,24 @@
 //! ```text
 //!                   simulator::Plan
 //!                          │
-//!      schedule        what happens when: faults, requests, the end of all faults
-//!      fault_injector  kills, pauses and damages nodes; link_faults tracks the network
+//!      [`schedule`]        what happens when: faults, requests, the end of all faults
+//!      [`FaultInjector`]   kills, pauses and damages nodes; [`LinkFaults`] tracks the network
 //!             ┌────────────┴─────────────┐
-//!      [`protocol`]                 [`store`]
-//!      any protocol of the lab      the served store, `synod serve`
-//!      nodes lose messages          a proxy on every link breaks
-//!      on purpose                   connections
+//!      [`protocol`]                 a served system
+//!      any protocol of the lab      [`Proxies`] on all links
+//!      nodes lose messages          break connections
+//!      on purpose
 //!      monitors check what          clients record a history,
 //!      nodes report                 which is verified
-//!             └────────────┬─────────────┘
-//!      [`process`]     starts, pauses and kills processes
 //! ```
-#![cfg_attr(not(feature = "store"), allow(dead_code))]
 
 mod fault_injector;
 mod link_faults;
-pub mod process;
 pub mod protocol;
+mod proxies;
 mod schedule;
-#[cfg(feature = "store")]
-pub mod store;
+
+pub use fault_injector::{FaultInjector, Target};
+pub use link_faults::LinkFaults;
+pub use proxies::Proxies;
+pub use schedule::{Action, schedule};

@@ -21,7 +21,7 @@ pub(crate) struct LinkQuality {
 
 /// The link faults that are active now. Faults may overlap, so they are counted.
 #[derive(Clone, Debug)]
-pub(crate) struct LinkFaults {
+pub struct LinkFaults {
     nodes: usize,
     partitions: BTreeMap<(NodeId, NodeId), u32>,
     blocked: BTreeMap<(NodeId, NodeId), u32>,

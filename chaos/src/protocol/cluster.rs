@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use children::{NodeOutput, NodeProcesses, Output};
 use lab::{JsonEvent, Runs};
 use model::{Moment, NodeId, NodeSet};
 use simulator::InterfaceEvent;
@@ -18,7 +19,6 @@ use super::control::{Command, Notice};
 use super::disk;
 use crate::fault_injector::Target;
 use crate::link_faults::LinkFaults;
-use crate::process::{NodeOutput, NodeProcesses, Output};
 
 /// How long the nodes may take to listen: many times what starting one takes on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(20);

@@ -1,7 +1,7 @@
 //! The served store as real processes, with real logs and clients whose history is verified.
 //!
 //! ```text
-//! Plan -> run: cluster (processes) · network (a proxy per link) · workload (recorded clients)
+//! Plan -> run: cluster (processes) · a proxy for each link · workload (recorded clients)
 //!      -> faults at their times -> heal -> every node accepts a write -> check -> Report
 //! ```
 //!
@@ -14,8 +14,6 @@ mod collections;
 mod config;
 mod final_checks;
 mod history;
-mod network;
-mod ports;
 mod report;
 mod resize;
 mod run;
@@ -23,11 +21,11 @@ mod unsupported;
 mod verdict;
 mod workload;
 
+pub use children::{MAX_NODES, PORTS_PER_NODE, free_ports};
 pub use client::Client;
-pub use config::{Config, MAX_NODES, Scenario, WorkloadConfig};
+pub use config::{Config, Scenario, WorkloadConfig};
 pub use final_checks::read_everything;
 pub use history::{Event, History};
-pub use ports::{PORTS_PER_NODE, free as free_ports};
 pub use report::{Class, Report, Violation};
 pub use resize::{NODES as RESIZED_NODES, remaining as remaining_nodes};
 pub use run::run;

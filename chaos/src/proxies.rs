@@ -23,7 +23,7 @@ const CHUNK: usize = 64 << 10;
 
 /// All proxies. Dropping this stops them.
 #[derive(Debug)]
-pub(super) struct Network {
+pub struct Proxies {
     /// Runs the proxies.
     _runtime: Runtime,
     /// By sender, then by receiver. The diagonal is unused.
@@ -39,12 +39,12 @@ struct Link {
     quality: watch::Sender<LinkQuality>,
 }
 
-impl Network {
+impl Proxies {
     /// Starts proxies between nodes that listen for their peers at these addresses.
     ///
     /// # Errors
     /// The system has no ports or threads left.
-    pub(super) fn new(peers: &[SocketAddr], seed: u64) -> io::Result<Network> {
+    pub fn new(peers: &[SocketAddr], seed: u64) -> io::Result<Proxies> {
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         let runtime = builder.worker_threads(1).enable_all().build()?;
         let broken = Arc::new(AtomicU64::new(0));
@@ -65,16 +65,16 @@ impl Network {
         let nodes = peers.len();
         let links = (0..nodes).map(|from| (0..nodes).map(|to| link(from, to)).collect());
         let links = links.collect::<io::Result<_>>()?;
-        Ok(Network { _runtime: runtime, links, broken })
+        Ok(Proxies { _runtime: runtime, links, broken })
     }
 
     /// Returns the address at which one node reaches another.
-    pub(super) fn address(&self, from: NodeId, to: NodeId) -> SocketAddr {
+    pub fn address(&self, from: NodeId, to: NodeId) -> SocketAddr {
         self.links[from.index()][to.index()].address
     }
 
     /// Changes the state of all links.
-    pub(super) fn set_links(&self, faults: &LinkFaults) {
+    pub fn set_links(&self, faults: &LinkFaults) {
         for (from, links) in NodeId::first(self.links.len()).zip(&self.links) {
             for (link, quality) in links.iter().zip(faults.links_from(from)) {
                 link.quality.send_replace(quality);
@@ -83,7 +83,7 @@ impl Network {
     }
 
     /// Returns how many connections were broken on purpose.
-    pub(super) fn broken_connections(&self) -> u64 {
+    pub fn broken_connections(&self) -> u64 {
         self.broken.load(Ordering::Relaxed)
     }
 }
@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     /// Opens a connection from one node to another, and sends a byte each way.
-    fn connect(network: &Network, from: u16, to: u16, at: &TcpListener) -> (TcpStream, TcpStream) {
+    fn connect(network: &Proxies, from: u16, to: u16, at: &TcpListener) -> (TcpStream, TcpStream) {
         let near = TcpStream::connect(network.address(NodeId(from), NodeId(to)));
         let mut near = near.expect("The proxy listens.");
         near.write_all(b"?").expect("The connection is open.");
@@ -213,7 +213,7 @@ mod tests {
             (0..2).map(|_| TcpListener::bind("127.0.0.1:0").expect("There are ports.")).collect();
         let peers: Vec<SocketAddr> =
             nodes.iter().map(|node| node.local_addr().expect("The node listens.")).collect();
-        let network = Network::new(&peers, 1).expect("There are ports.");
+        let network = Proxies::new(&peers, 1).expect("There are ports.");
         let mut faults = LinkFaults::none(2);
         let (from, to) = (NodeSet::from_iter([NodeId(0)]), NodeSet::from_iter([NodeId(1)]));
         let mut change = |fault: &Fault, begins| {

@@ -5,13 +5,15 @@ mod incidents;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use children::{Exit, MAX_NODES};
+use faults::{Action, FaultInjector, Target, schedule};
 use histories::models::RevisionsOutput;
 use model::{NodeId, NodeSet};
 use simulator::timed::Fault;
 
 use super::cluster::{Cluster, Notice};
 use super::collections::Collections;
-use super::config::{Config, MAX_NODES, Scenario};
+use super::config::{Config, Scenario};
 use super::final_checks::{read_everything, write_to_every_node};
 use super::history::{Event, History};
 use super::report::{Class, Report, Violation};
@@ -19,9 +21,6 @@ use super::resize;
 use super::unsupported::unsupported;
 use super::verdict::{Verdict, acknowledged_writes, check};
 use super::workload::Workload;
-use crate::fault_injector::{FaultInjector, Target};
-use crate::process::Exit;
-use crate::schedule::{Action, schedule};
 
 /// The exit code of a node that refuses to start because its log is damaged.
 const DAMAGED_LOG: i32 = 3;

@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 
 use api::etcd::etcdserverpb::request_op::Request;
 use api::etcd::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest};
+use faults::Target;
 use model::{NodeId, NodeSet, Random};
 use server::DiskState;
 use server::log::damage;
 use simulator::timed::Fault;
 
 use super::{DAMAGED_LOG, FAILED, Run, describe_start_error};
-use crate::fault_injector::Target;
 use crate::store::client::{Client, ClientError};
 use crate::store::cluster::Notice;
 use crate::store::report::Class;

@@ -5,17 +5,13 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use children::{Exit, NodeProcesses, Output, PORTS_PER_NODE, free_ports};
+use faults::{LinkFaults, Proxies, Target};
 use model::{NodeId, NodeSet};
 use serde_json::Value as Json;
 use server::log::damage;
 use server::{Gate, OrderProtocol};
 use simulator::timed::Fault;
-
-use super::network::Network;
-use super::ports::{self, PORTS_PER_NODE};
-use crate::fault_injector::Target;
-use crate::link_faults::LinkFaults;
-use crate::process::{Exit, NodeProcesses, Output};
 
 /// How long the nodes may take to listen: many times what starting one takes on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
@@ -41,7 +37,7 @@ pub(super) struct Cluster {
     number: u64,
     clients: Vec<SocketAddr>,
     peers: Vec<SocketAddr>,
-    pub(super) network: Network,
+    pub(super) network: Proxies,
     processes: NodeProcesses,
     /// The nodes whose logs were damaged: they must refuse to start.
     pub(super) damaged: NodeSet,
@@ -94,12 +90,12 @@ impl Cluster {
         seed: u64,
     ) -> Result<Cluster, String> {
         let count = u16::try_from(nodes).expect("The caller has checked the number of nodes.");
-        let base = ports::free(count);
+        let base = free_ports(count);
         let address = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let clients = (0..count).map(|node| address(base + PORTS_PER_NODE * node)).collect();
         let peers: Vec<SocketAddr> =
             (0..count).map(|node| address(base + PORTS_PER_NODE * node + 1)).collect();
-        let network = Network::new(&peers, seed)
+        let network = Proxies::new(&peers, seed)
             .map_err(|error| format!("cannot create the network between the nodes: {error}"))?;
         let gate = |node| {
             std::fs::create_dir_all(folder)?;

@@ -6,9 +6,6 @@ use std::time::Duration;
 use server::OrderProtocol;
 use simulator::Plan;
 
-/// The maximum number of nodes on one machine.
-pub const MAX_NODES: usize = 9;
-
 /// Which faults to inject, and how clients use the store meanwhile.
 #[derive(Debug)]
 pub struct Config {

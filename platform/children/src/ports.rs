@@ -4,6 +4,9 @@ use std::hash::{BuildHasher, RandomState};
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::atomic::{AtomicU64, Ordering};
 
+/// The maximum number of nodes on one machine.
+pub const MAX_NODES: usize = 9;
+
 /// How many ports each node has: one for clients, the next for peers, and spare ones.
 pub const PORTS_PER_NODE: u16 = 10;
 
@@ -14,7 +17,7 @@ const PORTS: u64 = 20_000;
 
 /// Returns the first of [`PORTS_PER_NODE`] free ports for each node. Another process may still take
 /// them.
-pub fn free(nodes: u16) -> u16 {
+pub fn free_ports(nodes: u16) -> u16 {
     static ATTEMPTS: AtomicU64 = AtomicU64::new(0);
     let needed = PORTS_PER_NODE * nodes;
     loop {
