@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use std::{error, fmt, thread};
 
 use model::NodeSet;
+use node::Address;
 use store::Member;
 
-use crate::address::Address;
 use crate::config::member_id;
 use crate::error::Error;
 use crate::join::take_place;

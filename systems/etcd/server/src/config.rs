@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use api::etcd::Limits;
 use model::{NodeId, NodeSet};
+use node::Address;
+use node::Gate;
 use store::Member;
 
-use crate::address::Address;
 use crate::clients::{JwtKeys, Retention};
 use crate::error::Error;
-use crate::gate::Gate;
 use crate::options::Options;
 use crate::order::OrderProtocol;
 use crate::timing::Timing;

@@ -4,9 +4,10 @@ use std::net::SocketAddr;
 use std::{error, fmt, io};
 
 use model::NodeId;
+use node::peers::PeersError;
+use served::Exit;
 
-use crate::log::LogError;
-use crate::peers::PeersError;
+use crate::log::{LogError, store_error};
 
 /// An error that stops a node or prevents its start.
 #[derive(Debug)]
@@ -64,31 +65,36 @@ impl fmt::Display for Error {
             Error::Config(reason) | Error::Backup(reason) => f.write_str(reason),
             Error::LostData { by } => write!(
                 f,
-                "the data folder is empty, but {by} remembers this node. It must not take part \
-                 again, because it has forgotten what it promised to others: restore the folder, \
-                 or join as a new member with --join. `etcdctl member remove` and `member add` \
-                 work too: then delete the files that this start has made in the folder, and start \
-                 with --initial-cluster-state existing"
+                "{}. `etcdctl member remove` and `member add` work too: then delete the files that \
+                 this start has made in the folder, and start with --initial-cluster-state existing",
+                node::Error::Exit(Exit::LostData { by: *by })
             ),
-            Error::FoundedTwice { by } => write!(
-                f,
-                "this node has founded a new cluster, but {by} of its earlier one still runs. If \
-                 this node has lost its data, start it with --join. If you want the new cluster, \
-                 stop the old members, and start this node again"
-            ),
+            Error::FoundedTwice { by } => node::Error::Exit(Exit::FoundedTwice { by: *by }).fmt(f),
             Error::Join(reason) => write!(f, "cannot join the cluster: {reason}"),
-            Error::Removed => f.write_str(
-                "this node was removed from the cluster, so it has stopped. To join again, it \
-                 needs an empty data folder",
-            ),
+            Error::Removed => node::Error::Exit(Exit::Removed).fmt(f),
             Error::System(error) => {
                 write!(f, "the operating system refused a thread or a poll: {error}")
             }
-            Error::Panicked => f.write_str(
-                "the node violated an invariant and stopped; its log is intact up to the last sync",
-            ),
+            Error::Panicked => node::Error::Panicked.fmt(f),
         }
     }
 }
 
 impl error::Error for Error {}
+
+impl From<node::Error> for Error {
+    fn from(error: node::Error) -> Error {
+        match error {
+            node::Error::Log(error) => Error::Log(store_error(error)),
+            node::Error::Peers(error) => Error::Peers(error),
+            node::Error::Listen { address, source } => Error::Listen { address, source },
+            node::Error::Config(reason) => Error::Config(reason),
+            node::Error::Exit(Exit::LostData { by }) => Error::LostData { by },
+            node::Error::Exit(Exit::FoundedTwice { by }) => Error::FoundedTwice { by },
+            node::Error::Exit(Exit::Removed) => Error::Removed,
+            node::Error::Exit(Exit::Stopped) => unreachable!("A requested stop is no error."),
+            node::Error::System(error) => Error::System(error),
+            node::Error::Panicked => Error::Panicked,
+        }
+    }
+}

@@ -9,7 +9,7 @@ use protocols::order::raft::Raft;
 use store::Replica;
 use store::etcd::{Command, Etcd};
 
-use crate::{backup, clients, log, peers};
+use crate::{backup, clients};
 
 type Store = Replica<Raft<store::Command<Command>>, Etcd>;
 type Message = <Store as model::Process>::Message;
@@ -17,7 +17,7 @@ type Record = <Store as model::Process>::Record;
 
 /// Decodes what peers send: hellos, frames, and the messages in them.
 pub fn peers(input: &[u8]) {
-    peers::fuzz(input, &mut |payload| _ = postcard::from_bytes::<Message>(payload));
+    node::peers::fuzz(input, &mut |payload| _ = postcard::from_bytes::<Message>(payload));
     check_value::<Message>(input);
 }
 
@@ -28,7 +28,7 @@ pub fn records(input: &[u8]) {
 
 /// Recovers a log and a checkpoint from damaged files in this folder, which must be empty.
 pub fn log(folder: &Path, input: &[u8]) {
-    log::fuzz(folder, input);
+    node::log::fuzz(folder, input);
 }
 
 /// Reads a backup of Synod or of etcd.

@@ -17,12 +17,12 @@ use api::etcd::etcdserverpb::{
     ResponseHeader, StatusRequest,
 };
 use model::NodeId;
+use node::Address;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::service::Interceptor;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
-use crate::address::Address;
 use crate::config::{self, Addresses, Config, Listen};
 use crate::error::Error;
 use crate::log;

@@ -1,7 +1,10 @@
 //! The settings of a node that most operators leave at their defaults.
 
+use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
+
+use node::ELECTION_TIMEOUT;
 
 use crate::timing::Timing;
 use crate::urls::Urls;
@@ -57,5 +60,18 @@ impl Default for Options {
             max_streams: None,
             timing: None,
         }
+    }
+}
+
+impl Options {
+    /// Returns the range from which election timeouts are drawn.
+    pub fn election_timeout(&self) -> Range<Duration> {
+        self.timing.map_or(ELECTION_TIMEOUT, |timing| timing.election_timeout())
+    }
+
+    /// Returns the time after which a request fails without a response. As in etcd, it is 5 s for
+    /// queues and disks, and two election timeouts. It is at least 7 s, etcd's usual value.
+    pub fn request_timeout(&self) -> Duration {
+        node::request_timeout(&self.election_timeout())
     }
 }

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use node::{Engine, Protocol};
+
 /// The protocol that puts the commands of the store into one order. All nodes of a cluster use the
 /// same one, and the log of a node is of no use to another protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -34,6 +36,15 @@ impl OrderProtocol {
     /// Returns whether members can join and leave while the cluster runs.
     pub fn changes_members(self) -> bool {
         self == OrderProtocol::Raft
+    }
+}
+
+impl From<OrderProtocol> for Engine {
+    fn from(order: OrderProtocol) -> Engine {
+        match order {
+            OrderProtocol::Raft => Engine::new(0, Protocol::Raft),
+            OrderProtocol::MultiPaxos => Engine::new(0, Protocol::MultiPaxos),
+        }
     }
 }
 

@@ -7,10 +7,10 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use model::NodeId;
+use node::Address;
 use serde::{Deserialize, Serialize};
 use store::Member;
 
-use crate::address::Address;
 use crate::config::{Addresses, Config};
 use crate::error::Error;
 use crate::{log, private};

@@ -3,7 +3,8 @@
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::net::UnixListener;
 
-use crate::bind;
+use node::bind;
+
 use crate::config::Config;
 use crate::error::Error;
 use crate::peers::PeersError;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use model::NodeId;
+use node::Url;
 use serde::{Deserialize, Serialize};
 use store::{Directory, Member};
 
@@ -10,7 +11,6 @@ use crate::config::Config;
 use crate::peers::{Answerer, inquire};
 use crate::status::Status;
 use crate::tls::Tls;
-use crate::url::Url;
 
 /// The members as one node knows them. It travels as JSON, so later versions can add fields.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ impl Roster {
     pub fn fetch(url: &str, tls: &Tls) -> Result<Roster, String> {
         let url: Url = url.parse()?;
         let address = url.address().ok_or("it is not the URL of a port")?;
-        let answer = match tls.peers.as_deref() {
+        let answer = match tls.to_node().peers.as_deref() {
             None if url.is_secure() => return Err("it needs TLS: add --peer-cert-file".into()),
             // As for all connections to peers, an `http` URL may lead to a port with TLS.
             Some(own) if url.has_tls == Some(false) && own.policy().allows_plain_peers => {

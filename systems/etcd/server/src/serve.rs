@@ -10,6 +10,8 @@ use api::etcd::Header;
 use mio::{Poll, Token, Waker};
 use model::Host;
 use model::order::Order;
+use node::Resolver;
+use node::peers::Peers;
 use protocols::order::multi_paxos::{self, MultiPaxos};
 use protocols::order::raft::{Leases, Raft, Setup};
 use store::etcd::Etcd;
@@ -17,7 +19,6 @@ use store::{Command, Machine};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
-use crate::address::Resolver;
 use crate::clients::{self, EtcdService};
 use crate::config::Config;
 use crate::data_folder;
@@ -28,7 +29,6 @@ use crate::forced;
 use crate::log::Log;
 use crate::options::Options;
 use crate::order::OrderProtocol;
-use crate::peers::Peers;
 use crate::ports::Ports;
 use crate::recovery::recover;
 use crate::request_queue::RequestQueue;
@@ -167,7 +167,7 @@ where
         Host::new(config.me, replica),
         log,
         checkpoints,
-        peers,
+        crate::peers::Peers(peers),
         queue.clone(),
         status.clone(),
         events,
@@ -252,11 +252,11 @@ fn connect(
     let peers = Peers::with_ports(config.me, config.cluster, own, others, registry, tokens);
     let mut peers = peers.map_err(Error::Peers)?;
     peers.set_routes(members.configured_routes());
-    peers.use_order(config.order);
+    peers.use_engine(config.order.into());
     // A long election timeout stands for a slow link. etcd allows as much time for connecting.
     peers.use_min_timeout(Duration::from_secs(1) + options.election_timeout().start);
     if let Some(credentials) = &config.tls.peers {
-        peers.use_credentials(credentials.clone());
+        peers.use_credentials(credentials.to_node());
     }
     Ok(peers)
 }

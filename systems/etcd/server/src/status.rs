@@ -6,14 +6,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use model::{NodeId, NodeSet};
+use node::contacts::Contacts;
+use node::traffic::Traffic;
 use store::Directory;
 use store::etcd::{Alarm as RaisedAlarm, AlarmKind, Auth};
 use tokio::sync::SetOnce;
 
-use crate::contacts::Contacts;
 use crate::event_loop::Trace;
 use crate::histogram::Histogram;
-use crate::traffic::Traffic;
 
 /// The node's status, which can be read without asking the event loop. Each value is correct by
 /// itself, but two of them may come from different moments.

@@ -5,12 +5,12 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use node::Address;
+use node::{Location, Url};
 use store::Member;
 
-use crate::address::Address;
 use crate::config::Config;
 use crate::error::Error;
-use crate::url::{Location, Url};
 
 /// The longest path of a Unix socket in bytes: `sun_path` on Linux, without its final zero.
 const MAX_SOCKET_PATH: usize = 107;

@@ -10,12 +10,12 @@ use api::etcd::etcdserverpb::{
     MemberUpdateRequest, MemberUpdateResponse, ResponseHeader, StatusRequest,
 };
 use model::NodeId;
+use node::Address;
 use store::etcd::{Command, Reply};
 use store::{MemberChange, MemberError};
 use tonic::{Request, Response, Status};
 
 use super::service::EtcdService;
-use crate::address::Address;
 use crate::join::LEARNER_HEADER;
 use crate::roster::Roster;
 

@@ -11,6 +11,7 @@ use api::etcd::Error;
 use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use api::etcd::etcdserverpb::{HashKvRequest, HashKvResponse};
 use model::NodeId;
+use node::Address;
 use store::etcd::{Command, Etcd};
 use store::{Member, MemberChange};
 use tonic::Status;
@@ -19,7 +20,6 @@ use tonic::transport::Channel;
 use tracing::error;
 
 use super::service::EtcdService;
-use crate::address::Address;
 
 /// The time limit of a request to another member, which may read a few gigabytes.
 const TIMEOUT: Duration = Duration::from_secs(30);

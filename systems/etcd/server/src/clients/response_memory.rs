@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use api::etcd::Error;
 use bytes::Bytes;
+use node::guarded;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::guarded::guarded;
 use crate::watches::Backlog;
 
 /// The size in bytes up to which a response needs no reservation. On all 16,384 streams of a

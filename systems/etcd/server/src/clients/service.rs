@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use api::etcd::{self, Error, Header};
+use node::DiskState;
 use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
 use store::{Machine, Operation};
 use tonic::Status as GrpcStatus;
@@ -17,7 +18,6 @@ use super::tokens::Tokens;
 use super::workers::Workers;
 use crate::config::Config;
 use crate::event_loop::{ClientOperation, ClientQueue};
-use crate::gate::DiskState;
 use crate::options::Options;
 use crate::request_queue::RequestError;
 use crate::states::States;

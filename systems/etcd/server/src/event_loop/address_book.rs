@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use model::NodeId;
+use node::Address;
+use node::Url;
 use store::Directory;
 
-use crate::address::Address;
 use crate::place::Place;
-use crate::url::Url;
 use crate::urls::Urls;
 use crate::{log, private};
 

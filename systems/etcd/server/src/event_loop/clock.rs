@@ -8,9 +8,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use model::Moment;
+use node::Gate;
 use rustix::time::{ClockId, clock_gettime};
-
-use crate::gate::Gate;
 
 /// The time since the start of a node.
 #[derive(Debug)]

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use model::{Driver, NodeId, Process, Random};
+use node::peers::Peers;
+use node::traffic::PeerBytes;
 use postcard::ser_flavors::Flavor;
 use serde::Serialize;
 
@@ -12,8 +14,6 @@ use super::commit_notices::CommitNotices;
 use super::disk::Disk;
 use super::timers::Timers;
 use crate::log::LogError;
-use crate::peers::Peers;
-use crate::traffic::PeerBytes;
 
 /// The environment of the process.
 #[derive(Debug)]

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 
 use model::order::Order;
 use model::{Event, NodeId, NodeSet, Process};
+use node::{Address, Resolver};
 use store::{Directory, Machine, Member, MemberChange, Operation, Replica, Request};
 
 use super::EventLoop;
 use super::address_book::AddressBook;
-use crate::address::{Address, Resolver};
 use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;

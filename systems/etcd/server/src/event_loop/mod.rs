@@ -26,6 +26,7 @@ use std::time::{Duration, Instant};
 use mio::{Events, Poll};
 use model::order::Order;
 use model::{Choices, Event, Host, NodeId, Out, Process, Random};
+use node::ELECTION_TIMEOUT;
 use store::{Indication, Machine, Operation, Replica, Request};
 
 use crate::error::Error;
@@ -35,7 +36,6 @@ use crate::peers::Peers;
 use crate::recovery::encode_summary;
 use crate::request_queue::{RequestError, RequestQueue, Response};
 use crate::status::Status;
-use crate::timing::ELECTION_TIMEOUT;
 pub use address_book::{knows_members, saved_peer_address, saved_urls};
 use batching::Batching;
 pub use checkpoints::{Checkpoints, one_per_frame, write_records};
@@ -129,7 +129,7 @@ where
         observe: Box<dyn Fn(&M) + Send>,
         start: Instant,
     ) -> Result<Self, Error> {
-        let (now, seed) = (start, seed());
+        let (now, seed, peers) = (start, seed(), peers.0);
         let random = Random::child(seed, "timers");
         let choices = Choices::Seeded(Random::child(seed, "choices"));
         let (timers, indications) = (Timers::new(), Vec::new());

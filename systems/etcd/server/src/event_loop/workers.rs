@@ -5,9 +5,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::{io, mem};
 
+use node::long_commands::LongCommands;
 use store::{Machine, Work};
-
-use crate::long_commands::LongCommands;
 
 /// The maximum number of long reads at a time. A reply with a million keys takes 100 MB.
 const MAX_READERS: usize = 4;

@@ -1,72 +1,88 @@
-//! The folder of a log: its creation, its lock and its owner.
+//! The folders of a log that is not open.
 
-use std::fs::{File, TryLockError};
-use std::path::{Path, PathBuf};
+use std::fs::File;
+use std::path::Path;
 
-use super::error::LogError;
-use super::foreign::check_folder;
-use super::format::Identity;
-use super::segment;
-use super::wal_note::WalNote;
-use crate::private;
+use node::log;
 
-/// The file that the process with the open log has locked.
-pub(crate) const LOCK: &str = "LOCK";
+use super::foreign::{check_folder, check_segment_folder};
+use super::identity::{Identity, LogError, store_error};
 
 /// Returns whether the data folder has a log, or names another folder that must have it.
 ///
 /// # Errors
 /// Fails if the folder cannot be read.
 pub fn exists(dir: &Path) -> Result<bool, LogError> {
-    let has_wal_folder = WalNote::path(dir).exists();
-    Ok(has_wal_folder || !segment::list_numbers(dir, ".log")?.is_empty())
+    log::exists(dir).map_err(store_error)
 }
 
 /// Returns the owner that the first intact header in the data folder names, or its `wal.json`.
 pub fn owner(dir: &Path) -> Option<Identity> {
-    let files = segment::list_files(dir, &[".log", ".checkpoint"]);
-    let header = files.iter().find_map(|path| segment::read_header(path)?.ok());
-    header.map(|header| header.identity).or_else(|| WalNote::read(dir).ok()??.owner())
+    Identity::of_store(&log::owner(dir)?)
 }
 
-/// Creates a data folder if necessary, and locks it until the file is closed. Refuses the folder of
-/// another program before it changes anything.
+/// Writes a checkpoint that includes all frames before `next`, and returns its size in bytes.
+///
+/// # Errors
+/// Fails if the disk does.
+pub fn write_checkpoint(
+    dir: &Path,
+    identity: Identity,
+    next: u64,
+    encode: impl FnMut(&mut Vec<u8>) -> bool,
+) -> Result<u64, LogError> {
+    log::write_checkpoint(dir, identity.into(), next, encode).map_err(store_error)
+}
+
+/// Locks a data folder. Refuses the folder of another program before it changes anything.
 pub(crate) fn lock(dir: &Path) -> Result<File, LogError> {
     check_folder(dir)?;
-    lock_unchecked(dir)
+    log::lock(dir).map_err(store_error)
 }
 
-/// Locks a data folder and the folder of its segments. Returns the latter with the locks.
-pub(super) fn lock_both(dir: &Path) -> Result<(PathBuf, Vec<File>), LogError> {
-    let mut locks = vec![lock(dir)?];
-    let wal = WalNote::segment_folder(dir)?;
-    if wal != dir {
-        locks.push(lock_unchecked(&wal)?);
-    }
-    Ok((wal, locks))
-}
-
-/// Creates a folder if necessary, and locks it until the file is closed.
-pub(super) fn lock_unchecked(dir: &Path) -> Result<File, LogError> {
-    create_dir(dir)?;
-    let path = dir.join(LOCK);
-    let opening = private::options().write(true).create(true).truncate(false).open(&path);
-    let file = opening.map_err(LogError::io("open", &path))?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => Err(LogError::Locked { dir: dir.to_owned() }),
-        Err(TryLockError::Error(source)) => Err(LogError::io("lock", &path)(source)),
-    }
-}
-
-/// Creates the folder and its missing parents, and makes their names durable.
 pub(crate) fn create_dir(dir: &Path) -> Result<(), LogError> {
-    let is_new = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
-    let created: Vec<&Path> = dir.ancestors().take_while(is_new).collect();
-    private::create_dir_all(dir).map_err(LogError::io("create", dir))?;
-    for parent in created.iter().filter_map(|dir| dir.parent()) {
-        let is_current_dir = parent.as_os_str().is_empty();
-        segment::sync_dir(if is_current_dir { Path::new(".") } else { parent })?;
+    log::create_dir(dir).map_err(store_error)
+}
+
+pub(crate) fn check_segments_have_data(dir: &Path, wal: &Path) -> Result<(), LogError> {
+    log::check_segments_have_data(dir, wal).map_err(store_error)
+}
+
+pub(crate) fn check_wal_folder(dir: &Path, wal: &Path) -> Result<(), LogError> {
+    if !log::is_same(dir, wal) {
+        check_segment_folder(wal)?;
     }
-    Ok(())
+    log::check_wal_folder(dir, wal).map_err(store_error)
+}
+
+pub(crate) fn use_wal_folder(dir: &Path, wal: &Path, identity: Identity) -> Result<(), LogError> {
+    if !log::is_same(&log::segment_folder(dir).map_err(store_error)?, wal) {
+        check_folder(dir)?;
+        if !log::is_same(dir, wal) {
+            check_segment_folder(wal)?;
+        }
+    }
+    log::use_wal_folder(dir, wal, identity.into()).map_err(store_error)
+}
+
+pub(crate) fn set_segments_aside(dir: &Path) -> Result<(), LogError> {
+    log::set_segments_aside(dir).map_err(store_error)
+}
+
+pub(crate) fn create_from_checkpoint(
+    dir: &Path,
+    wal: &Path,
+    identity: Identity,
+    encode: impl FnMut(&mut Vec<u8>) -> bool,
+) -> Result<(), LogError> {
+    log::create_from_checkpoint(dir, wal, identity.into(), encode).map_err(store_error)
+}
+
+pub(crate) fn convert_format_1(
+    dir: &Path,
+    identity: Identity,
+    first: Vec<u8>,
+    convert: impl Fn(&[u8]) -> Result<Vec<u8>, String>,
+) -> Result<bool, LogError> {
+    log::convert_format_1(dir, identity.into(), first, convert).map_err(store_error)
 }

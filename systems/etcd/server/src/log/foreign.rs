@@ -4,10 +4,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::error::LogError;
-use super::format::{BadHeader, VERSION};
-use super::segment::{list_files, read_header};
-use super::wal_note::WalNote;
+use node::log::{file_of_later_version, has_log, quoted, segment_folder};
+
+use super::identity::LogError;
 
 /// The file that exists while a restore writes a folder.
 pub(crate) const RESTORING: &str = "RESTORING";
@@ -42,7 +41,7 @@ pub fn check_folder_with(dir: &Path, flags: &str) -> Result<(), LogError> {
     }
     check_versions(dir)?;
     // An invalid note is reported when the node needs it.
-    let wal = WalNote::segment_folder(dir).ok().filter(|wal| wal != dir);
+    let wal = segment_folder(dir).ok().filter(|wal| wal != dir);
     wal.map_or(Ok(()), |wal| check_versions(&wal))?;
     // A node that has a log beside the files of etcd goes on with it.
     if has_log(dir) || dir.join("cluster.json").exists() {
@@ -98,10 +97,6 @@ fn has_etcd_log(dir: &Path) -> bool {
     files.any(|file| file.path().extension() == Some("wal".as_ref()))
 }
 
-fn has_log(dir: &Path) -> bool {
-    WalNote::path(dir).exists() || !list_files(dir, &[".log", ".checkpoint"]).is_empty()
-}
-
 /// Returns the database of etcd, if the folder is that of a member or one within it.
 fn etcd_database(dir: &Path) -> Option<PathBuf> {
     let inner = dir.ends_with("snap").then_some("db");
@@ -109,18 +104,9 @@ fn etcd_database(dir: &Path) -> Option<PathBuf> {
     places.map(|place| dir.join(place)).find(|file| file.is_file())
 }
 
-/// Refuses a folder with a file of a later version. A header has a checksum, so damage does not
-/// look like a version.
+/// Refuses a folder with a file of a later version.
 fn check_versions(dir: &Path) -> Result<(), LogError> {
-    let binary = list_files(dir, &[".log", ".checkpoint"]).into_iter().find_map(|file| {
-        match read_header(&file)?.err()? {
-            BadHeader::Version(version) if version < VERSION => None,
-            later @ (BadHeader::Version(_) | BadHeader::Order(_)) => {
-                Some((file, later.to_string()))
-            }
-            BadHeader::Magic | BadHeader::Checksum => None,
-        }
-    });
+    let binary = file_of_later_version(dir);
     let json = JSON_FILES.iter().map(|name| dir.join(name)).find_map(|file| {
         let content: serde_json::Value = serde_json::from_slice(&fs::read(&file).ok()?).ok()?;
         let version = content["version"].as_u64().filter(|version| *version > JSON_VERSION)?;
@@ -134,13 +120,4 @@ fn check_versions(dir: &Path) -> Result<(), LogError> {
         file.display()
     );
     Err(LogError::refusal(dir, reason))
-}
-
-/// Returns a path as one word of a shell.
-pub fn quoted(path: &Path) -> String {
-    let text = path.display().to_string();
-    match text.chars().all(|c| c.is_alphanumeric() || "/._-+:@=,".contains(c)) {
-        true => text,
-        false => format!("'{}'", text.replace('\'', r"'\''")),
-    }
 }

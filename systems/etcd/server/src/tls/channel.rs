@@ -2,31 +2,18 @@
 
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
-use rustls::ClientConfig;
-use rustls::pki_types::ServerName;
+use node::Url;
+use node::tls::Stream;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, UnixStream};
-use tokio_rustls::TlsConnector;
-use tokio_rustls::client::TlsStream;
-use tokio_util::either::Either;
 use tonic::codegen::Service;
 use tonic::transport::{Channel, Endpoint, Uri};
 
-use super::{Credentials, Tls, explain_io};
-use crate::connect::connect;
+use super::identity::Tls;
 use crate::error::Error;
-use crate::url::{Location, Url};
-
-/// A connection through a port or a Unix socket.
-type Socket = Either<TcpStream, UnixStream>;
-
-/// A connection with or without TLS.
-type Stream = Either<TlsStream<Socket>, Socket>;
 
 impl Tls {
     /// Returns a channel to the client port of another member. It connects with its first request,
@@ -43,7 +30,7 @@ impl Tls {
         let endpoint = Endpoint::from_shared(origin);
         let endpoint = endpoint.map_err(|error| Error::Config(format!("{url}: {error}")))?;
         let endpoint = endpoint.connect_timeout(timeout).timeout(timeout);
-        Ok(endpoint.connect_with_connector_lazy(Connector(self.clone(), url)))
+        Ok(endpoint.connect_with_connector_lazy(Connector(self.to_node(), url)))
     }
 
     /// Opens a connection to a client port, for a protocol such as `http/1.1`. It tries every
@@ -57,33 +44,12 @@ impl Tls {
         url: &Url,
         protocol: &str,
     ) -> io::Result<impl AsyncRead + AsyncWrite + Unpin + Send + use<>> {
-        self.open(url, protocol).await
-    }
-
-    async fn open(&self, url: &Url, protocol: &str) -> io::Result<Stream> {
-        let (socket, host) = match &url.location {
-            Location::Port(address) => (Either::Left(connect(address).await?), &*address.host),
-            Location::Socket(file) => {
-                (Either::Right(UnixStream::connect(file).await?), "localhost")
-            }
-        };
-        if !url.has_tls.unwrap_or(self.clients.is_some()) {
-            return Ok(Either::Right(socket));
-        }
-        let config = match &self.clients {
-            Some(credentials) => credentials.client(),
-            None => Credentials::for_client(None, None, false).map_err(io::Error::other)?.client(),
-        };
-        let mut config = ClientConfig::clone(&config);
-        config.alpn_protocols = vec![protocol.into()];
-        let name = ServerName::try_from(host.to_string()).map_err(io::Error::other)?;
-        let stream = TlsConnector::from(Arc::new(config)).connect(name, socket).await;
-        stream.map(Either::Left).map_err(|error| io::Error::other(explain_io(&error)))
+        self.to_node().connect(url, protocol).await
     }
 }
 
 /// Opens connections to one URL.
-struct Connector(Tls, Url);
+struct Connector(node::tls::Tls, Url);
 
 impl Service<Uri> for Connector {
     type Response = TokioIo<Stream>;
@@ -96,6 +62,6 @@ impl Service<Uri> for Connector {
 
     fn call(&mut self, _: Uri) -> Self::Future {
         let (tls, url) = (self.0.clone(), self.1.clone());
-        Box::pin(async move { tls.open(&url, "h2").await.map(TokioIo::new) })
+        Box::pin(async move { tls.connect(&url, "h2").await.map(TokioIo::new) })
     }
 }

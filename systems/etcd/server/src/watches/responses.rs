@@ -12,10 +12,10 @@ use std::{fmt, mem};
 
 use api::etcd::watch::WatchResponse;
 use bytes::Bytes;
+use node::guarded;
 use tokio::sync::Notify;
 
 use super::{Inbox, Request, Stream, StreamId};
-use crate::guarded::guarded;
 use crate::request_queue::lock;
 
 /// The size in bytes at which the responses that a client has not read count as too many. Its

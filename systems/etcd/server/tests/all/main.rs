@@ -1,9 +1,7 @@
 //! Tests of the server. They form one program, which is linked once.
 
 mod folders;
-mod log;
 mod members;
-mod peers;
 mod serve;
 mod users;
 mod versions;

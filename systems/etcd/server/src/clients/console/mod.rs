@@ -13,6 +13,7 @@ use api::etcd::etcdserverpb::maintenance_server::Maintenance;
 use api::etcd::etcdserverpb::{StatusRequest, StatusResponse};
 use api::etcd::gateway::Route;
 use model::NodeId;
+use node::Address;
 use serde_json::{Value, json};
 use store::Member;
 use tokio::task::JoinSet;
@@ -24,7 +25,6 @@ use super::auth::Caller;
 use super::maintenance::VERSION;
 use super::metrics::memory;
 use super::service::EtcdService;
-use crate::address::Address;
 
 pub use history::History;
 

@@ -1,0 +1,198 @@
+//! The errors of the log, with messages that tell an operator what to do.
+
+use std::path::{Path, PathBuf};
+use std::{error, fmt, io};
+
+use super::format::{Identity, MAX_FRAME};
+
+/// An error of the log. `I` names the owner of a log.
+#[derive(Debug)]
+pub enum LogError<I = Identity> {
+    /// The operating system reported an error.
+    Io {
+        /// The attempted action, such as "write".
+        action: &'static str,
+        /// The file or folder.
+        path: PathBuf,
+        /// The error of the operating system.
+        source: io::Error,
+    },
+    /// Another process uses the folder.
+    Locked {
+        /// The folder.
+        dir: PathBuf,
+    },
+    /// The log belongs to another cluster, node or protocol.
+    WrongOwner {
+        /// The segment whose header names the owner.
+        file: PathBuf,
+        /// The owner of the log.
+        found: I,
+        /// The node that tried to open it.
+        expected: I,
+    },
+    /// A segment contains bytes that no crash can leave: it was corrupted, overwritten or
+    /// truncated.
+    Damaged {
+        /// The segment.
+        file: PathBuf,
+        /// The position in the file, in bytes.
+        offset: u64,
+        /// The content at that position.
+        found: String,
+        /// The content that should be there.
+        expected: String,
+    },
+    /// A segment that must exist is missing.
+    Missing {
+        /// The first missing file.
+        file: PathBuf,
+        /// The evidence that it existed.
+        evidence: String,
+    },
+    /// The caller rejected an intact frame.
+    Rejected {
+        /// The segment.
+        file: PathBuf,
+        /// The position of the frame in the file, in bytes.
+        offset: u64,
+        /// The frame's sequence number.
+        sequence: u64,
+        /// The caller's reason.
+        reason: String,
+    },
+    /// A payload was larger than [`MAX_FRAME`]. The log is unchanged.
+    TooLarge {
+        /// The size of the payload in bytes.
+        bytes: usize,
+    },
+    /// An earlier write or sync failed. The content of the disk is unknown until the log is
+    /// reopened.
+    Poisoned,
+}
+
+impl<I> LogError<I> {
+    /// Returns whether the disk had no space.
+    pub fn is_disk_full(&self) -> bool {
+        use io::ErrorKind::{QuotaExceeded, StorageFull};
+        let LogError::Io { source, .. } = self else { return false };
+        matches!(source.kind(), StorageFull | QuotaExceeded)
+    }
+
+    /// Returns the file that is damaged or missing, if that is the error.
+    pub fn damaged_file(&self) -> Option<&Path> {
+        match self {
+            LogError::Damaged { file, .. } | LogError::Missing { file, .. } => Some(file),
+            _ => None,
+        }
+    }
+
+    /// Returns the error of a folder or file that is intact, but that this node must not use.
+    pub fn refusal(path: &Path, reason: String) -> LogError<I> {
+        let source = io::Error::new(io::ErrorKind::Unsupported, reason);
+        LogError::Io { action: "use", path: path.to_owned(), source }
+    }
+
+    /// Returns the same error with other names for owners, as far as `name` has them.
+    pub fn map_owners<J>(self, name: impl Fn(&I) -> Option<J>) -> LogError<J>
+    where
+        I: fmt::Display,
+    {
+        match self {
+            LogError::Io { action, path, source } => LogError::Io { action, path, source },
+            LogError::Locked { dir } => LogError::Locked { dir },
+            LogError::WrongOwner { file, found, expected } => match (name(&found), name(&expected))
+            {
+                (Some(found), Some(expected)) => LogError::WrongOwner { file, found, expected },
+                _ => LogError::refusal(&file, format!("it belongs to {found}")),
+            },
+            LogError::Damaged { file, offset, found, expected } => {
+                LogError::Damaged { file, offset, found, expected }
+            }
+            LogError::Missing { file, evidence } => LogError::Missing { file, evidence },
+            LogError::Rejected { file, offset, sequence, reason } => {
+                LogError::Rejected { file, offset, sequence, reason }
+            }
+            LogError::TooLarge { bytes } => LogError::TooLarge { bytes },
+            LogError::Poisoned => LogError::Poisoned,
+        }
+    }
+}
+
+impl LogError {
+    /// Returns the error of a file whose header names another owner.
+    pub(super) fn wrong_owner(file: &Path, found: Identity, expected: Identity) -> LogError {
+        let (theirs, ours) = (found.engine.system, expected.engine.system);
+        if theirs == ours {
+            return LogError::WrongOwner { file: file.to_owned(), found, expected };
+        }
+        let reason = format!(
+            "another system has written it (number {theirs}; this one has {ours}). Start that \
+             system's program in this folder, or choose another folder"
+        );
+        LogError::refusal(file, reason)
+    }
+
+    /// Returns a function that adds an action and a path to an I/O error.
+    pub(super) fn io(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> LogError {
+        move |source| LogError::Io { action, path: path.to_owned(), source }
+    }
+}
+
+impl<I: fmt::Display> fmt::Display for LogError<I> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            LogError::Io { action, path, source } => {
+                write!(f, "cannot {action} {}: {source}", path.display())
+            }
+            LogError::Locked { dir } => write!(
+                f,
+                "the log in {} is in use by another process: stop it, or choose another folder",
+                dir.display()
+            ),
+            LogError::WrongOwner { file, found, expected } => write!(
+                f,
+                "{} belongs to {found}, but this is {expected}: start this node with its own \
+                 folder and order, and with the --initial-cluster of its first start",
+                file.display()
+            ),
+            LogError::Damaged { file, offset, found, expected } => write!(
+                f,
+                "{} is damaged at byte {offset}: found {found}, expected {expected}. A crash \
+                 cannot cause this. Keep the folder and restore the file; the other nodes continue \
+                 without this one. Do not start this node with an empty folder: it would forget \
+                 votes and entries that it has acknowledged",
+                file.display()
+            ),
+            LogError::Missing { file, evidence } => write!(
+                f,
+                "{} is missing: {evidence}. Restore the file; the other nodes continue without \
+                 this one. Do not start this node with an empty folder: it would forget votes and \
+                 entries that it has acknowledged",
+                file.display()
+            ),
+            LogError::Rejected { file, offset, sequence, reason } => write!(
+                f,
+                "frame {sequence} at byte {offset} of {} is intact but cannot be used: {reason}",
+                file.display()
+            ),
+            LogError::TooLarge { bytes } => {
+                write!(f, "a frame of {bytes} bytes exceeds the limit of {MAX_FRAME}")
+            }
+            LogError::Poisoned => write!(
+                f,
+                "an earlier write or sync of the log failed, so the content of the disk is \
+                 unknown: restart the process"
+            ),
+        }
+    }
+}
+
+impl<I: fmt::Debug + fmt::Display> error::Error for LogError<I> {
+    fn source(&self) -> Option<&(dyn error::Error + 'static)> {
+        match self {
+            LogError::Io { source, .. } => Some(source),
+            _ => None,
+        }
+    }
+}
