@@ -81,6 +81,21 @@ pub enum Indication<V> {
     NeedsState(NodeId),
 }
 
+/// The configurations in the log of a node whose members can change.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Configurations {
+    /// The nodes that vote in the last configuration, committed or not. The one before it has all
+    /// of them, as voters or as learners.
+    pub voters: NodeSet,
+    /// All nodes of the last committed configuration and of the later ones.
+    pub named: NodeSet,
+    /// The slot of the last configuration.
+    pub last_slot: u64,
+    /// The slot of the configuration before it, or 0. It is committed, because a change begins only
+    /// after the one before it is.
+    pub previous_slot: u64,
+}
+
 /// A protocol that puts commands of type `Command` into a total order.
 pub trait Order:
     Process<Request = Request<Self::Command>, Indication = Indication<Self::Command>>
@@ -117,6 +132,23 @@ pub trait Order:
     /// Returns the voters, unless they are changing now or can never change.
     fn settled_voters(&self) -> Option<NodeSet> {
         None
+    }
+
+    /// Returns the configurations in the log, unless the members can never change.
+    fn configurations(&self) -> Option<Configurations> {
+        None
+    }
+
+    /// Delivers the slots up to [`Configurations::previous_slot`], if this node has not yet.
+    fn deliver_previous_configuration(&mut self, out: &mut Out<Self>) {
+        let _ = out;
+    }
+
+    /// Returns whether the receiver may count the sender of a message towards a quorum. An order
+    /// whose members can change must name all such messages.
+    fn counts_for_quorum(message: &Self::Message) -> bool {
+        let _ = message;
+        false
     }
 
     /// Returns the last slot that another node is known to have in its log. Only a leader knows.

@@ -1,11 +1,15 @@
 //! The members of the cluster with their addresses. They are a part of the replicated state, so
 //! every node knows the same ones, and a node that joins receives them.
 //!
-//! The order of commands has members of its own, which vote. The server's leader makes them follow
-//! this directory: that may take a while, because a new voter first catches up.
+//! The order of commands has members of its own, which vote. The leader makes them follow this
+//! directory: that may take a while, because a new voter first catches up.
+//!
+//! A member has a *number*, which no other member ever gets, and one of 64 *seats*, by which the
+//! order and every [`NodeSet`] know it. A removed member keeps its seat until the leader releases
+//! it. `membership/seats.rs` explains why that is safe.
 
-use alloc::collections::BTreeMap;
-use alloc::string::String;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
@@ -15,6 +19,15 @@ use serde::{Deserialize, Serialize};
 /// The numbers that a survivor leaves out: enough for a cluster of seven that has replaced all
 /// other members without it.
 const SKIPPED_NUMBERS: usize = 6;
+
+/// The number that no member gets. What is stored or published under it is a list of numbers, so
+/// directories and changes have the same format before and after the first release of a seat.
+const NO_MEMBER: NodeId = NodeId(u16::MAX);
+
+/// Returns the seat of the member with this number. The first 64 numbers are their own seats.
+pub fn seat(member: NodeId) -> NodeId {
+    NodeId(member.0 % NodeSet::CAPACITY as u16)
+}
 
 /// A member of the cluster.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -52,15 +65,29 @@ pub enum MemberChange {
 
 /// The members of the cluster.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[serde(from = "StoredDirectory", into = "StoredDirectory")]
 pub struct Directory {
     members: BTreeMap<NodeId, Member>,
     /// The lowest number that no member has had. Numbers are never used again: the others may still
     /// remember promises of the earlier member.
     next: u16,
-    /// The members whose states differ from those of the others. The cluster refuses writes while
-    /// there are any.
+    /// The seats of the members whose states differ from those of the others. The cluster refuses
+    /// writes while there are any.
     corrupt: NodeSet,
     /// The number of changes so far.
+    changes: u64,
+    /// The removed members that still hold their seats. Until the first release it is `None`, which
+    /// stands for all of them.
+    leaving: Option<BTreeSet<NodeId>>,
+}
+
+/// A directory in a message or a file. The leaving members are listed under [`NO_MEMBER`].
+#[derive(Serialize, Deserialize)]
+#[serde(rename = "Directory")]
+struct StoredDirectory {
+    members: BTreeMap<NodeId, Member>,
+    next: u16,
+    corrupt: NodeSet,
     changes: u64,
 }
 
@@ -77,8 +104,29 @@ pub enum MemberError {
     NotReady,
     /// Without this member, nobody could vote.
     LastVoter,
-    /// The cluster has had as many members as it can number.
+    /// The cluster has had as many members as it can number, or all 64 seats are taken.
     TooMany,
+}
+
+impl MemberChange {
+    /// Returns the change that frees the seats of these removed members. No configuration of the
+    /// order may name the seats any more.
+    pub fn release(members: impl IntoIterator<Item = NodeId>) -> MemberChange {
+        MemberChange::Publish(NO_MEMBER, Member::listing(members))
+    }
+}
+
+impl Member {
+    /// Returns the entry of [`NO_MEMBER`] that lists these numbers.
+    fn listing(numbers: impl IntoIterator<Item = NodeId>) -> Member {
+        let peers = numbers.into_iter().map(|number| number.0.to_string()).collect();
+        Member { peers, ..Member::default() }
+    }
+
+    /// Returns the numbers in an entry of [`NO_MEMBER`].
+    fn listed(&self) -> BTreeSet<NodeId> {
+        self.peers.iter().filter_map(|number| number.parse().ok()).map(NodeId).collect()
+    }
 }
 
 impl Directory {
@@ -102,33 +150,76 @@ impl Directory {
         self.next == 0
     }
 
-    /// Returns how many more members the cluster can number.
+    /// Returns how many numbers the cluster has not used yet. A new member skips those whose seats
+    /// are taken.
     pub fn numbers_left(&self) -> usize {
-        NodeSet::CAPACITY.saturating_sub(self.next.into())
+        usize::from(NO_MEMBER.0 - self.next)
     }
 
-    /// Returns the members whose states differ from those of the others.
+    /// Returns the seats of the members whose states differ from those of the others.
     pub fn corrupt(&self) -> NodeSet {
         self.corrupt
     }
 
-    /// Returns the nodes that were members and were removed.
-    pub fn removed(&self) -> NodeSet {
-        let all = NodeId::first(usize::from(self.next));
-        all.filter(|node| !self.members.contains_key(node)).collect()
+    /// Returns whether this is a member whose state differs from that of the others.
+    pub fn is_corrupt(&self, node: NodeId) -> bool {
+        self.members.contains_key(&node) && self.corrupt.contains(seat(node))
     }
 
-    /// Returns the members that are to vote.
+    /// Returns the seats that had a member and have none now.
+    pub fn removed(&self) -> NodeSet {
+        let (used, taken) = (self.first_holders(), self.with(|_| true));
+        used.filter(|seat| !taken.contains(*seat)).collect()
+    }
+
+    /// Returns whether this number was used, or skipped, and belongs to no member now.
+    pub fn is_removed(&self, node: NodeId) -> bool {
+        node.0 < self.next && !self.members.contains_key(&node)
+    }
+
+    /// Returns all such numbers in ascending order.
+    pub fn removed_members(&self) -> impl Iterator<Item = NodeId> {
+        (0..self.next).map(NodeId).filter(|node| self.is_removed(*node))
+    }
+
+    /// Returns the members, and the removed ones that still hold their seats.
+    pub fn holders(&self) -> impl Iterator<Item = NodeId> {
+        self.members.keys().copied().chain(self.leaving())
+    }
+
+    /// Returns the one of [`holders`](Directory::holders) that has this seat.
+    pub fn holder(&self, seat: NodeId) -> Option<NodeId> {
+        self.holders().find(|holder| self::seat(*holder) == seat)
+    }
+
+    /// Returns the removed members that still hold their seats.
+    pub fn leaving(&self) -> impl Iterator<Item = NodeId> {
+        let all =
+            self.first_holders().filter(|node| self.leaving.is_none() && self.is_removed(*node));
+        all.chain(self.leaving.iter().flatten().copied())
+    }
+
+    /// Returns whether every seat has had a member, so that a further member needs a released one.
+    pub fn reuses_seats(&self) -> bool {
+        usize::from(self.next) >= NodeSet::CAPACITY
+    }
+
+    /// Returns the numbers below 64 that were used.
+    fn first_holders(&self) -> impl Iterator<Item = NodeId> + use<> {
+        NodeId::first(usize::from(self.next).min(NodeSet::CAPACITY))
+    }
+
+    /// Returns the seats of the members that are to vote.
     pub fn voters(&self) -> NodeSet {
         self.with(|member| !member.is_learner)
     }
 
-    /// Returns the members that only receive the log.
+    /// Returns the seats of the members that only receive the log.
     pub fn learners(&self) -> NodeSet {
         self.with(|member| member.is_learner)
     }
 
-    /// Returns the members that have not started yet.
+    /// Returns the seats of the members that have not started yet.
     pub fn unstarted(&self) -> NodeSet {
         self.with(|member| member.name.is_empty())
     }
@@ -138,27 +229,46 @@ impl Directory {
     ///
     /// The others may have added members that the survivor has never heard of. So the changes also
     /// use up the next numbers: such members then count as removed, and no later one is mistaken
-    /// for them.
+    /// for them. The changes may release seats, so they must be committed together with a
+    /// configuration of the survivor alone.
     pub fn changes_to_keep_only(&self, survivor: NodeId) -> Option<Vec<MemberChange>> {
         let promotion = self.get(survivor)?.is_learner.then_some(MemberChange::Promote(survivor));
         let others = self.members.keys().copied().filter(|node| *node != survivor);
-        let skipped = SKIPPED_NUMBERS.min(self.numbers_left() / 2) as u16;
-        let skips = (self.next..self.next + skipped).flat_map(|number| {
+        let mut changes: Vec<_> =
+            promotion.into_iter().chain(others.map(MemberChange::Remove)).collect();
+        let mut after = self.clone();
+        changes.iter().for_each(|change| _ = after.apply(change.clone()));
+        // Beyond 64, the others have also skipped the numbers whose seats were taken.
+        let skips_seats = usize::from(self.next) + SKIPPED_NUMBERS > NodeSet::CAPACITY;
+        let skipped = SKIPPED_NUMBERS + if skips_seats { self.members.len() } else { 0 };
+        for _ in 0..skipped.min(self.numbers_left() / 2) {
+            let release = after.reuses_seats().then(|| MemberChange::release(after.leaving()));
+            release.iter().for_each(|release| _ = after.apply(release.clone()));
+            let Some(number) = after.next_number() else { break };
             let nobody = Member { is_learner: true, ..Member::default() };
-            [MemberChange::Add(nobody), MemberChange::Remove(NodeId(number))]
-        });
-        Some(promotion.into_iter().chain(others.map(MemberChange::Remove)).chain(skips).collect())
+            let skip = [MemberChange::Add(nobody), MemberChange::Remove(number)];
+            skip.iter().for_each(|change| _ = after.apply(change.clone()));
+            changes.extend(release.into_iter().chain(skip));
+        }
+        Some(changes)
+    }
+
+    /// Returns the lowest unused number whose seat is free.
+    fn next_number(&self) -> Option<NodeId> {
+        let taken: NodeSet = self.holders().map(seat).collect();
+        let mut numbers = (self.next..NO_MEMBER.0).map(NodeId).take(NodeSet::CAPACITY);
+        numbers.find(|number| !taken.contains(seat(*number)))
     }
 
     fn with(&self, is_wanted: impl Fn(&Member) -> bool) -> NodeSet {
-        self.members().filter(|(_, member)| is_wanted(member)).map(|(node, _)| node).collect()
+        self.members().filter(|(_, member)| is_wanted(member)).map(|(node, _)| seat(node)).collect()
     }
 
     /// Executes a change, and returns the number of the member.
     ///
     /// # Errors
-    /// Fails if there is no such member, if another one has the URL, or if the change would leave
-    /// no voter.
+    /// Fails if there is no such member, if another one has the URL, if the change would leave no
+    /// voter, or if no number with a free seat is left.
     pub fn apply(&mut self, change: MemberChange) -> Result<NodeId, MemberError> {
         let node = self.change(change)?;
         self.changes += 1;
@@ -175,11 +285,8 @@ impl Directory {
             MemberChange::Found(_) => Ok(NodeId(0)),
             MemberChange::Add(member) => {
                 self.check_urls(&member.peers, None)?;
-                let node = NodeId(self.next);
-                if self.numbers_left() == 0 {
-                    return Err(MemberError::TooMany);
-                }
-                self.next += 1;
+                let node = self.next_number().ok_or(MemberError::TooMany)?;
+                self.next = node.0 + 1;
                 self.members.insert(node, member);
                 Ok(node)
             }
@@ -189,17 +296,19 @@ impl Directory {
                     return Err(MemberError::LastVoter);
                 }
                 self.members.remove(&node);
-                self.corrupt.remove(node);
+                self.corrupt.remove(seat(node));
+                self.leaving.iter_mut().for_each(|leaving| _ = leaving.insert(node));
                 Ok(node)
             }
             MemberChange::MarkCorrupt(node) => {
                 self.get(node).ok_or(MemberError::NotFound)?;
-                self.corrupt.insert(node);
+                self.corrupt.insert(seat(node));
                 Ok(node)
             }
             MemberChange::ClearCorrupt(node) => {
                 match node {
-                    Some(node) => _ = self.corrupt.remove(node),
+                    Some(node) if self.is_corrupt(node) => _ = self.corrupt.remove(seat(node)),
+                    Some(_) => {}
                     None => self.corrupt = NodeSet::EMPTY,
                 }
                 Ok(node.unwrap_or_default())
@@ -215,6 +324,12 @@ impl Directory {
                 self.check_urls(&peers, Some(node))?;
                 self.get_mut(node)?.peers = peers;
                 Ok(node)
+            }
+            MemberChange::Publish(NO_MEMBER, released) if self.reuses_seats() => {
+                let released = released.listed();
+                let leaving = self.leaving().filter(|node| !released.contains(node)).collect();
+                self.leaving = Some(leaving);
+                Ok(NO_MEMBER)
             }
             MemberChange::Publish(node, new) => {
                 let member = self.get_mut(node)?;
@@ -238,6 +353,20 @@ impl Directory {
     }
 }
 
+impl From<Directory> for StoredDirectory {
+    fn from(Directory { mut members, next, corrupt, changes, leaving }: Directory) -> Self {
+        members.extend(leaving.map(|leaving| (NO_MEMBER, Member::listing(leaving))));
+        StoredDirectory { members, next, corrupt, changes }
+    }
+}
+
+impl From<StoredDirectory> for Directory {
+    fn from(StoredDirectory { mut members, next, corrupt, changes }: StoredDirectory) -> Self {
+        let leaving = members.remove(&NO_MEMBER).map(|leaving| leaving.listed());
+        Directory { members, next, corrupt, changes, leaving }
+    }
+}
+
 impl Display for MemberChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -252,6 +381,9 @@ impl Display for MemberChange {
             MemberChange::MarkCorrupt(node) => write!(f, "{node} is corrupt"),
             MemberChange::ClearCorrupt(Some(node)) => write!(f, "{node} is not corrupt"),
             MemberChange::ClearCorrupt(None) => f.write_str("no member is corrupt"),
+            MemberChange::Publish(NO_MEMBER, released) => {
+                write!(f, "release the seats of {}", released.peers.join(","))
+            }
             MemberChange::Publish(node, member) => write!(f, "publish {node} as {}", member.name),
         }
     }

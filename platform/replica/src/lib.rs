@@ -5,13 +5,19 @@ extern crate alloc;
 mod directory;
 pub mod joiner;
 mod machine;
+mod membership;
 mod replica;
+mod replicated;
 
-pub use directory::{Directory, Member, MemberChange, MemberError};
+pub use directory::{Directory, Member, MemberChange, MemberError, seat};
 pub use joiner::{Joiner, JoinerMutant};
 pub use machine::{Machine, PREFETCHED_AT_ONCE};
+pub use membership::{Membership, MembershipMutant, MembershipTimer, Setup};
 pub use replica::{
     COMMANDS_AT_ONCE, Checkpoint, Command, FORWARD_WEIGHT, ITEMS_AT_ONCE, Indication,
     Introductions, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES, Message, Operation, Origin,
     RETRY_INTERVAL, Record, Replica, ReplicaMutant, Request, StatePart, Timer, Work,
+};
+pub use replicated::{
+    Replicated, ReplicatedCommand, ReplicatedPart, ReplicatedQuery, ReplicatedReply,
 };

@@ -27,6 +27,7 @@ mod introduction;
 mod protocol;
 mod repair;
 mod rules;
+mod succession;
 mod transfer;
 mod trials;
 
@@ -407,7 +408,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             return;
         }
         self.last_batch += 1;
-        let number = self.incarnation * BATCHES_PER_INCARNATION + self.last_batch;
+        let number = self.incarnation.wrapping_mul(BATCHES_PER_INCARNATION) + self.last_batch;
         let reads = mem::take(&mut self.unsent_reads);
         self.batches.insert(number, Batch { reads, is_old: false });
         self.with_order(out, |order, out| order.request(order::Request::Read(number), out));

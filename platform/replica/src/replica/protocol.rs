@@ -272,7 +272,8 @@ where
             if let Some(id) = replica.request_ids().find(|id| *id < replica.first_awaited) {
                 return Err(format!("{me} keeps request #{id}, for which no client waits."));
             }
-            let is_own = |batch: &u64| batch / BATCHES_PER_INCARNATION == replica.incarnation;
+            let first = replica.incarnation.wrapping_mul(BATCHES_PER_INCARNATION);
+            let is_own = |batch: &u64| batch.wrapping_sub(first) < BATCHES_PER_INCARNATION;
             if batches.len() > limits.max_open_batches || !batches.keys().all(is_own) {
                 return Err(format!("{me} has too many read batches, or one with a wrong number."));
             }

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use model::order::Order;
+use model::order::{Configurations, Order};
 use model::{NodeId, NodeSet, Out, Value};
 
 use super::{APPEND_WEIGHT, AppendResult, Base, Message, Raft, Record, Role, replication};
@@ -34,6 +34,35 @@ impl<V: Value> Order for Raft<V> {
     fn settled_voters(&self) -> Option<NodeSet> {
         let members = self.members();
         (self.log.members_index() <= self.commit && !members.is_joint()).then_some(members.voters)
+    }
+
+    fn configurations(&self) -> Option<Configurations> {
+        let members = self.members();
+        let possible = self.log.possible_members(self.commit);
+        Some(Configurations {
+            voters: members.voters.union(members.outgoing),
+            named: possible.fold(NodeSet::EMPTY, |named, members| named.union(members.all())),
+            last_slot: self.log.members_index(),
+            previous_slot: self.log.members.iter().nth_back(1).map_or(0, |(index, _)| *index),
+        })
+    }
+
+    fn deliver_previous_configuration(&mut self, out: &mut Out<Self>) {
+        let slot = self.configurations().map_or(0, |it| it.previous_slot);
+        if slot > self.commit {
+            self.commit_up_to(slot, out);
+        }
+    }
+
+    fn counts_for_quorum(message: &Message<V>) -> bool {
+        matches!(
+            message,
+            Message::PreVoteReply { .. }
+                | Message::Vote { .. }
+                | Message::AppendReply { .. }
+                | Message::HeartbeatReply { .. }
+                | Message::ReadIndex { .. }
+        )
     }
 
     fn last_slot_of(&self, node: NodeId) -> u64 {

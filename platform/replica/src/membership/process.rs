@@ -1,0 +1,240 @@
+//! The handlers of a member: they pass events to the replica, and carry out the decisions.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::mem;
+
+use model::order::Order;
+use model::{Effect, NodeId, NodeSet, Out, Process};
+use served::{Connection, Exit, Input, Output};
+
+use super::{
+    Membership, MembershipMutant, MembershipTimer, OWN_CHANGE, Phase, REPEAT_INTERVAL,
+    latest_directory,
+};
+use crate::directory::seat;
+use crate::machine::Machine;
+use crate::replica::{Command, Indication, Message, Operation, Replica, Request, Timer};
+
+impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership<O, M> {
+    type Request = Input<Operation<M::Command, M::Query>>;
+    type Indication = Output<M::Reply>;
+    type Message = <Replica<O, M> as Process>::Message;
+    type Timer = MembershipTimer<O::Timer>;
+    type Record = <Replica<O, M> as Process>::Record;
+
+    fn recover(&mut self, record: Self::Record) {
+        self.replica.recover(record);
+    }
+
+    fn records(&self) -> Vec<Self::Record> {
+        self.replica.records()
+    }
+
+    fn summary(&self) -> Vec<Self::Record> {
+        self.replica.summary()
+    }
+
+    fn check_disk(&self, disk: &Self) -> Result<(), String> {
+        self.replica.check_disk(&disk.replica)
+    }
+
+    fn start(&mut self, out: &mut Out<Self>) {
+        if !self.is_mutant(MembershipMutant::KeepsSession) {
+            // `seats.rs`, rule 4.
+            self.replica.follow_holders((self.id().index() / NodeSet::CAPACITY) as u64);
+        }
+        self.with_replica(out, Replica::start);
+        self.with_replica(out, Replica::deliver_previous_configuration);
+        self.announce_peers(out);
+    }
+
+    fn request(&mut self, input: Self::Request, out: &mut Out<Self>) {
+        match input {
+            Input::Call { id, call } => self.pass(Request::Execute { id, operation: call }, out),
+            Input::Forget { before } => self.pass(Request::Forget { before }, out),
+            Input::Connection(Connection::Connected(members)) => self.reports.connected = members,
+            Input::Connection(Connection::RemovedBy(by)) => self.reports.removed_by = Some(by),
+            Input::Connection(Connection::Foreigner { cluster, member }) => {
+                self.note_foreigner(cluster, member);
+            }
+            Input::Transfer(member) if self.seats.is_holder(member) => {
+                self.pass(Request::Transfer(seat(member)), out);
+            }
+            Input::Stop if self.phase == Phase::Running => match self.successor() {
+                // Without a successor, the others would notice only after an election timeout.
+                Some(successor) => {
+                    self.phase = Phase::HandingOver;
+                    self.pass(Request::Transfer(successor), out);
+                }
+                None => self.exit(Exit::Stopped, out),
+            },
+            Input::Transfer(_) | Input::Stop => {}
+        }
+    }
+
+    fn message(&mut self, from: NodeId, message: Self::Message, out: &mut Out<Self>) {
+        // The replica would take another holder of this node's seat for itself.
+        let has_own_seat = seat(from) == seat(self.id());
+        let is_former = self.has_left(from) && !self.is_mutant(MembershipMutant::HearsFormerHolder);
+        if from != self.id() && (has_own_seat || is_former) {
+            return;
+        }
+        if let Message::Order(message) = &message {
+            // The founders that would refuse this node may all have been replaced.
+            if self.replica.has_forgotten(from)
+                && !self.is_mutant(MembershipMutant::IgnoresParticipants)
+            {
+                return self.exit(Exit::LostData { by: from }, out);
+            }
+            if O::counts_for_quorum(message) && !self.may_count(from) {
+                return;
+            }
+        }
+        self.seats.note_sender(from);
+        self.with_replica(out, |replica, out| replica.message(seat(from), message, out));
+    }
+
+    fn timer(&mut self, timer: Self::Timer, out: &mut Out<Self>) {
+        let MembershipTimer::Replica(timer) = timer else {
+            return self.requested = None;
+        };
+        if matches!(timer, Timer::Order(_)) {
+            // The node may campaign now; `seats.rs`, rule 3.
+            self.with_replica(out, Replica::deliver_previous_configuration);
+        }
+        self.with_replica(out, |replica, out| replica.timer(timer, out));
+    }
+
+    fn flush(&mut self, out: &mut Out<Self>) {
+        self.with_replica(out, Replica::flush);
+        if self.phase == Phase::Exited {
+            return;
+        }
+        self.announce_peers(out);
+        if let Some(reason) = self.reason_to_exit() {
+            return self.exit(reason, out);
+        }
+        if !self.is_ready && self.can_serve() {
+            self.is_ready = true;
+            out.indicate(Output::Ready);
+        }
+        let situation = self.situation();
+        if mem::replace(&mut self.requested, situation) != situation {
+            self.request_changes(out);
+        }
+    }
+
+    fn sends_early(&self, to: NodeId, message: &Self::Message) -> bool {
+        self.replica.sends_early(seat(to), message)
+    }
+}
+
+impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
+    /// Runs a handler of the replica, unless this node has exited, and passes its effects on.
+    #[inline]
+    pub(super) fn with_replica(
+        &mut self,
+        out: &mut Out<Self>,
+        run: impl FnOnce(&mut Replica<O, M>, &mut Out<Replica<O, M>>),
+    ) {
+        if self.phase == Phase::Exited {
+            return;
+        }
+        let effects = &mut self.effects.0;
+        effects.set_now(out.now());
+        mem::swap(effects.choices(), out.choices());
+        run(&mut self.replica, effects);
+        mem::swap(effects.choices(), out.choices());
+        if let Some(directory) = self.replica.machine().directory() {
+            self.seats.follow(directory);
+        }
+        if !effects.is_empty() {
+            self.pass_effects_on(out);
+        }
+    }
+
+    /// Moves the effects of the replica to `out`, with numbers instead of seats.
+    fn pass_effects_on(&mut self, out: &mut Out<Self>) {
+        let seats = &self.seats;
+        for effect in self.effects.0.drain() {
+            match effect {
+                Effect::Send(seat, message) => out.send(seats.recipient(seat), message),
+                Effect::SendDurable(seat, message) => {
+                    out.send_durable(seats.recipient(seat), message);
+                }
+                Effect::Save(record) => out.save(record),
+                Effect::Set(timer, range) => out.set(MembershipTimer::Replica(timer), range),
+                Effect::Cancel(timer) => out.cancel(MembershipTimer::Replica(timer)),
+                Effect::Indicate(
+                    Indication::Reply { id: OWN_CHANGE, .. }
+                    | Indication::Unknown { id: OWN_CHANGE },
+                ) => self.is_change_pending = false,
+                Effect::Indicate(Indication::Reply { id, reply }) => {
+                    out.indicate(Output::Reply { id, reply });
+                }
+                Effect::Indicate(Indication::Unknown { id }) => {
+                    out.indicate(Output::Unknown { id })
+                }
+                Effect::Indicate(Indication::Refused { by }) => {
+                    self.phase = Phase::Exited;
+                    out.indicate(Output::Exit(Exit::LostData { by }));
+                }
+                Effect::Indicate(Indication::Leader { term, leader }) => {
+                    let leads = leader == Some(self.replica.id());
+                    self.elected_at = leads.then(|| self.replica.order().last_slot());
+                    let leader = leader.map(|seat| seats.recipient(seat));
+                    out.indicate(Output::Leader { term, leader });
+                }
+            }
+        }
+    }
+
+    #[inline]
+    fn pass(&mut self, request: Request<M::Command, M::Query>, out: &mut Out<Self>) {
+        self.with_replica(out, |replica, out| replica.request(request, out));
+    }
+
+    fn exit(&mut self, reason: Exit, out: &mut Out<Self>) {
+        if mem::replace(&mut self.phase, Phase::Exited) != Phase::Exited {
+            out.indicate(Output::Exit(reason));
+        }
+    }
+
+    /// Outputs the peers if they have changed.
+    fn announce_peers(&mut self, out: &mut Out<Self>) {
+        self.contacts.follow(&self.setup, latest_directory(&self.setup, &self.replica));
+        if let Some(directory) = self.replica.machine().directory() {
+            self.contacts.refuse_removed(&self.setup, directory, self.settled_voters());
+        }
+        if let Some(peers) = self.contacts.take_news() {
+            out.indicate(Output::Peers(peers));
+        }
+    }
+
+    /// Requests the changes that are still missing: of the order's voters, and of the directory.
+    fn request_changes(&mut self, out: &mut Out<Self>) {
+        if self.replica.leader().1.is_none() {
+            return;
+        }
+        if let Some(warning) = self.notice_publication() {
+            out.indicate(warning);
+        }
+        let configuration = self.wanted_configuration();
+        if let Some((voters, learners)) = configuration {
+            self.pass(Request::Change { voters, learners }, out);
+        }
+        let command = self.missing_change().and_then(M::member_change);
+        if configuration.is_some() || command.is_some() {
+            // The effect also causes the flush that carries the requests out.
+            out.set(MembershipTimer::Repeat, REPEAT_INTERVAL..REPEAT_INTERVAL);
+        }
+        if let Some(command) = command.filter(|_| !self.is_change_pending) {
+            self.is_change_pending = true;
+            self.pass(
+                Request::Execute { id: OWN_CHANGE, operation: Operation::Update(command) },
+                out,
+            );
+        }
+    }
+}
