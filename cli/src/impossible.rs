@@ -3,10 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, value_parser};
-
-use crate::failure::{Failure, VIOLATION, conclude};
-use crate::file;
-use crate::print::print_named_report;
+use commands::failure::{Failure, VIOLATION, conclude};
+use commands::file;
+use commands::print::{print_named_report, print_report};
 
 /// The experiment.
 #[derive(Args)]
@@ -73,7 +72,7 @@ impl Impossible {
             Experiment::Flp { events, story, json } => {
                 file::can_write_all([story.as_deref()])?;
                 let report = lab::flp::bivalent_run(events);
-                crate::print_report(&report, json)?;
+                print_report(&report, json)?;
                 let written = story.map_or(Ok(()), |file| file::write(&file, report.story()));
                 conclude(if report.stuck.is_some() { VIOLATION } else { 0 }, written)
             }

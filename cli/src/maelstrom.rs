@@ -5,6 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, value_parser};
+use commands::failure::{Failure, UNKNOWN, VIOLATION, conclude};
+use commands::print::{print_json, print_line, print_report};
+use commands::watch::interrupt;
 use histories::transactions::ExpectedIsolation;
 use maelstrom::harness::{
     self, Concurrency, Config, LatencyDistribution, MAX_NODES, Options, Percentiles, Topology,
@@ -14,9 +17,6 @@ use maelstrom::{CHALLENGES, Challenge, Measurement, Workload};
 use model::Named;
 use serde::Serialize;
 use serde_json::json;
-
-use crate::failure::{Failure, UNKNOWN, VIOLATION, conclude};
-use crate::watch::interrupt;
 
 /// The largest number of seconds or milliseconds in a flag. The clock can add 31 years.
 const MAX_TIME: u64 = 1_000_000_000;
@@ -178,9 +178,9 @@ impl Maelstrom {
             }
             Command::Test(test) => test.run(),
             Command::Glomers(glomers) => glomers.run(),
-            Command::List { json: true } => crate::print_json(&protocols_as_json()),
+            Command::List { json: true } => print_json(&protocols_as_json()),
             Command::List { json: false } => {
-                crate::print_line(protocols());
+                print_line(protocols());
                 Ok(())
             }
         }
@@ -255,18 +255,18 @@ impl Test {
             let why = format!("a test needs 1 to {MAX_NODES} nodes, and a loss of 0 to 100 %");
             return Err(Failure::new(why));
         }
-        crate::trace::can_draw(self.diagram.as_deref())?;
+        commands::lab::trace::can_draw(self.diagram.as_deref())?;
         let report = harness::run_with(&self.config()?, &self.options(), interrupt());
         let report = report.map_err(Failure::new)?;
         let (unknown, stable_ms) = (Some(report.indefinite), report.propagation_ms.map(Some));
-        crate::print_report(&WithAliases { result: &report, unknown, stable_ms }, self.json)?;
+        print_report(&WithAliases { result: &report, unknown, stable_ms }, self.json)?;
         let code = match (report.is_violated(), report.is_valid() && !report.interrupted) {
             (true, _) => VIOLATION,
             (false, true) => 0,
             (false, false) => UNKNOWN,
         };
         let drawn = match &self.diagram {
-            Some(file) => crate::trace::write_unfolded(&report.trace, file),
+            Some(file) => commands::lab::trace::write_unfolded(&report.trace, file),
             None => Ok(()),
         };
         conclude(code, drawn)
@@ -325,7 +325,7 @@ impl Glomers {
     fn run(self) -> Result<(), Failure> {
         let chosen = self.chosen()?;
         if !self.json {
-            crate::print_line(Measurement::header());
+            print_line(Measurement::header());
         }
         let mut all_met = true;
         for challenge in chosen {
@@ -344,7 +344,7 @@ impl Glomers {
             let measurement = challenge.measure(&report);
             let stable_ms = Some(measurement.propagation_ms);
             let printed = WithAliases { result: &measurement, unknown: None, stable_ms };
-            crate::print_report(&printed, self.json)?;
+            print_report(&printed, self.json)?;
             all_met &= measurement.is_met;
         }
         conclude(if all_met { 0 } else { VIOLATION }, Ok(()))

@@ -14,11 +14,11 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use commands::failure::Failure;
+use commands::file;
+use commands::lab::http;
+use commands::print::{print_json, print_line};
 use serde_json::json;
-
-use crate::failure::Failure;
-use crate::file;
-use crate::http;
 
 /// Which lessons to list, and how.
 #[derive(Args)]
@@ -38,20 +38,20 @@ impl Lessons {
     /// Prints the index, or one lesson.
     pub fn run(self) -> Result<(), Failure> {
         if self.markdown {
-            crate::print_line(index::markdown().trim_end());
+            print_line(index::markdown().trim_end());
             return Ok(());
         }
         if let Some(name) = &self.lesson {
             let lesson = topics::find(name).map_err(Failure::new)?;
             match self.json {
-                true => crate::print_line(lesson.to_json()),
-                false => crate::print_line(lesson.text.trim_end()),
+                true => print_line(lesson.to_json()),
+                false => print_line(lesson.text.trim_end()),
             }
             return Ok(());
         }
         match self.json {
-            true => topics::all().for_each(|lesson| crate::print_line(lesson.to_json())),
-            false => crate::print_line(index::plain().trim_end()),
+            true => topics::all().for_each(|lesson| print_line(lesson.to_json())),
+            false => print_line(index::plain().trim_end()),
         }
         Ok(())
     }
@@ -92,10 +92,10 @@ impl Learn {
         let address = listener.local_addr().map_err(|error| Failure::new(error.to_string()))?;
         let url = format!("http://{address}/{page}");
         match self.json {
-            true => crate::print_json(&json!({ "page": url }))?,
-            false => crate::print_line(format_args!("Lessons: {url}  (Ctrl-C stops)")),
+            true => print_json(&json!({ "page": url }))?,
+            false => print_line(format_args!("Lessons: {url}  (Ctrl-C stops)")),
         }
-        crate::print::check_output()?;
+        commands::print::check_output()?;
         if !self.no_browser {
             http::open_browser(&url);
         }
@@ -116,9 +116,9 @@ fn write_site(folder: &Path, as_json: bool) -> Result<(), Failure> {
     }
     let (pages, index) = (paths.len(), folder.join("index.html"));
     match as_json {
-        true => crate::print_json(&json!({ "pages": pages, "index": index })),
+        true => print_json(&json!({ "pages": pages, "index": index })),
         false => {
-            crate::print_line(format_args!("{pages} pages; begin with {}", index.display()));
+            print_line(format_args!("{pages} pages; begin with {}", index.display()));
             Ok(())
         }
     }

@@ -1,13 +1,13 @@
 //! The pages of the site by their paths, with the explorer of each lesson.
 
 use clap::Parser;
+use commands::lab::explore;
+use commands::lab::http::{Request, Response};
+use commands::lab::variant::Variant;
 use lab::{Entry, Settings};
 
 use super::lesson::Lesson;
 use super::{pages, topics};
-use crate::explore;
-use crate::http::{Request, Response};
-use crate::variant::Variant;
 
 /// The beginning of the explorers' paths. The name of a lesson follows.
 pub const EXPLORERS: &str = "explore/";

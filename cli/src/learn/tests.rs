@@ -55,7 +55,7 @@ fn every_protocol_and_every_story_has_a_lesson() {
 fn every_explorer_opens() {
     for lesson in topics::all() {
         let page = server::explored(lesson)
-            .and_then(|(entry, settings)| crate::explore::page(entry, &settings, ""));
+            .and_then(|(entry, settings)| commands::lab::explore::page(entry, &settings, ""));
         assert!(page.is_ok(), "{}: {page:?}", lesson.name);
     }
 }

@@ -2,7 +2,7 @@
 #![no_main]
 
 #[allow(dead_code, reason = "the target only parses")]
-#[path = "../../../cli/src/flag_file.rs"]
+#[path = "../../../commands/src/service/flag_file.rs"]
 mod flag_file;
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {

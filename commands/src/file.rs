@@ -1,0 +1,91 @@
+//! Files that a command reads or writes.
+
+mod encoding;
+
+use std::fmt::Display;
+use std::fs::{self, File, OpenOptions};
+use std::io::{ErrorKind, Read, stdin};
+use std::path::Path;
+
+use crate::failure::Failure;
+
+/// Reads a text file, or standard input for `-`. Every history, plan, story and configuration is
+/// read here, so all may have byte-order marks, UTF-16 and any line ends. The text has none of
+/// these. An error names the file, the line and the cause.
+pub fn read(file: &Path) -> Result<String, Failure> {
+    let bytes = read_bytes(file).map_err(|error| match error.kind() {
+        ErrorKind::IsADirectory => {
+            fail(file, "cannot be read: this is a folder; name a file in it")
+        }
+        _ => fail(file, format_args!("cannot be read: {error}")),
+    })?;
+    encoding::decode(bytes).map_err(|why| fail(file, why))
+}
+
+fn read_bytes(file: &Path) -> std::io::Result<Vec<u8>> {
+    if !is_standard_input(file) {
+        return fs::read(file);
+    }
+    let mut bytes = Vec::new();
+    stdin().read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// Refuses a path that only a shell would expand. Taken literally, it would name a folder `~`.
+pub fn check_path(text: &str) -> Result<(), String> {
+    match text.starts_with('~') {
+        true => Err("only a shell expands ~: write the whole path, or begin it with ./".into()),
+        false => Ok(()),
+    }
+}
+
+/// Returns whether the path of a file to read stands for standard input.
+pub fn is_standard_input(file: &Path) -> bool {
+    file.as_os_str() == "-"
+}
+
+/// Returns the name of a file, for messages and titles.
+pub fn name(file: &Path) -> String {
+    match is_standard_input(file) {
+        true => "standard input".to_owned(),
+        false => file.display().to_string(),
+    }
+}
+
+/// Writes a file, replacing it.
+pub fn write(file: &Path, text: impl AsRef<[u8]>) -> Result<(), Failure> {
+    fs::write(file, text).map_err(|error| fail(file, format_args!("cannot be written: {error}")))
+}
+
+/// Returns an error that names the file.
+pub fn fail(file: &Path, why: impl Display) -> Failure {
+    Failure::new(format!("{}: {why}", name(file)))
+}
+
+/// Returns an error if the file cannot be read.
+pub fn can_read(file: &Path) -> Result<(), Failure> {
+    let opened = File::open(file).map(drop);
+    opened.map_err(|error| fail(file, format_args!("cannot be read: {error}")))
+}
+
+/// Returns an error if one of these files cannot be written, as far as that shows beforehand.
+/// Called before long work whose result would be lost.
+pub fn can_write_all<'f>(files: impl IntoIterator<Item = Option<&'f Path>>) -> Result<(), Failure> {
+    files.into_iter().flatten().try_for_each(can_write)
+}
+
+fn can_write(file: &Path) -> Result<(), Failure> {
+    if file.exists() {
+        let opened = OpenOptions::new().append(true).open(file);
+        return opened
+            .map(drop)
+            .map_err(|error| fail(file, format_args!("cannot be written: {error}")));
+    }
+    match file.parent() {
+        Some(folder) if !folder.as_os_str().is_empty() && !folder.is_dir() => {
+            let folder = folder.display();
+            Err(fail(file, format_args!("cannot be written: there is no folder {folder}")))
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,58 @@
+//! The commands that work on any protocol of the registry, each in a file of its own.
+
+mod check;
+pub mod compare;
+pub mod explore;
+pub mod http;
+mod legacy;
+mod list;
+mod plan;
+mod run;
+mod sharding;
+mod sim;
+mod story;
+mod theory;
+pub mod trace;
+pub mod variant;
+pub mod verify;
+
+use clap::Subcommand;
+
+use crate::failure::Failure;
+
+/// The commands that work on any protocol.
+#[derive(Subcommand)]
+pub enum LabCommand {
+    /// Check every run of a protocol within small bounds
+    Check(check::Check),
+    /// Simulate many long random runs of a protocol under faults
+    Sim(sim::Sim),
+    /// Show one run, event by event or as a diagram
+    Trace(trace::Show),
+    /// Replay a story: a run written step by step, with its expected effects
+    Story(story::Story),
+    /// Choose each next event of a run by hand, in the browser
+    Explore(explore::Explore),
+    /// Run a protocol as real processes over TCP, optionally under real faults
+    Run(run::Run),
+    /// Measure costs and compare them with the textbook's formulas
+    Theory(theory::Theory),
+    /// List the protocols
+    List(list::List),
+}
+
+impl LabCommand {
+    /// Runs the command.
+    pub fn run(self) -> Result<(), Failure> {
+        match self {
+            LabCommand::Check(check) => check.run(),
+            LabCommand::Sim(sim) => sim.run(),
+            LabCommand::Trace(show) => show.run(),
+            LabCommand::Story(story) => story.run(),
+            LabCommand::Explore(explore) => explore.run(),
+            LabCommand::Run(run) => run.run(),
+            LabCommand::Theory(theory) => theory.run(),
+            LabCommand::List(list) => list.run(),
+        }
+    }
+}

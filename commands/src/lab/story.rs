@@ -1,0 +1,113 @@
+//! `synod story`: replays a story and compares its effects with the recorded ones.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use lab::{Entry, Settings};
+use serde_json::json;
+
+use crate::failure::{Failure, VIOLATION, conclude};
+use crate::file;
+use crate::lab::legacy;
+use crate::lab::variant::Variant;
+use crate::print::{print_document, print_line, print_notice};
+
+/// The story to replay.
+#[derive(Args)]
+pub struct Story {
+    /// The story: commands, and after `---` their recorded effects. Use - for standard input
+    file: PathBuf,
+    #[command(flatten)]
+    variant: Variant,
+    /// Write the effects into the file
+    #[arg(long)]
+    write: bool,
+    /// Print one line of JSON
+    #[arg(long)]
+    json: bool,
+}
+
+impl Story {
+    /// Replays the story. Exits with 1 if the effects differ from the recorded ones.
+    pub fn run(self) -> Result<(), Failure> {
+        if self.write && file::is_standard_input(&self.file) {
+            return Err(Failure::new("--write needs a file, not standard input"));
+        }
+        let text = file::read(&self.file)?;
+        file::can_write_all([self.write.then_some(&*self.file)])?;
+        let fail = |why: String| file::fail(&self.file, why);
+        let header = simulator::story::header(&text).map_err(|error| fail(error.to_string()))?;
+        let entry = lab::find(&header.subject).map_err(fail)?;
+        let (runs, settings) =
+            (entry.runs().map_err(fail)?, self.variant.settings(&header.subject));
+        if let Some(nodes) = settings.nodes.filter(|nodes| *nodes != header.nodes) {
+            return Err(fail(format!(
+                "the story has {} nodes, not {nodes}: leave out --nodes",
+                header.nodes
+            )));
+        }
+        let text = adapt(&self.file, entry, &settings, text);
+        let now = runs.story(&settings, &text).map_err(fail)?;
+        let explanation = runs.explain(&settings, &text).map_err(fail)?;
+        let difference = difference(&text, &now);
+        match self.json {
+            true => print_document(
+                "story",
+                &json!({
+                    "subject": header.subject, "nodes": header.nodes, "text": now,
+                    "differs": difference, "explanation": explanation,
+                }),
+            )?,
+            false => {
+                print_line(now.trim_end());
+                explanation.iter().for_each(|why| print_line(format_args!("\n{why}")));
+            }
+        }
+        match difference {
+            _ if self.write => file::write(&self.file, &now),
+            Some(_) if self.json => Err(Failure::verdict(VIOLATION)),
+            Some(error) => conclude(VIOLATION, Err(file::fail(&self.file, error))),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Reads a story of a protocol.
+pub fn read(file: &Path, entry: &Entry, settings: &Settings) -> Result<String, Failure> {
+    Ok(adapt(file, entry, settings, file::read(file)?))
+}
+
+/// Returns the story with the first command that it needs, if an earlier version wrote it.
+fn adapt(file: &Path, entry: &Entry, settings: &Settings, text: String) -> String {
+    let Some(adapted) = entry.runs.and_then(|runs| legacy::adapt(&runs, settings, &text)) else {
+        return text;
+    };
+    if let Ok(header) = simulator::story::header(&adapted) {
+        let file = file::name(file);
+        print_notice(format_args!("{file}: this story of an earlier version runs as `{header}`"));
+    }
+    adapted
+}
+
+/// Describes the first difference between the recorded effects, if there are any, and the replay.
+fn difference(text: &str, now: &str) -> Option<String> {
+    if !text.lines().any(|line| line.trim() == "---") {
+        return None;
+    }
+    if legacy::has_reworded_violation(text, now) {
+        print_notice("the story records its violation in other words than this version has");
+        let without_violation = |story: &str| {
+            let lines = story.lines().filter(|line| !line.trim().starts_with("violation: "));
+            lines.collect::<Vec<_>>().join("\n")
+        };
+        return difference(&without_violation(text), &without_violation(now));
+    }
+    if !legacy::has_former_effects(text) {
+        // An editor may indent lines, and add or remove empty ones at the end.
+        let [text, now] = [text, now]
+            .map(|story| story.trim_end().lines().map(str::trim).collect::<Vec<_>>().join("\n"));
+        return simulator::story::difference(&text, &now).map(|error| error.to_string());
+    }
+    let [recorded, replayed] = [text, now].map(|it| legacy::comparable_effects(it).join("\n"));
+    simulator::story::difference(&recorded, &replayed).map(|error| error.what)
+}

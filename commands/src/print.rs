@@ -1,0 +1,131 @@
+//! Standard output and standard error.
+//!
+//! Texts may come from files and from other programs, so characters that would control a terminal
+//! are printed as escapes. If standard output fails, the command still runs to its verdict: that
+//! decides the exit code, not the moment at which a reader leaves.
+
+use std::fmt::{Display, Write as _};
+use std::io::{self, ErrorKind, Write, stderr, stdout};
+use std::sync::OnceLock;
+
+use serde::Serialize;
+
+use crate::failure::Failure;
+use crate::former_names;
+use crate::json::Json;
+
+/// The first error of standard output. Nothing is written after it.
+static OUTPUT_ERROR: OnceLock<io::Error> = OnceLock::new();
+
+/// Prints a line, unless standard output has failed; see [`check_output`].
+pub fn print_line(line: impl Display) {
+    write_output("", line);
+}
+
+/// Clears the terminal and prints a text.
+pub fn print_screen(text: impl Display) {
+    // Move to the corner and erase what is below.
+    write_output("\x1b[H\x1b[J", text);
+}
+
+fn write_output(control: &str, line: impl Display) {
+    if !is_output_closed()
+        && let Err(error) = writeln!(stdout(), "{control}{}", visible(line))
+    {
+        let _ = OUTPUT_ERROR.set(error);
+    }
+}
+
+/// Returns whether standard output has failed, so that further work would have no reader.
+pub fn is_output_closed() -> bool {
+    OUTPUT_ERROR.get().is_some()
+}
+
+/// Returns an error if output was lost although its reader had not closed the pipe. Such a command
+/// must not seem to succeed.
+pub fn check_output() -> Result<(), Failure> {
+    match OUTPUT_ERROR.get().filter(|error| error.kind() != ErrorKind::BrokenPipe) {
+        Some(error) => Err(Failure::new(format!("cannot write to standard output: {error}"))),
+        None => Ok(()),
+    }
+}
+
+/// Prints a line and ignores errors, for servers, which continue when their output is no longer
+/// read.
+pub fn print_or_continue(line: impl Display) {
+    let _ = writeln!(stdout(), "{}", visible(line));
+}
+
+/// Prints an error or a warning on standard error. If that fails, the exit code remains.
+pub fn print_notice(notice: impl Display) {
+    let _ = writeln!(stderr(), "synod: {}", visible(notice));
+}
+
+/// Returns a text in which control characters, other than line feeds and tabs, and changes of the
+/// writing direction are escapes. These are JSON's, so a line of JSON keeps its meaning.
+pub fn visible(text: impl Display) -> String {
+    let text = text.to_string();
+    let is_control = |character| match character {
+        '\n' | '\t' => false,
+        '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => {
+            true
+        }
+        character => char::is_control(character),
+    };
+    if !text.contains(is_control) {
+        return text;
+    }
+    text.chars().fold(String::new(), |mut escaped, character| {
+        let _ = match is_control(character) {
+            true => write!(escaped, "\\u{:04x}", u32::from(character)),
+            false => escaped.write_char(character),
+        };
+        escaped
+    })
+}
+
+/// Prints one line of JSON.
+pub fn print_json(value: &impl Serialize) -> Result<(), Failure> {
+    print_line(serde_json::to_string(value).map_err(|error| Failure::new(error.to_string()))?);
+    Ok(())
+}
+
+/// Returns one line of JSON in which renamed fields also have their former names. `name` says what
+/// the document is: `check`, `outcome`.
+pub fn document(name: &str, value: &impl Serialize) -> Result<String, Failure> {
+    let line = serde_json::to_string(value).and_then(|line| {
+        let mut json: Json = serde_json::from_str(&line)?;
+        former_names::add_former_fields(name, &mut json);
+        serde_json::to_string(&json)
+    });
+    line.map_err(|error| Failure::new(error.to_string()))
+}
+
+/// Prints a [`document`].
+pub fn print_document(name: &str, value: &impl Serialize) -> Result<(), Failure> {
+    document(name, value).map(print_line)
+}
+
+/// Prints a report, as text or as the [`document`] with this name.
+pub fn print_named_report(
+    name: &str,
+    report: &(impl Serialize + Display),
+    as_json: bool,
+) -> Result<(), Failure> {
+    if as_json {
+        return print_document(name, report);
+    }
+    print_line(report);
+    Ok(())
+}
+
+/// Prints a report.
+pub fn print_report(report: &(impl Serialize + Display), as_json: bool) -> Result<(), Failure> {
+    match as_json {
+        true => print_json(report),
+        false => {
+            print_line(report);
+            Ok(())
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! The beginning and the end of a program: its arguments and its exit code.
+
+use std::ffi::OsString;
+use std::fmt::Display;
+use std::process::ExitCode;
+
+use clap::Parser;
+
+use crate::failure::Failure;
+use crate::print::{self, print_line};
+
+/// Returns whether `--json` is among the arguments of this process.
+pub fn asks_for_json() -> bool {
+    std::env::args().take_while(|argument| argument != "--").any(|argument| argument == "--json")
+}
+
+/// Parses the arguments of this process. If they ask for help or are invalid, prints a text and
+/// ends the process.
+pub fn parse<P: Parser>(arguments: Vec<OsString>) -> P {
+    P::try_parse_from(arguments).unwrap_or_else(|error| {
+        // An error repeats a value, which may come from a file and control the terminal.
+        let text = error.to_string();
+        if !error.use_stderr() || !asks_for_json() && print::visible(&text) == text {
+            error.exit();
+        }
+        // The first paragraph says what is wrong; the others repeat the usage.
+        let why = text.split("\n\n").next().unwrap_or_default();
+        print_error(why.trim_start_matches("error: "), asks_for_json());
+        std::process::exit(error.exit_code());
+    })
+}
+
+/// Prints the error of a command, if there is one, and returns the exit code.
+pub fn finish(result: Result<(), Failure>, as_json: bool) -> ExitCode {
+    if let Some(failure) = result.as_ref().err().filter(|failure| !failure.is_silent()) {
+        print_error(failure, as_json);
+    }
+    let written = print::check_output().inspect_err(|failure| print::print_notice(failure));
+    result.and(written).map_or_else(|failure| ExitCode::from(failure.code), |()| ExitCode::SUCCESS)
+}
+
+/// Prints an error: to people on standard error, to programs as JSON on standard output.
+fn print_error(why: impl Display, as_json: bool) {
+    match as_json {
+        true => print_line(serde_json::json!({ "error": why.to_string() })),
+        false => print::print_notice(why),
+    }
+}

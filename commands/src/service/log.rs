@@ -1,0 +1,280 @@
+//! The log of a node: what happens, as lines of text or JSON on standard output or in files.
+//!
+//! The node and its libraries report events through `tracing`. A thread of its own writes them, so
+//! that a slow reader delays nothing. If it falls far behind, lines are lost.
+
+use std::collections::BTreeSet;
+use std::fmt::{self, Write as _};
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::PathBuf;
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::{self, JoinHandle};
+
+use clap::Args;
+use model::NodeId;
+use serde_json::{Map, Value};
+use time::OffsetDateTime;
+use time::format_description::StaticFormatDescription;
+use time::macros::format_description;
+use tracing::field::{Field, Visit};
+use tracing::level_filters::LevelFilter;
+use tracing::span::{Attributes, Id, Record};
+use tracing::{Event, Level, Metadata, Subscriber};
+
+use crate::failure::Failure;
+use crate::file;
+use crate::service::preflight;
+
+/// The format of the time in messages: RFC 3339 in UTC.
+const TIME: StaticFormatDescription =
+    format_description!("[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:3]Z");
+
+/// The number of lines that wait for their reader before others are lost. At about 200 bytes, they
+/// take at most a megabyte.
+const MAX_WAITING: usize = 4096;
+
+/// The modules whose events are for operators. Of others, only warnings are.
+const OWN: [&str; 5] = ["commands", "node", "server", "synod", "synod_etcd"];
+
+/// Returns the time, as lines begin with it.
+pub fn now() -> String {
+    OffsetDateTime::now_utc().format(TIME).unwrap_or_default()
+}
+
+/// The flags for the log.
+#[derive(Args, Clone)]
+pub struct LogFlags {
+    /// Print events as JSON, one object per line
+    #[arg(long)]
+    json: bool,
+    /// The format of events: json, or console for plain text
+    #[arg(long, value_name = "FORMAT", default_value = "console",
+        value_parser = ["console", "json"])]
+    log_format: String,
+    /// The least important events that are printed: error, warn, info or debug
+    #[arg(long, value_name = "LEVEL", default_value = "info", value_parser = level)]
+    log_level: Level,
+    /// The same as --log-level debug
+    #[arg(long, hide = true)]
+    debug: bool,
+    /// Where events are printed: stdout, stderr, or files to which they are appended
+    #[arg(long, value_name = "OUTPUTS", default_value = "stdout", value_delimiter = ',',
+        value_parser = output)]
+    log_outputs: Vec<Output>,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Output {
+    Stdout,
+    Stderr,
+    File(PathBuf),
+}
+
+/// The open outputs of a log.
+pub struct Outputs(Vec<Box<dyn Write + Send>>);
+
+impl LogFlags {
+    /// Returns whether events are printed as JSON.
+    pub fn is_json(&self) -> bool {
+        self.json || self.log_format == "json"
+    }
+
+    /// Returns an error if a file cannot be written. Creates none.
+    pub fn check(&self, warnings: &mut Vec<String>) -> Result<(), Failure> {
+        for output in &self.log_outputs {
+            if let Output::File(file) = output {
+                warnings.extend(preflight::check_file(file)?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Opens each output once.
+    pub fn open(&self) -> Result<Outputs, Failure> {
+        let mut outputs = Vec::<Box<dyn Write + Send>>::new();
+        for output in self.log_outputs.iter().collect::<BTreeSet<_>>() {
+            outputs.push(match output {
+                Output::Stdout => Box::new(std::io::stdout()),
+                Output::Stderr => Box::new(std::io::stderr()),
+                Output::File(path) => {
+                    let opened =
+                        OpenOptions::new().mode(0o600).create(true).append(true).open(path);
+                    let fail = |error| file::fail(path, format!("cannot be written: {error}"));
+                    Box::new(opened.map_err(fail)?)
+                }
+            });
+        }
+        Ok(Outputs(outputs))
+    }
+}
+
+impl Outputs {
+    /// Writes a line to every output.
+    pub fn write_line(&mut self, mut line: String) {
+        line.push('\n');
+        for output in &mut self.0 {
+            // The reader may be gone; the node continues to serve clients.
+            let _ = output.write_all(line.as_bytes()).and_then(|()| output.flush());
+        }
+    }
+}
+
+/// Parses a level, also those of etcd's logger.
+fn level(text: &str) -> Result<Level, &'static str> {
+    match text.to_lowercase().as_str() {
+        "dpanic" | "panic" | "fatal" => Ok(Level::ERROR),
+        "warning" => Ok(Level::WARN),
+        other => other.parse().map_err(|_| "it must be error, warn, info or debug"),
+    }
+}
+
+fn output(text: &str) -> Result<Output, String> {
+    match text {
+        "default" | "stdout" | "/dev/stdout" => Ok(Output::Stdout),
+        // systemd connects standard error to its journal.
+        "stderr" | "/dev/stderr" | "systemd/journal" => Ok(Output::Stderr),
+        file => {
+            let file = file.strip_prefix("file://").unwrap_or(file);
+            file::check_path(file).map(|()| Output::File(file.into()))
+        }
+    }
+}
+
+/// The log of this process.
+pub struct Log {
+    lines: Lines,
+    writer: JoinHandle<()>,
+}
+
+/// The queue of the writing thread. It ends when the sender is taken.
+type Lines = Arc<Mutex<Option<SyncSender<String>>>>;
+
+impl Log {
+    /// Writes all events of this process from now on.
+    pub fn start(me: NodeId, flags: &LogFlags, mut outputs: Outputs) -> Log {
+        let (sender, receiver) = sync_channel::<String>(MAX_WAITING);
+        let writer =
+            thread::spawn(move || receiver.iter().for_each(|line| outputs.write_line(line)));
+        let level = if flags.debug { flags.log_level.max(Level::DEBUG) } else { flags.log_level };
+        let is_json = flags.is_json();
+        let lines = Lines::new(Mutex::new(Some(sender)));
+        let collector = Collector { me, level, is_json, lines: lines.clone() };
+        // It fails only if the process has a log already.
+        let _ = tracing::subscriber::set_global_default(collector);
+        Log { lines, writer }
+    }
+
+    /// Waits until all lines are written. Later events are lost.
+    pub fn finish(self) {
+        drop(self.lines.lock().unwrap_or_else(PoisonError::into_inner).take());
+        let _ = self.writer.join();
+    }
+}
+
+/// Receives the events of the process.
+struct Collector {
+    me: NodeId,
+    level: Level,
+    is_json: bool,
+    lines: Lines,
+}
+
+impl Subscriber for Collector {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        let module = metadata.target().split("::").next().unwrap_or_default();
+        let level = if OWN.contains(&module) { self.level } else { self.level.min(Level::WARN) };
+        metadata.is_event() && *metadata.level() <= level
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        Some(self.level.into())
+    }
+
+    fn event(&self, event: &Event<'_>) {
+        let mut fields = Fields::default();
+        event.record(&mut fields);
+        let (time, level, me) = (now(), event.metadata().level(), self.me);
+        let line = match self.is_json {
+            true => {
+                let Fields { mut others, text } = fields;
+                if others.get("event").is_some_and(|event| event == "recovered") {
+                    // Programs also know the discarded bytes under this name.
+                    others.insert("cut".into(), others.get("discarded").cloned().into());
+                }
+                if others.get("event").is_some_and(|event| event == "leader") {
+                    others.entry("leader").or_insert(Value::Null);
+                }
+                others.insert("time".into(), time.into());
+                others.insert("level".into(), level.as_str().to_lowercase().into());
+                others.insert("node".into(), me.0.into());
+                others.insert("text".into(), text.into());
+                Value::Object(others).to_string()
+            }
+            false => format!("{time} {level:5} {me}: {}", fields.text),
+        };
+        let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(lines) = &*lines {
+            let _ = lines.try_send(line);
+        }
+    }
+
+    // Events name everything that they are about, so spans are not needed.
+    fn new_span(&self, _: &Attributes<'_>) -> Id {
+        Id::from_u64(1)
+    }
+
+    fn record(&self, _: &Id, _: &Record<'_>) {}
+
+    fn record_follows_from(&self, _: &Id, _: &Id) {}
+
+    fn enter(&self, _: &Id) {}
+
+    fn exit(&self, _: &Id) {}
+}
+
+/// The fields of an event.
+#[derive(Default)]
+struct Fields {
+    /// The sentence for people.
+    text: String,
+    others: Map<String, Value>,
+}
+
+impl Fields {
+    fn insert(&mut self, field: &Field, value: Value) {
+        self.others.insert(field.name().into(), value);
+    }
+}
+
+impl Visit for Fields {
+    fn record_u64(&mut self, field: &Field, value: u64) {
+        self.insert(field, value.into());
+    }
+
+    fn record_i64(&mut self, field: &Field, value: i64) {
+        self.insert(field, value.into());
+    }
+
+    fn record_bool(&mut self, field: &Field, value: bool) {
+        self.insert(field, value.into());
+    }
+
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.insert(field, value.into());
+    }
+
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        if field.name() == "message" {
+            let _ = write!(self.text, "{value:?}");
+            return;
+        }
+        let text = format!("{value:?}");
+        // A list of numbers looks the same in JSON.
+        let list = Some(&text).filter(|text| text.starts_with('['));
+        let list = list.and_then(|text| serde_json::from_str(text).ok());
+        self.insert(field, list.unwrap_or(Value::String(text)));
+    }
+}

@@ -1,0 +1,8 @@
+//! What a node needs to run as a service, whatever it serves.
+
+pub mod flag_file;
+pub mod log;
+pub mod memory;
+pub mod preflight;
+pub mod stop;
+pub mod systemd;

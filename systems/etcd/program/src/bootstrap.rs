@@ -1,0 +1,213 @@
+//! How a node with a name finds its place in a cluster: in its data folder, or else by etcd's flags
+//! for a first start.
+
+use std::path::Path;
+use std::slice;
+
+use clap::{Args, ValueEnum};
+use commands::failure::Failure;
+use server::{Addresses, ClaimError, Config, JoinVia, Place};
+
+use crate::discovery::Discovery;
+use crate::founders::{Founders, NodeList};
+use crate::named::{self, Named};
+use crate::rejoin;
+
+/// The flags of a first start, beside those of the [`Founders`].
+#[derive(Args)]
+pub struct Bootstrap {
+    /// Whether this node founds a cluster, or joins one after `etcdctl member add`. A node with
+    /// data ignores it
+    #[arg(long, value_name = "STATE", env = "ETCD_INITIAL_CLUSTER_STATE", default_value = "new")]
+    initial_cluster_state: ClusterState,
+    #[command(flatten)]
+    discovery: Discovery,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum ClusterState {
+    New,
+    Existing,
+}
+
+impl Bootstrap {
+    /// Returns the configuration of a node that starts, and makes its folder remember its place.
+    /// `via` are the members through which it joins again if it has lost its data.
+    pub fn start(
+        &self,
+        named: &Named,
+        own: Addresses,
+        config: Config,
+        via: &JoinVia,
+    ) -> Result<Config, Failure> {
+        let founders = &named.founders;
+        if server::has_data(&config.data) {
+            return resume(founders, own, config);
+        }
+        self.check_sources(founders)?;
+        let list = match self.discovery.domain() {
+            Some(domain) => self.discovery.list(domain, &own.peers, &config.tls)?,
+            None => checked_list(named, &own, &config)?,
+        };
+        if self.initial_cluster_state == ClusterState::Existing {
+            let place = claim(&list, &own, &config, via)?;
+            return Ok(place.configure(Some(&founders.name), own, config));
+        }
+        let mut place = founders.place(&list, &config.data)?;
+        // The flags do not give the number of a cluster that was restored, or that has grown. Its
+        // members would not refuse this node, but ignore it.
+        let (urls, others) = list.own_and_other_urls();
+        match server::member_elsewhere(place.cluster(), &urls, &others, &config.tls) {
+            Some(true) => place = claim(&list, &own, &config, via)?,
+            Some(false) => {
+                return Err(Failure::new(
+                    "a running cluster has added this node: start it with \
+                     --initial-cluster-state existing",
+                ));
+            }
+            None => {}
+        }
+        let config = place.configure(Some(&founders.name), own, config);
+        if !config.has_joined && !rejoin::joins_at_once(&config, via) {
+            place.save(&config.data).map_err(fail)?;
+        }
+        Ok(config)
+    }
+
+    /// Checks the flags as [`Bootstrap::start`] does, but writes nothing and asks no other node.
+    /// The configuration has only this node, unless the flags or the folder name the others.
+    pub fn check(&self, named: &Named, own: Addresses, config: Config) -> Result<Config, Failure> {
+        let founders = &named.founders;
+        let alone = |own, config: Config| {
+            let names = [(config.me, founders.name.clone())].into();
+            Config { members: [(config.me, own)].into(), names, ..config }
+        };
+        if server::has_data(&config.data) {
+            return Ok(match Place::load(&config.data).map_err(fail)? {
+                Some(place) => place.configure(Some(&founders.name), own, config),
+                None => alone(own, config),
+            });
+        }
+        self.check_sources(founders)?;
+        if self.discovery.domain().is_some() {
+            return Ok(alone(own, config));
+        }
+        let list = checked_list(named, &own, &config)?;
+        match self.initial_cluster_state {
+            ClusterState::New => founders.configure(own, config),
+            ClusterState::Existing => contacts(&list, &config).map(|_| alone(own, config)),
+        }
+    }
+
+    /// Returns what a node does that does not found a cluster with the nodes in its flags.
+    pub fn describe(&self, data: &Path) -> Option<String> {
+        if server::has_data(data) {
+            return Some("has data, so it ignores the flags for a first start".into());
+        }
+        let domain = self.discovery.domain();
+        match self.initial_cluster_state {
+            ClusterState::New => {
+                domain.map(|it| format!("founds a cluster with the nodes of {it}"))
+            }
+            ClusterState::Existing => Some("joins a cluster to which it was added".into()),
+        }
+    }
+
+    /// Returns a warning if the node is to join, but an earlier start has made it a founder.
+    pub fn warning(&self, data: &Path) -> Option<String> {
+        let is_waiting =
+            server::has_data(data) && !server::has_joined(data) && !server::knows_members(data);
+        (is_waiting && self.initial_cluster_state == ClusterState::Existing).then(|| {
+            format!(
+                "--initial-cluster-state existing is ignored: {} belongs to a founder whose \
+                 cluster has not begun. To join a running cluster instead, empty that folder",
+                data.display()
+            )
+        })
+    }
+
+    /// Returns the flags with which `synod restore` prepares the folder of this node.
+    pub fn restore_flags(&self, named: &Named, own: &Addresses) -> String {
+        if self.discovery.domain().is_some() {
+            return "--name NAME --initial-cluster NAME=PEER_URL,...".into();
+        }
+        let advertised = named.advertised_peers().first().map(ToString::to_string);
+        named.founders.to_flags(&advertised.unwrap_or_else(|| format!("http://{}", own.peers)))
+    }
+
+    fn check_sources(&self, founders: &Founders) -> Result<(), Failure> {
+        match self.discovery.domain().is_some() && founders.are_listed() {
+            true => Err(Failure::new("choose one of --initial-cluster and --discovery-srv")),
+            false => Ok(()),
+        }
+    }
+}
+
+/// Returns the nodes in the flags, unless they contradict what this node advertises.
+fn checked_list(named: &Named, own: &Addresses, config: &Config) -> Result<NodeList, Failure> {
+    let advertised = match named.advertised_peers() {
+        [] => vec![own.peers.clone()],
+        given => named::addresses(given),
+    };
+    let list = named.founders.list(&advertised, &config.tls)?;
+    advertised.iter().try_for_each(|address| list.check_advertised(address))?;
+    Ok(list)
+}
+
+/// Returns the configuration of a node with data.
+fn resume(founders: &Founders, own: Addresses, config: Config) -> Result<Config, Failure> {
+    let data = &config.data;
+    let by_flags =
+        || founders.place(&founders.list(slice::from_ref(&own.peers), &config.tls)?, data);
+    let place = match Place::load(data).map_err(fail)? {
+        Some(place) => place,
+        // An earlier version has written the folder.
+        None => {
+            let unchanged = by_flags().ok().filter(|place| place.fits_log(data));
+            match unchanged.or_else(|| server::place_in_log(data)) {
+                Some(place) => place.save(data).map(|()| place).map_err(fail)?,
+                None => by_flags()?, // Recovery says whose log this is.
+            }
+        }
+    };
+    Ok(place.configure(Some(&founders.name), own, config))
+}
+
+/// Returns the place of the member that was added for this node.
+fn claim(
+    list: &NodeList,
+    own: &Addresses,
+    config: &Config,
+    via: &JoinVia,
+) -> Result<Place, Failure> {
+    let Config { data, listen, tls, .. } = config;
+    let (urls, others) = contacts(list, config)?;
+    match server::claim_place(data, &urls, &others, tls) {
+        Ok(place) => Ok(place),
+        Err(ClaimError::HasStarted { .. }) if !via.members.is_empty() => {
+            server::join_again(data, own, listen, via, tls).map_err(fail)?;
+            let place = Place::load(data).map_err(fail)?;
+            place.ok_or_else(|| Failure::new(format!("{} has disappeared", data.display())))
+        }
+        Err(error @ ClaimError::HasStarted { .. }) => Err(Failure::damaged(error.to_string())),
+        Err(error) => Err(Failure::new(error.to_string())),
+    }
+}
+
+/// Returns the URLs of a node that joins, and those of the members that it asks.
+fn contacts(list: &NodeList, config: &Config) -> Result<(Vec<String>, Vec<String>), Failure> {
+    if !config.order.changes_members() {
+        return Err(Failure::new("no node can join a cluster with --order multi-paxos"));
+    }
+    Some(list.own_and_other_urls()).filter(|(_, others)| !others.is_empty()).ok_or_else(|| {
+        Failure::new(format!(
+            "{} has no data, and --initial-cluster-state existing needs the other members in \
+             --initial-cluster. Use the list that `etcdctl member add` prints",
+            config.data.display()
+        ))
+    })
+}
+
+fn fail(error: server::Error) -> Failure {
+    Failure::new(error.to_string())
+}

@@ -1,0 +1,32 @@
+//! Refuses folders in which `synod up` would found an empty cluster beside somebody's data.
+
+use std::path::Path;
+
+use commands::failure::Failure;
+use server::{OrderProtocol, log};
+
+/// Checks that a folder is new or has a cluster of this version, before any node starts.
+pub fn check_for_up(data: &Path, nodes: u16, order: OrderProtocol) -> Result<(), Failure> {
+    let fail = |error: log::LogError| Failure::new(error.to_string());
+    log::check_folder_with(data, &up_flags(nodes, order)).map_err(fail)?;
+    if !data.join("cluster.json").exists() && log::exists(data).unwrap_or(false) {
+        return Err(Failure::new(format!(
+            "{} is the folder of one node: start it with `synod serve --data {}` and its other \
+             flags, or choose another folder with --data",
+            data.display(),
+            log::quoted(data)
+        )));
+    }
+    let mut folders = (0..nodes).map(|node| data.join(format!("n{node}")));
+    folders
+        .try_for_each(|node| log::check_folder_with(&node, &up_flags(nodes, order)))
+        .map_err(fail)
+}
+
+/// Returns the flags that describe a cluster to `synod up` and to `synod restore`.
+pub fn up_flags(nodes: u16, order: OrderProtocol) -> String {
+    match order == OrderProtocol::default() {
+        true => format!("--nodes {nodes}"),
+        false => format!("--nodes {nodes} --order {order}"),
+    }
+}

@@ -1,0 +1,31 @@
+//! The program `synod-etcd`: a store for any etcd v3 client, and the commands that operate it.
+//!
+//! The program `synod` has the same commands through [`StoreCommand`].
+
+mod access;
+mod auth_flags;
+mod bench;
+mod bootstrap;
+#[cfg(feature = "lab")]
+mod chaos;
+mod config;
+mod data_folder;
+mod discovery;
+mod founders;
+mod limits;
+mod migrate;
+mod named;
+mod program;
+mod rejoin;
+mod restore;
+mod serve;
+mod settings;
+mod tls;
+mod top;
+mod transport;
+mod tuning;
+mod up;
+
+#[cfg(feature = "lab")]
+pub use chaos::Chaos;
+pub use program::{StoreCommand, main, serve};

@@ -1,0 +1,9 @@
+//! The program `synod-etcd`.
+
+/// A put needs several allocations on every node. docs/performance.md compares allocators.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+fn main() -> std::process::ExitCode {
+    synod_etcd::main(std::env::args_os().collect())
+}

@@ -1,0 +1,211 @@
+//! `synod restore`: begins a new cluster with the content of a backup.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use commands::failure::Failure;
+use commands::print::{print_notice, print_or_continue};
+use model::NodeId;
+use server::log::quoted;
+use server::{Addresses, Backup, Config, Founder, HashCheck, NewFolder, OrderProtocol, Place, Url};
+
+use crate::data_folder::up_flags;
+use crate::founders::Founders;
+use crate::named::local;
+use crate::up;
+
+/// The maximum number of nodes, with the type that clap expects.
+const MAX_NODES: i64 = children::MAX_NODES as i64;
+
+/// The arguments of `synod restore`.
+#[derive(Args)]
+pub struct Restore {
+    /// A backup of Synod or of etcd, as `etcdctl snapshot save` writes it
+    file: PathBuf,
+    /// Restore a file whose checksum is missing or wrong, such as member/snap/db of a stopped etcd
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
+        default_value = "false", value_name = "BOOL", hide_default_value = true,
+        value_parser = clap::builder::BoolishValueParser::new(), action = clap::ArgAction::Set)]
+    skip_hash_check: bool,
+    /// Has no effect, because Synod maps no file into memory
+    #[arg(long, hide = true)]
+    initial_memory_map_size: Option<u64>,
+    #[command(flatten)]
+    target: Target,
+}
+
+/// The folder and the identity of the new cluster.
+#[derive(Args)]
+pub struct Target {
+    /// The new data folder. `synod up --data` or `synod serve --data` then starts from it
+    #[arg(long, alias = "data-dir", default_value = "synod-data")]
+    data: PathBuf,
+    /// The number of nodes of the new cluster
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=MAX_NODES))]
+    nodes: u16,
+    /// The protocol that will order the commands of the new cluster
+    #[arg(long, default_value_t, value_parser = crate::serve::order())]
+    order: OrderProtocol,
+    /// Raise the revision by this much, past all that clients remember. Needs --mark-compacted
+    #[arg(long, default_value_t = 0, value_name = "REVISIONS")]
+    bump_revision: u64,
+    /// Compact all revisions before the raised one, so that watchers read all keys again
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
+        default_value = "false", value_name = "BOOL", hide_default_value = true,
+        value_parser = clap::builder::BoolishValueParser::new(), action = clap::ArgAction::Set)]
+    mark_compacted: bool,
+    /// Prepare only the folder of this node, for `synod serve` with the same --node and --cluster.
+    /// Restore the same backup on each machine
+    #[arg(long, requires = "cluster")]
+    node: Option<u16>,
+    /// The number of the new cluster: up to 16 hexadecimal digits
+    #[arg(long, value_parser = crate::serve::cluster, requires = "node")]
+    cluster: Option<u64>,
+    #[command(flatten, next_help_heading = "To prepare one node, with the flags of its `serve`")]
+    founders: Founders,
+    /// The URLs of this node for its peers. They must be those in --initial-cluster
+    #[arg(long, value_name = "URLS", value_delimiter = ',')]
+    initial_advertise_peer_urls: Vec<Url>,
+    /// The folder of the log's segments, if it is not the data folder
+    #[arg(long, value_name = "FOLDER")]
+    wal_dir: Option<String>,
+}
+
+impl Restore {
+    /// Prepares the folders, and prints how to start the cluster.
+    pub fn run(self) -> Result<(), Failure> {
+        if self.file.is_dir() {
+            let flags = "--nodes 3";
+            server::log::check_folder_with(&self.file, flags).map_err(fail)?;
+            return Err(Failure::new(format!(
+                "{} is a folder, not a backup: `etcdctl snapshot save FILE` makes one",
+                self.file.display()
+            )));
+        }
+        if self.initial_memory_map_size.is_some() {
+            print_notice("--initial-memory-map-size has no effect: no file is mapped");
+        }
+        self.target.check()?;
+        let check = if self.skip_hash_check { HashCheck::Skipped } else { HashCheck::Required };
+        self.target.restore(Backup::read(&self.file, check).map_err(fail)?)
+    }
+}
+
+impl Target {
+    /// Checks the flags and the folders, before the long work on the backup.
+    pub fn check(&self) -> Result<(), Failure> {
+        if self.mark_compacted != (self.bump_revision > 0) {
+            return Err(Failure::new(
+                "--mark-compacted and a --bump-revision above 0 need each other: give both or none",
+            ));
+        }
+        let of_serve = std::env::var_os("ETCD_DATA_DIR").filter(|folder| !folder.is_empty());
+        if of_serve.is_some_and(|folder| folder != self.data.as_os_str()) {
+            let data = self.data.display();
+            print_notice(format_args!(
+                "WARNING: the backup goes to {data}, but ETCD_DATA_DIR names another folder for \
+                 `synod serve`. --data-dir chooses the folder"
+            ));
+        }
+        let urls = &self.initial_advertise_peer_urls;
+        let own = self.founders.own_url();
+        if let Some(first) = urls.first()
+            && !urls.iter().any(|url| url.address() == own.as_ref())
+        {
+            return Err(Failure::new(format!(
+                "--initial-cluster must give this node the URLs of --initial-advertise-peer-urls: \
+                 {}={first}",
+                self.founders.name
+            )));
+        }
+        if self.single_node()?.is_none() && self.wal().is_some() {
+            return Err(Failure::new(
+                "--wal-dir belongs to one node: add its --name and --initial-cluster",
+            ));
+        }
+        [&*self.data].into_iter().chain(self.wal()).try_for_each(NewFolder::check).map_err(fail)
+    }
+
+    /// Prepares the folders with the content of a backup, and prints how to start the cluster.
+    pub fn restore(&self, mut backup: Backup) -> Result<(), Failure> {
+        if self.mark_compacted {
+            backup.bump_revision(self.bump_revision).map_err(fail)?;
+        }
+        for warning in backup.warnings() {
+            print_notice(format_args!("WARNING about the backup: {warning}"));
+        }
+        let next_step = match self.single_node()? {
+            Some(founder) => self.restore_node(&backup, founder)?,
+            None => self.restore_cluster(&backup)?,
+        };
+        let auth = backup.auth();
+        if !(auth.users.is_empty() && auth.roles.is_empty()) {
+            let state = if auth.is_enabled { "enabled" } else { "DISABLED" };
+            let (users, roles) = (auth.users.len(), auth.roles.len());
+            print_or_continue(format_args!(
+                "Authentication is {state}, as in the backup. Users: {users}, roles: {roles}."
+            ));
+        }
+        print_or_continue(next_step);
+        Ok(())
+    }
+
+    /// Returns the folder of the segments, unless it is the data folder.
+    fn wal(&self) -> Option<&Path> {
+        let is_other =
+            |wal: &&Path| std::path::absolute(wal).ok() != std::path::absolute(&self.data).ok();
+        self.wal_dir.as_deref().filter(|wal| !wal.is_empty()).map(Path::new).filter(is_other)
+    }
+
+    /// Returns the node, if only one folder is wanted.
+    fn single_node(&self) -> Result<Option<Founder>, Failure> {
+        let order = self.order;
+        if self.node.is_some() || !self.founders.are_listed() {
+            if let Some(name) = self.founders.given_name().filter(|_| self.node.is_none()) {
+                return Err(Failure::new(format!(
+                    "--name needs the list of founders: add --initial-cluster {name}=PEER_URL"
+                )));
+            }
+            let (numbers, founders) = (self.node.map(NodeId).zip(self.cluster), self.nodes.into());
+            return Ok(numbers.map(|(node, cluster)| Founder { node, cluster, founders, order }));
+        }
+        let unused = Addresses { clients: local(0), peers: local(0) };
+        let empty = Config::founder(NodeId(0), 0, Vec::new(), self.data.clone());
+        let Config { me, cluster, members, .. } = self.founders.configure(unused, empty)?;
+        Ok(Some(Founder { node: me, cluster, founders: members.len(), order }))
+    }
+
+    fn restore_node(&self, backup: &Backup, founder: Founder) -> Result<String, Failure> {
+        let place = self.founders.listed_place(&self.data)?.filter(|_| self.node.is_none());
+        let place = place.map(|place| place.restored_from(backup.digest()));
+        let cluster = place.as_ref().map_or(founder.cluster, Place::cluster);
+        let founder = Founder { cluster, ..founder };
+        let folder = NewFolder::begin(&self.data).map_err(fail)?;
+        let wal = self.wal().map(NewFolder::begin).transpose().map_err(fail)?;
+        folder.fill(backup, wal.as_ref(), founder).map_err(fail)?;
+        wal.into_iter().chain([folder]).try_for_each(NewFolder::finish).map_err(fail)?;
+        // The flags of the first start cannot tell the number of the cluster.
+        place.iter().try_for_each(|place| place.save(&self.data)).map_err(fail)?;
+        let (data, Founder { node, founders, .. }) = (self.data.display(), founder);
+        Ok(format!("{data} is ready for {node} of a cluster of {founders} nodes."))
+    }
+
+    fn restore_cluster(&self, backup: &Backup) -> Result<String, Failure> {
+        let (data, nodes, order) = (&self.data, self.nodes, self.order);
+        let mut folders = vec![NewFolder::begin(data).map_err(fail)?];
+        let cluster = up::cluster_file::open(data, nodes, order)?;
+        for node in (0..nodes).map(NodeId) {
+            let folder = NewFolder::begin(&data.join(node.to_string())).map_err(fail)?;
+            let founder = Founder { node, cluster, founders: nodes.into(), order };
+            folder.fill(backup, None, founder).map_err(fail)?;
+            folders.insert(0, folder);
+        }
+        folders.into_iter().try_for_each(NewFolder::finish).map_err(fail)?;
+        let (flags, data) = (up_flags(nodes, order), quoted(data));
+        Ok(format!("Start the restored cluster:  synod up {flags} --data {data}"))
+    }
+}
+
+fn fail(error: impl ToString) -> Failure {
+    Failure::new(error.to_string())
+}

@@ -1,0 +1,77 @@
+//! The file `cluster.json`, which identifies the cluster in a data folder.
+
+use std::fs;
+use std::hash::{BuildHasher, RandomState};
+use std::io::{ErrorKind, Write};
+use std::path::Path;
+
+use commands::failure::Failure;
+use serde::{Deserialize, Serialize};
+use server::OrderProtocol;
+
+/// The content of `cluster.json`.
+#[derive(Serialize, Deserialize)]
+struct Cluster {
+    /// The cluster's random number, in hexadecimal.
+    cluster: String,
+    /// The number of nodes.
+    nodes: u16,
+    /// The protocol that orders the commands, if it is not the usual one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    order: Option<String>,
+}
+
+/// Returns the number of the cluster in this folder, or creates the file for a new cluster.
+pub fn open(data: &Path, nodes: u16, order: OrderProtocol) -> Result<u64, Failure> {
+    let file = data.join("cluster.json");
+    let fail = |error| Failure::new(format!("cannot use {}: {error}", file.display()));
+    let found = match fs::read_to_string(&file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            return create(data, &file, nodes, order);
+        }
+        found => found.map_err(fail)?,
+    };
+    let invalid = || {
+        Failure::new(format!(
+            "{} is invalid: restore the file, or choose another folder with --data",
+            file.display()
+        ))
+    };
+    let cluster: Cluster = serde_json::from_str(&found).map_err(|_| invalid())?;
+    let (data, found) = (data.display(), cluster.nodes);
+    let other = "or choose another folder with --data";
+    if found != nodes {
+        return Err(Failure::new(format!(
+            "{data} contains a cluster of {found} nodes: start it with --nodes {found}, {other}"
+        )));
+    }
+    let found = cluster.order.unwrap_or_else(|| OrderProtocol::default().to_string());
+    if found != order.to_string() {
+        return Err(Failure::new(format!(
+            "{data} contains a cluster whose commands {found} has ordered: start it with --order \
+             {found}, {other}"
+        )));
+    }
+    u64::from_str_radix(&cluster.cluster, 16).map_err(|_| invalid())
+}
+
+/// Creates the file atomically: writes it under another name, and renames it.
+fn create(data: &Path, file: &Path, nodes: u16, order: OrderProtocol) -> Result<u64, Failure> {
+    let fail = |error| Failure::new(format!("cannot create {}: {error}", file.display()));
+    server::private::create_dir_all(data).map_err(fail)?;
+    let number = RandomState::new().hash_one((std::process::id(), nodes));
+    let order = Some(order).filter(|order| *order != OrderProtocol::default());
+    let order = order.map(|order| order.to_string());
+    let cluster = Cluster { cluster: format!("{number:016x}"), nodes, order };
+    let temporary = data.join("cluster.json.new");
+    let mut new = server::private::create(&temporary).map_err(fail)?;
+    let text = serde_json::to_string(&cluster).map_err(|error| Failure::new(error.to_string()))?;
+    new.write_all(text.as_bytes()).and_then(|()| new.sync_all()).map_err(fail)?;
+    fs::rename(&temporary, file).map_err(fail)?;
+    // The name of the folder is stored in its parent, so both must be synced.
+    let parent = data.canonicalize().ok().and_then(|full| full.parent().map(Path::to_path_buf));
+    for folder in [Some(data.to_path_buf()), parent].into_iter().flatten() {
+        fs::File::open(folder).and_then(|folder| folder.sync_all()).map_err(fail)?;
+    }
+    Ok(number)
+}
