@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use chaos::protocol::node::Identity;
-use chaos::protocol::{self, Clients, Config, Report};
 use clap::Args;
+use faults::protocol::node::Identity;
+use faults::protocol::{self, Clients, Config, Report};
 use lab::{Entry, Settings};
 use model::NodeId;
 use serde::Serialize;

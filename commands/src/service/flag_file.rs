@@ -18,7 +18,9 @@ const LOOKALIKES: [char; 5] = ['\u{a0}', '\u{2018}', '\u{2019}', '\u{201c}', '\u
 /// The language of a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Syntax {
+    /// TOML.
     Toml,
+    /// YAML, which includes JSON.
     Yaml,
 }
 

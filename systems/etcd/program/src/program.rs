@@ -7,8 +7,9 @@ use clap::{Parser, Subcommand};
 use commands::failure::{CODES, Failure};
 use commands::program::{asks_for_json, finish, parse};
 
+use crate::serve::Serve;
 use crate::settings::Settings;
-use crate::{bench, config, migrate, restore, serve, top, up};
+use crate::{bench, config, migrate, restore, top, up};
 
 /// A replicated key-value store for any etcd v3 client.
 #[derive(Parser)]
@@ -24,7 +25,7 @@ pub enum StoreCommand {
     /// Start a cluster on this machine and keep it running until Ctrl-C
     Up(up::Up),
     /// Run one node of a cluster
-    Serve(Box<serve::Serve>),
+    Serve(Box<Serve>),
     /// Check the settings of a node, or list etcd's flags
     Config(config::Config),
     /// Begin a new cluster with the content of a backup, also one of etcd
@@ -47,8 +48,8 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 
 /// Runs `serve`, which reads its arguments as etcd does.
 pub fn serve(arguments: &[OsString]) -> ExitCode {
-    let settings = Settings::read::<serve::Serve>(arguments);
-    match settings.and_then(|settings| Ok((settings.parse::<serve::Serve>()?, settings.warnings))) {
+    let settings = Settings::read::<Serve>(arguments);
+    match settings.and_then(|settings| Ok((settings.parse::<Serve>()?, settings.warnings))) {
         Ok((serve, warnings)) => finish(serve.run(warnings), false),
         Err(why) => finish(Err(Failure::new(why)), asks_for_json()),
     }

@@ -11,12 +11,12 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use children::PORTS_PER_NODE;
+use children::{Output, Process};
 use clap::Args;
 use commands::failure::{DAMAGED_LOG, Failure};
 use commands::print::{print_notice, print_or_continue};
 use commands::service::systemd::Systemd;
-use children::PORTS_PER_NODE;
-use children::{Output, Process};
 use serde_json::{Value, json};
 use server::OrderProtocol;
 use tokio::signal::unix::{SignalKind, signal};
