@@ -1,5 +1,5 @@
 //! Embeds the lessons and all stories, so that an installed program has them without this
-//! repository.
+//! repository, and the names of the systems that the repository can build.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs};
@@ -16,6 +16,19 @@ fn main() {
     );
     let output = PathBuf::from(env::var_os("OUT_DIR").expect("Cargo sets OUT_DIR."));
     fs::write(output.join("texts.rs"), code).expect("The output folder can be written.");
+    let code = format!(
+        "/// The systems whose programs this repository has.\nconst SYSTEMS: &[&str] = &{:?};\n",
+        systems(&root.join("Cargo.lock"))
+    );
+    fs::write(output.join("systems.rs"), code).expect("The output folder can be written.");
+}
+
+/// Returns each NAME for which the workspace has a package `synod-NAME`.
+fn systems(lock_file: &Path) -> Vec<String> {
+    println!("cargo::rerun-if-changed={}", lock_file.display());
+    let packages = fs::read_to_string(lock_file).expect("The repository has a lock file.");
+    let names = packages.lines().filter_map(|line| line.strip_prefix("name = \"synod-"));
+    names.map(|name| name.trim_end_matches('"').to_string()).collect()
 }
 
 /// Returns the files and folders in a folder, sorted, and has Cargo watch it.

@@ -11,6 +11,8 @@ mod learn;
 mod maelstrom;
 #[cfg(feature = "program")]
 mod program;
+#[cfg(feature = "program")]
+mod systems;
 
 use std::process::ExitCode;
 

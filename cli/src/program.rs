@@ -3,13 +3,13 @@
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
-use commands::failure::CODES;
+use clap::{CommandFactory, Parser, Subcommand};
+use commands::failure::{CODES, Failure};
 use commands::lab::{LabCommand, compare, verify};
-use commands::program::{asks_for_json, finish, parse};
+use commands::program::{asks_for_json, finish, parse_as};
 use synod_etcd::{Chaos, StoreCommand};
 
-use crate::{impossible, learn, maelstrom};
+use crate::{impossible, learn, maelstrom, systems};
 
 /// The commands to try first, for the help text.
 const START: &str = "\
@@ -25,13 +25,7 @@ Start here:
 
 /// Distributed systems, written once: checked, simulated, explained and served.
 #[derive(Parser)]
-#[command(
-    name = "synod",
-    version,
-    arg_required_else_help = true,
-    after_help = START,
-    after_long_help = format!("{START}\n{CODES}")
-)]
+#[command(name = "synod", version, arg_required_else_help = true)]
 struct Program {
     #[command(subcommand)]
     command: Command,
@@ -57,19 +51,39 @@ enum Command {
     Maelstrom(maelstrom::Maelstrom),
     /// Check a recorded history: linearizability, sessions, transactions
     Verify(verify::Verify),
+    /// Run a command of the program synod-etcd, which is built in
+    #[command(disable_help_flag = true)]
+    Etcd {
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
+        arguments: Vec<OsString>,
+    },
 }
 
 /// Runs the program `synod` with the arguments of this process.
 pub fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().collect();
-    if arguments.get(1).is_some_and(|command| command == "serve") {
-        return synod_etcd::serve(&arguments[2..]);
+    let mut program = Program::command();
+    let first = arguments.get(1).and_then(|command| command.to_str()).unwrap_or_default();
+    match first {
+        "serve" => return synod_etcd::serve(&arguments[2..]),
+        "etcd" => return synod_etcd::run("synod etcd", &arguments[2..]),
+        "" | "help" | "-h" | "--help" => {
+            let start = format!("{START}{}", systems::help());
+            program = program.after_long_help(format!("{start}\n{CODES}")).after_help(start);
+        }
+        name if program.find_subcommand(name).is_none() => {
+            if let Err(failure) = systems::forward(name, &arguments[2..]) {
+                return finish(Err(failure), asks_for_json());
+            }
+        }
+        _ => {}
     }
-    let result = match parse::<Program>(arguments).command {
+    let result = match parse_as::<Program>(program, arguments.clone()).command {
+        Command::Etcd { arguments } => return synod_etcd::run("synod etcd", &arguments),
         Command::Store(command) => return command.run(),
         Command::Lessons(lessons) => lessons.run(),
         Command::Learn(learn) => learn.run(),
-        Command::Lab(command) => command.run(),
+        Command::Lab(command) => run_lab(command, &arguments[1..]),
         Command::Compare(compare) => compare.run(),
         Command::Impossible(experiment) => experiment.run(),
         Command::Chaos(chaos) => chaos.run(),
@@ -77,4 +91,17 @@ pub fn main() -> ExitCode {
         Command::Verify(verify) => verify.run(),
     };
     finish(result, asks_for_json())
+}
+
+/// Runs a command of the lab, in the program of another system if it names one.
+fn run_lab(command: LabCommand, arguments: &[OsString]) -> Result<(), Failure> {
+    if let Some(name) = command.protocol().filter(|name| lab::find(name).is_err()) {
+        systems::forward(name, arguments)?;
+    }
+    let is_overview = command.is_overview();
+    command.run()?;
+    if is_overview {
+        systems::print_list();
+    }
+    Ok(())
 }

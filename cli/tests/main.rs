@@ -8,6 +8,7 @@ mod cluster;
 mod commands;
 mod crashes;
 mod first_release;
+mod forwarding;
 mod lab_input;
 mod maelstrom;
 

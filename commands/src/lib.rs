@@ -3,15 +3,21 @@
 //! | module | feature | content |
 //! |---|---|---|
 //! | [`program`], [`failure`], [`print`], [`file`] | | arguments, exit codes, output and files |
+//! | [`name`], [`installed`] | | the name of this program, and the programs of other systems |
 //! | `service` | `serve` | what a node needs as a service: its log, systemd, signals |
+//! | `cluster` | `serve` | what `up`, `top` and `bench` do for every system |
 //! | `lab` | `lab` | `check`, `sim`, `trace` and the other commands that work on any protocol |
 
+#[cfg(feature = "serve")]
+pub mod cluster;
 pub mod failure;
 pub mod file;
 mod former_names;
+pub mod installed;
 pub mod json;
 #[cfg(feature = "lab")]
 pub mod lab;
+pub mod name;
 pub mod print;
 pub mod program;
 #[cfg(feature = "serve")]

@@ -4,10 +4,17 @@ use std::ffi::OsString;
 use std::fmt::Display;
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::{Command, CommandFactory, FromArgMatches, Parser};
+use tokio::runtime::{Builder, Runtime};
 
 use crate::failure::Failure;
+use crate::name;
 use crate::print::{self, print_line};
+
+/// Makes errors, hints and help texts name the program with this command line instead of `synod`.
+pub fn introduce<P: CommandFactory>() {
+    name::set(&P::command());
+}
 
 /// Returns whether `--json` is among the arguments of this process.
 pub fn asks_for_json() -> bool {
@@ -17,7 +24,16 @@ pub fn asks_for_json() -> bool {
 /// Parses the arguments of this process. If they ask for help or are invalid, prints a text and
 /// ends the process.
 pub fn parse<P: Parser>(arguments: Vec<OsString>) -> P {
-    P::try_parse_from(arguments).unwrap_or_else(|error| {
+    parse_as(P::command(), arguments)
+}
+
+/// Does the same as [`parse`] with a command line that the caller has adapted.
+pub fn parse_as<P: FromArgMatches>(command: Command, arguments: Vec<OsString>) -> P {
+    let mut command = name::in_help(command);
+    let parsed = command.try_get_matches_from_mut(arguments).and_then(|mut matches| {
+        P::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
+    });
+    parsed.unwrap_or_else(|error| {
         // An error repeats a value, which may come from a file and control the terminal.
         let text = error.to_string();
         if !error.use_stderr() || !asks_for_json() && print::visible(&text) == text {
@@ -37,6 +53,14 @@ pub fn finish(result: Result<(), Failure>, as_json: bool) -> ExitCode {
     }
     let written = print::check_output().inspect_err(|failure| print::print_notice(failure));
     result.and(written).map_or_else(|failure| ExitCode::from(failure.code), |()| ExitCode::SUCCESS)
+}
+
+/// Returns a runtime for the current thread.
+pub fn runtime() -> Result<Runtime, Failure> {
+    Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(|error| Failure::new(error.to_string()))
 }
 
 /// Prints an error: to people on standard error, to programs as JSON on standard output.

@@ -22,7 +22,7 @@ use crate::watch::{ProgressLine, interrupt};
 pub struct Check {
     /// A protocol or specification from `synod list`
     #[arg(required_unless_present = "all")]
-    protocol: Option<String>,
+    pub(super) protocol: Option<String>,
     /// Check every protocol and every specification
     #[arg(
         long,

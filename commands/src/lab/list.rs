@@ -12,7 +12,7 @@ use crate::print::{print_document, print_line};
 pub struct List {
     /// Show everything about this protocol
     #[arg(conflicts_with = "markdown")]
-    protocol: Option<String>,
+    pub(super) protocol: Option<String>,
     /// Print JSON, one object per line
     #[arg(long)]
     json: bool,
@@ -22,6 +22,10 @@ pub struct List {
 }
 
 impl List {
+    pub(super) fn is_overview(&self) -> bool {
+        self.protocol.is_none() && !self.json && !self.markdown
+    }
+
     /// Prints all protocols, or everything about one.
     pub fn run(self) -> Result<(), Failure> {
         if self.markdown {

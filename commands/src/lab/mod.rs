@@ -42,6 +42,25 @@ pub enum LabCommand {
 }
 
 impl LabCommand {
+    /// Returns the protocol that the arguments name.
+    pub fn protocol(&self) -> Option<&str> {
+        match self {
+            LabCommand::Check(check) => check.protocol.as_deref(),
+            LabCommand::Sim(sim) => sim.protocol.as_deref(),
+            LabCommand::Trace(show) => Some(&show.protocol),
+            LabCommand::Story(_) => None,
+            LabCommand::Explore(explore) => Some(&explore.protocol),
+            LabCommand::Run(run) => Some(&run.protocol),
+            LabCommand::Theory(theory) => theory.protocol.as_deref(),
+            LabCommand::List(list) => list.protocol.as_deref(),
+        }
+    }
+
+    /// Returns whether the command lists all protocols for people to read.
+    pub fn is_overview(&self) -> bool {
+        matches!(self, LabCommand::List(list) if list.is_overview())
+    }
+
     /// Runs the command.
     pub fn run(self) -> Result<(), Failure> {
         match self {

@@ -23,7 +23,7 @@ use crate::watch::interrupt;
 #[derive(Args)]
 pub struct Run {
     /// A protocol of `synod list`
-    protocol: String,
+    pub(super) protocol: String,
     #[command(flatten)]
     variant: Variant,
     /// How many requests the client of each node sends

@@ -26,7 +26,7 @@ const MAX_EVENTS: usize = 2_000;
 pub struct Sim {
     /// A protocol of `synod list`; with --all or --merge, none
     #[arg(required_unless_present_any = ["all", "merge"])]
-    protocol: Option<String>,
+    pub(super) protocol: Option<String>,
     /// Simulate every protocol
     #[arg(
         long,

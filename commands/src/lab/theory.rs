@@ -15,7 +15,7 @@ use crate::print::print_line;
 #[derive(Args)]
 pub struct Theory {
     /// A protocol of `synod list`; all of them if none is given
-    protocol: Option<String>,
+    pub(super) protocol: Option<String>,
     /// Write charts to this file (.html)
     #[arg(long, value_name = "FILE")]
     chart: Option<PathBuf>,

@@ -16,7 +16,7 @@ use crate::print::{document, print_document, print_line};
 #[derive(Args)]
 pub struct Show {
     /// A protocol of `synod list`
-    protocol: String,
+    pub(super) protocol: String,
     #[command(flatten)]
     variant: Variant,
     /// The seed of the run; there are no faults without --faults

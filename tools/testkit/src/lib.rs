@@ -1,13 +1,15 @@
 //! Starts clusters and nodes of any system's program, for tests and measurements.
 //!
 //! A [`Cluster`] runs `PROGRAM up` on free ports and in a temporary folder, and can kill and
-//! restart its nodes. [`Running`] is a single process with any arguments.
+//! restart its nodes. [`Running`] is a single process with any arguments. An [`Installation`] decides
+//! which other programs a program finds.
 //!
 //! Every wait is for an event. It panics after [`DEADLINE`], and shows what the processes have
 //! printed. All processes end with their owner.
 
 mod cluster;
 mod event;
+mod installation;
 mod running;
 
 use std::time::Duration;
@@ -15,6 +17,7 @@ use std::time::Duration;
 pub use children::{Exit, PORTS_PER_NODE, free_ports};
 pub use cluster::{Cluster, Leader};
 pub use event::{Event, Source};
+pub use installation::Installation;
 pub use running::Running;
 
 /// How long a test waits for an event: a hundred times what it takes on an idle machine.

@@ -23,7 +23,7 @@ use crate::print::{print_json, print_line};
 #[derive(Args)]
 pub struct Explore {
     /// A protocol of `synod list`
-    protocol: String,
+    pub(super) protocol: String,
     #[command(flatten)]
     variant: Variant,
     /// Begin at the end of this story, for example a counterexample of `synod check --story`

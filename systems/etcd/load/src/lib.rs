@@ -6,11 +6,10 @@
 
 mod access;
 mod connection;
-mod histogram;
 mod measurement;
 mod operation;
 
 pub use access::Access;
-pub use histogram::Histogram;
-pub use measurement::{Cluster, Load, Measurement};
+pub use measure::{Histogram, Measurement};
+pub use measurement::{Cluster, Load};
 pub use operation::Operation;

@@ -1,15 +1,15 @@
 //! Clients that send requests for some time, and what they observe.
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::rc::Rc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
+use measure::{Measurement, Round, run_clients};
 use model::Random;
-use tokio::task::{JoinSet, LocalSet};
 
 use crate::connection::{Connection, Failure};
-use crate::{Access, Histogram, Operation};
+use crate::{Access, Operation};
 
 /// The number of clients that write all keys before a measurement.
 const WRITERS: usize = 64;
@@ -33,34 +33,6 @@ pub struct Load {
     pub warm_up: Duration,
     /// The time of the measurement.
     pub time: Duration,
-}
-
-/// The result of a measurement, as its clients have observed it.
-#[derive(Clone, Debug, Default)]
-pub struct Measurement {
-    /// The time that the requests took.
-    pub latencies: Histogram,
-    /// The measured time.
-    pub time: Duration,
-    /// The number of requests that the servers have refused.
-    pub errors: u64,
-    /// Why the first of them was refused.
-    pub first_error: Option<String>,
-}
-
-impl Measurement {
-    /// Returns the number of successful requests in a second.
-    pub fn rate(&self) -> f64 {
-        self.latencies.count() as f64 / self.time.as_secs_f64().max(f64::MIN_POSITIVE)
-    }
-
-    /// Adds another measurement of the same load.
-    pub fn merge(&mut self, other: Measurement) {
-        self.latencies.merge(&other.latencies);
-        self.time += other.time;
-        self.errors += other.errors;
-        self.first_error = self.first_error.take().or(other.first_error);
-    }
 }
 
 /// Connections to a cluster.
@@ -94,12 +66,12 @@ impl Cluster {
                 while next.get() < keys {
                     let number = next.replace(next.get() + 1);
                     let (method, message) = Operation::Put.request(number, &value);
-                    connection.call(method, &message).await?;
+                    connection.call(method, &message).await.map_err(text)?;
                 }
                 Ok(())
             }
         };
-        run((0..WRITERS).map(write)).await
+        run_clients((0..WRITERS).map(write)).await
     }
 
     /// Deletes all keys that were written.
@@ -118,23 +90,15 @@ impl Cluster {
     /// # Errors
     /// Fails if a connection breaks.
     pub async fn measure(&self, load: &Load) -> Result<Measurement, String> {
-        let begin = Instant::now() + load.warm_up;
-        let shared = Rc::new(Run {
-            load: load.clone(),
-            value: Bytes::from(vec![b'x'; load.value_size]),
-            start: Instant::now(),
-            begin,
-            end: begin + load.time,
-            sent: Cell::new(0),
-            seen: RefCell::default(),
-        });
+        let value = Bytes::from(vec![b'x'; load.value_size]);
+        let round = Rc::new(Round::new(load.rate, load.warm_up, load.time));
         let client = |client| {
-            let (connection, shared) = (self.connection(client), shared.clone());
-            async move { shared.client(connection, client).await }
+            let (connection, round) = (self.connection(client), round.clone());
+            let (load, value) = (load.clone(), value.clone());
+            async move { send(connection, client, &load, &value, &round).await }
         };
-        run((0..load.clients).map(client)).await?;
-        let seen = shared.seen.take();
-        Ok(Measurement { time: load.time, ..seen })
+        run_clients((0..load.clients).map(client)).await?;
+        Ok(round.finish())
     }
 
     fn connection(&self, client: usize) -> Connection {
@@ -142,82 +106,24 @@ impl Cluster {
     }
 }
 
-/// A measurement that runs.
-struct Run {
-    load: Load,
-    value: Bytes,
-    start: Instant,
-    begin: Instant,
-    end: Instant,
-    /// The number of requests that have begun.
-    sent: Cell<u64>,
-    seen: RefCell<Measurement>,
-}
-
-impl Run {
-    /// Sends requests until the time is over.
-    async fn client(&self, connection: Connection, client: usize) -> Result<(), Failure> {
-        let mut random = Random::new(client as u64);
-        while let Some(from) = self.next().await {
-            let number = random.below(self.load.keys);
-            let (method, message) = self.load.operation.request(number, &self.value);
-            let result = connection.call(method, &message).await;
-            let now = Instant::now();
-            if from < self.begin || now > self.end {
-                continue;
-            }
-            let mut seen = self.seen.borrow_mut();
-            match result {
-                Ok(()) => seen.latencies.add(now - from),
-                Err(Failure::Refused(reason)) => {
-                    seen.errors += 1;
-                    seen.first_error.get_or_insert(reason);
-                }
-                Err(broken) => return Err(broken),
-            }
+/// Sends requests until the time is over.
+async fn send(
+    connection: Connection,
+    client: usize,
+    load: &Load,
+    value: &Bytes,
+    round: &Round,
+) -> Result<(), String> {
+    let mut random = Random::new(client as u64);
+    while let Some(from) = round.next().await {
+        let (method, message) = load.operation.request(random.below(load.keys), value);
+        match connection.call(method, &message).await {
+            Ok(()) => round.record(from, Ok(())),
+            Err(Failure::Refused(reason)) => round.record(from, Err(reason)),
+            Err(Failure::Broken(reason)) => return Err(reason),
         }
-        Ok(())
     }
-
-    /// Waits until a request is due. Returns the time from which it counts, or `None` at the end.
-    async fn next(&self) -> Option<Instant> {
-        let now = Instant::now();
-        let number = self.sent.replace(self.sent.get() + 1);
-        let from = match self.load.rate {
-            None => now,
-            Some(rate) => {
-                let due = self.start + Duration::from_secs_f64(number as f64 / rate as f64);
-                if due >= self.end {
-                    return None;
-                }
-                if due <= now {
-                    due
-                } else {
-                    tokio::time::sleep_until(due.into()).await;
-                    // The timer may be late, which is not the servers' fault.
-                    Instant::now()
-                }
-            }
-        };
-        (from < self.end).then_some(from)
-    }
-}
-
-/// Runs clients on this thread, and returns the first failure.
-async fn run<F>(clients: impl Iterator<Item = F>) -> Result<(), String>
-where
-    F: Future<Output = Result<(), Failure>> + 'static,
-{
-    let local = LocalSet::new();
-    let mut tasks = JoinSet::new();
-    clients.for_each(|client| drop(tasks.spawn_local_on(client, &local)));
-    let all = async {
-        while let Some(ended) = tasks.join_next().await {
-            ended.map_err(|error| error.to_string())?.map_err(text)?;
-        }
-        Ok(())
-    };
-    local.run_until(all).await
+    Ok(())
 }
 
 fn text(failure: Failure) -> String {

@@ -1,14 +1,10 @@
 //! `synod bench`: measures clusters under load.
 
-use std::path::PathBuf;
-use std::time::Duration;
-
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use commands::cluster::bench::{self, BenchFlags, Target, WARM_UP};
 use commands::failure::Failure;
-use commands::file;
-use commands::print::print_line;
-use draw::{Options, Series, Shape};
+use commands::program::runtime;
 use load::{Access, Cluster, Load, Measurement, Operation};
 use serde_json::json;
 use server::Url;
@@ -48,45 +44,33 @@ pub struct Bench {
     #[arg(long, value_name = "NAME:PASSWORD", env = "ETCDCTL_USER", hide_env_values = true,
         value_parser = crate::serve::user)]
     user: Option<(String, String)>,
-    /// How many clients there are; several numbers are measured one after the other
-    #[arg(long, value_delimiter = ',', default_values_t = [1, 64])]
-    clients: Vec<usize>,
-    /// How many requests are due every second
-    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
-    rate: Option<u64>,
+    #[command(flatten)]
+    flags: BenchFlags,
     /// The number of keys
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     keys: u64,
     /// The size of a value in bytes
     #[arg(long, default_value_t = 256)]
     value_size: usize,
-    /// How many seconds each measurement takes, after one second that does not count
-    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..))]
-    seconds: u64,
-    /// How often each measurement is repeated
-    #[arg(long, default_value_t = 1)]
-    rounds: u64,
-    /// Write a chart of the latencies to this file (.html)
-    #[arg(long, value_name = "FILE")]
-    chart: Option<PathBuf>,
-    /// Print JSON, one object per line
-    #[arg(long)]
-    json: bool,
 }
 
 /// A cluster with its name.
-struct Named {
-    name: String,
+struct Named<'a> {
+    name: &'a str,
     cluster: Cluster,
+    bench: &'a Bench,
 }
 
 impl Bench {
+    /// Returns whether the command draws a chart, which needs the lab.
+    pub fn has_chart(&self) -> bool {
+        self.flags.chart.is_some()
+    }
+
     /// Measures and prints. Fails if a cluster cannot be reached.
     pub fn run(self) -> Result<(), Failure> {
-        file::can_write_all([self.chart.as_deref()])?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(|error| Failure::new(error.to_string()))?;
-        runtime.block_on(self.measure_all()).map_err(Failure::new)
+        self.flags.check()?;
+        runtime()?.block_on(self.measure_all()).map_err(Failure::new)
     }
 
     async fn measure_all(&self) -> Result<(), String> {
@@ -95,30 +79,17 @@ impl Bench {
             let (name, addresses) = endpoints.split_once('=').unwrap_or((endpoints, endpoints));
             let cluster = self.connect(&Url::parse_list(addresses)?).await?;
             cluster.fill(self.keys, self.value_size).await?;
-            clusters.push(Named { name: name.into(), cluster });
+            clusters.push(Named { name, cluster, bench: self });
         }
-        let mut charts = Vec::new();
-        let chosen =
-            |operation: &Operation| self.operations.iter().any(|name| name == operation.name());
-        for operation in Operation::ALL.into_iter().filter(chosen) {
-            for &clients in &self.clients {
-                let load = self.load(operation, clients);
-                let mut results = vec![Measurement::default(); clusters.len()];
-                for _ in 0..self.rounds.max(1) {
-                    for (named, result) in clusters.iter().zip(&mut results) {
-                        result.merge(named.cluster.measure(&load).await?);
-                    }
-                }
-                self.report(&load, &clusters, &results);
-                charts.push(chart(&load, &clusters, &results));
-            }
-        }
+        let is_chosen = |it: &&Operation| self.operations.iter().any(|name| name == it.name());
+        let operations =
+            Vec::from_iter(Operation::ALL.iter().filter(is_chosen).map(Operation::to_string));
+        let fields = [("keys", json!(self.keys)), ("value_size", json!(self.value_size))];
+        let results = bench::run(&self.flags, &operations, &clusters, &fields).await?;
         for named in &clusters {
             named.cluster.clean(self.keys).await?;
         }
-        let page = || draw::gallery("Latency under load", &charts, &Options::default());
-        let written = self.chart.as_ref().map_or(Ok(()), |path| file::write(path, page()));
-        written.map_err(|error| error.to_string())
+        self.flags.write_chart(&results).map_err(|error| error.to_string())
     }
 
     async fn connect(&self, urls: &[Url]) -> Result<Cluster, String> {
@@ -131,90 +102,29 @@ impl Bench {
         }
         Cluster::connect(&urls.iter().map(Url::to_string).collect::<Vec<_>>(), &access).await
     }
-
-    fn load(&self, operation: Operation, clients: usize) -> Load {
-        Load {
-            operation,
-            clients: clients.max(1),
-            rate: self.rate,
-            keys: self.keys,
-            value_size: self.value_size,
-            warm_up: Duration::from_secs(1),
-            time: Duration::from_secs(self.seconds),
-        }
-    }
-
-    fn report(&self, load: &Load, clusters: &[Named], results: &[Measurement]) {
-        let all = clusters.iter().zip(results);
-        if self.json {
-            return all.for_each(|(named, result)| {
-                print_line(as_json(load, &named.name, result));
-            });
-        }
-        let clients = if load.clients == 1 { "client" } else { "clients" };
-        print_line(format_args!("{}, {} {clients}", load.operation, load.clients));
-        print_line(format_args!(
-            "  {:>12} {:>9} {:>9} {:>9} {:>9}  cluster",
-            "requests/s", "median", "99 %", "99.9 %", "longest"
-        ));
-        for (named, result) in all {
-            let latencies = &result.latencies;
-            let [median, p99, p999] = [0.5, 0.99, 0.999].map(|share| latencies.quantile(share));
-            let [median, p99, p999, longest] = [median, p99, p999, latencies.longest()].map(millis);
-            print_line(format_args!(
-                "  {:>12.0} {median:>9} {p99:>9} {p999:>9} {longest:>9}  {}",
-                result.rate(),
-                named.name
-            ));
-            if let Some(error) = &result.first_error {
-                let errors = result.errors;
-                print_line(format_args!("  {errors} requests failed; the first: {error}"));
-            }
-        }
-        print_line("");
-    }
 }
 
-fn as_json(load: &Load, name: &str, result: &Measurement) -> serde_json::Value {
-    let micros = |duration: Duration| duration.as_nanos() as f64 / 1e3;
-    let quantile = |share| micros(result.latencies.quantile(share));
-    json!({
-        "cluster": name, "operation": load.operation.to_string(), "clients": load.clients,
-        "rate": load.rate, "keys": load.keys, "value_size": load.value_size,
-        "seconds": result.time.as_secs_f64(), "requests": result.latencies.count(),
-        "requests_per_second": result.rate(), "errors": result.errors,
-        "first_error": result.first_error, "p50_us": quantile(0.5), "p90_us": quantile(0.9),
-        "p99_us": quantile(0.99), "p999_us": quantile(0.999),
-        "longest_us": micros(result.latencies.longest()),
-    })
-}
+impl Target for Named<'_> {
+    fn name(&self) -> &str {
+        self.name
+    }
 
-/// Returns a chart of how many requests take how long, without the slowest hundredth, which would
-/// hide the others.
-fn chart(load: &Load, clusters: &[Named], results: &[Measurement]) -> (String, String) {
-    let series = clusters.iter().zip(results).enumerate().map(|(group, (named, result))| {
-        let point = |percent: u32| {
-            let latency = result.latencies.quantile(f64::from(percent) / 100.0);
-            (latency.as_secs_f64() * 1e3, f64::from(percent))
+    async fn measure(
+        &self,
+        operation: &str,
+        clients: usize,
+        flags: &BenchFlags,
+    ) -> Result<Measurement, String> {
+        let known = Operation::ALL.into_iter().find(|known| known.to_string() == operation);
+        let load = Load {
+            operation: known.ok_or_else(|| format!("there is no operation {operation}"))?,
+            clients,
+            rate: flags.rate,
+            keys: self.bench.keys,
+            value_size: self.bench.value_size,
+            warm_up: WARM_UP,
+            time: flags.time(),
         };
-        let points = (1..100).map(point).collect();
-        Series { name: named.name.clone(), shape: Shape::Line, group, points }
-    });
-    let series: Vec<Series> = series.collect();
-    let title = format!("{}, clients: {}", load.operation, load.clients);
-    let (x, y) = ("latency in ms", "requests within that time, in %");
-    (
-        "The slowest hundredth is left out.".into(),
-        draw::chart(&title, x, y, &series, &Options::default()),
-    )
-}
-
-/// Returns a duration with three digits.
-fn millis(duration: Duration) -> String {
-    let millis = duration.as_secs_f64() * 1e3;
-    match millis {
-        0.0..10.0 => format!("{millis:.2} ms"),
-        10.0..100.0 => format!("{millis:.1} ms"),
-        _ => format!("{millis:.0} ms"),
+        self.cluster.measure(&load).await
     }
 }

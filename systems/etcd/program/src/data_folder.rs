@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use commands::cluster::cluster_file;
 use commands::failure::Failure;
 use server::{OrderProtocol, log};
 
@@ -29,4 +30,9 @@ pub fn up_flags(nodes: u16, order: OrderProtocol) -> String {
         true => format!("--nodes {nodes}"),
         false => format!("--nodes {nodes} --order {order}"),
     }
+}
+
+/// Returns the number of the cluster in a folder, or founds a new cluster there.
+pub fn open_cluster_file(data: &Path, nodes: u16, order: OrderProtocol) -> Result<u64, Failure> {
+    cluster_file::open(data, nodes, Some(&order.to_string()))
 }

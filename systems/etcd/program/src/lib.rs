@@ -28,4 +28,4 @@ mod up;
 
 #[cfg(feature = "lab")]
 pub use chaos::Chaos;
-pub use program::{StoreCommand, main, serve};
+pub use program::{StoreCommand, main, run, serve};

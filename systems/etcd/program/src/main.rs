@@ -5,5 +5,5 @@
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> std::process::ExitCode {
-    synod_etcd::main(std::env::args_os().collect())
+    synod_etcd::main()
 }

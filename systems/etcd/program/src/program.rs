@@ -3,20 +3,62 @@
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use commands::failure::{CODES, Failure};
-use commands::program::{asks_for_json, finish, parse};
+use commands::installed;
+#[cfg(feature = "lab")]
+use commands::lab::{LabCommand, verify::Verify};
+use commands::program::{asks_for_json, finish, introduce, parse_as};
 
 use crate::serve::Serve;
 use crate::settings::Settings;
 use crate::{bench, config, migrate, restore, top, up};
 
+/// The commands of `synod` that this program has only with the feature `lab`.
+const LAB_COMMANDS: [&str; 10] =
+    ["chaos", "check", "sim", "trace", "story", "explore", "run", "theory", "list", "verify"];
+
+/// The commands that only `synod` has.
+const OTHER_COMMANDS: [&str; 5] = ["lessons", "learn", "compare", "impossible", "maelstrom"];
+
+/// The commands to try first, for the help text.
+const START: &str = "\
+Start here:
+  synod up     start a three-node store
+  synod top    show what it does
+  synod bench  measure it
+
+Other commands of the program `synod`, such as chaos, sim and learn, work here too if that is
+installed.
+";
+
 /// A replicated key-value store for any etcd v3 client.
 #[derive(Parser)]
-#[command(name = "synod-etcd", version, arg_required_else_help = true, after_long_help = CODES)]
+#[command(
+    name = "synod-etcd",
+    version,
+    arg_required_else_help = true,
+    after_help = START,
+    after_long_help = format!("{START}\n{CODES}")
+)]
 struct Program {
     #[command(subcommand)]
-    command: StoreCommand,
+    command: Command,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    #[command(flatten)]
+    Store(StoreCommand),
+    /// Inject faults into a real cluster of the store and check what its clients saw
+    #[cfg(feature = "lab")]
+    Chaos(crate::chaos::Chaos),
+    #[cfg(feature = "lab")]
+    #[command(flatten)]
+    Lab(LabCommand),
+    /// Check a recorded history: linearizability, sessions, transactions
+    #[cfg(feature = "lab")]
+    Verify(Verify),
 }
 
 /// The commands that run and operate the store.
@@ -38,12 +80,52 @@ pub enum StoreCommand {
     Bench(bench::Bench),
 }
 
-/// Runs the program `synod-etcd`. The first argument is its name.
-pub fn main(arguments: Vec<OsString>) -> ExitCode {
-    if arguments.get(1).is_some_and(|command| command == "serve") {
-        return serve(&arguments[2..]);
+/// Runs the program `synod-etcd` with the arguments of this process.
+pub fn main() -> ExitCode {
+    introduce::<Program>();
+    run("synod-etcd", &Vec::from_iter(std::env::args_os().skip(1)))
+}
+
+/// Runs a command of `synod-etcd`. `name` is what the user has typed before the arguments.
+pub fn run(name: &'static str, arguments: &[OsString]) -> ExitCode {
+    let program = Program::command().bin_name(name);
+    match arguments.first().and_then(|command| command.to_str()) {
+        Some("serve") => return serve(&arguments[1..]),
+        Some(command)
+            if program.find_subcommand(command).is_none()
+                && (LAB_COMMANDS.contains(&command) || OTHER_COMMANDS.contains(&command)) =>
+        {
+            return pass_to_synod(command, arguments);
+        }
+        _ => {}
     }
-    parse::<Program>(arguments).command.run()
+    let all = [&[name.into()], arguments].concat();
+    match parse_as::<Program>(program, all).command {
+        Command::Store(StoreCommand::Bench(bench))
+            if bench.has_chart() && !cfg!(feature = "lab") =>
+        {
+            pass_to_synod("bench --chart", arguments)
+        }
+        Command::Store(command) => command.run(),
+        #[cfg(feature = "lab")]
+        Command::Chaos(chaos) => finish(chaos.run(), asks_for_json()),
+        #[cfg(feature = "lab")]
+        Command::Lab(command) => finish(command.run(), asks_for_json()),
+        #[cfg(feature = "lab")]
+        Command::Verify(verify) => finish(verify.run(), asks_for_json()),
+    }
+}
+
+/// Executes `synod` with the arguments, or says how to get it.
+fn pass_to_synod(command: &str, arguments: &[OsString]) -> ExitCode {
+    let failure = match installed::synod() {
+        Some(synod) => installed::execute(&synod, arguments),
+        None => Failure::new(format!(
+            "`{command}` needs the program `synod`, which is neither beside this one nor on the \
+             PATH. Build it in Synod's repository: cargo build --release -p synod"
+        )),
+    };
+    finish(Err(failure), asks_for_json())
 }
 
 /// Runs `serve`, which reads its arguments as etcd does.

@@ -9,10 +9,9 @@ use model::NodeId;
 use server::log::quoted;
 use server::{Addresses, Backup, Config, Founder, HashCheck, NewFolder, OrderProtocol, Place, Url};
 
-use crate::data_folder::up_flags;
+use crate::data_folder::{open_cluster_file, up_flags};
 use crate::founders::Founders;
 use crate::named::local;
-use crate::up;
 
 /// The maximum number of nodes, with the type that clap expects.
 const MAX_NODES: i64 = children::MAX_NODES as i64;
@@ -193,7 +192,7 @@ impl Target {
     fn restore_cluster(&self, backup: &Backup) -> Result<String, Failure> {
         let (data, nodes, order) = (&self.data, self.nodes, self.order);
         let mut folders = vec![NewFolder::begin(data).map_err(fail)?];
-        let cluster = up::cluster_file::open(data, nodes, order)?;
+        let cluster = open_cluster_file(data, nodes, order)?;
         for node in (0..nodes).map(NodeId) {
             let folder = NewFolder::begin(&data.join(node.to_string())).map_err(fail)?;
             let founder = Founder { node, cluster, founders: nodes.into(), order };

@@ -159,10 +159,10 @@ fn no_node_starts_empty_beside_restored_data() {
     let serve = format!("synod serve {node} --members 127.0.0.1:{port}/127.0.0.1:{}", port + 1);
     let up = format!("synod up --nodes 1 --base-port {port}");
     for (line, advice) in [
-        (format!("{serve} --data all"), "synod up --data all"),
+        (format!("{serve} --data all"), "synod-etcd up --data all"),
         (format!("{serve} --data one"), "Start it with --wal-dir"),
         (format!("{serve} --data killed"), "has not finished"),
-        (format!("{up} --data one"), "synod serve --data one"),
+        (format!("{up} --data one"), "synod-etcd serve --data one"),
         (format!("{up} --data killed"), "has not finished"),
         ("synod restore \"$BACKUP\" --data one".into(), "already has the log"),
     ] {

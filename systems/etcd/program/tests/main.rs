@@ -7,6 +7,7 @@ mod etcd_client;
 mod hostile_clients;
 mod large_store;
 mod members;
+mod program;
 mod services;
 mod settings;
 mod transport;

@@ -13,6 +13,7 @@ use std::path::Path;
 
 use clap::error::{ContextKind, ContextValue};
 use clap::{ArgAction, Args, Command};
+use commands::name;
 use commands::service::flag_file::Syntax;
 
 pub use sources::Origin;
@@ -51,7 +52,7 @@ impl Settings {
         if let Some(question) = flags.iter().find(is_question) {
             let flag =
                 if question.setting.name == "h" { "-h" } else { &question.origin.to_string() };
-            command.clone().get_matches_from(["synod serve", flag]); // It prints, and exits.
+            name::in_help(command.clone()).get_matches_from([own_name(), flag.into()]); // It prints, and exits.
         }
         let variables = sources.environment();
         let file =
@@ -95,7 +96,7 @@ impl Settings {
             flag.push(&given.value);
             Some(flag)
         });
-        let arguments = [OsString::from("synod serve")].into_iter().chain(flags);
+        let arguments = [OsString::from(own_name())].into_iter().chain(flags);
         let matches = self.command.clone().try_get_matches_from(arguments);
         matches.and_then(|matches| A::from_arg_matches(&matches)).map_err(|why| self.explain(&why))
     }
@@ -230,7 +231,7 @@ impl Settings {
 
 /// Returns the command with the flags `A`. It leaves etcd's variables to [`Settings`].
 fn command<A: Args>() -> Command {
-    let command = Command::new("synod serve").version(env!("CARGO_PKG_VERSION"));
+    let command = Command::new("serve").display_name(own_name()).version(env!("CARGO_PKG_VERSION"));
     let command = A::augment_args(command).mut_args(|argument| {
         let variable = argument.get_env().map(|name| name.to_string_lossy());
         match variable.is_some_and(|name| name.starts_with("ETCD_")) {
@@ -242,4 +243,8 @@ fn command<A: Args>() -> Command {
         "Each flag of etcd can also be a variable, such as ETCD_NAME, or a key in the file of \
          --config-file.\n`synod config flags` says what Synod does with each flag of etcd.",
     )
+}
+
+fn own_name() -> String {
+    format!("{} serve", name::name())
 }

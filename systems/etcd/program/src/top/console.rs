@@ -1,18 +1,8 @@
 //! Asks a node for the state that its page shows.
 
-use std::io;
-use std::time::Duration;
-
+use commands::cluster::request::{NoResponse, Request};
 use serde_json::{Value, json};
 use server::{Tls, Url};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::timeout;
-
-/// The time that a node has to answer. It waits for a second for the other members.
-const TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The maximum size of a response in bytes. The state has a few hundred KiB with its history.
-const MAX_RESPONSE: u64 = 16 << 20;
 
 /// The path of the login, and that of versions whose page has none of its own.
 const LOGIN: [&str; 2] = ["/console/v3/auth/authenticate", "/v3/auth/authenticate"];
@@ -78,33 +68,16 @@ impl Console {
         body: Option<&Value>,
     ) -> Result<(u16, Value), String> {
         let host = url.address().map_or("localhost".into(), ToString::to_string);
-        let token = self.token.iter().map(|token| format!("authorization: {token}\r\n"));
-        let (method, body) = body.map_or(("GET", String::new()), |body| ("POST", body.to_string()));
-        let request = format!(
-            "{method} {path} HTTP/1.1\r\nhost: {host}\r\n{}content-type: application/json\r\n\
-             content-length: {}\r\nconnection: close\r\n\r\n{body}",
-            token.collect::<String>(),
-            body.len()
-        );
-        let mut response = Vec::new();
-        let exchange = async {
-            let mut stream = self.tls.connect(url, "http/1.1").await?;
-            stream.write_all(request.as_bytes()).await?;
-            stream.flush().await?;
-            stream.take(MAX_RESPONSE).read_to_end(&mut response).await
-        };
-        let ended = timeout(TIMEOUT, exchange).await.map_err(|_| "it does not respond")?;
-        parse(&response).ok_or_else(|| match ended {
-            Err(error) if error.kind() != io::ErrorKind::ConnectionReset => Tls::explain(&error),
-            _ if url.is_secure() => "it has closed the connection: see its log".into(),
-            _ => "this is no node of Synod, or it needs an https:// URL".into(),
+        let request = Request { host: &host, path, token: self.token.as_deref(), body };
+        request.send(self.tls.connect(url, "http/1.1")).await.map_err(|error| match error {
+            NoResponse::Timeout => "it does not respond".into(),
+            NoResponse::Failed(error) => Tls::explain(&error),
+            NoResponse::Closed if url.is_secure() => {
+                "it has closed the connection: see its log".into()
+            }
+            NoResponse::Closed => "this is no node of Synod, or it needs an https:// URL".into(),
         })
     }
-}
-
-fn parse(response: &[u8]) -> Option<(u16, Value)> {
-    let (head, body) = str::from_utf8(response).ok()?.split_once("\r\n\r\n")?;
-    Some((head.split(' ').nth(1)?.parse().ok()?, serde_json::from_str(body).unwrap_or_default()))
 }
 
 fn message(error: &Value) -> &str {

@@ -5,9 +5,12 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{ErrorKind, Write};
 use std::path::Path;
 
-use commands::failure::Failure;
 use serde::{Deserialize, Serialize};
-use server::OrderProtocol;
+
+use crate::failure::Failure;
+
+/// The protocol that orders the commands unless the file names another one.
+const USUAL_ORDER: &str = "raft";
 
 /// The content of `cluster.json`.
 #[derive(Serialize, Deserialize)]
@@ -22,7 +25,9 @@ struct Cluster {
 }
 
 /// Returns the number of the cluster in this folder, or creates the file for a new cluster.
-pub fn open(data: &Path, nodes: u16, order: OrderProtocol) -> Result<u64, Failure> {
+/// `order` is the value of `--order`, if the system has that flag.
+pub fn open(data: &Path, nodes: u16, order: Option<&str>) -> Result<u64, Failure> {
+    let order = order.unwrap_or(USUAL_ORDER);
     let file = data.join("cluster.json");
     let fail = |error| Failure::new(format!("cannot use {}: {error}", file.display()));
     let found = match fs::read_to_string(&file) {
@@ -45,8 +50,8 @@ pub fn open(data: &Path, nodes: u16, order: OrderProtocol) -> Result<u64, Failur
             "{data} contains a cluster of {found} nodes: start it with --nodes {found}, {other}"
         )));
     }
-    let found = cluster.order.unwrap_or_else(|| OrderProtocol::default().to_string());
-    if found != order.to_string() {
+    let found = cluster.order.unwrap_or_else(|| USUAL_ORDER.into());
+    if found != order {
         return Err(Failure::new(format!(
             "{data} contains a cluster whose commands {found} has ordered: start it with --order \
              {found}, {other}"
@@ -56,15 +61,15 @@ pub fn open(data: &Path, nodes: u16, order: OrderProtocol) -> Result<u64, Failur
 }
 
 /// Creates the file atomically: writes it under another name, and renames it.
-fn create(data: &Path, file: &Path, nodes: u16, order: OrderProtocol) -> Result<u64, Failure> {
+fn create(data: &Path, file: &Path, nodes: u16, order: &str) -> Result<u64, Failure> {
     let fail = |error| Failure::new(format!("cannot create {}: {error}", file.display()));
-    server::private::create_dir_all(data).map_err(fail)?;
+    node::private::create_dir_all(data).map_err(fail)?;
     let number = RandomState::new().hash_one((std::process::id(), nodes));
-    let order = Some(order).filter(|order| *order != OrderProtocol::default());
+    let order = Some(order).filter(|order| *order != USUAL_ORDER);
     let order = order.map(|order| order.to_string());
     let cluster = Cluster { cluster: format!("{number:016x}"), nodes, order };
     let temporary = data.join("cluster.json.new");
-    let mut new = server::private::create(&temporary).map_err(fail)?;
+    let mut new = node::private::create(&temporary).map_err(fail)?;
     let text = serde_json::to_string(&cluster).map_err(|error| Failure::new(error.to_string()))?;
     new.write_all(text.as_bytes()).and_then(|()| new.sync_all()).map_err(fail)?;
     fs::rename(&temporary, file).map_err(fail)?;

@@ -1,0 +1,87 @@
+//! Shows the state of a cluster in the terminal, and refreshes it.
+
+use std::fmt::Write as _;
+use std::io::{IsTerminal, stdout};
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::failure::Failure;
+use crate::print::{is_output_closed, print_line, print_screen};
+use crate::program::runtime;
+
+/// The time between two questions.
+const INTERVAL: Duration = Duration::from_secs(2);
+
+/// Prints the state every two seconds, or once if the output is JSON or not a terminal.
+pub fn run(
+    as_json: bool,
+    mut ask: impl AsyncFnMut() -> Result<Value, String>,
+    describe: impl Fn(&Value) -> String,
+) -> Result<(), Failure> {
+    let runtime = runtime()?;
+    let is_terminal = stdout().is_terminal() && !as_json;
+    loop {
+        let state = runtime.block_on(ask()).map_err(Failure::new)?;
+        if !is_terminal {
+            print_line(if as_json { state.to_string() } else { describe(&state) });
+            return Ok(());
+        }
+        print_screen(describe(&state));
+        if is_output_closed() {
+            return Ok(());
+        }
+        std::thread::park_timeout(INTERVAL);
+    }
+}
+
+/// Returns a table of the field `members` of a state. A member has `name`, `clients`, `is_leader`,
+/// `is_learner` and, if it responds, a `report` with `applied`, `last`, `size` and `errors`.
+pub fn members(state: &Value) -> String {
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let number = |value: &Value| value.as_u64().unwrap_or_default();
+    let mut lines = String::new();
+    _ = writeln!(
+        lines,
+        "{:<8} {:<9} {:>12} {:>8} {:>10}  clients",
+        "member", "role", "executed", "waiting", "data"
+    );
+    for member in state["members"].as_array().into_iter().flatten() {
+        let role = match (&member["is_leader"], &member["is_learner"]) {
+            (Value::Bool(true), _) => "leader",
+            (_, Value::Bool(true)) => "learner",
+            _ => "follower",
+        };
+        let clients = member["clients"].as_array().into_iter().flatten().map(text);
+        let clients = clients.collect::<Vec<_>>().join(" ");
+        let name = text(&member["name"]);
+        let report = &member["report"];
+        if let Some(refusal) = member["refusal"].as_str() {
+            _ = writeln!(lines, "{name:<8} refuses to report: {refusal}  {clients}");
+            continue;
+        }
+        if report.is_null() {
+            _ = writeln!(lines, "{name:<8} does not respond {clients:>34}");
+            continue;
+        }
+        let (executed, last) = (number(&report["applied"]), number(&report["last"]));
+        let (waiting, size) = (last.saturating_sub(executed), bytes(number(&report["size"])));
+        _ = writeln!(
+            lines,
+            "{name:<8} {role:<9} {executed:>12} {waiting:>8} {size:>10}  {clients}"
+        );
+        for error in report["errors"].as_array().into_iter().flatten() {
+            _ = writeln!(lines, "         {}", text(error));
+        }
+    }
+    lines
+}
+
+/// Returns a size with a unit.
+pub fn bytes(count: u64) -> String {
+    match count {
+        0..1024 => format!("{count} B"),
+        1024..1_048_576 => format!("{:.1} KiB", count as f64 / 1024.0),
+        _ => format!("{:.1} MiB", count as f64 / 1_048_576.0),
+    }
+}
