@@ -1,71 +1,28 @@
-//! The lab: a registry of protocols. Every command of the program works on each of them.
+//! The lab: the registry of the built-in protocols, and experiments that span several families.
 //!
-//! To add a protocol, implement [`Exhibit`] in a new file, and add one line to the list of its
-//! family.
+//! The traits by which a protocol joins the lab are those of the crate `exhibit`. They have the
+//! same names here.
 
-mod broadcast;
-mod byzantine;
 pub mod cap;
-mod card;
-mod checked_invariants;
-mod clock;
-mod closed_loop;
-mod commands;
-mod commit;
 pub mod compare;
-mod consensus;
-mod crdt;
-mod deadlock;
-mod deepen;
-mod detector;
-mod election;
-mod entry;
-mod exhibit;
-pub mod explore;
-pub mod flp;
-mod gossip;
-mod instance;
-mod linearizability;
-mod link;
-mod mutex;
-pub mod node;
-mod order;
-mod parameters;
-mod partition;
-mod pinned;
-mod pinned_tests;
-mod register;
 mod registry;
-mod replica;
-mod requests_at_start;
-mod schedule;
-mod settings;
-pub mod snapshot;
-mod standalone;
-mod store;
-mod subject;
-mod symmetry;
-mod termination;
-pub mod theory;
-mod time;
-mod watches;
 
-pub use broadcast::Agreement;
-pub use card::Card;
-pub use closed_loop::ClosedLoop;
-pub use commands::{JsonEvent, Runs};
-pub use consensus::disagreement;
-pub use deadlock::DeadlockClients;
-pub use deepen::{Deepened, DeepeningProgress, Explored};
-pub use entry::{Entry, exhibit};
-pub use exhibit::{Cost, Exhibit, Family, Formula, Lab, Open, compare};
-pub use mutex::MutexClients;
-pub use parameters::{Parameter, Parameters, Setting, words_of};
-pub use pinned::Pinned;
-pub use pinned_tests::explored;
-pub use register::RegisterClients;
-pub use registry::{REGISTRY, canon_table, find, register};
-pub use requests_at_start::AtStart;
-pub use settings::{CheckOptions, RunSource, Settings, SimOptions, Watch};
-pub use standalone::Standalone;
-pub use store::{Compared, Grammar, Reference, ServedStore, Store, served_store};
+pub use exhibit::{
+    AtStart, Card, CheckOptions, ClosedLoop, Cost, Deepened, DeepeningProgress, Entry, Exhibit,
+    Explored, Family, Formula, JsonEvent, Lab, Open, Parameter, Parameters, Pinned, RunSource,
+    Runs, Setting, Settings, SimOptions, Standalone, Watch, exhibit, explore, explored, node,
+    parameters, register, theory, words, words_of,
+};
+pub use protocols::broadcast::lab::Agreement;
+pub use protocols::consensus::lab::{disagreement, flp};
+pub use protocols::deadlock::lab::DeadlockClients;
+pub use protocols::mutex::lab::MutexClients;
+pub use protocols::register::lab::RegisterClients;
+pub use protocols::snapshot::lab as snapshot;
+pub use registry::{REGISTRY, canon_table, find};
+pub use store::lab::{Compared, Grammar, Reference, ServedStore, Store, served_store};
+
+/// Pairs each formula with the measured cost of the same name.
+pub fn compare<P: Exhibit>(lab: &Lab<P>, formulas: &[Formula]) -> Vec<theory::Measure> {
+    exhibit::compare(lab, formulas)
+}

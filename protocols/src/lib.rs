@@ -1,4 +1,4 @@
-//! All protocols, each as one state machine:
+//! All protocols, each as one state machine. Every family is a crate of its own:
 //! - [`link`]: perfect links, and links that deliver in causal order.
 //! - [`time`]: physical clocks that are synchronized: by Cristian, in Berkeley, and NTP.
 //! - [`clock`]: logical clocks: Lamport's, hybrid ones, vectors, differential vectors, matrices.
@@ -25,25 +25,22 @@
 //! - [`partition`]: keys on several nodes: consistent hashing and other rules, Chord.
 //! - [`order`]: total order of commands: Raft, Multi-Paxos.
 #![no_std]
-extern crate alloc;
 
-pub mod broadcast;
-pub mod byzantine;
-pub mod clock;
-pub mod commit;
-pub mod consensus;
-pub mod crdt;
-pub mod deadlock;
-pub mod detector;
-pub mod election;
-pub mod gossip;
-pub mod link;
-pub mod mutex;
-mod numbers;
-pub mod order;
-pub mod partition;
-pub mod register;
-mod rounds;
-pub mod snapshot;
-pub mod termination;
-pub mod time;
+pub use protocols_broadcast as broadcast;
+pub use protocols_byzantine as byzantine;
+pub use protocols_clock as clock;
+pub use protocols_commit as commit;
+pub use protocols_consensus as consensus;
+pub use protocols_crdt as crdt;
+pub use protocols_deadlock as deadlock;
+pub use protocols_detector as detector;
+pub use protocols_election as election;
+pub use protocols_gossip as gossip;
+pub use protocols_link as link;
+pub use protocols_mutex as mutex;
+pub use protocols_order as order;
+pub use protocols_partition as partition;
+pub use protocols_register as register;
+pub use protocols_snapshot as snapshot;
+pub use protocols_termination as termination;
+pub use protocols_time as time;

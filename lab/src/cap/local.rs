@@ -2,12 +2,11 @@
 //! sends writes to the others afterwards. It is as available and as fast as possible, but
 //! guarantees only that the copies agree once all messages have arrived.
 
+use exhibit::linearizability::NoMonitor;
 use model::{Never, NodeId, NodeSet, Out, Process};
 use protocols::register::abd::{Timestamp, Version};
 use protocols::register::{Indication, Request};
 use simulator::{Subject, SystemModel};
-
-use crate::linearizability::NoMonitor;
 
 /// One node of the register.
 ///

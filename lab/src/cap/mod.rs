@@ -12,23 +12,21 @@ mod report;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use exhibit::Lab;
+use exhibit::linearizability::{MAX_WORK, verdict};
 use histories::Verdict;
 use histories::models::Register;
+pub use local::{Local, LocalLab};
 use model::{NodeId, NodeSet, Process, Random};
 use protocols::register::abd::Abd;
+use protocols::register::lab::RegisterHistory;
 use protocols::register::{Indication, Request};
+pub use report::{Latency, Report, Row, Share};
 use simulator::timed::{Conditions, Fault, MILLIS, SECONDS, Simulation, Stop};
 use simulator::{AnySubject, AnyValue, InterfaceEvent, Subject};
 use store::etcd::{self, Keys, Put, Query, Range, Reply};
+use store::lab::Store;
 use store::{Indication as StoreIndication, Operation, Request as StoreRequest};
-
-use crate::exhibit::Lab;
-use crate::linearizability::{MAX_WORK, verdict};
-use crate::register::RegisterHistory;
-use crate::store::Store;
-
-pub use local::{Local, LocalLab};
-pub use report::{Latency, Report, Row, Share};
 
 /// The time for electing leaders before the first request.
 const WARM_UP: u64 = 3 * SECONDS;

@@ -1,8 +1,7 @@
 //! A layer need not repeat what the layer below it already guarantees.
 
-use crate::trial::simulated;
-use lab::Agreement;
-use lab::Lab;
+use exhibit::simulated;
+use lab::{Agreement, Lab};
 use protocols::broadcast::eager::Eager;
 use protocols::link::perfect::{Mutant, PerfectLink};
 use simulator::Links;

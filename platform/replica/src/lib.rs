@@ -1,9 +1,11 @@
 //! Replicated state machines: the replica that runs one over any total order, and its members.
-#![no_std]
+#![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
 mod directory;
 pub mod joiner;
+#[cfg(feature = "lab")]
+pub mod lab;
 mod machine;
 mod membership;
 mod replica;

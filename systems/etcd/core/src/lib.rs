@@ -1,8 +1,10 @@
 //! The state machine of etcd, and the replica that runs it.
-#![no_std]
+#![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
 pub mod etcd;
+#[cfg(feature = "lab")]
+pub mod lab;
 mod tree;
 pub mod watched;
 

@@ -2,3 +2,13 @@
 
 mod etcd;
 mod etcd_check;
+mod page_cache;
+mod simulated;
+
+exhibit::pinned_tests!(store::lab::PROTOCOLS);
+
+/// Returns the entry of this crate with this name.
+fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
+    exhibit::register(store::lab::PROTOCOLS.iter().copied());
+    exhibit::find(name)
+}

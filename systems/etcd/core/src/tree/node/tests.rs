@@ -299,7 +299,7 @@ fn a_block_changes_in_place_only_while_nothing_shares_it() {
             assert_eq!(content(&block), expected);
             assert!(block.entries().all(|entry| entry.name == entry.value));
             let sizes = block.entries().map(|entry| entry.size());
-            assert_eq!(block.view().content_size(), sizes.sum());
+            assert_eq!(block.view().content_size(), sizes.sum::<usize>());
             moves[usize::from(address != block.view().bytes.as_ptr())] += 1;
         }
     }

@@ -1,0 +1,10 @@
+//! The replica in the lab.
+
+mod list_replica;
+mod machine;
+
+use exhibit::{Entry, exhibit};
+pub use machine::{ExhibitedMachine, StateMachine};
+
+/// The entries of this crate.
+pub const PROTOCOLS: &[Entry] = &[exhibit::<list_replica::ListReplica>()];

@@ -1,0 +1,11 @@
+//! Tests of the replica with the tools of the lab.
+
+mod mutants;
+
+exhibit::pinned_tests!(replica::lab::PROTOCOLS);
+
+/// Returns the entry of this crate with this name.
+fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
+    exhibit::register(replica::lab::PROTOCOLS.iter().copied());
+    exhibit::find(name)
+}

@@ -1,0 +1,66 @@
+//! Causal broadcast in the lab.
+
+use exhibit::theory::{Measure, even_run};
+use exhibit::{Card, Exhibit, Lab, Pinned, compare};
+use model::NodeId;
+use simulator::SystemModel;
+use simulator::timed::MILLIS;
+use simulator::trace::EventKind;
+
+use super::Causal;
+use crate::Broadcast;
+use crate::eager::Eager;
+use crate::lab::{Broadcasts, Ordered};
+
+impl Exhibit for Causal<u64> {
+    type Family = Broadcasts<Ordered>;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "causal-broadcast",
+        what: "no broadcast is delivered before one that happened before it",
+        file: "protocols/broadcast/src/causal/mod.rs",
+        source: "Birman, Schiper, Stephenson 1991, section 5.1",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["links", "faults"];
+    const PINNED: Pinned = Pinned {
+        states: &[(3, "", 56_185, 13)],
+        // Each condition is needed. The textbook's run shows it: the answer to a question arrives
+        // before the question.
+        steps: &[("skip-own", 3, "", 3), ("skip-others", 3, "", 4)],
+        runs: &[
+            ("skip-own", 25),
+            ("skip-others", 160),
+            ("hold-nothing", 25),
+            ("stamp-own", 160),
+            ("release-one", 25),
+        ],
+        needs: 25,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        Causal::new(node, Eager::new(node, lab.nodes, None), lab.mutant)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel::crash_stop(lab.nodes, lab.nodes - 1)
+    }
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let (lab, n) = (Lab::<Self>::new(nodes), nodes as f64);
+        let trace = even_run(&lab, &[(MILLIS, NodeId(0), Broadcast(1))], 1);
+        let requests = trace.events.iter().filter(|event| event.kind == EventKind::Request);
+        let own: usize = requests.map(|event| event.sends.len()).sum();
+        let mut measures = compare(&lab, &crate::lab::formulas(n, ("1", 1.0)));
+        measures.push(Measure::exact(
+            nodes,
+            "messages per broadcast without relays",
+            "sent by the broadcaster; this is the cost over best-effort broadcast",
+            own as f64,
+            ("n-1", n - 1.0),
+        ));
+        measures
+    }
+}

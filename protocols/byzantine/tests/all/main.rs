@@ -1,0 +1,11 @@
+//! Tests of this family with the tools of the lab.
+
+mod phase_king;
+
+exhibit::pinned_tests!(protocols_byzantine::lab::PROTOCOLS);
+
+/// Returns the entry of this crate with this name.
+fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
+    exhibit::register(protocols_byzantine::lab::PROTOCOLS.iter().copied());
+    exhibit::find(name)
+}

@@ -1,0 +1,57 @@
+//! Hybrid logical clocks in the lab.
+
+use checker::{Bounds, Flushing, TICK};
+use exhibit::{Card, Exhibit, Formula, Lab, MonitorOf, Pinned};
+use model::{Moment, NodeId};
+use monitors::HybridTimestamps;
+use simulator::SystemModel;
+
+use super::{HybridClock, HybridTimestamp};
+use crate::lab::{Clocks, crash_stop_over_lossy_links};
+
+impl Exhibit for HybridClock<u64> {
+    type Family = Clocks<HybridTimestamp, HybridTimestamps<u64, HybridTimestamp>>;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "hybrid-clock",
+        what: "logical clocks whose timestamps are also close to the real time",
+        file: "protocols/clock/src/hybrid/mod.rs",
+        source: "Kulkarni and others 2014",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["faults", "clocks"];
+    const PINNED: Pinned = Pinned {
+        states: &[(3, "", 22_842, 11)],
+        steps: &[("ignore-message", 3, "", 2), ("follow-clock", 3, "", 2), ("run-ahead", 3, "", 2)],
+        runs: &[("*", 8)],
+        needs: 60,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        HybridClock::new(node, lab.mutant)
+    }
+
+    fn monitor(lab: &Lab<Self>) -> MonitorOf<Self> {
+        HybridTimestamps::new(lab.nodes)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        let clocks = simulator::Clocks::Steady;
+        SystemModel { clocks, ..crash_stop_over_lossy_links(lab.nodes) }
+    }
+
+    /// The clock of n0 is ahead of that of n1, which is ahead of that of n2.
+    fn clock(lab: &Lab<Self>, node: NodeId) -> Moment {
+        Moment::ZERO + TICK * (lab.nodes - node.index()) as u32
+    }
+
+    fn bounds(_: &Lab<Self>) -> Bounds {
+        Bounds { ticks: 1, flushing: Flushing::Eager, ..Bounds::default() }
+    }
+
+    fn formulas(_: f64) -> Vec<Formula> {
+        vec![Formula("numbers per message", "2", 2.0), Formula("messages per send", "1", 1.0)]
+    }
+}

@@ -1,0 +1,47 @@
+//! Vector clocks in the lab.
+
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use model::NodeId;
+use simulator::SystemModel;
+
+use super::{Vector, VectorClock};
+use crate::lab::{Clocks, crash_stop_over_lossy_links};
+
+impl Exhibit for VectorClock<u64> {
+    type Family = Clocks<Vector>;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "vector-clock",
+        what: "timestamps that are ordered if and only if their events are causally ordered",
+        file: "protocols/clock/src/vector/mod.rs",
+        source: "Fidge 1988; Mattern 1989",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["faults"];
+    const PINNED: Pinned = Pinned {
+        states: &[(3, "", 1_860, 0), (3, "active=2 sends=2", 10_782, 11)],
+        runs: &[
+            ("no-merge", 2),
+            ("no-receive-tick", 2),
+            ("no-send-tick", 2),
+            ("stale-stamp", 2),
+            ("merge-sender-only", 2),
+            ("overwrite", 2),
+        ],
+        needs: 10,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        VectorClock::new(node, lab.mutant)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        crash_stop_over_lossy_links(lab.nodes)
+    }
+
+    fn formulas(n: f64) -> Vec<Formula> {
+        vec![Formula("numbers per message", "n", n), Formula("messages per send", "1", 1.0)]
+    }
+}

@@ -1,0 +1,61 @@
+//! Failure detectors in the lab: what they share.
+
+pub(crate) mod measured;
+
+use std::marker::PhantomData;
+
+use exhibit::{Entry, Exhibit, Family, Lab, Open, exhibit};
+use model::{Never, NodeId, Process, Random};
+use monitors::{EventuallyPerfectDetector, Monitor};
+use simulator::{Faults, SystemModel};
+
+use crate::accrual::AccrualDetector;
+use crate::confirmation::ConfirmingDetector;
+use crate::heartbeat::HeartbeatDetector;
+use crate::increasing_timeout::IncreasingTimeout;
+use crate::master::MasterDetector;
+use crate::swim::Swim;
+
+/// The protocols of this family.
+pub const PROTOCOLS: &[Entry] = &[
+    exhibit::<HeartbeatDetector>(),
+    exhibit::<MasterDetector>(),
+    exhibit::<IncreasingTimeout>(),
+    exhibit::<ConfirmingDetector>(),
+    exhibit::<AccrualDetector>(),
+    exhibit::<Swim>(),
+];
+
+/// The family of protocols with the interface of [`crate`], which `M` checks.
+pub struct Detectors<M = EventuallyPerfectDetector>(PhantomData<M>);
+
+impl<P, M> Family<P> for Detectors<M>
+where
+    P: Exhibit<Family = Detectors<M>> + Process<Request = Never>,
+    M: Monitor<Never, P::Indication> + From<usize> + Send + Sync + 'static,
+{
+    const NAME: &'static str = "detector";
+
+    type Parameters = ();
+    type Monitor = M;
+    type Workload = Open;
+
+    fn monitor(lab: &Lab<P>) -> M {
+        M::from(lab.nodes)
+    }
+
+    fn requests(_: &Lab<P>, _: NodeId) -> Vec<Never> {
+        Vec::new()
+    }
+
+    fn request(_: &Lab<P>, _: NodeId, _: u64, _: &mut Random) -> Option<Never> {
+        None
+    }
+}
+
+/// Crash-stop of all nodes but one, fair-loss links, partial synchrony: the model of detectors that
+/// bring their own links.
+pub fn crash_stop_of_all_but_one(nodes: usize) -> SystemModel {
+    let faults = Faults::CrashStop;
+    SystemModel { faults, most: nodes - 1, core: 1, ..SystemModel::consensus(nodes) }
+}

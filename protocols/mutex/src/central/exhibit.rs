@@ -1,0 +1,47 @@
+//! The central server's mutual exclusion in the lab.
+
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use model::NodeId;
+use simulator::SystemModel;
+
+use super::Central;
+use crate::lab::MutualExclusion;
+
+impl Exhibit for Central {
+    type Family = MutualExclusion;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "central-mutex",
+        what: "mutual exclusion: a server grants one request at a time, in order of arrival",
+        file: "protocols/mutex/src/central/mod.rs",
+        source: "Coulouris and others 2012, section 15.2",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["links", "faults"];
+    const PINNED: Pinned = Pinned {
+        states: &[(3, "", 7_264, 25)],
+        runs: &[("*", 4)],
+        steps: &[("grant-two", 3, "", 3)],
+        sizes: &[1, 2, 3, 5, 9],
+        marks_from: 2,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        Central::new(node, lab.mutant)
+    }
+
+    fn usual(mut lab: Lab<Self>) -> Lab<Self> {
+        lab.usage.stays = 2;
+        lab
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel::faultless(lab.nodes)
+    }
+
+    fn formulas(_: f64) -> Vec<Formula> {
+        crate::lab::formulas(("3", 3.0), ("2", 2.0), ("2", 2.0))
+    }
+}

@@ -1,0 +1,63 @@
+//! Lamport's mutual exclusion in the lab.
+
+use checker::{Bounds, Network};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use model::NodeId;
+use simulator::SystemModel;
+
+use super::Lamport;
+use crate::lab::MutualExclusion;
+
+impl Exhibit for Lamport {
+    type Family = MutualExclusion;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "lamport-mutex",
+        what: "mutual exclusion: every node keeps a queue of all requests, in one order",
+        file: "protocols/mutex/src/lamport/mod.rs",
+        source: "Lamport 1978",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["links", "order", "faults"];
+    const PINNED: Pinned = Pinned {
+        states: &[(2, "stays=2", 4_729, 21), (3, "", 396_007, 25)],
+        steps: &[
+            ("ignore-queue", 3, "invariants=none", 10),
+            ("ignore-missing", 3, "invariants=none", 2),
+        ],
+        runs: &[
+            ("ignore-queue", 2),
+            ("ignore-missing", 2),
+            ("any-message", 6),
+            ("unseen-time", 2),
+            ("keep-request", 2),
+        ],
+        needs: 60,
+        sizes: &[1, 2, 3, 5, 9],
+        marks_from: 2,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        Lamport::new(node, lab.nodes, lab.mutant)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel { ordered: true, ..SystemModel::faultless(lab.nodes) }
+    }
+
+    fn bounds(_: &Lab<Self>) -> Bounds {
+        Bounds { network: Network::Fifo { copies: 1 }, ..Bounds::default() }
+    }
+
+    fn quick() -> (Lab<Self>, Bounds) {
+        let lab = Lab::new(2).with("stays=2");
+        let bounds = Self::bounds(&lab);
+        (lab, bounds)
+    }
+
+    fn formulas(n: f64) -> Vec<Formula> {
+        crate::lab::formulas(("3(n-1)", 3.0 * (n - 1.0)), ("2", 2.0), ("1", 1.0))
+    }
+}

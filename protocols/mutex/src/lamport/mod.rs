@@ -1,0 +1,303 @@
+//! Mutual exclusion by a queue that every node keeps (Lamport, "Time, Clocks, and the Ordering of
+//! Events in a Distributed System", 1978; cited as `L78`).
+//!
+//! Logical clocks give all requests one order: by timestamp, then by node number. Every node keeps
+//! a queue of all requests in this order. A node that wants to enter adds its request to its own
+//! queue and sends it to all others, which add it to theirs and acknowledge it. The node enters
+//! when its request is the first in its queue, and it has received a later message from every other
+//! node. When it leaves, it sends a release to all others, which remove the request.
+//!
+//! Why it is safe: suppose two nodes are inside at the same time. The node with the younger request
+//! has received a message from the other that is later than its own request, and therefore later
+//! than the older request. Links keep their order, so the older request arrived first. It is still
+//! in the queue, because its node has not left. So the younger request is not the first there.
+//!
+//! Cost: 3(n-1) messages per entry, and one message delay between a leave and the next entry.
+//! Ricart and Agrawala later saved a third of the messages, by sending the acknowledgement only
+//! when the other node may enter. The idea has outlived the algorithm: all nodes apply the same
+//! commands in the same order, which is how replicated state machines work today.
+//!
+//! Model: no faults, perfect first-in-first-out links, asynchronous. Nodes do not crash, so plain
+//! `send` is enough for every message. Quorum: all nodes.
+//!
+//! Left out: the paper's footnote, by which a node need not acknowledge a request if it has already
+//! sent a later message. One step of a node is one event, so an acknowledgement has the time at
+//! which the request arrived.
+
+#[cfg(feature = "lab")]
+pub(crate) mod exhibit;
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::String;
+use core::fmt::{self, Display};
+
+use model::{Event, Invariant, Mark, Never, NodeId, NodeSet, Out, Process, Protocol, named};
+use serde::{Deserialize, Serialize};
+
+use super::{Indication, Request};
+
+/// A message between two nodes. Each has the time on the sender's logical clock.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Message {
+    /// Asks to enter. Its time is the timestamp of the request.
+    Request(u64),
+    /// Confirms that a request is in the sender's queue.
+    Acknowledge(u64),
+    /// Removes the sender's request from the queues.
+    Release(u64),
+}
+
+/// The state of a node's own request.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+enum Phase {
+    Outside,
+    /// It has sent a request with this timestamp; no later message has come from `missing`.
+    Waiting {
+        timestamp: u64,
+        missing: NodeSet,
+    },
+    /// It has entered with this timestamp.
+    Inside {
+        timestamp: u64,
+    },
+}
+
+/// One node of the algorithm.
+///
+/// Invariants: `clock` is at least every time sent or received. `queue` holds at most one request
+/// of each node. It holds this node's own request exactly while the node waits or is inside.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Lamport {
+    me: NodeId,
+    others: NodeSet,
+    clock: u64,
+    phase: Phase,
+    /// The request queue, oldest first.
+    queue: BTreeSet<(u64, NodeId)>,
+    mutant: Option<Mutant>,
+}
+
+impl Process for Lamport {
+    type Request = Request;
+    type Indication = Indication;
+    type Message = Message;
+    type Timer = Never;
+    type Record = Never;
+
+    fn request(&mut self, request: Request, out: &mut Out<Self>) {
+        match (request, self.phase) {
+            // L78, rule 1.
+            (Request::Enter, Phase::Outside) => self.request_entry(out),
+            // L78, rule 3.
+            (Request::Leave, Phase::Inside { timestamp }) => self.release(timestamp, out),
+            (Request::Enter, Phase::Waiting { .. } | Phase::Inside { .. }) => {}
+            (Request::Leave, Phase::Outside | Phase::Waiting { .. }) => {}
+        }
+    }
+
+    fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        if !self.others.contains(from) {
+            return;
+        }
+        self.advance_clock(message.time());
+        match message {
+            // L78, rule 2.
+            Message::Request(timestamp) => {
+                self.queue.insert((timestamp, from));
+                out.send(from, Message::Acknowledge(self.clock));
+            }
+            Message::Acknowledge(_) => {}
+            // L78, rule 4.
+            Message::Release(_) => {
+                if self.mutant != Some(Mutant::KeepRequest) {
+                    self.queue.retain(|&(_, node)| node != from);
+                }
+            }
+        }
+        self.count_later_message(from, message.time());
+        self.enter_if_first(out);
+    }
+}
+
+impl Lamport {
+    /// Returns node `me` of `n0` to `n(nodes-1)`, outside the critical section.
+    pub fn new(me: NodeId, nodes: usize, mutant: Option<Mutant>) -> Lamport {
+        let mut others = NodeSet::first(nodes);
+        assert!(others.remove(me), "The node must be a member of its cluster.");
+        Lamport { me, others, clock: 0, phase: Phase::Outside, queue: BTreeSet::new(), mutant }
+    }
+
+    /// Advances the clock for the next event, which is later than `received` (L78, IR1 and IR2).
+    fn advance_clock(&mut self, received: u64) {
+        let is_unseen = self.mutant == Some(Mutant::UnseenTime);
+        let latest = if is_unseen { self.clock } else { self.clock.max(received) };
+        // No node has 2^64 events. Saturation keeps a forged time from causing a panic.
+        self.clock = latest.saturating_add(1);
+    }
+
+    fn request_entry(&mut self, out: &mut Out<Self>) {
+        self.advance_clock(0);
+        let timestamp = self.clock;
+        self.queue.insert((timestamp, self.me));
+        self.others.iter().for_each(|node| out.send(node, Message::Request(timestamp)));
+        self.phase = Phase::Waiting { timestamp, missing: self.others };
+        self.enter_if_first(out);
+    }
+
+    fn release(&mut self, timestamp: u64, out: &mut Out<Self>) {
+        self.advance_clock(0);
+        self.queue.remove(&(timestamp, self.me));
+        self.phase = Phase::Outside;
+        out.indicate(Indication::Left);
+        self.others.iter().for_each(|node| out.send(node, Message::Release(self.clock)));
+    }
+
+    /// Counts a message for rule 5(ii) if it is later than this node's request. Any message counts,
+    /// not only an acknowledgement: it shows that no older request of its sender is in flight.
+    fn count_later_message(&mut self, from: NodeId, time: u64) {
+        if let Phase::Waiting { timestamp, missing } = &mut self.phase
+            && (time > *timestamp || self.mutant == Some(Mutant::AnyMessage))
+        {
+            missing.remove(from);
+        }
+    }
+
+    /// Enters if this node's request is granted (L78, rule 5). The quorum is all nodes.
+    fn enter_if_first(&mut self, out: &mut Out<Self>) {
+        let Phase::Waiting { timestamp, missing } = self.phase else { return };
+        let is_first = self.queue.first() == Some(&(timestamp, self.me));
+        let is_granted = match self.mutant {
+            Some(Mutant::IgnoreQueue) => missing.is_empty(),
+            Some(Mutant::IgnoreMissing) => is_first,
+            _ => is_first && missing.is_empty(),
+        };
+        if is_granted {
+            self.phase = Phase::Inside { timestamp };
+            out.indicate(Indication::Entered);
+        }
+    }
+}
+
+impl Protocol for Lamport {
+    type Mutant = Mutant;
+
+    const INVARIANTS: &'static [Invariant<Self>] = &[
+        Invariant { name: "oldest request first", holds: oldest_first },
+        Invariant { name: "later messages exist", holds: later_messages_exist },
+    ];
+
+    const MARKS: &'static [Mark<Self>] = &[
+        Mark { name: "a node enters", seen: |_, node| node.is_inside() },
+        Mark {
+            name: "a node with all acknowledgements waits for an older request",
+            seen: |_, node| node.waits_only_for_queue(),
+        },
+        Mark {
+            name: "another request serves as an acknowledgement",
+            seen: |event, node| {
+                let Event::Message(_, Message::Request(other)) = event else { return false };
+                node.own_request().is_some_and(|(timestamp, _)| timestamp < *other)
+            },
+        },
+        Mark {
+            name: "two requests have the same timestamp",
+            seen: |event, node| {
+                let Event::Message(_, Message::Request(other)) = event else { return false };
+                node.own_request().is_some_and(|(timestamp, _)| timestamp == *other)
+            },
+        },
+    ];
+}
+
+impl Lamport {
+    /// Returns whether it has heard from all others, but an older request is in its queue.
+    fn waits_only_for_queue(&self) -> bool {
+        matches!(self.phase, Phase::Waiting { missing, .. } if missing.is_empty())
+    }
+
+    fn is_inside(&self) -> bool {
+        matches!(self.phase, Phase::Inside { .. })
+    }
+
+    /// Returns this node's request, granted or not.
+    fn own_request(&self) -> Option<(u64, NodeId)> {
+        match self.phase {
+            Phase::Outside => None,
+            Phase::Waiting { timestamp, .. } | Phase::Inside { timestamp } => {
+                Some((timestamp, self.me))
+            }
+        }
+    }
+}
+
+/// Fairness (L78, condition II): requests are granted in the order in which they were made, so no
+/// waiting node has an older request than the node inside.
+fn oldest_first(nodes: &[&Lamport]) -> Result<(), String> {
+    for inside in nodes.iter().filter(|node| node.is_inside()) {
+        let is_older = |node: &&&Lamport| {
+            node.own_request().is_some_and(|own| Some(own) < inside.own_request())
+        };
+        if let Some(older) = nodes.iter().find(is_older) {
+            return Err(format!("{} is inside, but {} has an older request.", inside.me, older.me));
+        }
+    }
+    Ok(())
+}
+
+/// A node counts a later message only from a node whose clock has passed the timestamp. A node that
+/// is down appears in its initial state, with a clock of 0, and cannot be compared.
+fn later_messages_exist(nodes: &[&Lamport]) -> Result<(), String> {
+    for node in nodes {
+        let (timestamp, missing) = match node.phase {
+            Phase::Outside => continue,
+            Phase::Waiting { timestamp, missing } => (timestamp, missing),
+            Phase::Inside { timestamp } => (timestamp, NodeSet::EMPTY),
+        };
+        let is_earlier = |other: &&&Lamport| {
+            let is_counted = other.me != node.me && !missing.contains(other.me);
+            is_counted && other.clock > 0 && other.clock <= timestamp
+        };
+        if let Some(other) = nodes.iter().find(is_earlier) {
+            return Err(format!(
+                "{} counts a message later than {timestamp} from {}, whose clock is at {}.",
+                node.me, other.me, other.clock
+            ));
+        }
+    }
+    Ok(())
+}
+
+named! {
+    /// A deliberate bug. Each variant breaks one rule of the protocol.
+    pub enum Mutant {
+        /// A node enters although an older request is in its queue.
+        IgnoreQueue,
+        /// A node enters although it has not heard from all others since its request.
+        IgnoreMissing,
+        /// A message counts as later than the request, whatever its time.
+        AnyMessage,
+        /// A node ignores the times of others when it advances its clock.
+        UnseenTime,
+        /// A release does not remove the request from the queues.
+        KeepRequest,
+    }
+}
+
+impl Message {
+    fn time(self) -> u64 {
+        match self {
+            Message::Request(time) | Message::Acknowledge(time) | Message::Release(time) => time,
+        }
+    }
+}
+
+impl Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Request(time) => write!(f, "Request #{time}"),
+            Message::Acknowledge(time) => write!(f, "Acknowledge #{time}"),
+            Message::Release(time) => write!(f, "Release #{time}"),
+        }
+    }
+}

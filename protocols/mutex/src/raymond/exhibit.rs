@@ -1,0 +1,69 @@
+//! Raymond's tree-based algorithm in the lab.
+
+use exhibit::theory::Measure;
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, parameters};
+use model::NodeId;
+use simulator::SystemModel;
+
+use super::{Raymond, parent};
+use crate::lab::{MutualExclusion, under_load};
+
+parameters! {
+    /// The shape of the tree.
+    pub struct Shape {
+        /// How many children each node has in the tree.
+        fanout: usize = 2,
+    }
+}
+
+impl Exhibit for Raymond {
+    type Family = MutualExclusion;
+    type Parameters = Shape;
+
+    const CARD: Card = Card {
+        name: "raymond",
+        what: "mutual exclusion: a token that travels along the edges of a tree",
+        file: "protocols/mutex/src/raymond/mod.rs",
+        source: "Raymond 1989",
+        sizes: (1, 25),
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["links", "faults"];
+    const PINNED: Pinned = Pinned {
+        states: &[(3, "", 150, 15), (3, "stays=2", 8_665, 22), (5, "", 7_597, 27)],
+        steps: &[("pass-inside", 3, "invariants=none", 4), ("keep-token", 3, "invariants=none", 4)],
+        runs: &[("*", 2)],
+        needs: 2,
+        sizes: &[1, 2, 3, 5, 9],
+        ..Pinned::USUAL
+    };
+    const THEORY_SIZES: &'static [usize] = &[3, 7, 15, 31, 63];
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        Raymond::new(node, lab.own.fanout, lab.mutant)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel::faultless(lab.nodes)
+    }
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let lab = Lab::<Self>::new(nodes);
+        let depth = depth(&lab, NodeId(nodes as u16 - 1)) as f64;
+        let formulas = [
+            Formula(crate::lab::MESSAGES, "2d", 2.0 * depth),
+            Formula(crate::lab::ENTRY, "2d", 2.0 * depth),
+        ];
+        let mut measures = compare(&lab, &formulas);
+        // A round serves all nodes. It takes the token over each edge twice, and a request for each
+        // of these hops.
+        let formula = ("4(n-1)/n", 4.0 * (nodes as f64 - 1.0) / nodes as f64);
+        measures.push(under_load(&lab, formula).within(0.1));
+        measures
+    }
+}
+
+/// Returns the distance of a node from the root, where the token is at the beginning.
+fn depth(lab: &Lab<Raymond>, node: NodeId) -> usize {
+    std::iter::successors(Some(node), |&node| parent(node, lab.own.fanout)).count() - 1
+}

@@ -1,0 +1,58 @@
+//! Roucairol and Carvalho's algorithm in the lab.
+
+use checker::Bounds;
+use exhibit::theory::Measure;
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare};
+use model::NodeId;
+use simulator::SystemModel;
+
+use super::RoucairolCarvalho;
+use crate::lab::{MutualExclusion, entries_in_a_row};
+
+impl Exhibit for RoucairolCarvalho {
+    type Family = MutualExclusion;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "roucairol-carvalho",
+        what: "mutual exclusion: a node keeps the permissions of others until they ask for them",
+        file: "protocols/mutex/src/roucairol_carvalho/mod.rs",
+        source: "Carvalho, Roucairol 1983",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["links", "faults"];
+    const PINNED: Pinned = Pinned {
+        states: &[(2, "stays=2", 539, 17), (3, "", 2_872, 0), (3, "stays=2", 159_361, 37)],
+        steps: &[("keep-permission", 3, "stays=2 invariants=none", 12)],
+        runs: &[("*", 4)],
+        needs: 4,
+        sizes: &[1, 2, 3, 5, 9],
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        RoucairolCarvalho::new(node, lab.nodes, lab.mutant)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel::faultless(lab.nodes)
+    }
+
+    /// A node must enter twice to use a permission that it has kept.
+    fn quick() -> (Lab<Self>, Bounds) {
+        let lab = Lab::new(2).with("stays=2");
+        let bounds = Self::bounds(&lab);
+        (lab, bounds)
+    }
+
+    fn formulas(n: f64) -> Vec<Formula> {
+        crate::lab::formulas(("2(n-1)", 2.0 * (n - 1.0)), ("2", 2.0), ("1", 1.0))
+    }
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let lab = Lab::<Self>::new(nodes);
+        let mut measures = compare(&lab, &Self::formulas(nodes as f64));
+        measures.push(entries_in_a_row(&lab));
+        measures
+    }
+}

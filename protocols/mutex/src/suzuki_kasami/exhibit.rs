@@ -1,0 +1,43 @@
+//! Suzuki and Kasami's algorithm in the lab.
+
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use model::NodeId;
+use simulator::SystemModel;
+
+use super::SuzukiKasami;
+use crate::lab::MutualExclusion;
+
+impl Exhibit for SuzukiKasami {
+    type Family = MutualExclusion;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "suzuki-kasami",
+        what: "mutual exclusion: a token that travels to the nodes that ask for it",
+        file: "protocols/mutex/src/suzuki_kasami/mod.rs",
+        source: "Suzuki, Kasami 1985",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["links", "faults"];
+    const PINNED: Pinned = Pinned {
+        states: &[(2, "stays=2", 345, 0), (3, "", 727, 16), (3, "stays=2", 407_934, 31)],
+        steps: &[("keep-token", 3, "invariants=none", 4)],
+        runs: &[("*", 2)],
+        needs: 2,
+        sizes: &[1, 2, 3, 5],
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        SuzukiKasami::new(node, lab.nodes, lab.mutant)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel::faultless(lab.nodes)
+    }
+
+    /// The last node, which enters, does not have the token.
+    fn formulas(n: f64) -> Vec<Formula> {
+        crate::lab::formulas(("n", n), ("2", 2.0), ("1", 1.0))
+    }
+}

@@ -1,0 +1,50 @@
+//! The token ring in the lab.
+
+use std::time::Duration;
+
+use exhibit::theory::Measure;
+use exhibit::{Card, Exhibit, Lab, Pinned};
+use model::NodeId;
+use simulator::SystemModel;
+
+use super::TokenRing;
+use crate::lab::MutualExclusion;
+
+/// How long an idle node keeps the token: much longer than a message takes, so that an idle ring
+/// costs little, and short enough for hundreds of rounds in a run.
+const REST: Duration = Duration::from_millis(5);
+
+impl Exhibit for TokenRing {
+    type Family = MutualExclusion;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "token-ring",
+        what: "mutual exclusion: a token travels around a ring, and its holder may enter",
+        file: "protocols/mutex/src/token_ring/mod.rs",
+        source: "Le Lann 1977; Coulouris and others 2012, section 15.2",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["links", "faults"];
+    const PINNED: Pinned = Pinned {
+        states: &[(2, "stays=2", 400, 15), (3, "stays=2", 6_000, 23)],
+        steps: &[("keep-token", 3, "invariants=none", 4), ("pass-inside", 3, "invariants=none", 4)],
+        runs: &[("*", 2)],
+        needs: 2,
+        sizes: &[1, 2, 3, 5, 9],
+        marks_from: 2,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        TokenRing::new(node, lab.nodes, REST, lab.mutant)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel::faultless(lab.nodes)
+    }
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        crate::lab::hops(&Lab::<Self>::new(nodes))
+    }
+}

@@ -1,0 +1,12 @@
+//! Tests of this family with the tools of the lab.
+
+mod rules;
+mod seeds;
+
+exhibit::pinned_tests!(protocols_order::lab::PROTOCOLS);
+
+/// Returns the entry of this crate with this name.
+fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
+    exhibit::register(protocols_order::lab::PROTOCOLS.iter().copied());
+    exhibit::find(name)
+}

@@ -1,0 +1,381 @@
+//! Keys on several nodes, which move when a node is added.
+//!
+//! Every node knows the rule that assigns keys to nodes ([`placement`](super::placement)) and how
+//! many nodes there are. So any of them can pass a request on to the responsible one. The
+//! difficulty is the moment at which a node is added, because the others hear of it at different
+//! times: two nodes may think that they are responsible for a key, or none.
+//!
+//! The coordinator `n0` numbers the *views*: view v has v nodes. A node that hears of a view hands
+//! the keys that it has lost to their new nodes. A new owner answers requests for them only once it
+//! has heard from all nodes of the last view. So it never reports a key as missing that is still on
+//! its way. Until then the old owner answers, if it has not heard of the view.
+//!
+//! Why no key is lost or doubled: a node gives a key away in the step in which it enters the new
+//! view, and the new owner cannot change it before that. The next view begins only when everybody
+//! has finished, so a node is never more than one view behind.
+//!
+//! Cost: two messages per request, if another node has the key. A new view costs a message from
+//! each old node to each other node, and the keys that move.
+//!
+//! Model: asynchronous, perfect links, no crashes. Plain `send` is enough for every message: no
+//! node restarts. No quorum.
+//!
+//! Left out: copies of keys on several nodes, and removing a node, which moves keys in the same
+//! way.
+
+#[cfg(feature = "lab")]
+pub(crate) mod exhibit;
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use model::{Event, Invariant, Mark, Never, NodeId, NodeSet, Out, Process, Protocol, Rule, named};
+use serde::{Deserialize, Serialize};
+
+use super::placement::Placement;
+use super::{KeyRequest, KeyResult};
+
+/// The node that adds others.
+pub const COORDINATOR: NodeId = NodeId(0);
+
+/// A request that is passed on to the responsible node.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Query {
+    /// The node whose client waits for the answer.
+    pub asker: NodeId,
+    /// The key.
+    pub key: u64,
+    /// Whether it is inserted; otherwise it is looked for.
+    pub inserts: bool,
+}
+
+/// A message between two nodes.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Message {
+    /// Passes a request on.
+    Ask {
+        /// The view of the sender.
+        view: usize,
+        /// The request.
+        query: Query,
+    },
+    /// The result of a request.
+    Answer(KeyResult),
+    /// A new view begins, with the keys that the receiver gets from the sender.
+    Move {
+        /// The number of nodes with keys.
+        view: usize,
+        /// The keys.
+        keys: Vec<u64>,
+    },
+    /// The sender has all of its keys in this view.
+    Ready {
+        /// The view.
+        view: usize,
+    },
+}
+
+/// The settings of all nodes.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Settings {
+    /// The rule that assigns keys to nodes.
+    pub placement: Placement,
+    /// The number of virtual nodes of each node on a ring.
+    pub virtual_nodes: u32,
+}
+
+/// A node with some of the keys.
+///
+/// Invariant: `keys` has only keys for which this node is responsible in `view`.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct PartitionedKeys {
+    me: NodeId,
+    nodes: usize,
+    mutant: Option<Mutant>,
+    settings: Settings,
+    /// The number of nodes with keys: the first ones.
+    view: usize,
+    keys: BTreeSet<u64>,
+    /// The nodes from which keys may still come in this view.
+    awaited: NodeSet,
+    /// The requests that wait for these keys, or for the next view.
+    queries: Vec<(usize, Query)>,
+    /// At the coordinator, the nodes that have not finished the current view.
+    unready: NodeSet,
+}
+
+impl Process for PartitionedKeys {
+    type Request = KeyRequest;
+    type Indication = KeyResult;
+    type Message = Message;
+    type Timer = Never;
+    type Record = Never;
+
+    fn request(&mut self, request: KeyRequest, out: &mut Out<Self>) {
+        let asker = self.me;
+        match request {
+            KeyRequest::Insert(key) => {
+                self.handle(self.view, Query { asker, key, inserts: true }, out);
+            }
+            KeyRequest::Find(key) => {
+                self.handle(self.view, Query { asker, key, inserts: false }, out);
+            }
+            KeyRequest::Grow => {
+                let can_grow = self.unready.is_empty() && self.view < self.nodes;
+                if self.me == COORDINATOR && can_grow {
+                    self.unready = NodeSet::first(self.nodes);
+                    self.enter(self.view + 1, out);
+                }
+            }
+        }
+    }
+
+    fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        match message {
+            Message::Ask { view, query } => self.handle(view, query, out),
+            Message::Answer(result) => out.indicate(result),
+            Message::Move { view, keys } => {
+                self.enter(view, out);
+                self.keys.extend(keys);
+                self.awaited.remove(from);
+                self.finish_view(out);
+            }
+            Message::Ready { view } if view == self.view && self.unready.remove(from) => {
+                if self.unready.is_empty() {
+                    out.indicate(KeyResult::Grown(view));
+                }
+            }
+            Message::Ready { .. } => {}
+        }
+    }
+}
+
+impl PartitionedKeys {
+    /// Returns node `me` among `n0` to `n(nodes-1)`, of which the first `view` have keys.
+    pub fn new(
+        me: NodeId,
+        nodes: usize,
+        view: usize,
+        settings: Settings,
+        mutant: Option<Mutant>,
+    ) -> PartitionedKeys {
+        PartitionedKeys {
+            me,
+            nodes,
+            mutant,
+            settings,
+            view,
+            keys: BTreeSet::new(),
+            awaited: NodeSet::EMPTY,
+            queries: Vec::new(),
+            unready: NodeSet::EMPTY,
+        }
+    }
+
+    fn owner(&self, key: u64, view: usize) -> NodeId {
+        self.settings.placement.owner(key, view, self.settings.virtual_nodes)
+    }
+
+    /// Answers a request, or passes it on to the responsible node. It waits if the sender knows a
+    /// later view, or if the key may still be on its way.
+    fn handle(&mut self, view: usize, query: Query, out: &mut Out<Self>) {
+        let Query { asker, key, inserts } = query;
+        let owner = self.owner(key, self.view);
+        let may_come =
+            !self.awaited.is_empty() && self.awaited.contains(self.owner(key, self.view - 1));
+        if view > self.view || owner == self.me && may_come && !self.is_hasty() {
+            return self.queries.push((view, query));
+        }
+        if owner != self.me {
+            return out.send(owner, Message::Ask { view: self.view, query });
+        }
+        let result = match inserts {
+            true => {
+                self.keys.insert(key);
+                KeyResult::Inserted(key)
+            }
+            false if self.keys.contains(&key) => KeyResult::Found(key),
+            false => KeyResult::Missing(key),
+        };
+        match asker == self.me {
+            true => out.indicate(result),
+            false => out.send(asker, Message::Answer(result)),
+        }
+    }
+
+    fn is_hasty(&self) -> bool {
+        self.mutant == Some(Mutant::AnswerEarly)
+    }
+
+    /// Enters a new view, and hands over the keys for which other nodes are responsible in it.
+    fn enter(&mut self, view: usize, out: &mut Out<Self>) {
+        // Only a faulty peer announces more nodes than there are.
+        if view <= self.view || view > self.nodes {
+            return;
+        }
+        let old = NodeSet::first(self.view);
+        self.view = view;
+        self.awaited = old;
+        self.awaited.remove(self.me);
+        let all = core::mem::take(&mut self.keys);
+        let (kept, lost): (BTreeSet<u64>, BTreeSet<u64>) =
+            all.into_iter().partition(|&key| self.owner(key, view) == self.me);
+        self.keys = kept;
+        for node in NodeId::first(self.nodes).filter(|&node| node != self.me) {
+            let is_its = |key: &u64| self.owner(*key, view) == node;
+            let keys = match self.mutant {
+                Some(Mutant::DropKeys) => Vec::new(),
+                _ => lost.iter().copied().filter(is_its).collect(),
+            };
+            // Only an old node had keys. The coordinator, which is one, tells all others of the
+            // view.
+            if old.contains(self.me) {
+                out.send(node, Message::Move { view, keys });
+            }
+        }
+        self.finish_view(out);
+    }
+
+    /// Once all keys have arrived, answers the requests that wait for them.
+    fn finish_view(&mut self, out: &mut Out<Self>) {
+        let queries = core::mem::take(&mut self.queries);
+        queries.into_iter().for_each(|(view, query)| self.handle(view, query, out));
+        if self.awaited.is_empty() {
+            out.send(COORDINATOR, Message::Ready { view: self.view });
+        }
+    }
+}
+
+impl Protocol for PartitionedKeys {
+    type Mutant = Mutant;
+
+    const INVARIANTS: &'static [Invariant<Self>] = &[
+        Invariant { name: "no key is on two nodes", holds: keys_are_on_one_node },
+        Invariant { name: "nodes that count as ready have their keys", holds: ready_have_keys },
+    ];
+
+    const RULES: &'static [Rule<Self>] = &[
+        Rule {
+            name: "the coordinator adds one node at a time, and reports when all are ready",
+            holds: |step| {
+                let (before, after) = (step.before, &step.after);
+                if step.event != Event::Request(KeyRequest::Grow) {
+                    let has_ended = !before.unready.is_empty() && after.unready.is_empty();
+                    return step.outputs(&KeyResult::Grown(after.view)) == has_ended;
+                }
+                match before.me == COORDINATOR
+                    && before.unready.is_empty()
+                    && before.view < before.nodes
+                {
+                    true => after.view == before.view + 1,
+                    false => step.is_ignored(),
+                }
+            },
+        },
+        Rule {
+            name: "a view costs one message from each old node to each other node",
+            holds: |step| {
+                let (before, after) = (step.before, &step.after);
+                let moves = step.sent().filter(|(_, sent)| matches!(sent, Message::Move { .. }));
+                let hands_over = after.view > before.view && before.me.index() < before.view;
+                moves.count() == if hands_over { before.nodes - 1 } else { 0 }
+            },
+        },
+        Rule {
+            name: "a request waits only for its own key or a later view",
+            holds: |step| {
+                let node = &step.after;
+                node.queries.iter().all(|(view, Query { key, .. })| {
+                    *view > node.view
+                        || (node.owner(*key, node.view) == node.me
+                            && node.awaited.contains(node.owner(*key, node.view - 1)))
+                })
+            },
+        },
+    ];
+
+    const MARKS: &'static [Mark<Self>] = &[
+        Mark {
+            name: "keys move",
+            seen: |event, _| {
+                let Event::Message(_, Message::Move { keys, .. }) = event else { return false };
+                !keys.is_empty()
+            },
+        },
+        Mark {
+            name: "a request waits for its key",
+            seen: |event, node| {
+                matches!(event, Event::Message(_, Message::Ask { .. })) && !node.queries.is_empty()
+            },
+        },
+    ];
+
+    /// Every view that has begun is finished.
+    fn check_at_rest(nodes: &[&Self]) -> Result<(), String> {
+        match nodes.iter().find(|node| !node.unready.is_empty()) {
+            Some(node) => Err(format!("{} still waits for {}.", node.me, node.unready)),
+            None => Ok(()),
+        }
+    }
+
+    /// A node has only keys for which it is responsible.
+    fn check_step(_: &Self, after: &Self) -> Result<(), String> {
+        match after.keys.iter().find(|&&key| after.owner(key, after.view) != after.me) {
+            None => Ok(()),
+            Some(key) => Err(format!("{} has key {key}, which is another node's.", after.me)),
+        }
+    }
+}
+
+fn ready_have_keys(nodes: &[&PartitionedKeys]) -> Result<(), String> {
+    let PartitionedKeys { view, unready, .. } = nodes[COORDINATOR.index()];
+    let mut ready = nodes.iter().filter(|node| !unready.contains(node.me));
+    match ready.find(|node| node.view != *view || !node.awaited.is_empty()) {
+        Some(node) => {
+            Err(format!("{} counts as ready, but has not finished view {view}.", node.me))
+        }
+        None => Ok(()),
+    }
+}
+
+fn keys_are_on_one_node(nodes: &[&PartitionedKeys]) -> Result<(), String> {
+    for (index, node) in nodes.iter().enumerate() {
+        for other in &nodes[index + 1..] {
+            if let Some(key) = node.keys.intersection(&other.keys).next() {
+                return Err(format!("Both {} and {} have key {key}.", node.me, other.me));
+            }
+        }
+    }
+    Ok(())
+}
+
+named! {
+    /// A deliberate bug. Each variant breaks one rule of the protocol.
+    pub enum Mutant {
+        /// A new owner answers requests before the keys have arrived.
+        AnswerEarly,
+        /// A node drops the keys that another one should get.
+        DropKeys,
+    }
+}
+
+impl Display for Query {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let verb = if self.inserts { "insert" } else { "find" };
+        write!(f, "{verb} {} for {}", self.key, self.asker)
+    }
+}
+
+impl Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Ask { view, query } => write!(f, "Ask view={view} {query}"),
+            Message::Answer(result) => write!(f, "Answer {result}"),
+            Message::Move { view, keys } => write!(f, "Move view={view} keys={keys:?}"),
+            Message::Ready { view } => write!(f, "Ready view={view}"),
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! Tests of this family with the tools of the lab.
+
+mod abd;
+
+exhibit::pinned_tests!(protocols_register::lab::PROTOCOLS);

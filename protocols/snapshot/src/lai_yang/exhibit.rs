@@ -1,0 +1,68 @@
+//! Lai and Yang's snapshot protocol in the lab.
+
+use checker::{Bounds, Network};
+use exhibit::theory::{Measure, delays_until, even_run};
+use exhibit::{Card, Exhibit, Lab, Pinned};
+use model::NodeId;
+use simulator::SystemModel;
+use simulator::timed::MILLIS;
+
+use super::LaiYang;
+use crate::Request;
+use crate::bank::Bank;
+use crate::lab::{Snapshots, accounts};
+
+impl Exhibit for LaiYang<Bank> {
+    type Family = Snapshots;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "lai-yang",
+        what: "consistent snapshots over channels that do not keep their order, by colours",
+        file: "protocols/snapshot/src/lai_yang/mod.rs",
+        source: "Lai, Yang 1987",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["links", "faults"];
+    const PINNED: Pinned = Pinned {
+        states: &[(3, "", 66_388, 16)],
+        steps: &[("ignore-colour", 3, "", 9), ("late-history", 3, "", 9)],
+        runs: &[("ignore-colour", 36), ("late-history", 2), ("ignore-received", 2)],
+        needs: 2,
+        sizes: &[1, 2, 3, 5, 9],
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        let account = Bank::new(node, accounts(lab.nodes)[node.index()]);
+        LaiYang::new(node, lab.nodes, account, lab.mutant)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel::faultless(lab.nodes)
+    }
+
+    /// Allows as many equal messages in flight as nodes can send.
+    fn bounds(_: &Lab<Self>) -> Bounds {
+        Bounds { network: Network::Reliable { copies: 4 }, ..Bounds::default() }
+    }
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let begin = (MILLIS, NodeId(0), Request::Record(1));
+        let trace = even_run(&Lab::<Self>::new(nodes), &[begin], 1);
+        let histories = trace.messages_called("History") as f64;
+        let delays = delays_until(&trace, "recorded").map_or(f64::NAN, f64::from);
+        let n = nodes as f64;
+        let exact = |what, measured, formula| {
+            Measure::exact(nodes, what, "one node begins the snapshot", measured, formula)
+        };
+        vec![
+            exact("histories per snapshot", histories, ("n(n-1)", n * (n - 1.0))),
+            exact(
+                "delays of a snapshot",
+                delays,
+                ("2, alone 0", if nodes > 1 { 2.0 } else { 0.0 }),
+            ),
+        ]
+    }
+}

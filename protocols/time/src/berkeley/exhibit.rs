@@ -1,0 +1,102 @@
+//! The Berkeley algorithm in the lab.
+
+use std::time::Duration;
+
+use checker::{Bounds, Flushing};
+use exhibit::theory::{Measure, even_run};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use model::{Moment, NodeId};
+use monitors::SynchronizedClocks;
+use simulator::timed::SECONDS;
+use simulator::{MAX_DRIFT_PPM, Scale, SystemModel};
+
+use super::{Berkeley, Settings};
+use crate::Drift;
+use crate::lab::measured::largest_error;
+use crate::lab::{ClockSynchronization, PRECISION, steady_clocks_over_lossy_links};
+
+parameters! {
+    /// The settings of all nodes.
+    pub struct Rounds {
+        /// The largest drift of a clock, in parts per million.
+        drift: u32 = MAX_DRIFT_PPM,
+        /// The largest difference between clocks that count together.
+        tolerance: Duration = Duration::from_millis(100) => [Duration::from_millis(1)],
+        /// The length of a round.
+        period: Duration = Duration::from_millis(100),
+    }
+}
+
+/// The clocks of the textbook's example (Coulouris and others 2012, section 14.3): 3:00 at the
+/// master, 3:25 and 2:50. In larger systems, the others show 3:00 as well.
+const CLOCKS: [u64; 3] = [180, 205, 170];
+
+impl Exhibit for Berkeley {
+    type Family = ClockSynchronization;
+    type Parameters = Rounds;
+
+    const CARD: Card = Card {
+        name: "berkeley",
+        what: "clocks adjust to their average, which a master computes",
+        file: "protocols/time/src/berkeley/mod.rs",
+        source: "Gusella, Zatti 1989",
+        ..Card::USUAL
+    };
+    const NEEDS: &'static [&'static str] = &["faults", "clocks"];
+    const PINNED: Pinned = Pinned {
+        states: &[(3, "drift=0", 35_675, 18)],
+        steps: &[("average-all", 3, "drift=0", 3)],
+        runs: &[("average-all", 12), ("correct-again", 4)],
+        marks_from: 2,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        let Rounds { drift, tolerance, period } = lab.own;
+        let settings = Settings { drift: Drift(drift), tolerance, period };
+        Berkeley::new(node, lab.nodes, settings, lab.mutant)
+    }
+
+    fn monitor(_: &Lab<Self>) -> SynchronizedClocks {
+        SynchronizedClocks::to_each_other(PRECISION)
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        steady_clocks_over_lossy_links(lab.nodes)
+    }
+
+    fn clock(_: &Lab<Self>, node: NodeId) -> Moment {
+        let minutes = CLOCKS.get(node.index()).unwrap_or(&CLOCKS[0]);
+        Moment(minutes * 60 * SECONDS)
+    }
+
+    fn bounds(_: &Lab<Self>) -> Bounds {
+        let (timeouts, flushing) = (Some(1), Flushing::Eager);
+        Bounds { ticks: 1, timeouts, flushing, ..Bounds::default() }
+    }
+
+    fn scale() -> Scale {
+        crate::lab::scale()
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 9];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let period = Duration::from_secs(2);
+        let mut lab = Lab::<Self>::new(nodes).with("drift=0");
+        lab.own.period = period;
+        // The run ends before the second round begins.
+        let trace = even_run(&lab, &[], 1);
+        lab.own.period = Duration::from_millis(100);
+        vec![
+            Measure::exact(
+                nodes,
+                "messages per round",
+                "the master asks, every node reports, the master corrects",
+                trace.messages() as f64,
+                ("3(n-1)", 3.0 * (nodes as f64 - 1.0)),
+            ),
+            largest_error(&lab, "RTT/2"),
+        ]
+    }
+}
