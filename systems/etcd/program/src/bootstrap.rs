@@ -6,12 +6,11 @@ use std::slice;
 
 use clap::{Args, ValueEnum};
 use commands::failure::Failure;
-use server::{Addresses, ClaimError, Config, JoinVia, Place};
+use server::{Addresses, Applicant, ClaimError, Config, Intent, JoinVia, Place, PlaceError};
 
 use crate::discovery::Discovery;
 use crate::founders::{Founders, NodeList};
 use crate::named::{self, Named};
-use crate::rejoin;
 
 /// The flags of a first start, beside those of the [`Founders`].
 #[derive(Args)]
@@ -41,37 +40,20 @@ impl Bootstrap {
         via: &JoinVia,
     ) -> Result<Config, Failure> {
         let founders = &named.founders;
-        if server::has_data(&config.data) {
-            return resume(founders, own, config);
-        }
-        self.check_sources(founders)?;
-        let list = match self.discovery.domain() {
-            Some(domain) => self.discovery.list(domain, &own.peers, &config.tls)?,
-            None => checked_list(named, &own, &config)?,
-        };
-        if self.initial_cluster_state == ClusterState::Existing {
-            let place = claim(&list, &own, &config, via)?;
-            return Ok(place.configure(Some(&founders.name), own, config));
-        }
-        let mut place = founders.place(&list, &config.data)?;
-        // The flags do not give the number of a cluster that was restored, or that has grown. Its
-        // members would not refuse this node, but ignore it.
-        let (urls, others) = list.own_and_other_urls();
-        match server::member_elsewhere(place.cluster(), &urls, &others, &config.tls) {
-            Some(true) => place = claim(&list, &own, &config, via)?,
-            Some(false) => {
-                return Err(Failure::new(
-                    "a running cluster has added this node: start it with \
-                     --initial-cluster-state existing",
-                ));
+        // A node with data reads neither its flags for a first start nor DNS.
+        let intent = match server::has_data(&config.data) {
+            true => Intent::Given(place_in_folder(founders, &own, &config)?.into()),
+            false => {
+                self.check_sources(founders)?;
+                let list = match self.discovery.domain() {
+                    Some(domain) => self.discovery.list(domain, &own.peers, &config.tls)?,
+                    None => checked_list(named, &own, &config)?,
+                };
+                self.intent(founders, &list, &config.data)?
             }
-            None => {}
-        }
-        let config = place.configure(Some(&founders.name), own, config);
-        if !config.has_joined && !rejoin::joins_at_once(&config, via) {
-            place.save(&config.data).map_err(fail)?;
-        }
-        Ok(config)
+        };
+        let place = Applicant::new(&config, &own, via).find_place(intent).map_err(refuse)?;
+        Ok(place.configure(Some(&founders.name), own, config))
     }
 
     /// Checks the flags as [`Bootstrap::start`] does, but writes nothing and asks no other node.
@@ -95,7 +77,12 @@ impl Bootstrap {
         let list = checked_list(named, &own, &config)?;
         match self.initial_cluster_state {
             ClusterState::New => founders.configure(own, config),
-            ClusterState::Existing => contacts(&list, &config).map(|_| alone(own, config)),
+            ClusterState::Existing => {
+                let intent = self.intent(founders, &list, &config.data)?;
+                let via = JoinVia { members: Vec::new(), user: None };
+                Applicant::new(&config, &own, &via).check(intent).map_err(refuse)?;
+                Ok(alone(own, config))
+            }
         }
     }
 
@@ -135,6 +122,17 @@ impl Bootstrap {
         named.founders.to_flags(&advertised.unwrap_or_else(|| format!("http://{}", own.peers)))
     }
 
+    /// Returns what the flags for a first start ask of the node with this list and this folder.
+    fn intent(&self, founders: &Founders, list: &NodeList, data: &Path) -> Result<Intent, Failure> {
+        let (own, others) = list.own_and_other_urls();
+        Ok(match self.initial_cluster_state {
+            ClusterState::New => {
+                Intent::Found { place: founders.place(list, data)?.into(), own, others }
+            }
+            ClusterState::Existing => Intent::Claim { own, others },
+        })
+    }
+
     fn check_sources(&self, founders: &Founders) -> Result<(), Failure> {
         match self.discovery.domain().is_some() && founders.are_listed() {
             true => Err(Failure::new("choose one of --initial-cluster and --discovery-srv")),
@@ -154,58 +152,31 @@ fn checked_list(named: &Named, own: &Addresses, config: &Config) -> Result<NodeL
     Ok(list)
 }
 
-/// Returns the configuration of a node with data.
-fn resume(founders: &Founders, own: Addresses, config: Config) -> Result<Config, Failure> {
+/// Returns the place of a node with data.
+fn place_in_folder(
+    founders: &Founders,
+    own: &Addresses,
+    config: &Config,
+) -> Result<Place, Failure> {
     let data = &config.data;
     let by_flags =
         || founders.place(&founders.list(slice::from_ref(&own.peers), &config.tls)?, data);
-    let place = match Place::load(data).map_err(fail)? {
-        Some(place) => place,
-        // An earlier version has written the folder.
-        None => {
-            let unchanged = by_flags().ok().filter(|place| place.fits_log(data));
-            match unchanged.or_else(|| server::place_in_log(data)) {
-                Some(place) => place.save(data).map(|()| place).map_err(fail)?,
-                None => by_flags()?, // Recovery says whose log this is.
-            }
-        }
-    };
-    Ok(place.configure(Some(&founders.name), own, config))
-}
-
-/// Returns the place of the member that was added for this node.
-fn claim(
-    list: &NodeList,
-    own: &Addresses,
-    config: &Config,
-    via: &JoinVia,
-) -> Result<Place, Failure> {
-    let Config { data, listen, tls, .. } = config;
-    let (urls, others) = contacts(list, config)?;
-    match server::claim_place(data, &urls, &others, tls) {
-        Ok(place) => Ok(place),
-        Err(ClaimError::HasStarted { .. }) if !via.members.is_empty() => {
-            server::join_again(data, own, listen, via, tls).map_err(fail)?;
-            let place = Place::load(data).map_err(fail)?;
-            place.ok_or_else(|| Failure::new(format!("{} has disappeared", data.display())))
-        }
-        Err(error @ ClaimError::HasStarted { .. }) => Err(Failure::damaged(error.to_string())),
-        Err(error) => Err(Failure::new(error.to_string())),
+    if let Some(place) = Place::load(data).map_err(fail)? {
+        return Ok(place);
+    }
+    // An earlier version has written the folder.
+    let unchanged = by_flags().ok().filter(|place| place.fits_log(data));
+    match unchanged.or_else(|| server::place_in_log(data)) {
+        Some(place) => place.save(data).map(|()| place).map_err(fail),
+        None => by_flags(), // Recovery says whose log this is.
     }
 }
 
-/// Returns the URLs of a node that joins, and those of the members that it asks.
-fn contacts(list: &NodeList, config: &Config) -> Result<(Vec<String>, Vec<String>), Failure> {
-    if !config.order.changes_members() {
-        return Err(Failure::new("no node can join a cluster with --order multi-paxos"));
+fn refuse(error: PlaceError) -> Failure {
+    match error {
+        PlaceError::Claim(ClaimError::HasStarted { .. }) => Failure::damaged(error.to_string()),
+        _ => Failure::new(error.to_string()),
     }
-    Some(list.own_and_other_urls()).filter(|(_, others)| !others.is_empty()).ok_or_else(|| {
-        Failure::new(format!(
-            "{} has no data, and --initial-cluster-state existing needs the other members in \
-             --initial-cluster. Use the list that `etcdctl member add` prints",
-            config.data.display()
-        ))
-    })
 }
 
 fn fail(error: server::Error) -> Failure {

@@ -4,7 +4,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use commands::failure::Failure;
-use server::{Config, Error, JoinVia};
+use server::{Applicant, Config, Error, Intent, JoinVia, Place};
 
 /// Returns whether the node can only go on as a new member, which gets everything from the others.
 pub fn has_lost_data(error: &Error) -> bool {
@@ -12,25 +12,16 @@ pub fn has_lost_data(error: &Error) -> bool {
         || matches!(error, Error::Log(log) if log.damaged_file().is_some())
 }
 
-/// Returns whether a founder goes on as a member that joins. A sole founder without a log does so
-/// at once, because no other founder could refuse it.
-pub fn joins_at_once(config: &Config, via: &JoinVia) -> bool {
-    let is_empty = !server::log::exists(&config.data).unwrap_or(false);
-    let must_join = config.founders().len() == 1 && is_empty && !via.members.is_empty();
-    must_join || server::has_joined(&config.data)
-}
-
-/// Returns the configuration of a founder that has joined again, or the same one.
+/// Returns the configuration of a founder with a number in its flags, or that of the member which
+/// it has become by joining again.
 pub fn resume(config: Config, via: &JoinVia) -> Result<Config, Failure> {
-    if config.has_joined || !joins_at_once(&config, via) {
-        return Ok(config);
-    }
-    let Config { data, listen, tls, .. } = &config;
-    let own = config.own_addresses().map_err(fail)?.clone();
-    let joined = server::join(data, own, listen.clone(), via, tls.clone()).map_err(fail)?;
-    let Config { me, cluster, members, .. } = joined;
-    let names = config.names.get(&config.me).map(|name| (me, name.clone())).into_iter().collect();
-    Ok(Config { me, cluster, members, names, has_joined: true, ..config })
+    // The server reports a number that the list lacks.
+    let Ok(own) = config.own_addresses().cloned() else { return Ok(config) };
+    let founders = config.members.values().map(|it| (String::new(), vec![it.peers.to_string()]));
+    let given = Place::founder(config.cluster, config.me, founders.collect());
+    let place = Applicant::new(&config, &own, via).find_place(Intent::Given(given.clone().into()));
+    let place = place.map_err(|error| fail(error.into()))?;
+    Ok(if place == given { config } else { place.configure(None, own, config) })
 }
 
 /// Joins the cluster again, and starts this program anew with the same arguments. Returns only if

@@ -116,7 +116,7 @@ impl Serve {
         let (with_parent, log_flags) = (self.with_parent, self.log.clone());
         let mut outputs = log_flags.open()?;
         let via = JoinVia { members: named::addresses(&self.rejoin), user: self.join_user.clone() };
-        let config = rejoin::resume(self.config(transport.load()?, Some(&via))?, &via)?;
+        let config = self.config(transport.load()?, Some(&via))?;
         let (me, own) = (config.me, config.clone());
         if !log_flags.is_json() && config.names.len() > 1 {
             let names = config.names.iter().map(|(node, name)| format!("{node} is {name}"));
@@ -266,7 +266,11 @@ impl Serve {
             Config { names: name.map(|name| (joined.me, name)).into_iter().collect(), ..joined }
         } else if let (Some(me), Some(cluster)) = (self.node, self.cluster) {
             let members = self.members.into_iter().map(|member| member.addresses).collect();
-            Config { tls, ..Config::founder(NodeId(me), cluster, members, data) }
+            let config = Config { tls, ..Config::founder(NodeId(me), cluster, members, data) };
+            match rejoin {
+                Some(via) => rejoin::resume(config, via)?,
+                None => config,
+            }
         } else {
             let usual = Config::founder(NodeId(0), 0, Vec::new(), data);
             let config = Config { tls, listen: self.named.listen(), order: self.order, ..usual };

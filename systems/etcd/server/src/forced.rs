@@ -29,7 +29,7 @@ use crate::log::{self, Log};
 use crate::options::Options;
 use crate::place::write_json;
 use crate::recovery::recover;
-use crate::roster::Roster;
+use crate::roster;
 
 /// The file in the data folder that remembers the last use of the flag.
 const FILE: &str = "forced.json";
@@ -116,7 +116,7 @@ fn ignore_second_use(directory: &Directory, config: &Config) -> Result<(), Error
         .voters()
         .iter()
         .any(|node| node != config.me && !directory.unstarted().contains(node));
-    if is_needed && !others.any(|(node, it)| Roster::of_member(node, it, config).is_some()) {
+    if is_needed && !others.any(|(node, it)| roster::of_member(node, it, config).is_some()) {
         return Err(refusal(&format!(
             "it was used at an earlier start, and members have joined since. Remove the flag. If \
              these members are lost too, delete {} and start again",

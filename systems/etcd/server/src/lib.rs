@@ -3,7 +3,6 @@
 //! A request passes through [`clients`] (protobuf to a command), [`request_queue`], [`event_loop`]
 //! (consensus), [`log`] and [`peers`] in parallel, and the same way back.
 
-mod added_member;
 mod backup;
 pub mod clients;
 mod config;
@@ -19,17 +18,18 @@ pub mod fuzzing;
 mod histogram;
 mod join;
 pub mod log;
+mod member_calls;
 mod options;
 mod order;
 pub mod peers;
 mod place;
+mod place_error;
 mod ports;
 mod recovery;
 mod replay;
 mod restore;
 mod roster;
 mod serve;
-mod sole_founder;
 mod states;
 mod status;
 mod timing;
@@ -37,7 +37,6 @@ mod tls;
 mod urls;
 mod watches;
 
-pub use added_member::{ClaimError, claim_place, member_elsewhere};
 pub use api::etcd::Limits;
 pub use backup::{Backup, Download, HashCheck, fetch_backup};
 pub use clients::{JwtKeys, Retention};
@@ -49,14 +48,18 @@ pub use error::Error;
 pub use event::NodeEvent;
 pub use event_loop::{knows_members, saved_peer_address, saved_urls};
 pub use founders_in_log::place_in_log;
-pub use join::{JoinVia, has_joined, join, join_again};
+pub use join::{
+    Applicant, claim_place, cluster_of_sole_founder, join, join_again, member_elsewhere,
+};
+pub use member_calls::JoinVia;
 pub use node::{Address, DiskState, Gate, Location, NameServers, Url, private, request_queue};
 pub use options::Options;
 pub use order::OrderProtocol;
-pub use place::{Place, has_data};
+pub use place::{Place, has_data, has_joined};
+pub use place_error::{ClaimError, PlaceError};
+pub use replica::joiner::Intent;
 pub use restore::{Founder, NewFolder, check_backup, restore};
 pub use serve::{serve, serve_with};
-pub use sole_founder::cluster_of_sole_founder;
 pub use status::Status;
 pub use timing::Timing;
 pub use tls::{AllowedNames, Ciphers, Credentials, Tls, TlsFiles, TlsPolicy, TlsVersion};

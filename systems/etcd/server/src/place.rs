@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use model::NodeId;
 use node::Address;
+use replica::joiner::{self, Folder, Record};
 use serde::{Deserialize, Serialize};
 use store::Member;
 
@@ -16,10 +17,13 @@ use crate::error::Error;
 use crate::{log, private};
 
 /// The file with the place of a node that has joined a running cluster.
-pub(crate) const MEMBER_FILE: &str = "member.json";
+const MEMBER_FILE: &str = "member.json";
 
 /// The file with the place of a founder.
 const FOUNDERS_FILE: &str = "founders.json";
+
+/// An empty file that exists while a learner has left the cluster and has not joined again.
+const LEARNER_FILE: &str = "learner";
 
 /// The number of a node, that of its cluster, and the members that it knew at its first start.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -39,6 +43,44 @@ pub struct Place {
 /// Returns whether a node has ever started in this folder.
 pub fn has_data(data: &Path) -> bool {
     log::exists(data).unwrap_or(false) || log::owner(data).is_some()
+}
+
+/// Returns whether the folder belongs to a node that has joined a running cluster.
+pub fn has_joined(data: &Path) -> bool {
+    data.join(MEMBER_FILE).exists()
+}
+
+/// Returns what a folder holds. `is_given_up` says that the node will not use its log again.
+///
+/// # Errors
+/// Fails if the node needs its place, and that cannot be read.
+pub(crate) fn read_folder(data: &Path, is_given_up: bool) -> Result<Folder, Error> {
+    let has_log = log::exists(data).unwrap_or(false);
+    let place = match Place::load(data) {
+        Ok(place) => place.map(joiner::Place::from),
+        Err(error) if has_log && !is_given_up => return Err(error),
+        // The node gets a new place, so it only matters that it has had one.
+        Err(_) => Some(joiner::Place { has_joined: true, ..joiner::Place::default() }),
+    };
+    let is_learner = data.join(LEARNER_FILE).exists();
+    Ok(Folder { place, has_log, has_data: has_data(data), is_learner })
+}
+
+/// Changes a folder that this process has locked, durably.
+pub(crate) fn write(data: &Path, record: &Record) -> Result<(), Error> {
+    let written = match record {
+        Record::Learner(is_learner) => set_learner(data, *is_learner),
+        Record::SetAside => {
+            log::set_segments_aside(data).map_err(Error::Log)?;
+            set_learner(data, false).and_then(|()| move_old_files(data))
+        }
+        Record::Place(place) => Place::from(place.clone()).write(data),
+    };
+    written.map_err(|error| {
+        let text = format!("cannot write to {}: {error}", data.display());
+        let founds = matches!(record, Record::Place(place) if !place.has_joined);
+        if founds { Error::Config(text) } else { Error::Join(text) }
+    })
 }
 
 impl Place {
@@ -80,7 +122,7 @@ impl Place {
     }
 
     /// Returns the same place for a node that joins a running cluster.
-    pub(crate) fn joined(self) -> Place {
+    fn joined(self) -> Place {
         Place { has_joined: true, ..self }
     }
 
@@ -90,15 +132,10 @@ impl Place {
     /// # Errors
     /// Fails if the place of a node that has joined cannot be read. The log has that of a founder.
     pub fn load(data: &Path) -> Result<Option<Place>, Error> {
-        if data.join(MEMBER_FILE).exists() {
-            return Place::of_joined_node(data).map(Some);
+        if has_joined(data) {
+            return read(&data.join(MEMBER_FILE)).map(|it| Some(it.joined())).map_err(Error::Join);
         }
         Ok(read(&data.join(FOUNDERS_FILE)).ok().filter(|place| place.fits_log(data)))
-    }
-
-    /// Returns the place of a node that has joined a running cluster.
-    pub(crate) fn of_joined_node(data: &Path) -> Result<Place, Error> {
-        read(&data.join(MEMBER_FILE)).map(Place::joined).map_err(Error::Join)
     }
 
     /// Returns whether the log in a folder, if there is one, belongs to the node with this place.
@@ -117,7 +154,7 @@ impl Place {
     }
 
     /// Does the same for a folder that this process has locked.
-    pub(crate) fn write(&self, data: &Path) -> io::Result<()> {
+    fn write(&self, data: &Path) -> io::Result<()> {
         write_json(data, if self.has_joined { MEMBER_FILE } else { FOUNDERS_FILE }, self)
     }
 
@@ -148,6 +185,54 @@ impl Place {
     pub(crate) fn urls(&self, node: NodeId) -> Option<&[String]> {
         self.members.get(&node.0).map(|member| member.peers.as_slice())
     }
+}
+
+impl From<joiner::Place> for Place {
+    fn from(place: joiner::Place) -> Place {
+        let joiner::Place { cluster, node, members, has_joined } = place;
+        Place { has_joined, ..Place::new(cluster, node, members) }
+    }
+}
+
+impl From<Place> for joiner::Place {
+    fn from(place: Place) -> joiner::Place {
+        let Place { cluster, node, peers, mut members, has_joined } = place;
+        for (node, address) in peers {
+            let peers = vec![address.to_string()];
+            members.entry(node).or_insert(Member { peers, ..Member::default() });
+        }
+        let members = members.into_iter().map(|(node, member)| (NodeId(node), member)).collect();
+        joiner::Place { cluster, node: NodeId(node), members, has_joined }
+    }
+}
+
+/// Creates or removes the [`LEARNER_FILE`], durably.
+fn set_learner(data: &Path, is_learner: bool) -> io::Result<()> {
+    let file = data.join(LEARNER_FILE);
+    if is_learner {
+        private::create(file)?;
+    } else if file.exists() {
+        fs::remove_file(file)?;
+    }
+    File::open(data)?.sync_all()
+}
+
+/// Moves the files of an earlier member of a cluster to a folder beside the new ones. They may be
+/// damaged, or the beginning of a log that the other members have refused.
+fn move_old_files(data: &Path) -> io::Result<()> {
+    let entries: Vec<_> = fs::read_dir(data)?.collect::<Result<_, _>>()?;
+    let is_old = |path: PathBuf| {
+        path.is_file() && !path.ends_with(log::LOCK) && !path.ends_with(MEMBER_FILE)
+    };
+    let mut files = entries.iter().filter(|entry| is_old(entry.path())).peekable();
+    if files.peek().is_none() {
+        return Ok(());
+    }
+    let is_free = |folder: &PathBuf| !folder.exists();
+    let old = (1..).map(|number| data.join(format!("old-{number}"))).find(is_free);
+    let old = old.expect("There are more numbers than folders.");
+    private::create_dir(&old)?;
+    files.try_for_each(|file| fs::rename(file.path(), old.join(file.file_name())))
 }
 
 fn read(file: &Path) -> Result<Place, String> {

@@ -1,10 +1,12 @@
-//! What a node says about its cluster on its port for peers; see `peers/inquiry.rs`.
+//! What a node says about its cluster on its port for peers; see `peers/inquiry.rs`. The
+//! answer travels as JSON, so later versions can add fields.
 
 use std::sync::Arc;
+use std::thread;
 
 use model::NodeId;
 use node::Url;
-use serde::{Deserialize, Serialize};
+use replica::joiner::Roster;
 use store::{Directory, Member};
 
 use crate::config::Config;
@@ -12,53 +14,46 @@ use crate::peers::{Answerer, inquire};
 use crate::status::Status;
 use crate::tls::Tls;
 
-/// The members as one node knows them. It travels as JSON, so later versions can add fields.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Roster {
-    pub cluster: u64,
-    /// The node that answers.
-    pub node: NodeId,
-    /// Whether that node is the leader.
-    pub leads: bool,
-    /// The last slot that it has applied.
-    pub applied: u64,
-    pub directory: Directory,
+/// Returns the function with which a running node answers.
+pub fn answerer(config: &Config, status: Arc<Status>) -> Answerer {
+    let (cluster, node) = (config.cluster, config.me);
+    Answerer(Box::new(move |out| {
+        let (leads, applied) = (status.leader() == Some(node), status.applied_slot());
+        let directory = Directory::clone(&status.directory());
+        let roster = Roster { cluster, node, leads, applied, directory };
+        serde_json::to_writer(out, &roster).expect("A vector accepts every roster.");
+    }))
 }
 
-impl Roster {
-    /// Returns the function with which a running node answers.
-    pub fn answerer(config: &Config, status: Arc<Status>) -> Answerer {
-        let (cluster, node) = (config.cluster, config.me);
-        Answerer(Box::new(move |out| {
-            let (leads, applied) = (status.leader() == Some(node), status.applied_slot());
-            let directory = Directory::clone(&status.directory());
-            let roster = Roster { cluster, node, leads, applied, directory };
-            serde_json::to_writer(out, &roster).expect("A vector accepts every roster.");
-        }))
-    }
+/// Asks the node with this URL for peers.
+///
+/// # Errors
+/// Returns why there is no answer.
+fn fetch(url: &str, tls: &Tls) -> Result<Roster, String> {
+    let url: Url = url.parse()?;
+    let address = url.address().ok_or("it is not the URL of a port")?;
+    let answer = match tls.to_node().peers.as_deref() {
+        None if url.is_secure() => return Err("it needs TLS: add --peer-cert-file".into()),
+        // As for all connections to peers, an `http` URL may lead to a port with TLS.
+        Some(own) if url.has_tls == Some(false) && own.policy().allows_plain_peers => {
+            inquire(address, Some(own)).or_else(|_| inquire(address, None))
+        }
+        own => inquire(address, own),
+    };
+    let answer = answer.map_err(|error| Tls::explain(&error))?;
+    serde_json::from_slice(&answer).map_err(|error| format!("its answer is invalid: {error}"))
+}
 
-    /// Asks the node with this URL for peers.
-    ///
-    /// # Errors
-    /// Returns why there is no answer.
-    pub fn fetch(url: &str, tls: &Tls) -> Result<Roster, String> {
-        let url: Url = url.parse()?;
-        let address = url.address().ok_or("it is not the URL of a port")?;
-        let answer = match tls.to_node().peers.as_deref() {
-            None if url.is_secure() => return Err("it needs TLS: add --peer-cert-file".into()),
-            // As for all connections to peers, an `http` URL may lead to a port with TLS.
-            Some(own) if url.has_tls == Some(false) && own.policy().allows_plain_peers => {
-                inquire(address, Some(own)).or_else(|_| inquire(address, None))
-            }
-            own => inquire(address, own),
-        };
-        let answer = answer.map_err(|error| Tls::explain(&error))?;
-        serde_json::from_slice(&answer).map_err(|error| format!("its answer is invalid: {error}"))
-    }
+/// Asks a member of this node's own cluster, at each of its URLs until it answers.
+pub fn of_member(node: NodeId, member: &Member, config: &Config) -> Option<Roster> {
+    let mut rosters = member.peers.iter().flat_map(|url| fetch(url, &config.tls));
+    rosters.find(|roster| (roster.cluster, roster.node) == (config.cluster, node))
+}
 
-    /// Asks a member of this node's own cluster, at each of its URLs until it answers.
-    pub fn of_member(node: NodeId, member: &Member, config: &Config) -> Option<Roster> {
-        let mut rosters = member.peers.iter().flat_map(|url| Roster::fetch(url, &config.tls));
-        rosters.find(|roster| (roster.cluster, roster.node) == (config.cluster, node))
-    }
+/// Asks all nodes at once. Returns the answer of each, or why it has given none.
+pub fn fetch_all(urls: &[String], tls: &Tls) -> Vec<Result<Roster, String>> {
+    thread::scope(|scope| {
+        let threads: Vec<_> = urls.iter().map(|url| scope.spawn(|| fetch(url, tls))).collect();
+        threads.into_iter().map(|it| it.join().expect("An inquiry does not panic.")).collect()
+    })
 }

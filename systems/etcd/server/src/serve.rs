@@ -32,7 +32,7 @@ use crate::order::OrderProtocol;
 use crate::ports::Ports;
 use crate::recovery::recover;
 use crate::request_queue::RequestQueue;
-use crate::roster::Roster;
+use crate::roster;
 use crate::states::States;
 use crate::status::Status;
 use crate::timing::Timing;
@@ -153,7 +153,7 @@ where
         .send(NodeEvent::Listening { clients: ports.client_address, peers: ports.peer_address });
 
     let status = Arc::new(Status::default());
-    peers.answer_inquiries(Roster::answerer(&config, status.clone()));
+    peers.answer_inquiries(roster::answerer(&config, status.clone()));
     let (runtime, start) = (start_runtime()?, start_time(config.order, &options, &log));
     let checkpoints = Checkpoints::start(replica.machine().size(), config.checkpoint_bytes)
         .map_err(Error::System)?;

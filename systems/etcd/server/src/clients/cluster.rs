@@ -11,13 +11,15 @@ use api::etcd::etcdserverpb::{
 };
 use model::NodeId;
 use node::Address;
+use replica::JoinerMutant;
+use replica::joiner::{Admission, Denial, MemberCall};
 use store::etcd::{Command, Reply};
 use store::{MemberChange, MemberError};
 use tonic::{Request, Response, Status};
 
 use super::service::EtcdService;
-use crate::join::LEARNER_HEADER;
-use crate::roster::Roster;
+use crate::member_calls::LEARNER_HEADER;
+use crate::roster;
 
 /// The time that a request waits for a new voter or a connection, and the interval at which it
 /// checks. A member that has caught up votes after two commits.
@@ -36,13 +38,11 @@ impl Cluster for EtcdService {
         let peers = sorted_urls(&request.get_ref().peer_ur_ls)?;
         self.check_current_root(&request).await?;
         let is_learner = request.get_ref().is_learner;
-        if let Some(most) = self.options.max_learners.filter(|_| is_learner) {
-            self.revision().await?;
-            if self.status.directory().learners().len() >= most {
-                return Err(Status::failed_precondition(TOO_MANY_LEARNERS));
-            }
+        if is_learner && self.options.max_learners.is_some() {
+            self.revision().await?; // The count must include the learners added through others.
         }
         let member = store::Member { peers, is_learner, ..store::Member::default() };
+        self.admit(&MemberCall::Add(member.clone())).await?;
         let node = self.change_members(MemberChange::Add(member)).await?;
         let (header, members) = self.members().await?;
         let id = self.config.member_id(node);
@@ -56,12 +56,7 @@ impl Cluster for EtcdService {
     ) -> Result<Response<MemberRemoveResponse>, Status> {
         self.check_current_root(&request).await?;
         let node = self.node(request.into_inner().id)?;
-        if self.status.other_started_voters(node).is_empty() {
-            return Err(Error::Refused(store::etcd::Error::Member(MemberError::LastVoter)).into());
-        }
-        if !self.settles(|| !self.status.is_needed_for_quorum(node)).await {
-            return Err(Error::Unhealthy.into());
-        }
+        self.admit(&MemberCall::Remove(node)).await?;
         self.change_members(MemberChange::Remove(node)).await?;
         // The operator may stop the node next, and the change of the voters may need it. A removed
         // follower only sees that its leader falls silent.
@@ -89,7 +84,7 @@ impl Cluster for EtcdService {
     ) -> Result<Response<MemberPromoteResponse>, Status> {
         self.check_current_root(&request).await?;
         let node = self.node(request.into_inner().id)?;
-        self.check_progress(node).await?;
+        self.admit(&MemberCall::Promote(node)).await?;
         self.change_members(MemberChange::Promote(node)).await?;
         let (header, members) = self.members().await?;
         Ok(Response::new(MemberPromoteResponse { header, members }))
@@ -113,41 +108,59 @@ impl Cluster for EtcdService {
 }
 
 impl EtcdService {
-    /// Refuses to promote a learner that has less than nine tenths of the log, as etcd does: the
-    /// cluster could wait for it.
-    async fn check_progress(&self, node: NodeId) -> Result<(), Status> {
-        let directory = self.status.directory();
-        let Some(member) = directory.get(node).filter(|member| member.is_learner) else {
-            return Ok(()); // The change is refused for another reason.
+    /// Checks that this node may propose a change. It waits a short time for a reason to end.
+    async fn admit(&self, call: &MemberCall) -> Result<(), Status> {
+        let learner = self.with_admission(|admission| {
+            admission.learner_to_ask(call).map(|(node, member)| (node, member.clone()))
+        });
+        let applied = match learner {
+            Some((node, member)) => self.progress_of(node, &member).await?,
+            None => None,
         };
-        let not_ready = Error::Refused(store::etcd::Error::Member(MemberError::NotReady));
-        if member.name.is_empty() {
-            return Err(not_ready.into());
+        let check = || self.with_admission(|admission| admission.check(call, applied));
+        self.settles(|| !check().is_err_and(Denial::is_transient)).await;
+        check().map_err(|denial| match denial {
+            Denial::NotReady | Denial::NeededForQuorum => Error::Unhealthy.into(),
+            Denial::TooManyLearners => Status::failed_precondition(TOO_MANY_LEARNERS),
+            Denial::Member(error) => Error::Refused(store::etcd::Error::Member(error)).into(),
+        })
+    }
+
+    fn with_admission<T>(&self, decide: impl FnOnce(Admission<'_>) -> T) -> T {
+        let (status, directory) = (&self.status, self.status.directory());
+        decide(Admission {
+            directory: &directory,
+            is_ready: status.is_ready(),
+            connected: &Vec::from_iter(status.connected().iter()),
+            applied: status.applied_slot(),
+            max_learners: self.options.max_learners,
+            mutant: JoinerMutant::None,
+        })
+    }
+
+    /// Returns the last slot that a member has applied, if it answers.
+    async fn progress_of(
+        &self,
+        node: NodeId,
+        member: &store::Member,
+    ) -> Result<Option<u64>, Status> {
+        if let Some(applied) = self.applied_slot_of(node).await {
+            return Ok(Some(applied));
         }
-        let applied = match self.applied_slot_of(node).await {
-            Some(applied) => applied,
-            // An earlier version answers only on its port for clients.
-            None => {
-                let mut maintenance = self.maintenance_of(member).map_err(|_| not_ready)?;
-                let status = maintenance.status(self.as_root(StatusRequest {})?).await;
-                let status = status.map_err(|_| not_ready)?.into_inner();
-                let id = status.header.map(|header| header.member_id);
-                if id != Some(self.config.member_id(node)) {
-                    return Err(not_ready.into()); // A URL such as localhost leads elsewhere.
-                }
-                status.raft_applied_index
-            }
-        };
-        match applied >= self.status.applied_slot() / 10 * 9 {
-            true => Ok(()),
-            false => Err(not_ready.into()),
-        }
+        // An earlier version answers only on its port for clients.
+        let Ok(mut maintenance) = self.maintenance_of(member) else { return Ok(None) };
+        let status = maintenance.status(self.as_root(StatusRequest {})?).await.ok();
+        Ok(status.map(Response::into_inner).and_then(|status| {
+            // A URL such as localhost may lead elsewhere.
+            let is_asked = status.header?.member_id == self.config.member_id(node);
+            is_asked.then_some(status.raft_applied_index)
+        }))
     }
 
     /// Asks a member, on its port for peers, for the last slot that it has applied.
     pub(super) async fn applied_slot_of(&self, node: NodeId) -> Option<u64> {
         let (member, config) = (self.status.directory().get(node)?.clone(), self.config.clone());
-        let ask = move || Roster::of_member(node, &member, &config);
+        let ask = move || roster::of_member(node, &member, &config);
         Some(tokio::task::spawn_blocking(ask).await.ok()??.applied)
     }
 

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use model::order::Order;
 use model::{Event, NodeId, NodeSet, Process};
 use node::{Address, Resolver};
+use replica::joiner::has_same_founder;
 use store::{Directory, Machine, Member, MemberChange, Operation, Replica, Request};
 
 use super::EventLoop;
@@ -21,7 +22,6 @@ use crate::event::NodeEvent;
 use crate::forced;
 use crate::peers::{Route, Target};
 use crate::place::Place;
-use crate::sole_founder::has_same_founder;
 use crate::urls::Urls;
 
 /// The interval at which requests are repeated that may have been lost with a leader.

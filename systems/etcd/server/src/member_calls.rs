@@ -1,0 +1,187 @@
+//! Carries the calls of a node that joins to the members, as requests of etcd's API.
+
+use std::net::{SocketAddr, TcpListener};
+use std::time::Duration;
+
+use api::etcd::etcdserverpb::auth_client::AuthClient;
+use api::etcd::etcdserverpb::cluster_client::ClusterClient;
+use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
+use api::etcd::etcdserverpb::{
+    self, AuthenticateRequest, MemberAddRequest, MemberListRequest, MemberPromoteRequest,
+    MemberRemoveRequest, ResponseHeader, StatusRequest,
+};
+use model::NodeId;
+use node::Address;
+use replica::Member;
+use replica::joiner::{Answer, Listing, MemberCall};
+use tokio::runtime::{Builder, Runtime};
+use tonic::metadata::AsciiMetadataValue;
+use tonic::transport::Channel;
+use tonic::{Code, Request, Status};
+
+use crate::config::{self, member_id};
+use crate::error::Error;
+use crate::peers::PeersError;
+use crate::tls::Tls;
+
+/// The time limit of each request: an election and the commit of a change.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time that a member has to show that it runs, before a node with its address replaces it.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The header with which a list of members names each one that is to remain a learner. The list
+/// itself also shows a future voter as a learner, until it has caught up.
+pub(crate) const LEARNER_HEADER: &str = "synod-learner";
+
+/// The members through which a node joins.
+#[derive(Clone)]
+pub struct JoinVia {
+    /// Their addresses for clients.
+    pub members: Vec<Address>,
+    /// The name and the password of a user with the role root, if authentication is enabled.
+    pub user: Option<(String, String)>,
+}
+
+/// The client of a node that joins. It connects at its first call.
+pub(crate) struct MemberCalls<'a> {
+    via: &'a JoinVia,
+    tls: &'a Tls,
+    /// Where the node will listen for peers.
+    listen: Option<SocketAddr>,
+    /// The connection to the contact that has listed the members last.
+    session: Option<Session>,
+    runtime: Option<Runtime>,
+}
+
+struct Session {
+    channel: Channel,
+    /// The token of the user, if there is one and the cluster checks users.
+    token: Option<AsciiMetadataValue>,
+    cluster: u64,
+}
+
+impl<'a> MemberCalls<'a> {
+    pub fn new(via: &'a JoinVia, tls: &'a Tls, listen: Option<SocketAddr>) -> MemberCalls<'a> {
+        MemberCalls { via, tls, listen, session: None, runtime: None }
+    }
+
+    /// Calls a contact. A change goes to the one that has listed the members last.
+    ///
+    /// # Errors
+    /// Fails if this node could not start after the call.
+    pub fn call(&mut self, contact: &str, call: &MemberCall) -> Result<Answer, Error> {
+        let runtime = match self.runtime.take() {
+            Some(runtime) => runtime,
+            None => self.prepare()?,
+        };
+        let result = runtime.block_on(async {
+            let session = match self.session.take() {
+                Some(session) if *call != MemberCall::List => session,
+                _ => Session::open(contact, self.via, self.tls).await?,
+            };
+            self.session.insert(session).call(call).await
+        });
+        self.runtime = Some(runtime);
+        Ok(result.map_or_else(|status| Answer::Failed(status.message().into()), Answer::Members))
+    }
+
+    /// Returns whether a member that a call has listed answers at one of its URLs for clients.
+    pub fn is_running(&self, cluster: u64, node: NodeId, member: &Member) -> bool {
+        let (runtime, session) =
+            self.runtime.as_ref().zip(self.session.as_ref()).expect("A call has listed it.");
+        let id_at = async |url: &String| {
+            let mut client = MaintenanceClient::new(self.tls.channel(url, PROBE_TIMEOUT).ok()?);
+            let status = client.status(session.request(StatusRequest {})).await.ok()?;
+            Some(status.into_inner().header?.member_id)
+        };
+        // A proxy in front of several members may lead to another one.
+        let id = Some(member_id(cluster, node));
+        member.clients.iter().any(|url| runtime.block_on(id_at(url)) == id)
+    }
+
+    fn prepare(&self) -> Result<Runtime, Error> {
+        // A program that listens at this address could be the member that would be replaced.
+        if let Some(address) = self.listen {
+            TcpListener::bind(address)
+                .map_err(|source| Error::Peers(PeersError::Listen { address, source }))?;
+        }
+        Builder::new_current_thread().enable_all().build().map_err(Error::System)
+    }
+}
+
+impl Session {
+    async fn open(contact: &str, via: &JoinVia, tls: &Tls) -> Result<Session, Status> {
+        let contact = contact.parse().map_err(Status::internal)?;
+        let channel = tls.channel(&tls.client_url(&contact), TIMEOUT);
+        let channel = channel.map_err(|error| Status::internal(error.to_string()))?;
+        let mut session = Session { channel, token: None, cluster: 0 };
+        let Some((name, password)) = via.user.clone() else { return Ok(session) };
+        let mut auth = AuthClient::new(session.channel.clone());
+        match auth.authenticate(AuthenticateRequest { name, password }).await {
+            Err(status) if status.code() == Code::FailedPrecondition => {}
+            response => session.token = response?.into_inner().token.parse().ok(),
+        }
+        Ok(session)
+    }
+
+    async fn call(&mut self, call: &MemberCall) -> Result<Listing, Status> {
+        let mut client = ClusterClient::new(self.channel.clone());
+        let listing = match call {
+            MemberCall::List => {
+                let request = self.request(MemberListRequest { linearizable: true });
+                let (headers, mut all, _) = client.member_list(request).await?.into_parts();
+                for member in &mut all.members {
+                    let mut learners = headers.get_all(LEARNER_HEADER).iter();
+                    member.is_learner = learners.any(|id| *id == member.id.to_string());
+                }
+                listing(all.header, all.members, None)
+            }
+            MemberCall::Add(Member { peers, is_learner, .. }) => {
+                let add = MemberAddRequest { peer_ur_ls: peers.clone(), is_learner: *is_learner };
+                let added = client.member_add(self.request(add)).await?.into_inner();
+                listing(added.header, added.members, added.member.map(|member| member.id))
+            }
+            MemberCall::Remove(node) => {
+                let id = member_id(self.cluster, *node);
+                let left = client.member_remove(self.request(MemberRemoveRequest { id })).await?;
+                let left = left.into_inner();
+                listing(left.header, left.members, Some(id))
+            }
+            MemberCall::Promote(node) => {
+                let id = member_id(self.cluster, *node);
+                let all = client.member_promote(self.request(MemberPromoteRequest { id })).await?;
+                let all = all.into_inner();
+                listing(all.header, all.members, Some(id))
+            }
+        };
+        let listing =
+            listing.ok_or_else(|| Status::internal("the list of members is incomplete"))?;
+        self.cluster = listing.cluster;
+        Ok(listing)
+    }
+
+    fn request<T>(&self, message: T) -> Request<T> {
+        let mut request = Request::new(message);
+        if let Some(token) = &self.token {
+            request.metadata_mut().insert("token", token.clone());
+        }
+        request
+    }
+}
+
+/// Translates the members in a response, and the id of the one that has changed.
+fn listing(
+    header: Option<ResponseHeader>,
+    members: Vec<etcdserverpb::Member>,
+    changed: Option<u64>,
+) -> Option<Listing> {
+    let cluster = header?.cluster_id;
+    let members = members.into_iter().map(|member| {
+        let etcdserverpb::Member { id, name, peer_ur_ls, client_ur_ls, is_learner } = member;
+        let member = Member { name, peers: peer_ur_ls, clients: client_ur_ls, is_learner };
+        Some((config::node(cluster, id)?, member))
+    });
+    let changed = changed.and_then(|id| config::node(cluster, id));
+    Some(Listing { cluster, members: members.collect::<Option<_>>()?, changed })
+}
