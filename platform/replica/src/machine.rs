@@ -4,9 +4,9 @@ use core::fmt::Debug;
 use core::hash::Hash;
 
 use bytes::Bytes;
-use model::Value;
+use model::{NodeId, Value};
 
-use crate::{Directory, MemberChange};
+use crate::{Directory, MemberChange, MemberError};
 
 /// The number of searches that are prefetched together. A core waits for about that many cache
 /// lines at once, and their leaves take a small part of its cache.
@@ -87,6 +87,13 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
     /// Returns the command that changes the members, if the state includes them.
     fn member_change(change: MemberChange) -> Option<Self::Command> {
         let _ = change;
+        None
+    }
+
+    /// Returns the member that such a command has changed, or why it was refused, if this is the
+    /// reply to one.
+    fn changed_member(reply: &Self::Reply) -> Option<Result<NodeId, MemberError>> {
+        let _ = reply;
         None
     }
 

@@ -133,6 +133,11 @@ impl<M: Machine> Machine for Replicated<M> {
         Some(ReplicatedCommand::Member(change))
     }
 
+    fn changed_member(reply: &Self::Reply) -> Option<Result<NodeId, MemberError>> {
+        let ReplicatedReply::Changed(result, _) = reply else { return None };
+        Some(*result)
+    }
+
     fn weight(command: &Self::Command) -> usize {
         command.inner().map_or(1, M::weight)
     }

@@ -59,7 +59,7 @@ pub use reply::{
     TxnReply,
 };
 
-use crate::{Directory, Machine, MemberChange};
+use crate::{Directory, Machine, MemberChange, MemberError};
 use leases::Lease;
 use store::Store;
 pub use store::{
@@ -382,6 +382,14 @@ impl Machine for Etcd {
 
     fn member_change(change: MemberChange) -> Option<Command> {
         Some(Command::Member(change))
+    }
+
+    fn changed_member(reply: &Reply) -> Option<Result<NodeId, MemberError>> {
+        match reply {
+            Reply::Member(node) => Some(Ok(*node)),
+            Reply::Refused(Error::Member(error)) => Some(Err(*error)),
+            _ => None,
+        }
     }
 
     fn weight(command: &Command) -> usize {
