@@ -20,6 +20,7 @@ pub const fn exhibit<P: Exhibit>() -> Entry {
         mutants: mutants::<P>,
         pinned: P::PINNED,
         needs: P::NEEDS,
+        companions: &[],
         check: if P::EXPLORED { Checked::Runs(runs) } else { Checked::Never },
         runs: Some(runs),
     }
@@ -41,6 +42,7 @@ pub struct Entry {
     pub pinned: Pinned,
     /// The assumptions that it needs: without any one of them, simulations find a violation.
     pub needs: &'static [&'static str],
+    companions: &'static [&'static str],
     check: Checked,
     /// The commands that need runs. An abstract specification has none.
     pub runs: Option<Runs>,
@@ -67,9 +69,22 @@ impl Entry {
             mutants: specification.mutants,
             pinned: Pinned::USUAL,
             needs: &[],
+            companions: &[],
             check: Checked::States(specification),
             runs: None,
         }
+    }
+
+    /// Returns the same entry with the names of its companions: entries that test other parts of
+    /// the same system. `synod sim` simulates them after this one.
+    #[must_use]
+    pub const fn with_companions(self, companions: &'static [&'static str]) -> Entry {
+        Entry { companions, ..self }
+    }
+
+    /// Returns the names of its companions.
+    pub fn companions(&self) -> &'static [&'static str] {
+        self.companions
     }
 
     /// Returns the system model that it assumes at this size, in words.

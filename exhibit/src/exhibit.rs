@@ -135,6 +135,12 @@ pub trait Exhibit: Protocol + ThreadSafe {
         Scale::default()
     }
 
+    /// Does the same for a protocol whose parameters change the length of its runs.
+    fn scale_of(lab: &Lab<Self>) -> Scale {
+        let _ = lab;
+        Self::scale()
+    }
+
     /// Returns the textbook's formulas for the costs that the family measures. Each has the name of
     /// its cost, the formula in words, and its value at this size.
     fn formulas(nodes: f64) -> Vec<Formula> {

@@ -68,7 +68,7 @@ pub(crate) fn make<P: Exhibit>(settings: &Settings, is_quick: bool) -> Result<In
         bounds: bounds.unwrap_or_else(|| P::bounds(&lab)),
         sizes: P::CARD.sizes,
         large_sizes: P::LARGE_SIZES,
-        scale: P::scale(),
+        scale: P::scale_of(&lab),
         parameters: lab.parameters(),
         growing: [P::GROWING, P::Family::GROWING].concat(),
         in_turns: P::Family::IN_TURNS,
