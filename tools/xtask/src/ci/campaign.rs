@@ -1,0 +1,53 @@
+//! A short campaign with the lab's commands.
+
+use std::path::Path;
+
+use anyhow::{Result, ensure};
+
+use crate::process::{Run, command};
+use crate::workspace::root;
+
+/// Commands that must succeed.
+const COMMANDS: &[&str] = &[
+    "check two-phase-spec --size 5",
+    "check raft --set terms=1 --set proposals=2 --free-flush",
+    "check --all --quick",
+    "sim --all --runs 100",
+    "run ricart-agrawala --requests 20",
+    "chaos --resize",
+    "chaos --incidents",
+    "maelstrom glomers 3d 3e 5b 6c --seconds 5 --recovery 2",
+    "sim raft --nodes 5 --runs 2000",
+    "sim omega --runs 500",
+    "sim store --runs 500",
+];
+
+/// Commands that must succeed, and whose long output is shown only if they fail.
+const QUIET_COMMANDS: &[&str] = &["theory", "impossible flp --events 1000"];
+
+/// The exit code of a violation of safety.
+const VIOLATION: i32 = 1;
+
+/// Runs the campaign, in a folder of its own because failures are saved there.
+pub fn run(synod: &Path) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let synod = |words| {
+        let mut synod = command(synod, words);
+        synod.current_dir(&folder);
+        synod
+    };
+    for words in COMMANDS {
+        synod(words).run()?;
+    }
+    for words in QUIET_COMMANDS {
+        synod(words).read()?;
+    }
+    synod("maelstrom test broadcast --nodes 5 --seconds 3 --recovery 2 -- python3")
+        .arg(root().join("tests/maelstrom/broadcast.py"))
+        .run()?;
+    let mutant = synod("sim raft --mutant unconfirmed-read --runs 200").capture()?;
+    let is_caught = mutant.status.code() == Some(VIOLATION);
+    ensure!(is_caught, "the mutant was not caught:\n{}{}", mutant.out, mutant.err);
+    println!("The mutant was caught.");
+    Ok(())
+}

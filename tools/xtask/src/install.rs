@@ -1,0 +1,49 @@
+//! Installs the clients and linters that a new machine lacks.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, ensure};
+
+use crate::process::{Run, command};
+use crate::workspace::{find_program, is_ci, kept_folder};
+
+/// Returns a program of a Debian package. Only CI installs it: elsewhere, the user decides that.
+pub fn debian(program: &str, package: &str) -> Result<PathBuf> {
+    if find_program(program).is_err() {
+        ensure!(is_ci(), "{program} is missing. On Debian, run: apt-get install {package}");
+        command("apt-get", "-qq update").run()?;
+        command("apt-get", "-qq install -y --no-install-recommends").arg(package).read()?;
+    }
+    find_program(program)
+}
+
+/// Returns the program `go`. Debian's is too old for the clients.
+pub fn go() -> Result<PathBuf> {
+    find_program("go").context("install Go 1.26 or later")
+}
+
+/// Returns the program of a Python package, which it installs into a kept folder.
+pub fn python(package: &str, version: &str) -> Result<PathBuf> {
+    let folder = kept_folder(&format!("{package}-{version}"))?;
+    let program = folder.join("bin").join(package);
+    if !program.exists() {
+        command("python3", "-m venv").arg(&folder).run()?;
+        command(folder.join("bin/pip"), "install --quiet --disable-pip-version-check")
+            .arg(format!("{package}=={version}"))
+            .run()?;
+    }
+    Ok(program)
+}
+
+/// Installs packages of npm, each as `NAME@VERSION`, into a kept folder. Returns `node_modules`.
+pub fn npm(packages: &[&str]) -> Result<PathBuf> {
+    let folder = kept_folder(&packages.join("+").replace('/', "-"))?;
+    // npm writes this file last.
+    if !folder.join("package-lock.json").exists() {
+        command(debian("npm", "npm")?, "install --silent --ignore-scripts --no-audit --prefix")
+            .arg(&folder)
+            .args(packages)
+            .run()?;
+    }
+    Ok(folder.join("node_modules"))
+}

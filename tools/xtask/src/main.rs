@@ -1,0 +1,54 @@
+//! `cargo xtask`: the chores of this repository.
+//!
+//! Each command is a module. `systems/` has what differs between served systems: a new system adds
+//! one module and one row there, and `ci`, `conformance`, `bench`, `compat` and `dist` cover it.
+
+mod bench;
+mod ci;
+mod conformance;
+mod dist;
+mod fuzz;
+mod install;
+mod measure;
+mod process;
+mod steps;
+mod system;
+mod systems;
+mod workspace;
+
+use std::process::ExitCode;
+
+use clap::Parser;
+
+/// The chores of this repository. `cargo xtask COMMAND --help` explains each.
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask")]
+enum Chore {
+    /// Run what every change must pass, or some steps of it
+    Ci(ci::Ci),
+    /// Measure a system beside its peer, or beside another build
+    Bench(bench::Bench),
+    /// Test a system with the clients and tests of the product whose protocol it speaks
+    Conformance(conformance::Conformance),
+    /// Pass random bytes to every decoder that faces a socket or a file
+    Fuzz(fuzz::Fuzz),
+    /// Build the programs for production, and pack them into an archive
+    Dist(dist::Dist),
+}
+
+fn main() -> ExitCode {
+    let result = match Chore::parse() {
+        Chore::Ci(ci) => ci.run(),
+        Chore::Bench(bench) => bench.run(),
+        Chore::Conformance(conformance) => conformance.run(),
+        Chore::Fuzz(fuzz) => fuzz.run(),
+        Chore::Dist(dist) => dist.run(),
+    };
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}

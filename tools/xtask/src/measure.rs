@@ -1,0 +1,166 @@
+//! Benchmarks, their contenders, and the table of their results.
+
+use std::fmt::{self, Display};
+use std::path::PathBuf;
+
+use anyhow::Result;
+use clap::Args;
+use regex_lite::Regex;
+
+/// A benchmark of a system.
+pub struct Benchmark {
+    pub name: &'static str,
+    /// One line for the help text.
+    pub about: &'static str,
+    /// Whether the peer takes part. Some benchmarks use what only Synod has.
+    pub has_peer: bool,
+    /// Measures every contender once.
+    pub round: fn(&Round, &mut Samples) -> Result<()>,
+}
+
+/// What one round measures.
+pub struct Round<'a> {
+    /// The servers, in the order in which they take their turns.
+    pub contenders: Vec<&'a Contender>,
+    /// The program that generates the load for all of them.
+    pub generator: &'a PathBuf,
+    pub size: &'a Size,
+}
+
+/// A server that is measured.
+pub struct Contender {
+    /// The title of its column.
+    pub name: &'static str,
+    pub program: PathBuf,
+    /// Whether it is the other product, and no build of Synod.
+    pub is_peer: bool,
+}
+
+/// How much a round measures.
+#[derive(Args)]
+pub struct Size {
+    /// How long each rate is measured, after one second that does not count
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..))]
+    pub seconds: u64,
+    /// Measure only the rates whose names match this regular expression
+    #[arg(long, value_name = "REGEX", value_parser = Regex::new)]
+    pub points: Option<Regex>,
+    /// The number of writes in the benchmarks that fill a store
+    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..))]
+    pub writes: u64,
+}
+
+impl Size {
+    /// Returns whether a rate is to be measured.
+    pub fn includes(&self, point: &str) -> bool {
+        self.points.as_ref().is_none_or(|points| points.is_match(point))
+    }
+}
+
+/// The measured values of all rounds. It prints as a Markdown table of medians and ratios.
+pub struct Samples {
+    contenders: Vec<&'static str>,
+    /// The point, the figure, and the values of each contender.
+    rows: Vec<(String, String, Vec<Vec<f64>>)>,
+}
+
+impl Samples {
+    /// Returns an empty table. Its ratios compare the first contender with each other one.
+    pub fn new(contenders: Vec<&'static str>) -> Self {
+        Samples { contenders, rows: Vec::new() }
+    }
+
+    /// Adds a value, and shows it on standard error.
+    pub fn add(&mut self, contender: &str, point: &str, figure: &str, value: f64) {
+        eprintln!("{contender:8}{point}: {figure} {}", number(value));
+        let row = self.rows.iter().position(|row| row.0 == point && row.1 == figure);
+        let row = row.unwrap_or_else(|| {
+            self.rows.push((point.into(), figure.into(), vec![Vec::new(); self.contenders.len()]));
+            self.rows.len() - 1
+        });
+        let column = self.contenders.iter().position(|name| *name == contender);
+        self.rows[row].2[column.expect("The table has all contenders.")].push(value);
+    }
+
+    /// Returns whether nothing was measured.
+    pub fn is_empty(&self) -> bool {
+        self.rows.is_empty()
+    }
+}
+
+impl Display for Samples {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut titles: Vec<_> =
+            self.contenders.iter().map(|it| format!("{it} | min..max")).collect();
+        titles
+            .extend(self.contenders[1..].iter().map(|it| format!("{} : {it}", self.contenders[0])));
+        writeln!(f, "| point | figure | {} |", titles.join(" | "))?;
+        writeln!(f, "|---|---|{}", "---:|".repeat(3 * self.contenders.len() - 1))?;
+        for (point, figure, columns) in &self.rows {
+            let summaries: Vec<_> = columns.iter().map(|values| summarise(values)).collect();
+            write!(f, "| {point} | {figure} |")?;
+            for summary in &summaries {
+                match summary.map(|numbers| numbers.map(number)) {
+                    Some([min, median, max]) => write!(f, " {median} | {min}..{max} |")?,
+                    None => write!(f, " | |")?,
+                }
+            }
+            for other in &summaries[1..] {
+                match summaries[0].zip(*other).filter(|(_, other)| other[1] > 0.0) {
+                    Some((first, other)) => write!(f, " {:.2} |", first[1] / other[1])?,
+                    None => write!(f, " |")?,
+                }
+            }
+            writeln!(f)?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the minimum, the median and the maximum.
+fn summarise(values: &[f64]) -> Option<[f64; 3]> {
+    let mut sorted = values.to_vec();
+    sorted.sort_by(f64::total_cmp);
+    let last = sorted.len().checked_sub(1)?;
+    Some([sorted[0], sorted[last / 2].midpoint(sorted[last.div_ceil(2)]), sorted[last]])
+}
+
+/// Returns a number with at least three digits, and commas between thousands.
+fn number(value: f64) -> String {
+    match value {
+        _ if value.fract() == 0.0 || value >= 100.0 => grouped(value.round() as u64, ','),
+        10.0.. => format!("{value:.1}"),
+        _ => format!("{value:.2}"),
+    }
+}
+
+/// Returns a number with a separator between thousands.
+pub fn grouped(number: u64, separator: char) -> String {
+    match number {
+        0..1000 => number.to_string(),
+        _ => format!("{}{separator}{:03}", grouped(number / 1000, separator), number % 1000),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_has_medians_spreads_and_ratios() {
+        let mut samples = Samples::new(vec!["synod", "etcd"]);
+        for (contender, value) in
+            [("etcd", 500.0), ("synod", 9000.0), ("synod", 1005.0), ("synod", 3e3), ("etcd", 1e3)]
+        {
+            samples.add(contender, "put", "requests/s", value);
+        }
+        samples.add("synod", "stall", "ms", 2.5);
+        let expected = "\
+| point | figure | synod | min..max | etcd | min..max | synod : etcd |
+|---|---|---:|---:|---:|---:|---:|
+| put | requests/s | 3,000 | 1,005..9,000 | 750 | 500..1,000 | 4.00 |
+| stall | ms | 2.50 | 2.50..2.50 | | | |
+";
+        assert_eq!(samples.to_string(), expected);
+    }
+}

@@ -1,0 +1,162 @@
+//! Checks with etcd's own clients, and comparisons with the newest etcd.
+
+use std::env;
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+
+use super::cluster::{Endpoint, list, up};
+use crate::install;
+use crate::process::{Run, command};
+use crate::system::Check;
+use crate::workspace::{in_root, kept_folder, root};
+
+/// The folder of the foreign clients.
+pub const FOLDER: &str = "systems/etcd/conformance";
+
+pub const CHECKS: &[Check] = &[
+    Check {
+        name: "etcdctl",
+        about: "Debian's etcdctl, `synod top` and `synod bench`",
+        run: etcdctl,
+    },
+    Check { name: "go-client", about: "etcd's Go client and its packages", run: go_client },
+    Check { name: "tour", about: "docs/tour.md, with Debian's and the newest etcdctl", run: tour },
+    Check {
+        name: "flags",
+        about: "every flag in the help of the newest etcd is known",
+        run: |synod| script("flags.py").arg(synod).arg(newest_etcd()?.join("etcd")).run(),
+    },
+    Check {
+        name: "backups",
+        about: "backups in both directions, with etcd's own programs",
+        run: |synod| {
+            script("backups.py --synod").arg(synod).arg("--etcd").arg(newest_etcd()?).run()
+        },
+    },
+    Check {
+        name: "differential",
+        about: "etcd and Synod respond alike to random requests",
+        run: |synod| compare("differential.py --operations 2000", synod),
+    },
+    Check {
+        name: "users",
+        about: "the same for root, users and strangers",
+        run: |synod| compare("users.py", synod),
+    },
+    Check {
+        name: "operations",
+        about: "the recipes of docs/operations.md, and the mistakes of operators",
+        run: |synod| {
+            install::debian("openssl", "openssl")?;
+            in_root("python3", "tests/operations.py").env("SYNOD", synod).run()
+        },
+    },
+];
+
+/// Commands of etcdctl with their outputs in one line, after `key0` to `key2` are written.
+const SESSION: &[(&str, &str)] = &[
+    ("get key --prefix", "key0 value0 key1 value1 key2 value2"),
+    ("del key0", "1"),
+    ("txn", "SUCCESS OK"),
+    ("get key1", "key1 changed"),
+    ("compaction 3", "compacted revision 3"),
+];
+
+/// The standard input of `etcdctl txn`.
+const TRANSACTION: &str = "value(\"key1\") = \"value1\"\n\nput key1 changed\n\nput key1 wrong\n\n";
+
+/// Builds `etcd`, `etcdctl` and `etcdutl` of the version in the Go client's `go.mod`, and returns
+/// their folder. Go leaves a program alone if it is current.
+pub fn newest_etcd() -> Result<PathBuf> {
+    let folder = kept_folder("etcd")?;
+    for (program, module) in [("etcd", "server"), ("etcdctl", "etcdctl"), ("etcdutl", "etcdutl")] {
+        let package = format!("go.etcd.io/etcd/{module}/v3");
+        go("build -o")?.arg(folder.join(program)).arg(package).read()?;
+    }
+    Ok(folder)
+}
+
+fn etcdctl(synod: &Path) -> Result<()> {
+    let program = install::debian("etcdctl", "etcd-client")?;
+    let (all, folder) = (Endpoint::free(3)?, tempfile::tempdir()?);
+    let mut cluster = up(command(synod, ""), &all, &folder.path().join("data"))?;
+    let etcdctl = |endpoints: &[Endpoint], words: &str| {
+        let mut etcdctl = command(&program, &format!("--endpoints={} {words}", list(endpoints)));
+        etcdctl.env("ETCDCTL_API", "3");
+        etcdctl
+    };
+    let input = folder.path().join("input");
+    fs::write(&input, TRANSACTION)?;
+    let expect = |endpoints: &[Endpoint], words: &str, expected: &str| {
+        compare_output(
+            words,
+            &etcdctl(endpoints, words).stdin(File::open(&input)?).read()?,
+            expected,
+        )
+    };
+    for (node, one) in all.chunks(1).enumerate() {
+        expect(one, &format!("put key{node} value{node}"), "OK")?;
+        expect(one, &format!("get key{node}"), &format!("key{node} value{node}"))?;
+    }
+    for (words, expected) in SESSION {
+        expect(&all, words, expected)?;
+    }
+    // A watch never ends by itself. `timeout` ends it if the event does not come.
+    let watch = format!("--endpoints={} watch key1 --rev=3", list(&all));
+    let mut timeout = command("timeout", "30");
+    timeout.arg(&program).args(watch.split(' ')).env("ETCDCTL_API", "3").stdout(Stdio::piped());
+    let mut watcher = timeout.start()?;
+    let events = BufReader::new(watcher.child.stdout.take().context("the output is piped")?);
+    let event = events.lines().take(3).collect::<Result<Vec<_>, _>>()?;
+    compare_output("watch key1 --rev=3", &event.join(" "), "PUT key1 value1")?;
+    drop(watcher);
+
+    etcdctl(&all, "endpoint status --write-out=table").run()?;
+    etcdctl(&all, "member list").run()?;
+    command(synod, "top").arg(list(&all[..1])).run()?;
+    command(synod, "bench --clients 8 --seconds 1 --keys 1000 --endpoints")
+        .arg(list(&all))
+        .run()?;
+    cluster.stop()
+}
+
+fn compare_output(words: &str, output: &str, expected: &str) -> Result<()> {
+    let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
+    ensure!(output == expected, "`etcdctl {words}` prints `{output}`, not `{expected}`");
+    println!("ok: etcdctl {words}");
+    Ok(())
+}
+
+fn go_client(synod: &Path) -> Result<()> {
+    let mut test = go("test -count=1 -timeout=3m -vet=off -v .")?;
+    let (all, folder) = (Endpoint::free(3)?, tempfile::tempdir()?);
+    let mut cluster = up(command(synod, ""), &all, &folder.path().join("data"))?;
+    test.env("ENDPOINTS", list(&all)).run()?;
+    cluster.stop()
+}
+
+fn tour(synod: &Path) -> Result<()> {
+    install::debian("etcdctl", "etcd-client")?;
+    script("tour.py --synod").arg(synod).run()?;
+    let path = env::var_os("PATH").unwrap_or_default();
+    let path = env::join_paths([newest_etcd()?].into_iter().chain(env::split_paths(&path)))?;
+    script("tour.py --synod").arg(synod).env("PATH", path).run()
+}
+
+fn compare(words: &str, synod: &Path) -> Result<()> {
+    script(words).arg("--synod").arg(synod).arg("--etcd").arg(newest_etcd()?.join("etcd")).run()
+}
+
+fn script(words: &str) -> Command {
+    in_root("python3", &format!("{FOLDER}/{words}"))
+}
+
+fn go(words: &str) -> Result<Command> {
+    let mut go = command(install::go()?, words);
+    go.current_dir(root().join(FOLDER).join("client"));
+    Ok(go)
+}

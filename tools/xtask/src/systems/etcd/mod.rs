@@ -1,0 +1,34 @@
+//! The store with etcd's API.
+
+mod clients;
+mod cluster;
+mod load;
+mod operations;
+mod rates;
+mod suite;
+
+use crate::system::System;
+
+/// The chores of the store.
+pub const SYSTEM: System = System {
+    name: "etcd",
+    package: "synod-etcd",
+    tested_program: "synod",
+    generators: &["systems/etcd/api/generate/Cargo.toml"],
+    conformance: clients::CHECKS,
+    suite: Some(suite::run),
+    peer: || Ok(clients::newest_etcd()?.join("etcd")),
+    benchmarks: &[
+        rates::RATES,
+        rates::GROWTH,
+        operations::MILLION,
+        operations::CHECKPOINT,
+        operations::OVERWRITES,
+        operations::FAILOVER,
+        operations::ROLLING,
+        operations::STALL,
+        operations::ELECTIONS,
+        operations::CHECK_PERF,
+    ],
+    train: load::train,
+};
