@@ -3,11 +3,11 @@
 //! ```text
 //!                   simulator::Plan
 //!                          │
-//!      [`schedule`]        what happens when: faults, requests, the end of all faults
+//!      schedule            what happens when: faults, requests, the end of all faults
 //!      [`FaultInjector`]   kills, pauses and damages nodes; [`LinkFaults`] tracks the network
 //!             ┌────────────┴─────────────┐
-//!      [`protocol`]                 a served system
-//!      any protocol of the lab      [`Proxies`] on all links
+//!      [`protocol`]                 `served`: any served system
+//!      any protocol of the lab      proxies on all links
 //!      nodes lose messages          break connections
 //!      on purpose
 //!      monitors check what          clients record a history,
@@ -17,10 +17,9 @@
 mod fault_injector;
 mod link_faults;
 pub mod protocol;
-mod proxies;
 mod schedule;
+#[cfg(feature = "served")]
+pub mod served;
 
 pub use fault_injector::{FaultInjector, Target};
 pub use link_faults::LinkFaults;
-pub use proxies::Proxies;
-pub use schedule::{Action, schedule};

@@ -5,7 +5,7 @@ use simulator::{Operation, Plan};
 
 /// Something that happens in a plan.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Action {
+pub(crate) enum Action {
     /// A fault begins.
     Begin(Fault),
     /// A fault that lasts for a while ends.
@@ -18,7 +18,7 @@ pub enum Action {
 
 /// Returns the actions of a plan before `heal`, then [`Action::Heal`] at that time. Times are in
 /// nanoseconds.
-pub fn schedule(plan: &Plan, heal: u64) -> Vec<(u64, Action)> {
+pub(crate) fn schedule(plan: &Plan, heal: u64) -> Vec<(u64, Action)> {
     let mut actions = all_actions(plan);
     actions.retain(|(at, _)| *at < heal);
     actions.push((heal, Action::Heal));

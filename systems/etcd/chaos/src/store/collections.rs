@@ -14,6 +14,7 @@ use std::time::Duration;
 use api::etcd::etcdserverpb::request_op::Request;
 use api::etcd::etcdserverpb::response_op::Response;
 use api::etcd::etcdserverpb::{PutRequest, RangeRequest, ResponseOp};
+use faults::served::{Class, Violation};
 use histories::properties::{self, Property, PropertyOptions};
 use histories::transactions::{self, Workload};
 use histories::{Judgement, Limits};
@@ -24,7 +25,6 @@ use tokio::task::JoinHandle;
 
 use super::client::Client;
 use super::config::WorkloadConfig;
-use super::report::{Class, Violation};
 use super::verdict::Verdict;
 use super::workload::{RETRY_DELAY, runtime};
 

@@ -4,13 +4,13 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use faults::served::{Class, Violation};
 use histories::models::{Found, KeyRequest, RevisionsInput};
 use model::{NodeId, NodeSet};
 
 use super::client::{Client, ClientError};
 use super::config::WorkloadConfig;
 use super::history::History;
-use super::report::{Class, Violation};
 use super::verdict::{AcknowledgedWrite, acknowledged_writes};
 use super::workload::{KEYS, RETRY_DELAY, key, runtime, send_request};
 

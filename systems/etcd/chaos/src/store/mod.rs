@@ -9,24 +9,21 @@
 //! report names every part of it that cannot be injected into real processes.
 
 mod client;
-mod cluster;
 mod collections;
 mod config;
 mod final_checks;
 mod history;
-mod report;
 mod resize;
 mod run;
-mod unsupported;
 mod verdict;
 mod workload;
 
 pub use children::{MAX_NODES, PORTS_PER_NODE, free_ports};
 pub use client::Client;
 pub use config::{Config, Scenario, WorkloadConfig};
+pub use faults::served::{Class, Report, Violation};
 pub use final_checks::read_everything;
 pub use history::{Event, History};
-pub use report::{Class, Report, Violation};
 pub use resize::{NODES as RESIZED_NODES, remaining as remaining_nodes};
 pub use run::run;
 pub use verdict::{Verdict, check};

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use faults::served::{Class, Violation};
 use histories::models::{RevisionsInput, RevisionsOutput};
 use histories::{Answer, Level, Limits, ModelName, verify};
 
 use super::history::{Event, to_json_lines};
-use super::report::{Class, Violation};
 
 /// How long the check may take.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);

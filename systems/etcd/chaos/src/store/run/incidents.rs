@@ -10,15 +10,14 @@ use std::time::{Duration, Instant};
 use api::etcd::etcdserverpb::request_op::Request;
 use api::etcd::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest};
 use faults::Target;
+use faults::served::{Class, DAMAGED_LOG, FAILED, Notice, Run};
 use model::{NodeId, NodeSet, Random};
 use server::DiskState;
 use server::log::damage;
 use simulator::timed::Fault;
 
-use super::{DAMAGED_LOG, FAILED, Run, describe_start_error};
+use super::describe_start_error;
 use crate::store::client::{Client, ClientError};
-use crate::store::cluster::Notice;
-use crate::store::report::Class;
 use crate::store::resize::{self, TIMEOUT};
 use crate::store::workload::{RETRY_DELAY, Workload, runtime};
 
@@ -66,7 +65,7 @@ struct Incidents<'a, 'b> {
 
 /// Causes every incident once, in an order and at nodes that the seed decides.
 pub(super) fn perform(run: &mut Run<'_>, workload: &Workload, stop: &AtomicBool) {
-    let plan = &run.config.plan;
+    let plan = run.plan;
     let (random, all) = (Random::child(plan.seed, "incidents"), NodeSet::first(plan.nodes));
     let mut this = Incidents { run, workload, random, all };
     let mut left = INCIDENTS.to_vec();

@@ -23,7 +23,7 @@ const CHUNK: usize = 64 << 10;
 
 /// All proxies. Dropping this stops them.
 #[derive(Debug)]
-pub struct Proxies {
+pub(super) struct Proxies {
     /// Runs the proxies.
     _runtime: Runtime,
     /// By sender, then by receiver. The diagonal is unused.
@@ -44,7 +44,7 @@ impl Proxies {
     ///
     /// # Errors
     /// The system has no ports or threads left.
-    pub fn new(peers: &[SocketAddr], seed: u64) -> io::Result<Proxies> {
+    pub(super) fn new(peers: &[SocketAddr], seed: u64) -> io::Result<Proxies> {
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         let runtime = builder.worker_threads(1).enable_all().build()?;
         let broken = Arc::new(AtomicU64::new(0));
@@ -69,12 +69,12 @@ impl Proxies {
     }
 
     /// Returns the address at which one node reaches another.
-    pub fn address(&self, from: NodeId, to: NodeId) -> SocketAddr {
+    pub(super) fn address(&self, from: NodeId, to: NodeId) -> SocketAddr {
         self.links[from.index()][to.index()].address
     }
 
     /// Changes the state of all links.
-    pub fn set_links(&self, faults: &LinkFaults) {
+    pub(super) fn set_links(&self, faults: &LinkFaults) {
         for (from, links) in NodeId::first(self.links.len()).zip(&self.links) {
             for (link, quality) in links.iter().zip(faults.links_from(from)) {
                 link.quality.send_replace(quality);
@@ -83,7 +83,7 @@ impl Proxies {
     }
 
     /// Returns how many connections were broken on purpose.
-    pub fn broken_connections(&self) -> u64 {
+    pub(super) fn broken_connections(&self) -> u64 {
         self.broken.load(Ordering::Relaxed)
     }
 }

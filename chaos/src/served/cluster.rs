@@ -1,17 +1,20 @@
-//! A cluster of `synod serve` processes and the network between them.
+//! A cluster of processes that run `serve`, and the network between them.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use children::{Exit, NodeProcesses, Output, PORTS_PER_NODE, free_ports};
-use faults::{LinkFaults, Proxies, Target};
+use children::{Exit, MAX_NODES, NodeProcesses, Output, PORTS_PER_NODE, free_ports};
 use model::{NodeId, NodeSet};
+use node::Gate;
+use node::log::damage;
 use serde_json::Value as Json;
-use server::log::damage;
-use server::{Gate, OrderProtocol};
 use simulator::timed::Fault;
+
+use super::proxies::Proxies;
+use crate::fault_injector::Target;
+use crate::link_faults::LinkFaults;
 
 /// How long the nodes may take to listen: many times what starting one takes on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
@@ -19,8 +22,32 @@ const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// How often the cluster is started on other ports if another process has taken one.
 const ATTEMPTS: usize = 5;
 
+/// The program whose command `serve` is a node.
+#[derive(Clone, Debug)]
+pub struct Program {
+    /// Its file.
+    pub path: PathBuf,
+    /// The file that every node runs until its first restart, such as an earlier version.
+    pub first_path: PathBuf,
+    /// Further arguments of `serve`.
+    pub arguments: Vec<String>,
+    /// How a node joins the running cluster.
+    pub joining: Joining,
+}
+
+/// The way in which a node joins a running cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Joining {
+    /// It cannot: the members are fixed.
+    Never,
+    /// It calls the members' ports for clients.
+    ThroughClients,
+    /// It calls the members' ports for peers.
+    ThroughPeers,
+}
+
 /// What a node reports.
-pub(super) enum Notice {
+pub enum Notice {
     /// The node listens for clients.
     Listening(NodeId),
     /// The node exited by itself.
@@ -28,10 +55,8 @@ pub(super) enum Notice {
 }
 
 /// A running cluster.
-pub(super) struct Cluster {
-    /// The program of a node until its first restart, and the one from then on.
-    programs: [PathBuf; 2],
-    order: OrderProtocol,
+pub struct Cluster {
+    pub(super) program: Program,
     folder: PathBuf,
     /// The cluster's number, which distinguishes it from others.
     number: u64,
@@ -40,15 +65,15 @@ pub(super) struct Cluster {
     pub(super) network: Proxies,
     processes: NodeProcesses,
     /// The nodes whose logs were damaged: they must refuse to start.
-    pub(super) damaged: NodeSet,
+    pub damaged: NodeSet,
     /// The nodes whose logs were emptied: the others may refuse them.
-    pub(super) emptied: NodeSet,
+    pub emptied: NodeSet,
     /// The nodes that found the cluster.
     founders: NodeSet,
     /// The nodes that have joined later, or again because the others have refused them.
-    pub(super) joined: NodeSet,
+    pub joined: NodeSet,
     /// The nodes that were removed: they stop by themselves.
-    pub(super) removed: NodeSet,
+    pub removed: NodeSet,
     /// For each node, the file with the faults of its disk and its clock.
     gates: Vec<Gate>,
 }
@@ -59,16 +84,20 @@ impl Cluster {
     /// # Errors
     /// A node cannot be started, or does not listen in time.
     pub(super) fn start(
-        programs: [&Path; 2],
-        order: OrderProtocol,
+        program: &Program,
         folder: &Path,
         (nodes, founders): (usize, usize),
         seed: u64,
     ) -> Result<Cluster, String> {
+        if nodes > MAX_NODES {
+            return Err(format!(
+                "the plan is for {nodes} nodes; one machine runs at most {MAX_NODES}"
+            ));
+        }
         let mut attempts = 0;
         loop {
             attempts += 1;
-            let mut cluster = Cluster::new(programs, order, folder, nodes, seed)?;
+            let mut cluster = Cluster::new(program, folder, nodes, seed)?;
             cluster.founders = NodeSet::first(founders);
             for node in NodeId::first(founders) {
                 cluster.restart(node)?;
@@ -82,13 +111,7 @@ impl Cluster {
         }
     }
 
-    fn new(
-        programs: [&Path; 2],
-        order: OrderProtocol,
-        folder: &Path,
-        nodes: usize,
-        seed: u64,
-    ) -> Result<Cluster, String> {
+    fn new(program: &Program, folder: &Path, nodes: usize, seed: u64) -> Result<Cluster, String> {
         let count = u16::try_from(nodes).expect("The caller has checked the number of nodes.");
         let base = free_ports(count);
         let address = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
@@ -103,8 +126,7 @@ impl Cluster {
         };
         let gates = NodeId::first(nodes).map(gate).collect::<Result<_, _>>();
         Ok(Cluster {
-            programs: programs.map(Path::to_path_buf),
-            order,
+            program: program.clone(),
             folder: folder.to_path_buf(),
             number: seed | 1 << 63,
             clients,
@@ -133,22 +155,22 @@ impl Cluster {
     }
 
     /// Returns where clients connect, for each node.
-    pub(super) fn clients(&self) -> &[SocketAddr] {
+    pub fn clients(&self) -> &[SocketAddr] {
         &self.clients
     }
 
     /// Returns where the other nodes connect, for each node.
-    pub(super) fn peers(&self) -> &[SocketAddr] {
+    pub fn peers(&self) -> &[SocketAddr] {
         &self.peers
     }
 
     /// Returns the folder of a node's log.
-    pub(super) fn log(&self, node: NodeId) -> PathBuf {
+    pub fn log(&self, node: NodeId) -> PathBuf {
         self.folder.join(node.to_string())
     }
 
     /// Asks a node to stop, as `kill` does.
-    pub(super) fn terminate(&self, node: NodeId) {
+    pub fn terminate(&self, node: NodeId) {
         self.processes.terminate(node);
     }
 
@@ -156,7 +178,7 @@ impl Cluster {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub(super) fn change_gate(
+    pub fn change_gate(
         &self,
         node: NodeId,
         change: impl FnOnce(&Gate) -> io::Result<()>,
@@ -169,7 +191,7 @@ impl Cluster {
     ///
     /// # Errors
     /// The process cannot be started.
-    pub(super) fn join(&mut self, node: NodeId) -> Result<(), String> {
+    pub fn join(&mut self, node: NodeId) -> Result<(), String> {
         self.joined.insert(node);
         self.restart(node)
     }
@@ -180,8 +202,9 @@ impl Cluster {
             |to: NodeId| format!("{}/{}", self.clients[to.index()], self.peers[to.index()]);
         let others = self.processes.nodes().filter(|to| *to != node);
         if self.joined.contains(node) {
-            let contacts: Vec<String> =
-                others.map(|to| self.clients[to.index()].to_string()).collect();
+            let through_peers = self.program.joining == Joining::ThroughPeers;
+            let ports = if through_peers { &self.peers } else { &self.clients };
+            let contacts: Vec<String> = others.map(|to| ports[to.index()].to_string()).collect();
             let join = format!("--join={}", contacts.join(","));
             return vec![join, format!("--listen={}", member(node))];
         }
@@ -195,7 +218,7 @@ impl Cluster {
 
     /// Returns the next notice of a node, or `None` if there is none before the deadline. Skips
     /// notices of nodes that were killed since.
-    pub(super) fn receive(&mut self, deadline: Instant) -> Option<Notice> {
+    pub fn receive(&mut self, deadline: Instant) -> Option<Notice> {
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             let received = self.processes.receive(left)?;
@@ -234,12 +257,11 @@ impl Target for Cluster {
             format!("--disk-gate={}", gate_path(&self.folder, node).display()),
             format!("--data={}", self.log(node).display()),
         ];
-        if self.order != OrderProtocol::default() {
-            arguments.push(format!("--order={}", self.order));
-        }
+        arguments.extend(self.program.arguments.iter().cloned());
         arguments.extend(self.membership(node));
-        let program = &self.programs[self.processes.incarnation(node).min(1) as usize];
-        let is_current = *program == self.programs[1];
+        let Program { path, first_path, .. } = &self.program;
+        let program = if self.processes.incarnation(node) == 0 { first_path } else { path };
+        let is_current = program == path;
         for to in self.processes.nodes().filter(|to| *to != node) {
             // A member that joins again keeps its address. An older program knows only numbers.
             let name =

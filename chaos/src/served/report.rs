@@ -71,9 +71,9 @@ pub struct Report {
     pub unsupported: Vec<String>,
     /// Whether the history is linearizable, and what it took to find out.
     pub history: String,
-    /// The same for the histories of the lists and of the set.
+    /// The same for further histories, such as those of the store's lists and its set.
     pub collections: Vec<String>,
-    /// The file with the history, for `synod verify --model revisions`.
+    /// The file with the history, for the command `verify`.
     pub file: Option<PathBuf>,
     /// The most severe violation.
     pub violation: Option<Violation>,

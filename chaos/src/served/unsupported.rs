@@ -1,4 +1,4 @@
-//! The parts of a plan that cannot be injected into the real processes of the store.
+//! The parts of a plan that cannot be injected into the real processes of a served system.
 
 use simulator::Plan;
 use simulator::timed::{Conditions, CrashPoint, Fault, Spread};
