@@ -91,7 +91,7 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: &Arguments) -> Result<(), String> {
-    let root = arguments.source.clone().unwrap_or_else(|| own_folder().join(".."));
+    let root = arguments.source.clone().unwrap_or_else(|| own_folder().join("../.."));
     let root = root.canonicalize().map_err(|error| format!("{}: {error}", root.display()))?;
     let targets = targets::read(&root)?;
     let all = mutants::find(&root, &targets)?;
@@ -203,7 +203,7 @@ fn own_folder() -> &'static Path {
 
 /// Returns the folder with the lists of equivalent mutants, of the measured project if it has one.
 fn equivalent_folder(root: &Path) -> PathBuf {
-    let measured = root.join("mutate/equivalent");
+    let measured = root.join("tools/mutate/equivalent");
     if measured.is_dir() { measured } else { own_folder().join("equivalent") }
 }
 

@@ -25,11 +25,11 @@ pub struct Program {
 }
 
 /// Folders of a project that hold nothing to compile.
-const SKIPPED: &[&str] = &["target", ".git", "bench", "mutate", "synod-data"];
+const SKIPPED: &[&str] = &["target", ".git", "synod-data"];
 
-/// The crates in which the commands spend their time.
+/// The crates in which the commands spend their time, beside those with mutants.
 const OPTIMIZED: &[&str] =
-    &["model", "protocols", "monitors", "simulator", "checker", "store", "lab", "libmimalloc-sys"];
+    &["model", "monitors", "simulator", "checker", "exhibit", "libmimalloc-sys"];
 
 /// The maximum number of attempts. The compiler reports errors in several phases, and each attempt
 /// removes the mutants that it names.
@@ -47,7 +47,11 @@ pub fn build(
     progress: &dyn Fn(&str),
 ) -> Result<Program, String> {
     let copy = folder.join("source");
-    let mut build = Build { root, copy: &copy, folder, mutants, invalid: BTreeSet::new() };
+    let files: BTreeSet<&str> = mutants.iter().map(|mutant| &mutant.name.file[..]).collect();
+    let packages = files.into_iter().map(|file| package_of(root, file));
+    let packages: BTreeSet<String> = packages.collect::<Result<_, _>>()?;
+    let invalid = BTreeSet::new();
+    let mut build = Build { root, copy: &copy, folder, mutants, packages: &packages, invalid };
     let known = folder.join("invalid.json");
     let names: BTreeSet<Name> = fs::read_to_string(&known)
         .ok()
@@ -55,9 +59,7 @@ pub fn build(
         .unwrap_or_default();
     let is_known = |mutant: &&Mutant| names.contains(&mutant.name);
     build.invalid = mutants.iter().filter(is_known).map(|mutant| mutant.number).collect();
-    let crates: BTreeSet<&str> =
-        mutants.iter().filter_map(|mutant| mutant.name.file.split('/').next()).collect();
-    let crates: Vec<&str> = crates.into_iter().flat_map(|name| ["-p", name]).collect();
+    let crates: Vec<&str> = packages.iter().flat_map(|name| ["-p", name]).collect();
     for attempt in 1..=MAX_ATTEMPTS {
         progress(&format!("checking {} mutants, attempt {attempt}", build.valid()));
         let files = build.write()?;
@@ -80,11 +82,21 @@ pub fn build(
     Ok(Program { file: folder.join("build/debug/synod"), invalid: build.invalid, source })
 }
 
+/// Returns the name of the package that a source file belongs to.
+fn package_of(root: &Path, file: &str) -> Result<String, String> {
+    let manifest = format!("{}Cargo.toml", file.split("src/").next().unwrap_or_default());
+    let text = read_file(root, &manifest)?;
+    let name = text.lines().find_map(|line| line.strip_prefix("name = "));
+    Ok(name.ok_or(format!("{manifest} names no package"))?.trim_matches('"').to_string())
+}
+
 struct Build<'a> {
     root: &'a Path,
     copy: &'a Path,
     folder: &'a Path,
     mutants: &'a [Mutant],
+    /// The packages that contain mutants.
+    packages: &'a BTreeSet<String>,
     invalid: BTreeSet<u32>,
 }
 
@@ -122,7 +134,7 @@ impl Build<'_> {
         cargo.arg("--target-dir").arg(self.folder.join("build"));
         // An incremental build inlines so little that simulations take several times as long.
         cargo.env("CARGO_INCREMENTAL", "0");
-        for name in OPTIMIZED {
+        for name in OPTIMIZED.iter().copied().chain(self.packages.iter().map(String::as_str)) {
             for setting in ["opt-level=2", "debug-assertions=false", "overflow-checks=true"] {
                 cargo.arg(format!("--config=profile.dev.package.{name}.{setting}"));
             }

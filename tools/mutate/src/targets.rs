@@ -18,8 +18,17 @@ pub struct Target {
     pub files: BTreeSet<String>,
 }
 
+/// The folders whose files state cards.
+const EXHIBITS: &[&str] = &["protocols", "platform/replica/src/lab", "systems/etcd/core/src/lab"];
+
+/// Files that protocols of several families use, each with the path by which they import it.
+const SHARED: &[(&str, &str)] = &[
+    ("::numbers::", "protocols/clock/src/numbers.rs"),
+    ("::rounds::", "protocols/consensus/src/rounds.rs"),
+];
+
 /// Targets beside the protocols: the name, the protocol that judges it, and its file.
-const PARTS: &[(&str, &str, &str)] = &[("etcd", "store", "store/src/etcd/mod.rs")];
+const PARTS: &[(&str, &str, &str)] = &[("etcd", "store", "systems/etcd/core/src/etcd/mod.rs")];
 
 /// Targets with code that only another protocol calls or checks, and that protocol. It judges
 /// the survivors.
@@ -32,15 +41,15 @@ pub const SECOND_JUDGES: &[(&str, &str)] = &[
     ("multi-paxos", "store-multi-paxos"),
 ];
 
-/// The replicated data types, whose cards a macro writes, with their files in `crdt/`. A file that
-/// several types share belongs to the one that uses most of it.
+/// The replicated data types, whose cards a macro writes, with their files. A file that several
+/// types share belongs to the one that uses most of it.
 const DATA_TYPES: &[(&str, &[&str])] = &[
     ("pn-counter", &["counter.rs"]),
     ("two-phase-set", &["set.rs"]),
     ("mv-register", &["multi_value.rs"]),
     ("or-map", &["or_map.rs"]),
     ("rga", &["sequence.rs"]),
-    ("or-set", &["or_set.rs", "observed.rs", "mod.rs"]),
+    ("or-set", &["or_set.rs", "observed.rs", "lib.rs"]),
     ("lww-register", &["register.rs"]),
 ];
 
@@ -53,8 +62,10 @@ const COMBINATIONS: &[&str] = &["replica", "store-multi-paxos", "fifo-total-broa
 /// A source file cannot be read or parsed.
 pub fn read(root: &Path) -> Result<BTreeMap<String, Target>, String> {
     let mut cards = Cards::default();
-    for file in rust_files(root, "lab/src")? {
-        cards.visit_file(&parse(&read_file(root, &file)?, &file)?);
+    for folder in EXHIBITS {
+        for file in rust_files(root, folder)? {
+            cards.visit_file(&parse(&read_file(root, &file)?, &file)?);
+        }
     }
     let parts = PARTS.iter().map(|part| (part.0.into(), part.1.into(), part.2.into()));
     let protocols = cards.found.into_iter().map(|(name, file)| (name.clone(), name, file));
@@ -64,7 +75,7 @@ pub fn read(root: &Path) -> Result<BTreeMap<String, Target>, String> {
         targets.insert(name.clone(), Target { name, protocol, files });
     }
     for &(name, files) in DATA_TYPES {
-        let files = files.iter().map(|file| format!("protocols/src/crdt/{file}")).collect();
+        let files = files.iter().map(|file| format!("protocols/crdt/src/{file}")).collect();
         targets.insert(name.into(), Target { name: name.into(), protocol: name.into(), files });
     }
     targets.retain(|name, _| !COMBINATIONS.contains(&name.as_str()));
@@ -90,21 +101,17 @@ pub fn select<'a>(
 }
 
 /// Returns the files of a protocol: its own file, or the whole folder if that is a `mod.rs`; and
-/// the files at the root of the crate that it uses.
+/// the shared files that it uses.
 fn files_of(root: &Path, file: &str) -> Result<BTreeSet<String>, String> {
     let mut files: BTreeSet<String> = match file.strip_suffix("/mod.rs") {
         Some(folder) => rust_files(root, folder)?.into_iter().collect(),
         None => BTreeSet::from([file.to_string()]),
     };
-    files.retain(|file| !file.ends_with("tests.rs"));
-    let source = file.split_inclusive("src/").next().unwrap_or_default();
+    files.retain(|file| !file.ends_with("tests.rs") && !file.ends_with("exhibit.rs"));
     for own in files.clone() {
         let text = read_file(root, &own)?;
-        let names = text.split("crate::").skip(1).map(|rest| {
-            rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default()
-        });
-        let shared = names.map(|name| format!("{source}{name}.rs"));
-        files.extend(shared.filter(|shared| root.join(shared).is_file()));
+        let used = SHARED.iter().filter(|(import, _)| text.contains(import));
+        files.extend(used.map(|(_, shared)| shared.to_string()));
     }
     Ok(files)
 }

@@ -71,7 +71,7 @@ fn code_of_hand_written_mutants_is_left_alone() {
 }
 
 fn project() -> (std::collections::BTreeMap<String, targets::Target>, Vec<Mutant>) {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let targets = targets::read(&root).expect("The project can be read.");
     let mutants = mutants::find(&root, &targets).expect("The project can be parsed.");
     (targets, mutants)
@@ -80,7 +80,7 @@ fn project() -> (std::collections::BTreeMap<String, targets::Target>, Vec<Mutant
 /// Every file with all its switches is valid Rust, and contains its original code in order.
 #[test]
 fn files_with_switches_can_be_parsed() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let (targets, mutants) = project();
     for target in targets.values() {
         let own = mutants.iter().filter(|mutant| mutant.targets.contains(&target.name));

@@ -68,7 +68,7 @@ impl Exhibit for OralMessages {
     const CARD: Card = Card {
         name: "oral-messages",
         what: "the Byzantine generals agree, although fewer than a third are traitors",
-        file: "protocols/byzantine/src/oral_messages.rs",
+        file: "protocols/byzantine/src/oral_messages/mod.rs",
         source: "Lamport, Shostak, Pease 1982, section 3",
         nodes: 4,
         sizes: (1, 10),
@@ -203,7 +203,7 @@ impl Exhibit for SignedMessages {
     const CARD: Card = Card {
         name: "signed-messages",
         what: "the Byzantine generals agree despite any number of traitors, by signatures",
-        file: "protocols/byzantine/src/signed_messages.rs",
+        file: "protocols/byzantine/src/signed_messages/mod.rs",
         source: "Lamport, Shostak, Pease 1982, section 4",
         nodes: 4,
         ..Card::USUAL

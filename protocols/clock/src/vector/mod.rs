@@ -18,18 +18,15 @@
 //! Left out: sending only the counts that have changed, as in
 //! [`differential`](super::differential).
 
+mod checks;
 #[cfg(feature = "lab")]
 pub(crate) mod exhibit;
 
-use alloc::format;
-use alloc::string::String;
 use core::cmp::Ordering;
 use core::fmt::{self, Display};
 use core::marker::PhantomData;
 
-use model::{
-    Event, Invariant, Mark, Never, NodeId, NodeMap, Out, Process, Protocol, Rule, Value, named,
-};
+use model::{Never, NodeId, NodeMap, Out, Process, Protocol, Value, named};
 use serde::{Deserialize, Serialize};
 
 use super::{EventKind, EventRequest, Stamped};
@@ -181,63 +178,6 @@ impl<V: Value> VectorClock<V> {
     fn indicate(&self, what: EventKind<V>, out: &mut Out<Self>) {
         out.indicate(Stamped { what, stamp: self.vector.clone() });
     }
-}
-
-impl<V: Value> Protocol for VectorClock<V> {
-    type Mutant = Mutant;
-
-    const INVARIANTS: &'static [Invariant<Self>] =
-        &[Invariant { name: "no event counted before it happens", holds: counts_are_bounded }];
-
-    const RULES: &'static [Rule<Self>] = &[
-        Rule {
-            name: "every event is stamped, and every message sent",
-            holds: super::stamps_and_sends,
-        },
-        Rule {
-            name: "the vector grows with every event, and only then",
-            holds: |step| {
-                let order = if step.indications().count() > 0 {
-                    Ordering::Greater
-                } else {
-                    Ordering::Equal
-                };
-                step.after.vector.partial_cmp(&step.before.vector) == Some(order)
-            },
-        },
-    ];
-
-    const MARKS: &'static [Mark<Self>] = &[
-        Mark {
-            name: "a message has the newest count of a third node",
-            seen: |event, clock| {
-                let Event::Message(from, Message { stamp, .. }) = event else { return false };
-                let is_newest = |(node, count)| node != *from && count == clock.vector.get(node);
-                stamp.iter().any(is_newest)
-            },
-        },
-        Mark {
-            name: "the receiver already knows a later event of the sender",
-            seen: |event, clock| {
-                let Event::Message(from, Message { stamp, .. }) = event else { return false };
-                stamp.get(*from) < clock.vector.get(*from)
-            },
-        },
-    ];
-}
-
-/// No node counts more events of a node than that node does. A node that is down has lost its
-/// vector, so it seems to have no events; it is not compared.
-fn counts_are_bounded<V: Value>(clocks: &[&VectorClock<V>]) -> Result<(), String> {
-    for node in clocks {
-        let own = node.vector.get(node.me);
-        let counts_more = |clock: &&&VectorClock<V>| own > 0 && clock.vector.get(node.me) > own;
-        if let Some(clock) = clocks.iter().find(counts_more) {
-            let (me, known) = (clock.me, clock.vector.get(node.me));
-            return Err(format!("{me} counts {known} events of {}, which has had {own}.", node.me));
-        }
-    }
-    Ok(())
 }
 
 named! {

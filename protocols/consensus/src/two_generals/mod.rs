@@ -24,15 +24,14 @@
 //!
 //! Left out: protocols that agree with high probability (Varghese and Lynch 1996).
 
+mod checks;
 #[cfg(feature = "lab")]
 pub(crate) mod exhibit;
 
-use alloc::format;
-use alloc::string::String;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Event, Invariant, Mark, Never, NodeId, Out, Process, Protocol, Rule};
+use model::{Never, NodeId, Out, Process};
 use serde::{Deserialize, Serialize};
 
 /// The order to attack at dawn.
@@ -138,68 +137,6 @@ impl General {
             out.send(NodeId(1 - self.me.0), Messenger(number));
         }
     }
-}
-
-impl Protocol for General {
-    type Mutant = Never;
-
-    const INVARIANTS: &'static [Invariant<Self>] =
-        &[Invariant { name: "each messenger is counted once", holds: counted_once }];
-
-    const RULES: &'static [Rule<Self>] = &[
-        Rule {
-            name: "a duplicate has no effect, and neither has anything after dawn",
-            holds: |step| match step.event {
-                Event::Timer(Dawn) => {
-                    let late = Event::Message(NodeId(1 - step.after.me.0), Messenger(u32::MAX));
-                    step.then(late).is_ignored() && step.then(Event::Request(Order)).is_ignored()
-                }
-                Event::Start => true,
-                _ => step.is_idempotent(),
-            },
-        },
-        Rule {
-            name: "messengers take turns until there were k",
-            holds: |step| {
-                let node = step.before;
-                let next = match step.event {
-                    Event::Start => return !node.is_day && !node.has_order,
-                    Event::Request(Order) if node.me == NodeId(0) && !node.has_order => 1,
-                    Event::Message(_, Messenger(number)) if number > node.last => {
-                        number.saturating_add(1)
-                    }
-                    _ => return step.sent().count() == 0,
-                };
-                let is_due = !node.is_day && next <= node.rules.messengers;
-                step.sent().eq(is_due.then_some((NodeId(1 - node.me.0), &Messenger(next))))
-            },
-        },
-        Rule {
-            name: "a general who has the order and enough messengers attacks",
-            holds: |step| {
-                let General { me, rules, has_order, arrived, .. } = *step.before;
-                let is_sure = (has_order || arrived > 0) && arrived >= rules.enough[me.index()];
-                !is_sure || step.indications().all(|decision| bool::from(*decision))
-            },
-        },
-    ];
-
-    const MARKS: &'static [Mark<Self>] = &[Mark {
-        name: "a messenger arrives",
-        seen: |event, _| matches!(event, Event::Message(_, Messenger(_))),
-    }];
-}
-
-/// Every other messenger is sent to the same general, and he counts each of them once.
-fn counted_once(generals: &[&General]) -> Result<(), String> {
-    for general in generals {
-        let sent = [general.last / 2, general.last.div_ceil(2)][general.me.index()];
-        if general.arrived != sent {
-            let (me, arrived) = (general.me, general.arrived);
-            return Err(format!("{me} counts {arrived} messengers, but {sent} were sent to him."));
-        }
-    }
-    Ok(())
 }
 
 impl From<AtDawn> for bool {

@@ -127,7 +127,7 @@ impl Exhibit for DijkstraScholten {
     const CARD: Card = Card {
         name: "dijkstra-scholten",
         what: "termination detection by a tree of the nodes that were given tasks",
-        file: "protocols/termination/src/dijkstra_scholten.rs",
+        file: "protocols/termination/src/dijkstra_scholten/mod.rs",
         source: "Dijkstra, Scholten 1980",
         ..Card::USUAL
     };
@@ -164,7 +164,7 @@ impl Exhibit for Safra {
     const CARD: Card = Card {
         name: "safra",
         what: "termination detection by a token that counts messages on a ring",
-        file: "protocols/termination/src/safra.rs",
+        file: "protocols/termination/src/safra/mod.rs",
         source: "Dijkstra 1987, EWD998",
         ..Card::USUAL
     };
