@@ -1,69 +1,36 @@
 //! Serves clients: etcd's API over gRPC, and the same as JSON over HTTP/1.1 on the same port.
 //!
-//! The methods of the KV service take a short path: a [`call::Call`] goes through the request queue
+//! The methods of the KV service take a short path: a `Call` goes through the request queue
 //! and sends the response itself, without a task of its own. All other services are tonic's.
+//!
+//! Each layer uses only those that follow it: `routing`, `monitoring`, `services`, `auth`, `shared`
+//! and `transport`.
 
-mod alarms;
 mod auth;
-mod authority;
-mod auto_compaction;
-mod call;
-mod call_metrics;
-mod candidacy;
-mod checksum;
-mod cluster;
-mod concurrency;
-mod connection;
-mod connections;
-mod consistency;
-mod console;
-mod framing;
-mod gateway;
-mod grpc;
-mod grpc_call;
-mod handshake;
-mod health;
-mod http;
-mod http_response;
-mod incoming;
-mod kv;
-mod leases;
-mod maintenance;
-mod metrics;
-mod origins;
-mod other_services;
-mod outgoing;
-mod output;
-mod pacing;
-mod probes;
-mod range_stream;
-mod readiness;
-mod request_memory;
-mod response_memory;
-mod scheduling;
-mod service;
-mod tokens;
-mod watch;
-mod websocket;
-mod workers;
+mod monitoring;
+mod routing;
+mod services;
+mod shared;
+mod transport;
 
-use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use shared::service::{EtcdService, header};
 #[cfg(feature = "fuzzing")]
-pub(crate) use authority::fuzz;
-pub use auto_compaction::Retention;
-pub use service::{EtcdService, header};
-pub use tokens::JwtKeys;
+pub(crate) use transport::authority::fuzz;
 
-use authority::Connection;
-use connections::{ClientConnection, Listener};
-use handshake::Acceptor;
-use scheduling::Scheduling;
+pub use crate::retention::Retention;
+pub use crate::tokens::JwtKeys;
+
+use routing::{connection, http};
 use tokio::time::timeout;
 use tokio_util::either::Either;
 use tracing::warn;
+use transport::authority::Connection;
+use transport::connections::{self, ClientConnection, Listener};
+use transport::handshake::Acceptor;
+use transport::scheduling::Scheduling;
 
 use crate::error::Error;
 use crate::ports::Ports;
@@ -71,9 +38,6 @@ use crate::urls::Purpose;
 
 /// The time that a client has to begin with a request or the preface of HTTP/2.
 const PROTOCOL_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// A connection of a client, with or without TLS.
-type ClientStream = Connection<handshake::Stream>;
 
 /// Serves clients until the runtime ends.
 ///
@@ -108,12 +72,6 @@ pub async fn serve(ports: Ports, service: EtcdService) -> Result<(), Error> {
         () = service.compact_history() => Ok(()),
         () = service.record_history() => Ok(()),
     }
-}
-
-/// Returns random numbers that nobody can predict.
-fn random() -> [u64; 4] {
-    // The operating system's random numbers seed each new hasher, which is a keyed hash.
-    std::array::from_fn(|index| RandomState::new().hash_one(index))
 }
 
 /// Serves a connection in the protocol that the client speaks.

@@ -18,7 +18,7 @@ use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
 use tonic::Status;
 use tracing::warn;
 
-use crate::clients::random;
+use crate::clients::shared::random::random;
 
 /// The highest cost that a node computes unless its own is higher. It takes 64 times as long as
 /// the default, which is seconds. The cost 31 would take more than a day.

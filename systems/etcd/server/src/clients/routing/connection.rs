@@ -1,0 +1,160 @@
+//! An HTTP/2 connection of a client.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use api::etcd::Method;
+use api::etcd::gateway::Route;
+use bytes::Bytes;
+use h2::server::SendResponse;
+use h2::{Ping, PingPong, RecvStream};
+use tokio::time::{sleep, timeout};
+use tonic::codegen::http::Request;
+
+use super::call::Call;
+use super::grpc_call;
+use super::http;
+use super::incoming::{Incoming, RequestBody};
+use crate::clients::shared::EtcdService;
+use crate::clients::transport::authority::Connection;
+use crate::clients::transport::grpc::{CallOptions, is_grpc, until};
+use crate::clients::transport::handshake;
+use crate::clients::transport::output::{Gate, Output};
+use crate::clients::transport::response_memory::SMALL_RESPONSE;
+use crate::options::Options;
+use crate::request_queue::MAX_PENDING_REQUESTS;
+
+/// A connection of a client, with or without TLS.
+type ClientStream = Connection<handshake::Stream>;
+
+/// The time that a client has to send its settings.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The number of streams that one connection may open. A client library may share one connection
+/// among all its callers, so one connection may use the whole request queue.
+const MAX_STREAMS: u32 = MAX_PENDING_REQUESTS as u32;
+
+/// The number of bytes that a client may send on one stream, and on all streams of a connection,
+/// before this node has read them. At a round trip of 10 ms, 1 MiB allows 100 MiB/s.
+const WINDOW: u32 = 1 << 20;
+
+/// The maximum size of the headers of a request in bytes.
+const MAX_HEADER_BYTES: u32 = 16 << 10;
+
+/// Serves a connection until one side closes it.
+pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
+    let mut builder = h2::server::Builder::new();
+    builder
+        .max_concurrent_streams(service.options.max_streams.unwrap_or(u32::MAX).min(MAX_STREAMS))
+        // A client may give all its calls up at once.
+        .max_pending_accept_reset_streams(MAX_STREAMS as usize)
+        // A stream makes its next response when no more than this is left of the last one.
+        .max_send_buffer_size(SMALL_RESPONSE)
+        .initial_window_size(WINDOW)
+        .initial_connection_window_size(WINDOW)
+        .max_header_list_size(MAX_HEADER_BYTES);
+    let (output, gate) = Output::new(stream);
+    let Ok(Ok(mut connection)) = timeout(HANDSHAKE_TIMEOUT, builder.handshake(output)).await else {
+        return;
+    };
+    let mut client_is_gone = pin!(ping(connection.ping_pong(), &service.options));
+    let (mut stop, mut is_stopping) = (pin!(service.queue.wait_until_stopping()), false);
+    loop {
+        let request = tokio::select! {
+            biased;
+            request = poll_fn(|context| accept(&mut connection, &gate, context)) => request,
+            () = &mut client_is_gone => return,
+            () = &mut stop, if !is_stopping => {
+                // GOAWAY tells the client which calls it can safely repeat at another node.
+                connection.graceful_shutdown();
+                is_stopping = true;
+                continue;
+            }
+        };
+        match request {
+            Some(Ok((request, response))) => begin(request, response, &service).await,
+            // The connection is closed, with or without an error.
+            Some(Err(_)) | None => return,
+        }
+    }
+}
+
+/// The next request, or an error that ends the connection.
+type Accepted = Option<Result<(Request<RecvStream>, SendResponse<Bytes>), h2::Error>>;
+
+/// Returns the next request. Responses wait while there is one, and then leave together.
+fn accept(
+    connection: &mut h2::server::Connection<Output<ClientStream>, Bytes>,
+    gate: &Gate,
+    context: &mut Context<'_>,
+) -> Poll<Accepted> {
+    gate.hold(true);
+    let accepted = connection.poll_accept(context);
+    gate.hold(false);
+    match accepted {
+        // This time, the connection writes what it has collected.
+        Poll::Pending if gate.has_collected() => connection.poll_accept(context),
+        accepted => accepted,
+    }
+}
+
+/// Pings the client, and returns when it does not respond.
+async fn ping(pings: Option<PingPong>, options: &Options) {
+    let Some(interval) = options.keepalive_interval else { return std::future::pending().await };
+    let mut pings = pings.expect("Nothing else has taken the pings of this connection.");
+    loop {
+        sleep(interval).await;
+        if !matches!(
+            timeout(options.keepalive_timeout, pings.ping(Ping::opaque())).await,
+            Ok(Ok(_))
+        ) {
+            return;
+        }
+    }
+}
+
+/// Begins to execute a request. A usual call of the KV service needs no task, because its message
+/// has arrived together with its headers.
+async fn begin(
+    request: Request<RecvStream>,
+    mut response: SendResponse<Bytes>,
+    service: &Arc<EtcdService>,
+) {
+    let path = request.uri().path();
+    let method = Method::from_path(path);
+    let is_http = method.is_none() && !is_grpc(&request) && Route::from_grpc_path(path).is_none();
+    if is_http && !service.is_only_for_grpc {
+        tokio::spawn(http::serve_stream(request, response, service.clone()));
+        return;
+    }
+    let counted = service.handled.calls.start(path);
+    let options = match CallOptions::of(&request, counted.begun()) {
+        Ok(options) => options,
+        Err(refusal) => {
+            counted.finish(refusal.code());
+            // The client may be gone; ignore the error.
+            _ = response.send_response(refusal.into_response(), true);
+            return;
+        }
+    };
+    let Some(method) = method.filter(|_| !options.has_gzip && !service.must_wait(path)) else {
+        tokio::spawn(grpc_call::execute(request, response, options, counted, service.clone()));
+        return;
+    };
+    let deadline = options.deadline;
+    let call = Call::new(method, request.headers(), deadline, response, counted, service.clone());
+    let mut incoming = Incoming::new(RequestBody(request.into_body()));
+    match poll_fn(|context| Poll::Ready(incoming.poll_only(context, service, false))).await {
+        Poll::Ready(message) => call.execute(message),
+        Poll::Pending => {
+            let service = service.clone();
+            tokio::spawn(async move {
+                let message = poll_fn(|context| incoming.poll_only(context, &service, false));
+                call.execute(until(deadline, message).await);
+            });
+        }
+    }
+}

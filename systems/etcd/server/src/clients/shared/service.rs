@@ -1,0 +1,267 @@
+//! Passes the requests of clients to the event loop.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use api::etcd::{self, Error, Header};
+use node::DiskState;
+use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
+use store::{Machine, Operation};
+use tonic::Status as GrpcStatus;
+use tracing::{info, warn};
+
+use super::history::History;
+use super::request_counts::RequestCounts;
+use super::workers::Workers;
+use crate::clients::transport::request_memory::RequestMemory;
+use crate::clients::transport::response_memory::ResponseMemory;
+use crate::config::Config;
+use crate::event_loop::{ClientOperation, ClientQueue};
+use crate::options::Options;
+use crate::request_queue::RequestError;
+use crate::states::States;
+use crate::status::Status;
+use crate::tokens::Tokens;
+use crate::watches::Watches;
+
+/// The free space in bytes that a node keeps in addition to that for a checkpoint. Between two
+/// checks, the log grows by 20 MiB on a disk that writes 100 MiB/s; two segments of 8 MiB are
+/// prepared ahead.
+const MIN_FREE: u64 = 64 << 20;
+
+/// The interval at which the disk is checked.
+const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The implementation of etcd's gRPC services on one node.
+#[derive(Clone)]
+pub struct EtcdService {
+    pub(crate) queue: Arc<ClientQueue<Etcd>>,
+    pub(crate) status: Arc<Status>,
+    pub(crate) config: Arc<Config>,
+    pub(crate) options: Arc<Options>,
+    pub(crate) watches: Arc<Watches>,
+    pub(crate) handled: Arc<RequestCounts>,
+    pub(crate) history: Arc<History>,
+    pub(crate) memory: ResponseMemory,
+    pub(crate) requests: RequestMemory,
+    pub(crate) workers: Workers,
+    states: Arc<States>,
+    pub(crate) tokens: Arc<Tokens>,
+    /// The lock that a change of the users and roles holds from its check to its reply.
+    pub(crate) auth_turn: Arc<tokio::sync::Mutex<()>>,
+    /// The user whom the certificate of the client names.
+    pub(crate) certificate_user: Option<Arc<str>>,
+    /// Whether the connection of the client has TLS.
+    pub(crate) has_tls: bool,
+    /// Whether its port leaves everything but gRPC to another one.
+    pub(crate) is_only_for_grpc: bool,
+    header: Header,
+}
+
+impl EtcdService {
+    /// Creates the services of one node.
+    pub fn new(
+        queue: Arc<ClientQueue<Etcd>>,
+        status: Arc<Status>,
+        watches: Arc<Watches>,
+        states: Arc<States>,
+        config: Config,
+    ) -> EtcdService {
+        let header = header(&config);
+        let tokens = Arc::new(Tokens::new(config.auth_token_ttl, config.jwt.clone()));
+        let (config, handled, history) = (Arc::new(config), Arc::default(), Arc::default());
+        EtcdService {
+            queue,
+            status,
+            config,
+            options: Arc::default(),
+            watches,
+            handled,
+            history,
+            memory: ResponseMemory::new(),
+            requests: RequestMemory::default(),
+            workers: Workers::default(),
+            states,
+            tokens,
+            auth_turn: Arc::default(),
+            certificate_user: None,
+            has_tls: false,
+            is_only_for_grpc: false,
+            header,
+        }
+    }
+
+    /// Returns these services with other settings than the usual ones.
+    pub(crate) fn with_options(self, options: Options) -> EtcdService {
+        EtcdService { options: Arc::new(options), ..self }
+    }
+
+    /// Returns the services for a new connection, whose certificate may name a user.
+    pub(crate) fn for_connection(&self, user: Option<String>, has_tls: bool) -> EtcdService {
+        let (memory, requests) = (self.memory.for_connection(), self.requests.for_connection());
+        let certificate_user = user.map(Arc::from);
+        EtcdService { certificate_user, has_tls, memory, requests, ..self.clone() }
+    }
+
+    pub(crate) fn header(&self) -> Header {
+        Header { raft_term: self.status.term(), ..self.header }
+    }
+
+    /// Executes an operation, and calls `respond` with its reply, or with `TimedOut` at the
+    /// deadline. `read_bytes` is the memory that the operation takes if it is a read.
+    pub(crate) fn submit(
+        &self,
+        operation: ClientOperation<Etcd>,
+        read_bytes: usize,
+        deadline: Option<Instant>,
+        respond: impl FnOnce(Result<Reply, Error>) + Send + 'static,
+    ) {
+        let bytes = match &operation {
+            Operation::Update(_) if self.status.is_corrupt() => Err(Error::Corrupt),
+            Operation::Update(command) => self.check_space(command),
+            Operation::Read(_) | Operation::LocalRead(_) => Ok(read_bytes),
+        };
+        match bytes {
+            Ok(bytes) => {
+                let respond = |reply: Result<_, _>| respond(reply.map_err(error));
+                self.queue.submit_until(operation, bytes, deadline, respond);
+            }
+            Err(error) => respond(Err(error)),
+        }
+    }
+
+    /// Returns the size of a command in bytes, unless it would make the store exceed its quota or
+    /// fill the disk.
+    fn check_space(&self, command: &Command) -> Result<usize, Error> {
+        let bytes = Etcd::weight(command);
+        if !command.has_put() {
+            return Ok(bytes);
+        }
+        if self.status.is_no_space_raised() {
+            return Err(Error::NoSpace);
+        }
+        let is_full =
+            self.status.size() + bytes as u64 >= self.config.quota || self.status.is_disk_full();
+        self.status.set_refused(is_full);
+        if is_full { Err(Error::NoSpace) } else { Ok(bytes) }
+    }
+
+    pub(crate) async fn query(&self, query: Query) -> Result<Reply, GrpcStatus> {
+        self.read(etcd::query(query)).await
+    }
+
+    pub(crate) async fn read(&self, read: ClientOperation<Etcd>) -> Result<Reply, GrpcStatus> {
+        Ok(self.queue.execute(read, 0).await.map_err(error)?)
+    }
+
+    pub(crate) async fn update(&self, command: Command) -> Result<Reply, GrpcStatus> {
+        if command.has_put() && self.status.is_corrupt() {
+            return Err(Error::Corrupt.into());
+        }
+        let bytes = self.check_space(&command)?;
+        Ok(self.queue.execute(Operation::Update(command), bytes).await.map_err(error)?)
+    }
+
+    /// Returns a copy of this node's own state.
+    pub(crate) async fn state(&self) -> Result<Etcd, GrpcStatus> {
+        let state = self.states.request();
+        self.queue.wake();
+        Ok(state.await.map_err(|_| Error::Stopped)?)
+    }
+
+    /// Checks the disk for stalls and for free space, forever. A checkpoint needs as much space as
+    /// the store, and it alone can shorten the log.
+    pub async fn watch_disk(&self) {
+        // After the longest election timeout, the others elect another leader. A node whose sync
+        // takes that long does not claim to know the leader.
+        let max_sync = self.options.election_timeout().end;
+        loop {
+            if self.status.notice_stall(max_sync) {
+                warn!(event = "stall", "the disk is slow: a sync takes more than {max_sync:?}");
+            }
+            if let Some(free) = self.free_space() {
+                let is_full = free < MIN_FREE + self.status.size();
+                match (self.status.is_disk_full(), is_full) {
+                    (false, true) => {
+                        warn!(event = "no-space", free, "the disk is almost full");
+                        self.status.note_alarm("The disk is almost full: no keys are written.");
+                    }
+                    (true, false) => {
+                        info!(event = "space", free, "the disk has space again");
+                        self.status.note_alarm("The disk has space again.");
+                    }
+                    _ => {}
+                }
+                self.status.set_disk_full(is_full);
+            }
+            tokio::time::sleep(DISK_CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Records the requests to this node, forever.
+    pub async fn record_history(&self) {
+        self.history.record(&self.handled.calls, &self.status).await;
+    }
+
+    /// Returns the free bytes of the data folder's file system, unless it cannot be asked, or those
+    /// for the segments if these are almost used up.
+    fn free_space(&self) -> Option<u64> {
+        if self.config.disk_gate.as_ref().is_some_and(|gate| gate.is(DiskState::Full)) {
+            return Some(0);
+        }
+        let free = |folder| {
+            let disk = rustix::fs::statvfs(folder).ok()?;
+            Some(free_bytes(disk.f_blocks, disk.f_bavail, disk.f_frsize))
+        };
+        // The disk of the segments needs no room for a checkpoint.
+        let wal = self.options.wal_folder.as_ref().and_then(free).filter(|free| *free < MIN_FREE);
+        wal.or_else(|| free(&self.config.data))
+    }
+
+    /// Returns the revision of this node's own state. The event loop publishes it before it
+    /// replies, so it reflects every response that this node has given.
+    pub(crate) fn local_revision(&self) -> i64 {
+        self.status.revisions().0.max(1)
+    }
+
+    /// Returns a revision that reflects every earlier response of any node.
+    pub(crate) async fn revision(&self) -> Result<i64, GrpcStatus> {
+        // Every reply to a range query contains the revision. This one reads no keys.
+        let no_keys = Range { count_only: true, ..Range::new(Keys::new("\0".into(), "".into())) };
+        match self.query(Query::Range(no_keys)).await? {
+            Reply::Range(reply) => Ok(reply.revision),
+            _ => Err(Error::UnexpectedReply.into()),
+        }
+    }
+}
+
+/// Returns the header of a node's responses, without a term.
+pub fn header(config: &Config) -> Header {
+    let (cluster_id, member_id) = (config.cluster, config.member_id(config.me));
+    Header { cluster_id, member_id, raft_term: 0 }
+}
+
+/// Returns the free bytes of a file system. One that reports no size, such as ramfs, has no limit.
+fn free_bytes(blocks: u64, free_blocks: u64, block_bytes: u64) -> u64 {
+    if blocks == 0 || block_bytes == 0 { u64::MAX } else { free_blocks.saturating_mul(block_bytes) }
+}
+
+fn error(error: RequestError) -> Error {
+    match error {
+        RequestError::Overloaded => Error::TooManyRequests,
+        RequestError::TimedOut | RequestError::Unknown => Error::TimedOut,
+        RequestError::Stopping => Error::Stopped,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_system_without_a_size_is_not_full() {
+        assert_eq!(free_bytes(0, 0, 4096), u64::MAX);
+        assert_eq!(free_bytes(100, 0, 4096), 0);
+        assert_eq!(free_bytes(100, 2, 4096), 8192);
+    }
+}
