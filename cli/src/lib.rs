@@ -4,6 +4,8 @@
 //! for its own protocols: see `examples/two_phase_commit.rs`.
 
 #[cfg(feature = "program")]
+mod compare;
+#[cfg(feature = "program")]
 mod impossible;
 #[cfg(feature = "program")]
 mod learn;

@@ -2,14 +2,15 @@
 
 use std::ffi::OsString;
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use commands::failure::{CODES, Failure};
-use commands::lab::{LabCommand, compare, verify};
+use commands::lab::{LabCommand, verify};
 use commands::program::{asks_for_json, finish, parse_as};
 use synod_etcd::{Chaos, StoreCommand};
 
-use crate::{impossible, learn, maelstrom, systems};
+use crate::{compare, impossible, learn, maelstrom, systems};
 
 /// The commands to try first, for the help text.
 const START: &str = "\
@@ -78,6 +79,7 @@ pub fn main() -> ExitCode {
         }
         _ => {}
     }
+    LazyLock::force(&lab::REGISTRY); // That registers the built-in protocols.
     let result = match parse_as::<Program>(program, arguments.clone()).command {
         Command::Etcd { arguments } => return synod_etcd::run("synod etcd", &arguments),
         Command::Store(command) => return command.run(),

@@ -192,3 +192,21 @@ fn stories_name_requests_of_their_own() {
         assert!(replay.code == 2 && replay.errors.contains("line 2: "), "{replay:?}");
     }
 }
+
+#[test]
+fn every_drawn_plan_is_accepted() {
+    for entry in lab::REGISTRY.iter() {
+        let Some(runs) = entry.runs else { continue };
+        for seed in 0..20 {
+            let without = entry.needs.get(seed as usize).map(ToString::to_string);
+            let settings = lab::Settings { without, ..lab::Settings::default() };
+            let plan = runs.plan(&settings, seed).unwrap();
+            assert_eq!(
+                ::commands::lab::plan::check(&plan),
+                Ok(()),
+                "{}, seed {seed}",
+                entry.card.name
+            );
+        }
+    }
+}

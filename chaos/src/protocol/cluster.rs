@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use children::{NodeOutput, NodeProcesses, Output};
-use lab::{JsonEvent, Runs};
+use exhibit::{JsonEvent, Runs};
 use model::{Moment, NodeId, NodeSet};
 use simulator::InterfaceEvent;
 use simulator::timed::Fault;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use lab::{Entry, Settings};
+use exhibit::{Entry, Settings};
 use simulator::Plan;
 
 /// Which protocol to run, and how.

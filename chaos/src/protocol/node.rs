@@ -8,7 +8,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
-use lab::node::{NodeEffect, ProtocolNode};
+use exhibit::node::{NodeEffect, ProtocolNode};
 use model::{NodeId, Random};
 use serde_json::Value as Json;
 use simulator::trace::{EventKind, SentMessage, TraceEvent};

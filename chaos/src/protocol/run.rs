@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
-use lab::JsonEvent;
+use exhibit::JsonEvent;
 use model::NodeSet;
 use simulator::InterfaceEvent;
 use simulator::trace::{Clock, EventKind, Trace, TraceEvent};

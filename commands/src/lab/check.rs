@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use checker::{Network, Timing};
 use clap::{Args, value_parser};
-use lab::Watch;
+use exhibit::Watch;
 use serde::Serialize;
 use simulator::explain::Explanation;
 
@@ -116,7 +116,7 @@ impl Check {
             return self.run_all();
         }
         let name = self.protocol.as_deref().expect("clap requires a protocol without --all");
-        let entry = lab::find(name).map_err(Failure::new)?;
+        let entry = exhibit::find(name).map_err(Failure::new)?;
         self.check_arguments()?;
         if self.diagram.is_some() && entry.runs().is_err() {
             return Err(Failure::new(format!(
@@ -151,7 +151,7 @@ impl Check {
     /// Prints what was found, writes the counterexample, and returns the exit code of the report.
     fn conclude(
         &self,
-        entry: &lab::Entry,
+        entry: &exhibit::Entry,
         report: &checker::Report,
         result: impl Serialize + Display,
     ) -> Result<(), Failure> {
@@ -189,20 +189,20 @@ impl Check {
     }
 
     /// Explains the counterexample of a protocol. Specifications have no explanations.
-    fn explain(&self, entry: &lab::Entry, report: &checker::Report) -> Option<Explanation> {
+    fn explain(&self, entry: &exhibit::Entry, report: &checker::Report) -> Option<Explanation> {
         report.violation.as_ref()?;
         let runs = entry.runs().ok()?;
         runs.explain(&self.settings(), &report.story).ok().flatten()
     }
 
     /// Writes the counterexample to the files of --story and --diagram.
-    fn write_counterexample(&self, entry: &lab::Entry, story: &str) -> Result<(), Failure> {
+    fn write_counterexample(&self, entry: &exhibit::Entry, story: &str) -> Result<(), Failure> {
         if let Some(file) = &self.story {
             file::write(file, story)?;
         }
         if let Some(file) = &self.diagram {
             let runs = entry.runs().map_err(Failure::new)?;
-            let source = lab::RunSource::Story(story.to_string());
+            let source = exhibit::RunSource::Story(story.to_string());
             let trace = runs.trace(&self.settings(), &source).map_err(Failure::new)?;
             crate::lab::trace::write(&trace, file)?;
         }
@@ -213,7 +213,7 @@ impl Check {
     fn run_all(&self) -> Result<(), Failure> {
         self.check_arguments()?;
         let mut worst = 0;
-        for entry in lab::REGISTRY.iter().filter(|entry| entry.is_explored()) {
+        for entry in exhibit::registry().iter().filter(|entry| entry.is_explored()) {
             if is_output_closed() {
                 // The remaining protocols are not checked, so there is no success to report.
                 return Err(Failure::verdict(if worst == VIOLATION { worst } else { UNKNOWN }));
@@ -232,7 +232,7 @@ impl Check {
         if worst == 0 { Ok(()) } else { Err(Failure::verdict(worst)) }
     }
 
-    fn settings(&self) -> lab::Settings {
+    fn settings(&self) -> exhibit::Settings {
         self.variant.settings(self.protocol.as_deref().unwrap_or_default())
     }
 
@@ -243,8 +243,8 @@ impl Check {
         }
     }
 
-    fn options(&self) -> lab::CheckOptions {
-        lab::CheckOptions {
+    fn options(&self) -> exhibit::CheckOptions {
+        exhibit::CheckOptions {
             settings: self.settings(),
             quick: self.quick,
             crashes: self.crashes,
@@ -267,12 +267,12 @@ impl Check {
     }
 
     /// Explores larger and larger bounds.
-    fn deepen(&self, entry: &lab::Entry) -> Result<lab::Deepened, Failure> {
+    fn deepen(&self, entry: &exhibit::Entry) -> Result<exhibit::Deepened, Failure> {
         let name = entry.card.name;
         let time = self.options().time.unwrap_or(DEEPENING_TIME);
-        let options = lab::CheckOptions { time: Some(time), ..self.options() };
+        let options = exhibit::CheckOptions { time: Some(time), ..self.options() };
         let mut line = ProgressLine::new();
-        let mut progress = |p: lab::DeepeningProgress| {
+        let mut progress = |p: exhibit::DeepeningProgress| {
             line.show(format_args!(
                 "{name}: {} bounds hold; {}: {} distinct states, depth {}; {:.0} of {} s",
                 p.finished,
@@ -291,7 +291,7 @@ impl Check {
     }
 
     /// Explores the bounds that the arguments choose.
-    fn explore(&self, entry: &lab::Entry) -> Result<checker::Report, Failure> {
+    fn explore(&self, entry: &exhibit::Entry) -> Result<checker::Report, Failure> {
         let name = entry.card.name;
         let mut line = ProgressLine::new();
         let mut progress = |p: checker::Progress| {

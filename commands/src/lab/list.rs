@@ -1,7 +1,7 @@
 //! `synod list`: lists the protocols and specifications, or describes one.
 
 use clap::Args;
-use lab::{Entry, Parameter};
+use exhibit::{Entry, Parameter};
 use serde_json::json;
 
 use crate::failure::Failure;
@@ -29,18 +29,18 @@ impl List {
     /// Prints all protocols, or everything about one.
     pub fn run(self) -> Result<(), Failure> {
         if self.markdown {
-            print_line(lab::canon_table().trim_end());
+            print_line(exhibit::canon_table().trim_end());
             return Ok(());
         }
         if let Some(name) = &self.protocol {
-            let entry = lab::find(name).map_err(Failure::new)?;
+            let entry = exhibit::find(name).map_err(Failure::new)?;
             match self.json {
                 true => print_document("list", &entry_as_json(entry))?,
                 false => describe(entry),
             }
             return Ok(());
         }
-        for entry in lab::REGISTRY.iter() {
+        for entry in exhibit::registry() {
             match self.json {
                 true => print_document("list", &entry_as_json(entry))?,
                 false => print_line(format_args!("{:<24} {}", entry.card.name, entry.card.what)),

@@ -1,12 +1,11 @@
 //! The commands that work on any protocol of the registry, each in a file of its own.
 
 mod check;
-pub mod compare;
 pub mod explore;
 pub mod http;
 mod legacy;
 mod list;
-mod plan;
+pub mod plan;
 mod run;
 mod sharding;
 mod sim;

@@ -133,17 +133,4 @@ mod tests {
             assert!(error.contains(reason), "{error}");
         }
     }
-
-    #[test]
-    fn every_drawn_plan_is_accepted() {
-        for entry in lab::REGISTRY.iter() {
-            let Some(runs) = entry.runs else { continue };
-            for seed in 0..20 {
-                let without = entry.needs.get(seed as usize).map(ToString::to_string);
-                let settings = lab::Settings { without, ..lab::Settings::default() };
-                let plan = runs.plan(&settings, seed).unwrap();
-                assert_eq!(super::check(&plan), Ok(()), "{}, seed {seed}", entry.card.name);
-            }
-        }
-    }
 }

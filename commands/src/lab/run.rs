@@ -8,9 +8,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use clap::Args;
+use exhibit::{Entry, Settings};
 use faults::protocol::node::Identity;
 use faults::protocol::{self, Clients, Config, Report};
-use lab::{Entry, Settings};
 use model::NodeId;
 use serde::Serialize;
 
@@ -88,7 +88,7 @@ impl Run {
     /// Runs the nodes, checks what they report, and exits with 0 if nothing was violated, 1 if
     /// something was, or 2 if the run was stopped early.
     pub fn run(self) -> Result<(), Failure> {
-        let entry = lab::find(&self.protocol).map_err(Failure::new)?;
+        let entry = exhibit::find(&self.protocol).map_err(Failure::new)?;
         if let Some(identity) = self.identity() {
             return self.run_node(entry, &identity);
         }

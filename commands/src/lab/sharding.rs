@@ -57,7 +57,7 @@ pub fn merge(files: &[PathBuf]) -> Result<Vec<Report>, Failure> {
         }
     }
     let join = |shards: Vec<Report>| {
-        let marks = lab::find(&shards[0].subject)?.marks();
+        let marks = exhibit::find(&shards[0].subject)?.marks();
         Report::join(shards, &marks)
     };
     by_protocol.into_iter().map(|shards| join(shards).map_err(Failure::new)).collect()

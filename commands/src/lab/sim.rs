@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use clap::{Args, value_parser};
-use lab::{RunSource, Settings, Watch};
+use exhibit::{RunSource, Settings, Watch};
 use simulator::timed::Violation;
 use simulator::{Campaign, Options, Shard};
 
@@ -119,7 +119,7 @@ impl Sim {
             return self.merge_reports();
         }
         let name = self.protocol.as_deref().expect("clap requires a protocol without --all");
-        let entry = lab::find(name).map_err(Failure::new)?;
+        let entry = exhibit::find(name).map_err(Failure::new)?;
         if let Some(file) = self.replay.as_ref().or(self.plan.as_ref()) {
             if self.seed != 1 || self.runs.is_some() {
                 crate::print::print_notice(
@@ -141,7 +141,7 @@ impl Sim {
 
     /// Simulates every protocol. Exits with the code of the first failure.
     fn run_all(&self) -> Result<(), Failure> {
-        let entries = lab::REGISTRY.iter().filter(|entry| entry.runs.is_some());
+        let entries = exhibit::registry().iter().filter(|entry| entry.runs.is_some());
         let (total, mut done, mut first) = (entries.clone().count(), 0, Ok(()));
         for entry in entries {
             if is_output_closed() {
@@ -174,7 +174,7 @@ impl Sim {
                 true => print_document("sim", &report)?,
                 false => print_line(&report),
             }
-            let entry = lab::find(&report.subject).map_err(Failure::new)?;
+            let entry = exhibit::find(&report.subject).map_err(Failure::new)?;
             first = first.and(self.finish(entry, &report));
         }
         first
@@ -185,7 +185,7 @@ impl Sim {
         Settings { without: self.without.clone(), ..variant }
     }
 
-    fn simulate(&self, entry: &lab::Entry) -> Result<simulator::Report, Failure> {
+    fn simulate(&self, entry: &exhibit::Entry) -> Result<simulator::Report, Failure> {
         let usual = Campaign::default();
         let trace = if self.json { 0 } else { usual.options.trace };
         let options = match self.no_shrink {
@@ -204,7 +204,7 @@ impl Sim {
             is_guided: self.guided,
             options,
         };
-        let simulation = lab::SimOptions { settings: self.settings(), campaign };
+        let simulation = exhibit::SimOptions { settings: self.settings(), campaign };
         let mut line = ProgressLine::new();
         let (name, begin) = (entry.card.name, Instant::now());
         let mut progress = |p: simulator::Progress| {
@@ -225,7 +225,7 @@ impl Sim {
 
     /// Saves the first failure, if there is one. The result of a campaign that was stopped without
     /// a failure is unknown, and so is that of one in which no run could be decided.
-    fn finish(&self, entry: &lab::Entry, report: &simulator::Report) -> Result<(), Failure> {
+    fn finish(&self, entry: &exhibit::Entry, report: &simulator::Report) -> Result<(), Failure> {
         match &report.first_failure {
             Some(failure) => {
                 conclude(exit_code(&failure.violation), self.save_failure(entry, failure))
@@ -241,7 +241,7 @@ impl Sim {
     /// Writes a failure to its files, and prints how to replay it.
     fn save_failure(
         &self,
-        entry: &lab::Entry,
+        entry: &exhibit::Entry,
         failure: &simulator::Failure,
     ) -> Result<(), Failure> {
         crate::file::write(&self.save, failure.to_json())?;
@@ -267,12 +267,12 @@ impl Sim {
             }
         };
         let runs = entry.runs().map_err(Failure::new)?;
-        let trace = runs.trace(&lab::Settings::of(failure), &source).map_err(Failure::new)?;
+        let trace = runs.trace(&exhibit::Settings::of(failure), &source).map_err(Failure::new)?;
         crate::lab::trace::write(&trace, file)
     }
 
     /// Writes the plan of the first seed to a file.
-    fn write_plan(&self, entry: &lab::Entry, file: &Path) -> Result<(), Failure> {
+    fn write_plan(&self, entry: &exhibit::Entry, file: &Path) -> Result<(), Failure> {
         let runs = entry.runs().map_err(Failure::new)?;
         let plan = runs.plan(&self.settings(), self.seed).map_err(Failure::new)?;
         let text = serde_json::to_string_pretty(&plan).expect("A plan can be written as JSON.");
@@ -295,7 +295,7 @@ impl Sim {
 
     /// Simulates the run of a plan or of a saved failure and prints its events. A saved failure
     /// must violate the same property again.
-    fn replay(&self, entry: &lab::Entry, file: &Path) -> Result<(), Failure> {
+    fn replay(&self, entry: &exhibit::Entry, file: &Path) -> Result<(), Failure> {
         let saved = Saved::read(file, entry, &self.settings())?;
         if self.replay.is_some() && saved.violation.is_none() {
             return Err(crate::file::fail(file, "this is a plan, not a saved failure: use --plan"));

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use lab::{Entry, Settings};
+use exhibit::{Entry, Settings};
 use serde_json::json;
 
 use crate::failure::{Failure, VIOLATION, conclude};
@@ -37,7 +37,7 @@ impl Story {
         file::can_write_all([self.write.then_some(&*self.file)])?;
         let fail = |why: String| file::fail(&self.file, why);
         let header = simulator::story::header(&text).map_err(|error| fail(error.to_string()))?;
-        let entry = lab::find(&header.subject).map_err(fail)?;
+        let entry = exhibit::find(&header.subject).map_err(fail)?;
         let (runs, settings) =
             (entry.runs().map_err(fail)?, self.variant.settings(&header.subject));
         if let Some(nodes) = settings.nodes.filter(|nodes| *nodes != header.nodes) {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use draw::{Figure, Options, Series, Shape};
-use lab::theory::Measure;
+use exhibit::theory::Measure;
 use serde_json::json;
 
 use crate::failure::{Failure, VIOLATION, conclude};
@@ -30,8 +30,8 @@ impl Theory {
         file::can_write_all([self.chart.as_deref()])?;
         let mut rows: Vec<(&str, Measure)> = Vec::new();
         let entries = match &self.protocol {
-            Some(name) => std::slice::from_ref(lab::find(name).map_err(Failure::new)?),
-            None => lab::REGISTRY.as_slice(),
+            Some(name) => std::slice::from_ref(exhibit::find(name).map_err(Failure::new)?),
+            None => exhibit::registry(),
         };
         for entry in entries {
             let Some(runs) = &entry.runs else { continue };
@@ -70,7 +70,7 @@ fn measure_as_json(name: &str, measure: &Measure) -> serde_json::Value {
 fn write_charts(rows: &[(&str, Measure)], file: &Path) -> Result<(), Failure> {
     let options = Options::default();
     let mut groups: Vec<(String, Vec<Figure>)> = Vec::new();
-    for entry in lab::REGISTRY.iter() {
+    for entry in exhibit::registry() {
         let name = entry.card.name;
         let costs = rows.chunk_by(|a, b| (a.0, a.1.what) == (b.0, b.1.what));
         let own = costs.filter(|measures| measures[0].0 == name);

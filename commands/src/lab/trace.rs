@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, value_parser};
 use draw::Options;
-use lab::{Entry, RunSource, Settings};
+use exhibit::{Entry, RunSource, Settings};
 use simulator::trace::{EventKind, Trace};
 
 use crate::failure::Failure;
@@ -59,7 +59,7 @@ pub struct Show {
 impl Show {
     /// Shows the run.
     pub fn run(self) -> Result<(), Failure> {
-        let entry = lab::find(&self.protocol).map_err(Failure::new)?;
+        let entry = exhibit::find(&self.protocol).map_err(Failure::new)?;
         can_draw(self.diagram.as_deref())?;
         let (settings, source) = self.source(entry)?;
         let events = self.events as usize;

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::path::Path;
 
 use clap::Args;
-use lab::{Entry, Settings};
+use exhibit::{Entry, Settings};
 use simulator::Plan;
 use simulator::Violation;
 

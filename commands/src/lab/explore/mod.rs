@@ -10,8 +10,8 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 
 use clap::Args;
-use lab::explore::View;
-use lab::{Entry, RunSource, Settings};
+use exhibit::explore::View;
+use exhibit::{Entry, RunSource, Settings};
 use serde_json::{Value, json};
 
 use crate::failure::Failure;
@@ -43,7 +43,7 @@ pub struct Explore {
 impl Explore {
     /// Serves the page until the program is stopped.
     pub fn run(self) -> Result<(), Failure> {
-        let entry = lab::find(&self.protocol).map_err(Failure::new)?;
+        let entry = exhibit::find(&self.protocol).map_err(Failure::new)?;
         let settings = self.variant.settings(&self.protocol);
         let story = match &self.story {
             Some(file) => crate::lab::story::read(file, entry, &settings)?,

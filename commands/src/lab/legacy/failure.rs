@@ -1,7 +1,7 @@
 //! Saved failures of the first release. Its invariants had other names, and its simulator drew
 //! other delays from a seed.
 
-use lab::{Runs, Settings};
+use exhibit::{Runs, Settings};
 use simulator::{Failure, Plan, Violation};
 
 use crate::json::Json;

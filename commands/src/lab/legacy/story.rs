@@ -1,7 +1,7 @@
 //! Stories of the first release. They have today's commands, but other names in their first command
 //! and other words in their effects.
 
-use lab::{Runs, Settings};
+use exhibit::{Runs, Settings};
 use simulator::story::{self, StoryHeader};
 
 use super::variant::{current_mutant, current_parameter};

@@ -1,6 +1,6 @@
 //! The former names of mutants and parameters.
 
-use lab::Settings;
+use exhibit::Settings;
 
 /// Returns the settings of a protocol with current names and values.
 pub fn current_settings(protocol: &str, mut settings: Settings) -> Settings {

@@ -9,7 +9,7 @@ use commands::failure::{Failure, conclude};
 use commands::lab::variant::Saved;
 use commands::print::{print_line, print_named_report};
 use commands::watch::{ProgressLine, interrupt};
-use lab::Settings;
+use exhibit::Settings;
 use model::{NodeId, NodeSet};
 use server::OrderProtocol;
 use simulator::timed::{Conditions, CrashPoint, Fault};
@@ -162,7 +162,7 @@ impl Chaos {
             OrderProtocol::Raft => "store",
             OrderProtocol::MultiPaxos => "store-multi-paxos",
         };
-        let store = lab::find(store).map_err(Failure::new)?;
+        let store = exhibit::find(store).map_err(Failure::new)?;
         if let Some(file) = &self.plan {
             return Saved::read(file, store, &Settings::default()).map(|saved| saved.plan);
         }
@@ -237,6 +237,7 @@ mod tests {
 
     #[test]
     fn every_drawn_plan_ends_with_the_search_for_lost_writes() {
+        exhibit::register(::store::lab::PROTOCOLS.iter().copied());
         for seed in 0..300 {
             let arguments = ["chaos".to_string(), format!("--seed={seed}")];
             let flags = Chaos::augment_args(Command::new("chaos")).get_matches_from(arguments);

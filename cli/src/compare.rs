@@ -3,11 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use commands::failure::Failure;
+use commands::file;
+use commands::print::print_report;
 use draw::{Options, Series, Shape};
-
-use crate::failure::Failure;
-use crate::file;
-use crate::print::print_report;
 
 /// The family to compare.
 #[derive(Args)]
