@@ -45,7 +45,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
             self.replica.follow_holders((self.id().index() / NodeSet::CAPACITY) as u64);
         }
         self.with_replica(out, Replica::start);
-        self.with_replica(out, Replica::deliver_previous_configuration);
+        self.prepare_campaign(out);
         self.announce_peers(out);
     }
 
@@ -100,8 +100,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
             return self.requested = None;
         };
         if matches!(timer, Timer::Order(_)) {
-            // The node may campaign now; `seats.rs`, rule 3.
-            self.with_replica(out, Replica::deliver_previous_configuration);
+            self.prepare_campaign(out);
         }
         self.with_replica(out, |replica, out| replica.timer(timer, out));
     }
@@ -193,6 +192,13 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
     #[inline]
     fn pass(&mut self, request: Request<M::Command, M::Query>, out: &mut Out<Self>) {
         self.with_replica(out, |replica, out| replica.request(request, out));
+    }
+
+    /// Lets the directory catch up with the log as far as an election needs (`seats.rs`, rule 3).
+    fn prepare_campaign(&mut self, out: &mut Out<Self>) {
+        if !self.is_mutant(MembershipMutant::TrustsOldDirectory) {
+            self.with_replica(out, Replica::deliver_previous_configuration);
+        }
     }
 
     fn exit(&mut self, reason: Exit, out: &mut Out<Self>) {

@@ -1,6 +1,10 @@
 //! Tests of the replica with the tools of the lab.
 
+mod cluster;
+mod directory;
+mod membership;
 mod mutants;
+mod seats;
 
 exhibit::pinned_tests!(replica::lab::PROTOCOLS);
 

@@ -1,0 +1,332 @@
+//! A cluster of members on Raft whose links and crashes a test controls. Time is simulated, disks
+//! sync at once, and no connection is refused, so even a removed node reaches the others.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::time::Duration;
+
+use bytes::Bytes;
+use model::{Choices, Driver, Event, Host, Moment, NodeId, NodeSet, Out, Process, Random};
+use protocols_order::raft::{self, Raft};
+use replica::{
+    Command, Directory, Limits, Machine, Member, MemberChange, MemberError, Membership,
+    MembershipMutant, MembershipTimer, Operation, Replica, Replicated, ReplicatedCommand,
+    ReplicatedReply, Setup, seat,
+};
+use served::{Exit, Input, Output, Served};
+
+/// Several election timeouts.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The command that takes long.
+pub const LONG: u64 = 0;
+
+/// A machine that adds its commands up.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Sum(pub u64);
+
+impl Machine for Sum {
+    type Command = u64;
+    type Query = u64;
+    type Reply = u64;
+    type Part = u64;
+
+    fn part(&self, _: &Bytes) -> (u64, Option<Bytes>) {
+        (self.0, None)
+    }
+
+    fn add_part(&mut self, part: u64) {
+        self.0 = part;
+    }
+
+    fn apply(&mut self, command: u64, _: u64) -> u64 {
+        self.0 += command;
+        self.0
+    }
+
+    fn query(&self, _: &u64) -> u64 {
+        self.0
+    }
+
+    fn is_long(&self, command: &u64) -> bool {
+        *command == LONG
+    }
+}
+
+pub type Summing = Membership<Raft<Command<ReplicatedCommand<u64>>>, Replicated<Sum>>;
+type Message = <Summing as Process>::Message;
+type Timer = <Summing as Process>::Timer;
+
+pub struct Cluster {
+    pub nodes: BTreeMap<NodeId, Node>,
+    pub mutant: Option<MembershipMutant>,
+    pub limits: Limits,
+    /// Changes the setup of the order of each new node.
+    pub tune: fn(&mut raft::Setup<Command<ReplicatedCommand<u64>>>),
+    /// The nodes that reach each other, and no other node.
+    pub isolated: Vec<NodeId>,
+    in_flight: VecDeque<(NodeId, NodeId, Message)>,
+    now: Duration,
+    last_call: u64,
+}
+
+pub struct Node {
+    empty: Summing,
+    /// The running process, unless the node is down.
+    host: Option<Host<Summing>>,
+    effects: Effects,
+    /// Whether long commands never end.
+    pub is_busy: bool,
+    /// Whether the timers of the order never fire.
+    pub never_campaigns: bool,
+}
+
+struct Effects {
+    now: Duration,
+    random: Random,
+    disk: Vec<<Summing as Process>::Record>,
+    timers: BTreeMap<Timer, Duration>,
+    sent: Vec<(NodeId, Message)>,
+    outputs: Vec<Output<ReplicatedReply<u64>>>,
+}
+
+pub fn member(name: &str) -> Member {
+    Member { name: name.into(), peers: vec![format!("http://{name}:1")], ..Member::default() }
+}
+
+impl Cluster {
+    pub fn new(mutant: Option<MembershipMutant>) -> Cluster {
+        Cluster {
+            nodes: BTreeMap::new(),
+            mutant,
+            limits: Limits::default(),
+            tune: |_| {},
+            isolated: Vec::new(),
+            in_flight: VecDeque::new(),
+            now: Duration::ZERO,
+            last_call: 0,
+        }
+    }
+
+    /// Starts the founders, and waits until they are ready.
+    pub fn found(mut self, count: usize) -> Cluster {
+        let founders: Vec<_> = NodeId::first(count).map(|it| member(&it.to_string())).collect();
+        NodeId::first(count).for_each(|me| self.create(Setup::founder(me, founders.clone())));
+        assert!(self.run_until(|it| NodeId::first(count).all(|node| it.get(node).is_ready())));
+        self
+    }
+
+    /// Starts a node with an empty disk.
+    pub fn create(&mut self, setup: Setup) {
+        let (me, founders) = (setup.me, NodeSet::first(setup.founders.len()));
+        let usual = raft::Setup::new(seat(me), founders.len());
+        let mut order = raft::Setup { has_pre_vote: true, saves_commit: true, ..usual };
+        (self.tune)(&mut order);
+        let (order, limits) = (Raft::new(order), self.limits.clone());
+        let replica = Replica::with_limits(seat(me), founders, order, Default::default(), limits);
+        let effects = Effects {
+            now: self.now,
+            random: Random::new(self.now.as_nanos() as u64 + u64::from(me.0)),
+            disk: Vec::new(),
+            timers: BTreeMap::new(),
+            sent: Vec::new(),
+            outputs: Vec::new(),
+        };
+        let empty = Membership::new(setup, replica).with_mutant(self.mutant);
+        self.nodes.insert(
+            me,
+            Node { empty, host: None, effects, is_busy: false, never_campaigns: false },
+        );
+        self.restart(me);
+    }
+
+    pub fn crash(&mut self, me: NodeId) {
+        let node = self.node(me);
+        node.host = None;
+        node.effects.timers.clear();
+    }
+
+    pub fn restart(&mut self, me: NodeId) {
+        self.crash(me);
+        let node = self.node(me);
+        let mut host = Host::new(me, node.empty.clone());
+        node.effects.disk.iter().for_each(|record| host.recover(record.clone()));
+        node.host = Some(host);
+        self.step(me, Event::Start);
+    }
+
+    pub fn node(&mut self, node: NodeId) -> &mut Node {
+        self.nodes.get_mut(&node).expect("The node exists.")
+    }
+
+    pub fn get(&self, node: NodeId) -> &Summing {
+        self.nodes[&node].host.as_ref().expect("The node runs.").process()
+    }
+
+    pub fn directory(&self, node: NodeId) -> &Directory {
+        self.get(node).directory().expect("The machine has members.")
+    }
+
+    pub fn outputs(&self, node: NodeId) -> &[Output<ReplicatedReply<u64>>] {
+        &self.nodes[&node].effects.outputs
+    }
+
+    pub fn exit(&self, node: NodeId) -> Option<Exit> {
+        self.outputs(node).iter().find_map(|output| match output {
+            Output::Exit(reason) => Some(*reason),
+            _ => None,
+        })
+    }
+
+    pub fn leads(&self, node: NodeId) -> bool {
+        self.nodes[&node].host.is_some() && self.get(node).leader() == Some(node)
+    }
+
+    /// Returns the leader outside the isolated nodes, once there is one.
+    pub fn leader(&mut self) -> NodeId {
+        let find = |it: &Cluster| {
+            it.nodes.keys().copied().find(|node| it.leads(*node) && !it.isolated.contains(node))
+        };
+        assert!(self.run_until(|it| find(it).is_some()), "No leader is elected.");
+        find(self).expect("A node leads.")
+    }
+
+    pub fn input(&mut self, node: NodeId, input: <Summing as Process>::Request) {
+        self.step(node, Event::Request(input));
+    }
+
+    /// Executes a command at the leader.
+    pub fn update(&mut self, command: ReplicatedCommand<u64>) -> ReplicatedReply<u64> {
+        self.last_call += 1;
+        let (node, id) = (self.leader(), self.last_call);
+        let earlier = self.outputs(node).len();
+        self.input(node, Input::Call { id, call: Operation::Update(command) });
+        let reply = |it: &Cluster| {
+            it.outputs(node)[earlier..].iter().find_map(|output| match output {
+                Output::Reply { id: answered, reply } if *answered == id => Some(reply.clone()),
+                _ => None,
+            })
+        };
+        assert!(self.run_until(|it| reply(it).is_some()), "{node} does not reply.");
+        let reply = reply(self).expect("The node has replied.");
+        self.deliver_until(|_| false);
+        reply
+    }
+
+    pub fn change(&mut self, change: MemberChange) -> Result<NodeId, MemberError> {
+        match self.update(ReplicatedCommand::Member(change)) {
+            ReplicatedReply::Changed(result, _) => result,
+            other => panic!("A change has the reply {other}."),
+        }
+    }
+
+    /// Adds a member to the directory, and returns the setup of its node.
+    pub fn add(&mut self, is_learner: bool) -> Setup {
+        let own = member(&format!("m{}", self.last_call));
+        let added = Member { name: String::new(), is_learner, ..own.clone() };
+        Setup::joiner(self.change(MemberChange::Add(added)).unwrap(), own, Vec::new())
+    }
+
+    /// Starts an added member, and returns whether it gets its vote.
+    pub fn join(&mut self, setup: Setup) -> bool {
+        let me = setup.me;
+        self.create(setup);
+        let votes = |it: &Summing| it.settled_voters().is_some_and(|it| it.contains(seat(me)));
+        self.run_until(|it| it.get(me).is_ready() && votes(it.get(me)))
+    }
+
+    /// Adds a voter that starts, and returns its number.
+    pub fn grow(&mut self) -> NodeId {
+        let setup = self.add(false);
+        let me = setup.me;
+        assert!(self.join(setup), "{me} does not get its vote.");
+        me
+    }
+
+    /// Adds and removes members that never start, until this number is the last one used.
+    pub fn use_numbers_up_to(&mut self, last: u16) {
+        loop {
+            let number = self.add(true).me;
+            self.change(MemberChange::Remove(number)).unwrap();
+            if number.0 >= last {
+                return;
+            }
+        }
+    }
+
+    /// Runs until a condition holds, for at most [`PATIENCE`]. Returns whether it does.
+    pub fn run_until(&mut self, holds: impl Fn(&Cluster) -> bool) -> bool {
+        let deadline = self.now + PATIENCE;
+        while !self.deliver_until(&holds) {
+            let timers = self.nodes.iter().flat_map(|(me, node)| {
+                let timers = node.effects.timers.iter();
+                let timers = timers.filter(|(it, _)| node.fires(it));
+                timers.map(|(timer, at)| (*at, *me, *timer))
+            });
+            let Some((at, me, timer)) = timers.min().filter(|(at, ..)| *at <= deadline) else {
+                return false;
+            };
+            self.now = self.now.max(at);
+            self.node(me).effects.timers.remove(&timer);
+            self.step(me, Event::Timer(timer));
+        }
+        true
+    }
+
+    /// Delivers messages until a condition holds or none is left. Returns whether it holds.
+    fn deliver_until(&mut self, holds: impl Fn(&Cluster) -> bool) -> bool {
+        while !holds(self) {
+            let Some((from, to, message)) = self.in_flight.pop_front() else { return false };
+            if self.isolated.contains(&from) == self.isolated.contains(&to) {
+                self.step(to, Event::Message(from, message));
+            }
+        }
+        true
+    }
+
+    fn step(&mut self, me: NodeId, event: Event<Summing>) {
+        let Some(Node { host: Some(host), effects, .. }) = self.nodes.get_mut(&me) else { return };
+        let mut out = Out::new(Choices::Seeded(Random::new(effects.random.below(u64::MAX))));
+        out.set_now(Moment(self.now.as_nanos() as u64));
+        effects.now = self.now;
+        host.step(event, &mut out, effects);
+        host.settle(&mut out, effects);
+        while host.pending_frames() > 0 {
+            host.synced(host.pending_frames(), effects);
+            host.settle(&mut out, effects);
+        }
+        self.in_flight.extend(effects.sent.drain(..).map(|(to, message)| (me, to, message)));
+    }
+}
+
+impl Node {
+    fn fires(&self, timer: &Timer) -> bool {
+        match timer {
+            MembershipTimer::Replica(replica::Timer::Execute) => !self.is_busy,
+            MembershipTimer::Replica(replica::Timer::Order(_)) => !self.never_campaigns,
+            _ => true,
+        }
+    }
+}
+
+impl Driver<Summing> for Effects {
+    fn send(&mut self, to: NodeId, message: Message) {
+        self.sent.push((to, message));
+    }
+
+    fn save(&mut self, records: &mut Vec<<Summing as Process>::Record>) {
+        self.disk.append(records);
+    }
+
+    fn indicate(&mut self, output: Output<ReplicatedReply<u64>>) {
+        self.outputs.push(output);
+    }
+
+    fn set(&mut self, timer: Timer, range: Range<Duration>) {
+        self.timers.insert(timer, self.now + self.random.duration(&range));
+    }
+
+    fn cancel(&mut self, timer: Timer) {
+        self.timers.remove(&timer);
+    }
+}
