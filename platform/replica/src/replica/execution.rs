@@ -10,7 +10,6 @@
 //! then continues with the result ([`Replica::finish_work`]). The commands take effect in the same
 //! order either way, so the simulator needs no threads to cover both.
 
-use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
@@ -18,165 +17,21 @@ use core::time::Duration;
 use model::Out;
 use model::order::Order;
 
-use super::transfer::Sessions;
-use super::{Command, Indication, Origin, Replica, Timer, Update};
+use super::Replica;
+use super::interface::{Command, Indication, Timer};
+use super::limits::COMMANDS_PER_WORK;
+use super::mutant::ReplicaMutant;
+use super::state::{CommandResult, weight_of};
+use super::updates::Update;
+use super::work::{Task, Work};
 use crate::{Machine, PREFETCHED_AT_ONCE};
 
-/// The number of commands that a replica executes before it handles messages again. A put takes
-/// about 3 µs, so these take 3 ms: a fraction of the interval between two heartbeats.
-pub const COMMANDS_AT_ONCE: usize = 1024;
-
-/// The number of commands that another thread gets at once. Copying them takes a millisecond.
-pub(super) const COMMANDS_PER_WORK: usize = 16 * COMMANDS_AT_ONCE;
-
-/// The number of items that one batch of quick reads may visit before the others count as long.
-/// Each takes about 100 ns and 100 bytes, so these take 3 ms and 3 MB.
-pub const ITEMS_AT_ONCE: usize = 32 << 10;
-
-/// The state after the commands up to a slot.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct State<M> {
-    /// The last slot whose command was executed.
-    pub slot: u64,
-    /// The time of the last command; see [`Command::time`].
-    pub time: u64,
-    /// For each node, the incarnation and number of its last executed command.
-    pub sessions: Sessions,
-    pub machine: M,
-}
-
-/// The result of a command: its origin, and the reply if it was executed.
-type CommandResult<R> = (Origin, Option<R>);
-
-impl<M: Machine> State<M> {
-    pub fn new(machine: M) -> State<M> {
-        State { slot: 0, time: 0, sessions: BTreeMap::new(), machine }
-    }
-
-    /// Executes the command of the next slot, unless it or a later one of the same node was
-    /// executed before.
-    pub(super) fn execute(
-        &mut self,
-        command: Option<Command<M::Command>>,
-    ) -> Option<CommandResult<M::Reply>> {
-        self.slot += 1;
-        let Command { origin, time, body } = command?;
-        self.time = self.time.max(time);
-        if origin.number == 0 {
-            self.machine.apply(body, self.time); // No client waits for a command of the machine.
-            return None;
-        }
-        let session = self.sessions.entry(origin.node).or_default();
-        let is_next = (origin.incarnation, origin.number) > *session;
-        let reply = is_next.then(|| {
-            *session = (origin.incarnation, origin.number);
-            self.machine.apply(body, self.time)
-        });
-        Some((origin, reply))
-    }
-}
-
-/// Work that another thread can do for a replica.
-#[derive(Debug)]
-pub struct Work<M: Machine>(Task<M>);
-
-#[derive(Debug)]
-enum Task<M: Machine> {
-    /// Executes commands on a clone of the state.
-    Commands {
-        /// The number of the task, or 0 if only its old state is left.
-        number: u64,
-        state: State<M>,
-        commands: VecDeque<Option<Command<M::Command>>>,
-        results: Vec<CommandResult<M::Reply>>,
-        weight: usize,
-    },
-    /// Executes a read on a clone of the machine.
-    Read { machine: M, id: u64, query: M::Query, reply: Option<M::Reply> },
-}
-
-impl<M: Machine> Work<M> {
-    /// Returns whether the work consists of commands. They must be executed in order, so only one
-    /// such work exists at a time.
-    pub fn has_commands(&self) -> bool {
-        matches!(self.0, Task::Commands { .. })
-    }
-
-    /// Returns whether the replica needs the results. Otherwise the work only holds an old state.
-    pub fn has_results(&self) -> bool {
-        match &self.0 {
-            Task::Commands { number, .. } => *number > 0,
-            Task::Read { .. } => true,
-        }
-    }
-
-    /// Does the work. This can take long.
-    pub fn run(&mut self) {
-        match &mut self.0 {
-            Task::Commands { state, commands, results, weight, .. } => {
-                for command in commands.drain(..) {
-                    *weight += weight_of::<M>(command.as_ref());
-                    results.extend(state.execute(command));
-                }
-            }
-            Task::Read { machine, query, reply, .. } => {
-                *reply = Some(machine.query(query));
-                *machine = M::default(); // Dropping a state can take long, too.
-            }
-        }
-    }
-}
-
-fn weight_of<M: Machine>(command: Option<&Command<M::Command>>) -> usize {
-    command.map_or(0, |command| M::weight(&command.body))
-}
-
-/// What a leader has done about the next command of the machine itself.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Due {
-    /// The term and the slot at which it has proposed the last one.
-    pub(super) proposed: (u64, u64),
-    /// The time of the log for which the timer is set.
-    pub timer: Option<u64>,
-}
-
-/// The work that a replica has not done yet.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Execution<M: Machine> {
-    /// The commands after the state's slot that the order has delivered.
-    pub commands: VecDeque<Option<Command<M::Command>>>,
-    /// Reads that may take long. The state is recent enough for them.
-    pub reads: VecDeque<(u64, M::Query)>,
-    /// Whether the replica waits until its driver has handled other events.
-    pub(super) is_paused: bool,
-    /// The number of the last task with commands, and whether another thread has it.
-    last_task: u64,
-    is_lent: bool,
-}
-
-impl<M: Machine> Execution<M> {
-    pub fn new() -> Execution<M> {
-        let (commands, reads) = (VecDeque::new(), VecDeque::new());
-        Execution { commands, reads, is_paused: false, last_task: 0, is_lent: false }
-    }
-
-    /// Drops all commands, and the results of those that another thread executes, because a later
-    /// state includes them.
-    pub fn drop_commands(&mut self) {
-        self.commands.clear();
-        self.is_lent = false;
-    }
-
-    /// Returns whether something is left to do.
-    pub fn is_busy(&self) -> bool {
-        self.is_lent || !(self.commands.is_empty() && self.reads.is_empty())
-    }
-}
-
 impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
-    /// Returns the last slot that the order has delivered.
-    pub fn delivered(&self) -> u64 {
-        self.state.slot + self.execution.commands.len() as u64
+    /// Queues the command at the next slot. It is executed in order, at the pace of the machine.
+    pub(super) fn deliver(&mut self, slot: u64, command: Option<Command<M::Command>>) {
+        assert!(slot == self.delivered() + 1, "The order delivers slots without a gap.");
+        self.execution.commands.push_back(command);
+        self.drop_late_state();
     }
 
     /// Executes committed commands while the log is read, so that a long log is never in memory as
@@ -242,12 +97,12 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         out: &mut Out<Self>,
     ) {
         for (origin, reply) in results {
-            let is_own = origin.node == self.me && origin.incarnation == self.incarnation;
-            let update = if is_own { self.updates.remove(&origin.number) } else { None };
+            let is_own = origin.node == self.me && origin.incarnation == self.incarnation.number;
+            let update = if is_own { self.updates.pending.remove(&origin.number) } else { None };
             let Some(Update { id, body, .. }) = update else { continue };
             match reply {
                 Some(reply) => out.indicate(Indication::Reply { id, reply }),
-                None => self.enqueue(id, body), // It was skipped, so it had no effect.
+                None => self.updates.enqueue(id, body), // It was skipped, so it had no effect.
             }
         }
         self.has_state |= self.execution.commands.is_empty();
@@ -257,10 +112,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// Replies to the reads whose slot the state has reached.
     pub(super) fn serve_waiting_reads(&mut self, out: &mut Out<Self>) {
-        while let Some(reads) = self.reads_by_slot.first_entry()
-            && *reads.key() <= self.state.slot
-        {
-            let reads = reads.remove();
+        while let Some(reads) = self.reads.take_permitted(self.state.slot) {
             self.reply_to_reads(reads, out);
         }
     }
@@ -287,37 +139,23 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// Lets the order discard commands once this node has executed enough later ones.
     fn discard_old_commands(&mut self, weight: usize) {
-        if self.hold_for_transfer(weight) {
-            return;
-        }
-        self.kept_weight += weight;
-        if self.kept_weight >= self.limits.kept_weight {
-            self.order.discard_up_to(self.kept_from);
-            (self.kept_from, self.kept_weight) = (self.state.slot, 0);
+        if !self.transfers.hold(weight)
+            && let Some(slot) = self.kept.add(weight, self.state.slot, self.limits.kept_weight)
+        {
+            self.order.discard_up_to(slot);
         }
     }
 
-    /// Proposes the next command of the machine itself when it is due, if this node leads. Sets a
-    /// timer until then.
-    pub(super) fn propose_due(&mut self, out: &mut Out<Self>) {
-        let is_pending = (self.term, self.state.slot) < self.due.proposed;
-        if self.leader != Some(self.me) || !self.execution.commands.is_empty() || is_pending {
-            return;
+    /// Drops the incoming state if this node has caught up without it.
+    fn drop_late_state(&mut self) {
+        if self.transfers.incoming.as_ref().is_some_and(|state| self.is_old_state(state.slot)) {
+            self.transfers.incoming = None;
         }
-        let Some((at, body)) = self.state.machine.due() else { return };
-        let now = self.time(out.now());
-        if now >= at {
-            let origin = Origin { node: self.me, incarnation: self.incarnation, number: 0 };
-            if self.propose(Command { origin, time: 0, body }, out) {
-                self.due.proposed = (self.term, self.order.last_slot());
-                // The order has been flushed already. The timer causes the next flush.
-                out.set(Timer::Due, Duration::ZERO..Duration::ZERO);
-            }
-        } else if self.due.timer != Some(at) {
-            self.due.timer = Some(at);
-            let delay = Duration::from_millis(at - now);
-            out.set(Timer::Due, delay..delay);
-        }
+    }
+
+    /// Returns whether a state up to this slot has nothing new for this node.
+    pub(super) fn is_old_state(&self, slot: u64) -> bool {
+        slot <= self.delivered() && self.mutant != ReplicaMutant::OldState
     }
 
     /// Returns work that another thread should do, if there is any. The replica goes on without the

@@ -1,5 +1,6 @@
 //! The requests, indications, messages, records and timers of a replica.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
@@ -7,8 +8,10 @@ use bytes::Bytes;
 use model::{NodeId, NodeSet};
 use serde::{Deserialize, Serialize};
 
-use super::introduction::Introductions;
-use super::transfer::StatePart;
+use super::identity::Introductions;
+
+/// The last command that was applied of each node, as its incarnation and number.
+pub(super) type Sessions = BTreeMap<NodeId, (u64, u64)>;
 
 /// A request of a client of this node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -126,6 +129,25 @@ pub enum Record<O, B, P> {
     Introductions(Introductions),
     /// A part of a state. The last one replaces the state of the machine.
     State(StatePart<B, P>),
+}
+
+/// A part of the state after all commands up to a slot.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct StatePart<B, P> {
+    /// The last slot that the state includes.
+    pub slot: u64,
+    /// The place from which the order continues after that slot.
+    pub base: B,
+    /// The time of the last command; see [`Command::time`].
+    pub time: u64,
+    /// The last applied command of each node.
+    pub sessions: Sessions,
+    /// The place of the part in the state; empty for the first part.
+    pub from: Bytes,
+    /// The content.
+    pub content: P,
+    /// The place of the next part, or `None` if this is the last one.
+    pub next: Option<Bytes>,
 }
 
 /// A timer of a replica or of its order.
@@ -262,5 +284,12 @@ impl Display for Origin {
 impl<C: Display> Display for Command<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.origin, self.body)
+    }
+}
+
+impl<B: Display, P: Display> Display for StatePart<B, P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let end = if self.next.is_none() { ", the last" } else { "" };
+        write!(f, "State up to slot {}: {}{end}", self.slot, self.content)
     }
 }

@@ -14,63 +14,20 @@
 //! that join a running cluster need no introduction, because each gets a number that no earlier
 //! node had.
 
-use alloc::collections::BTreeMap;
-use core::fmt::{self, Display};
 use core::ops::Range;
 use core::time::Duration;
 
 use model::order::Order;
-use model::{NodeId, NodeSet, Out};
-use serde::{Deserialize, Serialize};
+use model::{NodeId, Out};
 
-use super::{Command, Indication, Message, Record, Replica, Timer};
+use super::Replica;
+use super::identity::{Introducing, Introductions};
+use super::interface::{Command, Indication, Message, Record, Timer};
 use crate::Machine;
 
 /// The interval at which a node introduces itself again. Peers need a few tens of milliseconds to
 /// connect when a cluster starts, and the messages until then are lost.
 const INTERVAL: Range<Duration> = Duration::from_millis(50)..Duration::from_millis(100);
-
-/// What a node remembers of the introductions.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-pub struct Introductions {
-    /// This node's random identity, or 0 before its first start.
-    pub(super) identity: u64,
-    /// The identities of the founders that this node has met.
-    met: BTreeMap<NodeId, u64>,
-    /// Whether all founders have welcomed this node.
-    pub(super) is_welcome: bool,
-}
-
-impl Introductions {
-    /// Returns the introductions of founders that have taken part without any. All have the same
-    /// identity, which no node draws, so they refuse a founder that loses its data.
-    pub fn of_running_cluster(founders: NodeSet) -> Introductions {
-        let met = founders.iter().map(|founder| (founder, 1)).collect();
-        Introductions { identity: 1, met, is_welcome: true }
-    }
-
-    /// Returns whether this node has not met another one, or knows it by its identity.
-    pub(super) fn agrees_with(&self, other: &Introductions, node: NodeId) -> bool {
-        self.met.get(&node).is_none_or(|known| *known == other.identity)
-    }
-}
-
-/// The progress of a node's own introduction, which a restart repeats.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Introducing {
-    /// The nodes that found the cluster; none if this node joins a running one.
-    pub founders: NodeSet,
-    /// The founders that have welcomed this node.
-    pub(super) welcomed_by: NodeSet,
-    /// Whether a founder has refused this node.
-    pub(super) is_refused: bool,
-}
-
-impl Introducing {
-    pub fn new(founders: NodeSet) -> Introducing {
-        Introducing { founders, welcomed_by: NodeSet::EMPTY, is_refused: false }
-    }
-}
 
 impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     /// Returns the same replica with this identity instead of a random one, for explorations: they
@@ -192,12 +149,5 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         self.has_state = applied == self.order.last_slot() && (is_new || applied > 0);
         self.with_order(out, |order, out| order.start(out));
         self.has_state |= self.order.remembers_commits() && self.delivered() == applied;
-    }
-}
-
-impl Display for Introductions {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let state = if self.is_welcome { "welcome" } else { "not yet welcome" };
-        write!(f, "identity {:x}, {state}, has met {} founders", self.identity, self.met.len())
     }
 }

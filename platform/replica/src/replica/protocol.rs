@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use model::order::Order;
 use model::{Epoch, Event, Invariant, Mark, Protocol, Rule};
 
-use super::{BATCHES_PER_INCARNATION, Command, Message, Replica, Timer};
+use super::{Command, Message, Replica, Timer};
 use crate::Machine;
 
 /// The number of invariants that a replica can have, including those of its order.
@@ -29,7 +29,26 @@ where
     const INVARIANTS: &'static [Invariant<Self>] =
         Self::ALL.split_at(O::INVARIANTS.len() + Self::OWN.len()).0;
 
-    const RULES: &'static [Rule<Self>] = Self::STEP_RULES;
+    const RULES: &'static [Rule<Self>] = &[
+        Rule { name: "other threads reach the same state", holds: Self::threads_agree },
+        Rule { name: "long work waits for other events", holds: Self::work_is_paced },
+        Rule { name: "local reads wait for the recovered state", holds: Self::reads_wait },
+        Rule { name: "requests leave in limited batches", holds: Self::batches_are_limited },
+        Rule { name: "only a new leader gets all requests again", holds: Self::resends_once },
+        Rule { name: "a request is tried until it is accepted", holds: Self::keeps_trying },
+        Rule { name: "a request ends with a response", holds: Self::requests_are_answered },
+        Rule { name: "a client gives up only its own read", holds: Self::forgets_exactly },
+        Rule { name: "a leader proposes what is due", holds: Self::proposes_when_due },
+        Rule { name: "the order receives administrative requests", holds: Self::passes_requests },
+        Rule { name: "a founder takes part once all welcome it", holds: Self::awaits_welcome },
+        Rule { name: "identities and parts wait for the disk", holds: Self::names_are_durable },
+        Rule { name: "a state moves part by part", holds: Self::transfers_in_order },
+        Rule { name: "recovery executes the committed commands", holds: Self::recovery_executes },
+        Rule { name: "a refused founder stays out", holds: Self::refusal_is_final },
+        Rule { name: "a node that joins waits for a state", holds: Self::joiner_awaits_state },
+        Rule { name: "many reads wait for other events", holds: Self::reads_are_paced },
+        Rule { name: "a state can replace commands", holds: Self::state_replaces_commands },
+    ];
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark {
@@ -44,7 +63,7 @@ where
         // Only at a follower: the machine of a leader has applied everything that is committed.
         Mark {
             name: "a read waits until its slot is applied",
-            seen: |_, replica| !replica.reads_by_slot.is_empty(),
+            seen: |_, replica| !replica.reads.by_slot.is_empty(),
         },
         Mark {
             name: "requests are sent again",
@@ -58,12 +77,12 @@ where
 
     /// A replica that releases commands lets the order discard those that it released before.
     fn check_step(before: &Self, after: &Self) -> Result<(), String> {
-        let released = before.kept_from;
-        let has_released = after.kept_from > released && released > 0;
+        let released = before.kept.from;
+        let has_released = after.kept.from > released && released > 0;
         if has_released && after.order.base_at(released - 1).is_some() {
             return Err(format!("The order of {} keeps commands before {released}.", after.me));
         }
-        let has_latest = |replica: &Self| replica.order.base_at(after.kept_from - 1).is_some();
+        let has_latest = |replica: &Self| replica.order.base_at(after.kept.from - 1).is_some();
         if has_released && has_latest(before) && !has_latest(after) {
             return Err(format!("The order of {} discards commands too early.", after.me));
         }
@@ -81,9 +100,9 @@ where
             return Err(format!("{} has not replied to all requests.", replica.me));
         }
         let is_busy = |replica: &&&Self| {
-            let is_offering = replica.offered.is_some() || replica.is_retry_set;
-            let has_work = replica.incoming.is_some() || replica.execution.is_busy();
-            has_work || (is_offering && replica.leader != Some(replica.me))
+            let is_offering = replica.transfers.offered.is_some() || replica.is_retry_set;
+            let has_work = replica.transfers.incoming.is_some() || replica.execution.is_busy();
+            has_work || (is_offering && replica.leadership.leader != Some(replica.me))
         };
         if let Some(replica) = replicas.iter().find(is_busy) {
             return Err(format!("{} still keeps a copy of a state, or a timer.", replica.me));
@@ -181,14 +200,14 @@ where
     /// incarnation lasts.
     fn applied_were_sent(replicas: &[&Self]) -> Result<(), String> {
         for origin in participants(replicas) {
-            let last = match origin.last_number {
-                0 if !origin.is_incarnation_durable => u64::MAX,
-                _ if !origin.is_incarnation_durable => 0,
+            let last = match origin.updates.last_number {
+                0 if !origin.incarnation.is_durable => u64::MAX,
+                _ if !origin.incarnation.is_durable => 0,
                 last => last,
             };
             for replica in replicas {
                 let session = replica.state.sessions.get(&origin.me).copied().unwrap_or_default();
-                if session > (origin.incarnation, last) {
+                if session > (origin.incarnation.number, last) {
                     let ((incarnation, number), me) = (session, replica.me);
                     return Err(format!(
                         "{me} has applied command {number} of incarnation {incarnation} of {}, \
@@ -231,10 +250,10 @@ where
             let me = replica.me;
             let (incarnation, applied) =
                 replica.state.sessions.get(&me).copied().unwrap_or_default();
-            let applied = if incarnation == replica.incarnation { applied } else { 0 };
-            let settled = applied.max(replica.last_forgotten);
-            let pending = replica.updates.range(settled + 1..).count() as u64;
-            if pending < replica.last_number.saturating_sub(settled) {
+            let applied = if incarnation == replica.incarnation.number { applied } else { 0 };
+            let settled = applied.max(replica.updates.last_forgotten);
+            let pending = replica.updates.pending.range(settled + 1..).count() as u64;
+            if pending < replica.updates.last_number.saturating_sub(settled) {
                 return Err(format!("{me} has dropped an update that it has not applied."));
             }
             if replica.has_pending_requests() && !replica.is_retry_set {
@@ -268,31 +287,19 @@ where
     /// of applied commands. A batch has a number of its incarnation.
     fn memory_is_bounded(replicas: &[&Self]) -> Result<(), String> {
         for replica in replicas {
-            let Replica { me, limits, batches, .. } = replica;
+            let (me, limits, batches) = (replica.me, &replica.limits, &replica.reads.batches);
             if let Some(id) = replica.request_ids().find(|id| *id < replica.first_awaited) {
                 return Err(format!("{me} keeps request #{id}, for which no client waits."));
             }
-            let first = replica.incarnation.wrapping_mul(BATCHES_PER_INCARNATION);
-            let is_own = |batch: &u64| batch.wrapping_sub(first) < BATCHES_PER_INCARNATION;
+            let is_own = |batch: &u64| replica.incarnation.has_batch(*batch);
             if batches.len() > limits.max_open_batches || !batches.keys().all(is_own) {
                 return Err(format!("{me} has too many read batches, or one with a wrong number."));
             }
-            if replica.kept_weight >= limits.kept_weight {
+            if replica.kept.weight >= limits.kept_weight {
                 return Err(format!("{me} keeps more applied commands than its limit."));
             }
         }
         Ok(())
-    }
-}
-
-impl<M: Machine, O: Order> Replica<O, M> {
-    /// Returns the ids of all requests that this replica keeps.
-    pub(super) fn request_ids(&self) -> impl Iterator<Item = u64> {
-        let in_batches = self.batches.values().flat_map(|batch| &batch.reads);
-        let by_slot = self.reads_by_slot.values().flatten();
-        let waiting = self.early_reads.iter().chain(&self.execution.reads);
-        let reads = self.unsent_reads.iter().chain(in_batches).chain(by_slot).chain(waiting);
-        self.updates.values().map(|update| update.id).chain(reads.map(|(id, _)| *id))
     }
 }
 

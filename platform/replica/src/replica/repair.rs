@@ -29,7 +29,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             return Vec::new();
         }
         let introductions = Record::Introductions(self.introductions.clone());
-        let own = [Record::Incarnation(self.incarnation), introductions];
+        let own = [Record::Incarnation(self.incarnation.number), introductions];
         own.into_iter().chain(order.into_iter().map(Record::Order)).collect()
     }
 }

@@ -3,34 +3,12 @@
 use alloc::vec::Vec;
 
 use model::order::{self, Order};
-use model::{Effect, Event, Moment, NodeSet, Rule, Transition};
+use model::{Choices, Effect, Event, Moment, NodeSet, Out, Process, Random, Transition};
 
-use super::trials::scratch;
 use super::{Command, Indication, Message, Operation, Origin, Record, Replica, Request, Timer};
 use crate::Machine;
 
 impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
-    pub(super) const STEP_RULES: &'static [Rule<Self>] = &[
-        Rule { name: "other threads reach the same state", holds: Self::threads_agree },
-        Rule { name: "long work waits for other events", holds: Self::work_is_paced },
-        Rule { name: "local reads wait for the recovered state", holds: Self::reads_wait },
-        Rule { name: "requests leave in limited batches", holds: Self::batches_are_limited },
-        Rule { name: "only a new leader gets all requests again", holds: Self::resends_once },
-        Rule { name: "a request is tried until it is accepted", holds: Self::keeps_trying },
-        Rule { name: "a request ends with a response", holds: Self::requests_are_answered },
-        Rule { name: "a client gives up only its own read", holds: Self::forgets_exactly },
-        Rule { name: "a leader proposes what is due", holds: Self::proposes_when_due },
-        Rule { name: "the order receives administrative requests", holds: Self::passes_requests },
-        Rule { name: "a founder takes part once all welcome it", holds: Self::awaits_welcome },
-        Rule { name: "identities and parts wait for the disk", holds: Self::names_are_durable },
-        Rule { name: "a state moves part by part", holds: Self::transfers_in_order },
-        Rule { name: "recovery executes the committed commands", holds: Self::recovery_executes },
-        Rule { name: "a refused founder stays out", holds: Self::refusal_is_final },
-        Rule { name: "a node that joins waits for a state", holds: Self::joiner_awaits_state },
-        Rule { name: "many reads wait for other events", holds: Self::reads_are_paced },
-        Rule { name: "a state can replace commands", holds: Self::state_replaces_commands },
-    ];
-
     /// The server lets other threads execute commands while the replica handles events. The
     /// simulator has no threads, so this rule repeats the step while such work is under way.
     pub(super) fn threads_agree(step: &Transition<Self>) -> bool {
@@ -65,7 +43,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     }
 
     /// A flush executes a limited number of quick commands, and sets a timer for the rest.
-    fn work_is_paced(step: &Transition<Self>) -> bool {
+    pub(super) fn work_is_paced(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
         let count = after.state.slot.saturating_sub(before.state.slot) as usize;
         let is_slow = |replica: &Self| {
@@ -119,12 +97,12 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             before.has_state || (slot > before.state.slot && is_idle)
         };
         after.has_state == expected
-            && (expected || step.event != Event::Flush || after.early_reads == before.early_reads)
-            && after.reads_by_slot.keys().all(|awaited| *awaited > slot)
+            && (expected || step.event != Event::Flush || after.reads.early == before.reads.early)
+            && after.reads.by_slot.keys().all(|awaited| *awaited > slot)
     }
 
     /// Nothing leaves before the incarnation is durable. A leader forwards nothing to itself.
-    fn batches_are_limited(step: &Transition<Self>) -> bool {
+    pub(super) fn batches_are_limited(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
         let is_limited = step.sent().all(|(to, message)| {
             let Message::Forward(commands) = message else { return true };
@@ -132,48 +110,61 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             let weight: usize = rest.iter().map(|command| M::weight(&command.body)).sum();
             weight < before.limits.forward_weight && to != before.me
         });
-        let has_sent = after.last_batch > before.last_batch
+        let has_sent = after.reads.last_batch > before.reads.last_batch
             || step.sends(|message| matches!(message, Message::Forward(_)));
-        let is_fresh = |number| before.batches.contains_key(number) || has_sent;
+        let is_fresh = |number| before.reads.batches.contains_key(number) || has_sent;
         is_limited
-            && (after.last_batch == before.last_batch || after.unsent_reads.is_empty())
-            && after.batches.keys().all(is_fresh)
-            && (before.is_incarnation_durable || !has_sent)
-            && (step.event != Event::Start || !after.is_incarnation_durable)
+            && (after.reads.last_batch == before.reads.last_batch || after.reads.unsent.is_empty())
+            && after.reads.batches.keys().all(is_fresh)
+            && (before.incarnation.is_durable || !has_sent)
+            && (step.event != Event::Start || !after.incarnation.is_durable)
     }
 
-    fn resends_once(step: &Transition<Self>) -> bool {
+    pub(super) fn resends_once(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
         let Some((_, Message::Order(_))) = step.received() else { return true };
-        let known = after.leader.map(|leader| (after.term, leader));
-        if known.is_none() || known == before.last_leader {
-            return after.unsent == before.unsent && after.last_leader == before.last_leader;
+        let known = after.leadership.leader.map(|leader| (after.leadership.term, leader));
+        if known.is_none() || known == before.leadership.last_known {
+            return after.updates.unsent == before.updates.unsent
+                && after.leadership.last_known == before.leadership.last_known;
         }
-        after.last_leader == known
-            && after.unsent.iter().eq(after.updates.keys())
-            && after.batches.is_empty()
+        after.leadership.last_known == known
+            && after.updates.unsent.iter().eq(after.updates.pending.keys())
+            && after.reads.batches.is_empty()
     }
 
     /// The retry timer repeats old reads, and new requests do not postpone it. A leader keeps an
     /// update unsent exactly as long as its order refuses it.
-    fn keeps_trying(step: &Transition<Self>) -> bool {
+    pub(super) fn keeps_trying(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
         let pending = |node: &Self| -> Vec<u64> {
-            node.unsent.iter().copied().filter(|n| after.updates.contains_key(n)).collect()
+            node.updates
+                .unsent
+                .iter()
+                .copied()
+                .filter(|n| after.updates.pending.contains_key(n))
+                .collect()
         };
         match step.event {
             Event::Timer(Timer::Retry) => {
-                let young = before.batches.iter().filter(|(_, batch)| !batch.is_old);
-                let is_idle = after.updates.is_empty() && after.batches.is_empty();
-                young.map(|(number, _)| number).eq(after.batches.keys())
-                    && after.batches.values().all(|batch| batch.is_old)
+                let young = before.reads.batches.iter().filter(|(_, batch)| !batch.is_old);
+                let is_idle = after.updates.pending.is_empty() && after.reads.batches.is_empty();
+                young.map(|(number, _)| number).eq(after.reads.batches.keys())
+                    && after.reads.batches.values().all(|batch| batch.is_old)
                     && (is_idle || step.sets(&Timer::Retry))
             }
             Event::Request(Request::Forget { .. }) => pending(before) == pending(after),
-            Event::Flush if before.leader == Some(before.me) && before.is_incarnation_durable => {
-                let first = before.unsent.iter().find_map(|n| before.updates.get_key_value(n));
+            Event::Flush
+                if before.leadership.leader == Some(before.me) && before.incarnation.is_durable =>
+            {
+                let first = before
+                    .updates
+                    .unsent
+                    .iter()
+                    .find_map(|n| before.updates.pending.get_key_value(n));
                 first.is_none_or(|(number, update)| {
-                    before.would_accept(update.body.clone()) != after.unsent.contains(number)
+                    before.would_accept(update.body.clone())
+                        != after.updates.unsent.contains(number)
                 })
             }
             _ => !before.is_retry_set || !step.sets(&Timer::Retry),
@@ -190,17 +181,18 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         };
         let is_replaced = step.received().is_some() && after.state.slot > before.state.slot;
         let session = after.state.sessions.get(&after.me).copied().unwrap_or_default();
-        let is_open = |number: &&u64| (after.incarnation, **number) > session;
+        let is_open = |number: &&u64| (after.incarnation.number, **number) > session;
         before.request_ids().all(|id| id < first || after.keeps_or_answers(id, &step.effects))
             && after.request_ids().all(|id| id >= first)
-            && (!is_replaced || before.updates.keys().filter(is_open).eq(after.updates.keys()))
+            && (!is_replaced
+                || before.updates.pending.keys().filter(is_open).eq(after.updates.pending.keys()))
     }
 
     /// Reads wait for their slot or their execution so briefly that clients hardly ever give up
     /// then. So this rule lets them give up all earlier requests, or the latest one too.
-    fn forgets_exactly(step: &Transition<Self>) -> bool {
+    pub(super) fn forgets_exactly(step: &Transition<Self>) -> bool {
         let node = &step.after;
-        let waiting = node.reads_by_slot.values().flatten().chain(&node.execution.reads);
+        let waiting = node.reads.by_slot.values().flatten().chain(&node.execution.reads);
         let Some(latest) = waiting.map(|(id, _)| *id).max() else { return true };
         [latest, latest.saturating_add(1)].into_iter().all(|before| {
             Self::requests_are_answered(&step.then(Event::Request(Request::Forget { before })))
@@ -209,33 +201,38 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// An idle leader proposes the machine's next command once, when it is due, and has a timer
     /// until then. The time of the log continues from the last command.
-    fn proposes_when_due(step: &Transition<Self>) -> bool {
+    pub(super) fn proposes_when_due(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
-        let is_leader = after.leader == Some(after.me);
-        if is_leader && before.leader != after.leader {
-            return after.leads_since.0 == step.now && after.leads_since.1 >= before.state.time;
+        let is_leader = after.leadership.leader == Some(after.me);
+        if is_leader && before.leadership.leader != after.leadership.leader {
+            return after.leadership.since.0 == step.now
+                && after.leadership.since.1 >= before.state.time;
         }
         if step.event != Event::Flush {
-            return step.event != Event::Timer(Timer::Due) || after.due.timer.is_none();
+            return step.event != Event::Timer(Timer::Due) || after.leadership.due.timer.is_none();
         }
-        let is_pending = (after.term, after.state.slot) < before.due.proposed;
+        let is_pending = (after.leadership.term, after.state.slot) < before.leadership.due.proposed;
         let is_ready = is_leader && after.execution.commands.is_empty() && !is_pending;
-        let now = after.leads_since.1 + (step.now - after.leads_since.0).as_millis() as u64;
+        let now =
+            after.leadership.since.1 + (step.now - after.leadership.since.0).as_millis() as u64;
         let has_grown = after.order.last_slot() > before.order.last_slot();
         match after.state.machine.due().filter(|_| is_ready) {
             _ if after.state.time < before.state.time => false,
-            None => after.due == before.due,
+            None => after.leadership.due == before.leadership.due,
             Some((at, _)) if now < at => {
                 let delay = core::time::Duration::from_millis(at - now);
                 let is_set = step.effects.contains(&Effect::Set(Timer::Due, delay..delay));
-                after.due.timer == Some(at) && (is_set || before.due.timer == Some(at))
+                after.leadership.due.timer == Some(at)
+                    && (is_set || before.leadership.due.timer == Some(at))
             }
-            Some((_, body)) if after.due == before.due => !after.would_accept(body),
+            Some((_, body)) if after.leadership.due == before.leadership.due => {
+                !after.would_accept(body)
+            }
             Some(_) => has_grown && step.sets(&Timer::Due),
         }
     }
 
-    fn passes_requests(step: &Transition<Self>) -> bool {
+    pub(super) fn passes_requests(step: &Transition<Self>) -> bool {
         let request = match step.event {
             Event::Request(Request::Change { voters, learners }) => {
                 order::Request::Change { voters, learners }
@@ -270,7 +267,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
                 == step.effects.iter().filter(|effect| **effect == record).count()
     }
 
-    fn names_are_durable(step: &Transition<Self>) -> bool {
+    pub(super) fn names_are_durable(step: &Transition<Self>) -> bool {
         step.waits_for_disk(|message| match message {
             Message::IncarnationDurable | Message::Introduce { .. } | Message::KnownAs { .. } => {
                 true
@@ -284,8 +281,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     /// only the state that it has offered, and keeps it while it is in use.
     pub(super) fn transfers_in_order(step: &Transition<Self>) -> bool {
         let (before, after) = (step.before, &step.after);
-        let place = |node: &Self| node.incoming.as_ref().map(|to| (to.slot, to.next.clone()));
-        let offer = |node: &Self| node.offered.as_ref().map(|it| (it.state.slot, it.is_in_use));
+        let place =
+            |node: &Self| node.transfers.incoming.as_ref().map(|to| (to.slot, to.next.clone()));
+        let offer =
+            |node: &Self| node.transfers.offered.as_ref().map(|it| (it.state.slot, it.is_in_use));
         let fetches = step.sends(|message| matches!(message, Message::FetchState { .. }));
         match &step.event {
             _ if !before.introductions.is_welcome => true,
@@ -311,7 +310,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
                 let is_next = place(before) == Some((part.slot, part.from.clone()));
                 match is_next && part.slot > before.delivered() {
                     true if part.next.is_some() => fetches,
-                    true => after.incoming.is_none() && after.state.slot == part.slot,
+                    true => after.transfers.incoming.is_none() && after.state.slot == part.slot,
                     false => step.is_ignored(),
                 }
             }
@@ -339,14 +338,14 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     }
 
     /// A node has executed its log while it read it, so the log was never in memory as a whole.
-    fn recovery_executes(step: &Transition<Self>) -> bool {
+    pub(super) fn recovery_executes(step: &Transition<Self>) -> bool {
         let node = step.before;
         step.event != Event::Start || node.order.clone().replay(node.state.slot + 1).is_none()
     }
 
     /// Returns the weight of the commands that are kept for a transfer, if one has begun.
     fn weight_on_hold(&self) -> Option<u64> {
-        self.offered.as_ref()?.held_weight
+        self.transfers.offered.as_ref()?.held_weight
     }
 
     /// Returns whether this replica still has a request, or these effects respond to it.
@@ -366,26 +365,43 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         let executed = before.execution.commands.iter().take(count).flatten();
         let added: usize = executed.map(|it| M::weight(&it.body)).sum();
         if let Some(earlier) = before.weight_on_hold() {
-            let Some((offered, held)) = self.offered.as_ref().zip(self.weight_on_hold()) else {
+            let Some((offered, held)) = self.transfers.offered.as_ref().zip(self.weight_on_hold())
+            else {
                 return true;
             };
             let is_held =
-                (self.kept_from, self.kept_weight) == (before.kept_from, before.kept_weight);
+                (self.kept.from, self.kept.weight) == (before.kept.from, before.kept.weight);
             return held == earlier + added as u64
                 && (added == 0 || is_held == (held <= offered.state.machine.size()));
         }
-        let weight = before.kept_weight + added;
+        let weight = before.kept.weight + added;
         match weight < self.limits.kept_weight {
-            true => self.kept_weight == weight,
-            false => self.kept_from > before.state.slot,
+            true => self.kept.weight == weight,
+            false => self.kept.from > before.state.slot,
         }
     }
 
     /// Returns whether the order would accept a proposal now.
     fn would_accept(&self, body: M::Command) -> bool {
-        let origin = Origin { node: self.me, incarnation: self.incarnation, number: 0 };
+        let origin = Origin { node: self.me, incarnation: self.incarnation.number, number: 0 };
         let proposal = order::Request::Propose(Command { origin, time: 0, body });
         let trial = Transition::new(&self.order, Event::Request(proposal), Moment::ZERO);
         trial.after.last_slot() > self.order.last_slot()
     }
+}
+
+impl<M: Machine, O: Order> Replica<O, M> {
+    /// Returns the ids of all requests that this replica keeps.
+    pub(super) fn request_ids(&self) -> impl Iterator<Item = u64> {
+        let in_batches = self.reads.batches.values().flat_map(|batch| &batch.reads);
+        let by_slot = self.reads.by_slot.values().flatten();
+        let waiting = self.reads.early.iter().chain(&self.execution.reads);
+        let reads = self.reads.unsent.iter().chain(in_batches).chain(by_slot).chain(waiting);
+        self.updates.pending.values().map(|update| update.id).chain(reads.map(|(id, _)| *id))
+    }
+}
+
+/// Returns a buffer for the effects of a trial.
+pub(super) fn scratch<P: Process>() -> Out<P> {
+    Out::new(Choices::Seeded(Random::new(0)))
 }

@@ -6,8 +6,9 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use model::order::Order;
-use model::{Choices, Event, NodeId, NodeSet, Out, Process, Random, Transition};
+use model::{Event, NodeId, NodeSet, Process, Transition};
 
+use super::rules::scratch;
 use super::{Command, Indication, Message, Operation, Record, Replica, Request, Timer};
 use crate::Machine;
 
@@ -59,9 +60,14 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     pub(super) fn state_replaces_commands(step: &Transition<Self>) -> bool {
         let (before, after, slot) = (step.before, &step.after, step.after.delivered());
         let Some((peer, Message::Order(_))) = step.received() else { return true };
-        let is_follower = peer != before.me && before.leader() == (after.term, Some(peer));
+        let is_follower =
+            peer != before.me && before.leader() == (after.leadership.term, Some(peer));
         let is_tried = slot.is_multiple_of(TRIED_SLOTS) || before.execution.is_busy();
-        if !is_follower || !is_tried || slot == before.delivered() || before.incoming.is_some() {
+        if !is_follower
+            || !is_tried
+            || slot == before.delivered()
+            || before.transfers.incoming.is_some()
+        {
             return true;
         }
         let offer = |slot| {
@@ -80,7 +86,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     fn try_sending(step: &Transition<Self>, peer: NodeId) -> Option<Self> {
         let (mut node, mut out) = (step.after.clone(), scratch());
         node.offer_state(peer, &mut out);
-        let slot = node.offered.as_ref().filter(|_| node.is_retry_set)?.state.slot;
+        let slot = node.transfers.offered.as_ref().filter(|_| node.is_retry_set)?.state.slot;
         for slot in [slot.wrapping_sub(1), slot + 1, slot] {
             let event = Event::Message(peer, Message::FetchState { slot, from: Bytes::new() });
             let fetch = Transition::new(&node, event, step.now);
@@ -92,7 +98,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         }
         let is_counted = node.counts_weight_since(&serving);
         node.offer_state(peer, &mut out);
-        let is_same = node.offered.as_ref()?.state.slot == slot;
+        let is_same = node.transfers.offered.as_ref()?.state.slot == slot;
         (is_counted && is_same == node.order.base_at(slot).is_some()).then_some(node)
     }
 
@@ -119,9 +125,4 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             && Self::threads_agree(&end)
             && end.after.delivered() == slot
     }
-}
-
-/// Returns a buffer for the effects of a trial.
-pub(super) fn scratch<P: Process>() -> Out<P> {
-    Out::new(Choices::Seeded(Random::new(0)))
 }

@@ -1,0 +1,45 @@
+//! What a replica knows about the leader, and the clock of the log while it leads itself.
+
+use model::{Moment, NodeId};
+
+/// The current term and its leader.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Leadership {
+    pub term: u64,
+    pub leader: Option<NodeId>,
+    /// The moment at which this node has begun to lead, and the time of the log at that moment.
+    pub since: (Moment, u64),
+    /// The last known leader and its term. It has received the pending requests, or the retry timer
+    /// sends them again.
+    pub last_known: Option<(u64, NodeId)>,
+    pub due: Due,
+}
+
+/// What a leader has done about the next command of the machine itself.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Due {
+    /// The term and the slot at which it has proposed the last one.
+    pub proposed: (u64, u64),
+    /// The time of the log for which the timer is set.
+    pub timer: Option<u64>,
+}
+
+impl Leadership {
+    pub fn new() -> Leadership {
+        let (since, due) = ((Moment::ZERO, 0), Due::default());
+        Leadership { term: 0, leader: None, since, last_known: None, due }
+    }
+
+    /// Records a term and its leader. Returns whether that is a leader which was not known before.
+    pub fn change(&mut self, term: u64, leader: Option<NodeId>) -> bool {
+        (self.term, self.leader) = (term, leader);
+        leader.is_some_and(|it| self.last_known.replace((term, it)) != Some((term, it)))
+    }
+
+    /// Returns the time for a new command. It advances only while a leader exists, so that nothing
+    /// expires early because of an election.
+    pub fn time(&self, now: Moment) -> u64 {
+        let (since, time) = self.since;
+        time + now.0.saturating_sub(since.0) / 1_000_000
+    }
+}

@@ -1,0 +1,61 @@
+//! The limits of a replica, each with the reason for its usual value.
+
+use core::time::Duration;
+
+/// The interval at which unanswered requests are sent again. It is longer than an election, because
+/// a new leader triggers a retry anyway: this timer covers messages lost under a stable leader.
+pub const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The maximum number of read batches without a response from the order. Further reads wait for a
+/// later batch, so that an unreachable leader costs a bounded number of messages.
+pub const MAX_OPEN_BATCHES: usize = 64;
+
+/// The weight at which a message of forwarded commands is full, as for an Append of Raft. The
+/// command that reaches the limit is still included.
+pub const FORWARD_WEIGHT: usize = 1 << 20;
+
+/// The total weight of the applied commands that a replica keeps for nodes that lag behind; it may
+/// keep up to twice as much. A node that lacks more receives the state instead. 4 MiB are 14,000
+/// puts of 256 bytes, and freeing them at once takes about a millisecond.
+pub const KEPT_WEIGHT: usize = 4 << 20;
+
+/// The number of commands that a replica executes before it handles messages again. A put takes
+/// about 3 µs, so these take 3 ms: a fraction of the interval between two heartbeats.
+pub const COMMANDS_AT_ONCE: usize = 1024;
+
+/// The number of commands that another thread gets at once. Copying them takes a millisecond.
+pub(super) const COMMANDS_PER_WORK: usize = 16 * COMMANDS_AT_ONCE;
+
+/// The number of items that one batch of quick reads may visit before the others count as long.
+/// Each takes about 100 ns and 100 bytes, so these take 3 ms and 3 MB.
+pub const ITEMS_AT_ONCE: usize = 32 << 10;
+
+/// The limits of a replica. All nodes have the same.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Limits {
+    /// The interval at which unanswered requests are sent again; see [`RETRY_INTERVAL`].
+    pub retry_interval: Duration,
+    /// The maximum number of read batches without a response; see [`MAX_OPEN_BATCHES`].
+    pub max_open_batches: usize,
+    /// The weight at which a message of forwarded commands is full; see [`FORWARD_WEIGHT`].
+    pub forward_weight: usize,
+    /// The weight of the applied commands that are kept; see [`KEPT_WEIGHT`].
+    pub kept_weight: usize,
+    /// The number of commands that are executed at once; see [`COMMANDS_AT_ONCE`].
+    pub commands_at_once: usize,
+    /// The number of items that a batch of reads visits at once; see [`ITEMS_AT_ONCE`].
+    pub items_at_once: usize,
+}
+
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits {
+            retry_interval: RETRY_INTERVAL,
+            max_open_batches: MAX_OPEN_BATCHES,
+            forward_weight: FORWARD_WEIGHT,
+            kept_weight: KEPT_WEIGHT,
+            commands_at_once: COMMANDS_AT_ONCE,
+            items_at_once: ITEMS_AT_ONCE,
+        }
+    }
+}
