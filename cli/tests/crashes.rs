@@ -5,11 +5,12 @@ use std::fs::{self, File, OpenOptions};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use crate::cluster::{CLIENT_TIMEOUT, Cluster, run_until_exit};
 use chaos::store::{History, WorkloadConfig, check, read_everything};
 use model::NodeSet;
 use server::log::damage;
 use testkit::DEADLINE;
+
+use crate::cluster::{CLIENT_TIMEOUT, Cluster, run_until_exit};
 
 /// How many writes are acknowledged between two faults: enough for every client to be busy.
 const WRITES_BETWEEN_FAULTS: usize = 150;

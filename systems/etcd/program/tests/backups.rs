@@ -17,9 +17,12 @@ fn sample(name: &str) -> PathBuf {
 
 /// Runs a line of a shell in a folder. Returns its exit code and all its output.
 fn run(folder: &Path, line: &str) -> (i32, String) {
-    let line = format!("synod() {{ timeout 60 \"$SYNOD\" \"$@\"; }}; {line} 2>&1");
+    let line = format!("synod() {{ timeout 60 synod-etcd \"$@\"; }}; {line} 2>&1");
+    // Hints name the program, and tests follow them.
+    let programs = Path::new(crate::PROGRAM).parent().unwrap().display();
+    let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
     let mut command = Command::new("sh");
-    command.args(["-c", &line]).current_dir(folder).env("SYNOD", crate::PROGRAM);
+    command.args(["-c", &line]).current_dir(folder).env("PATH", path);
     let output = command.env("BACKUP", sample("backups/etcd-3.7.4.db")).output().unwrap();
     (output.status.code().unwrap(), String::from_utf8_lossy(&output.stdout).into())
 }

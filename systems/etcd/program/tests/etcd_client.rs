@@ -4,12 +4,13 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::time::Instant;
 
-use crate::cluster::{self, Cluster};
 use etcd_client::{
     Client, CompactionOptions, Compare, CompareOp, DeleteOptions, Error, GetOptions, KeyValue,
     PutOptions, SortOrder, SortTarget, Txn, TxnOp, TxnOpResponse,
 };
 use testkit::DEADLINE;
+
+use crate::cluster::{self, Cluster};
 
 /// gRPC's status codes.
 const INVALID_ARGUMENT: i32 = 3;

@@ -8,7 +8,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
-use crate::cluster::Cluster;
 use bytes::Bytes;
 use h2::client::SendRequest;
 use model::Random;
@@ -17,6 +16,8 @@ use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 use testkit::DEADLINE;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
+
+use crate::cluster::Cluster;
 
 /// The beginning of an HTTP/2 connection.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";

@@ -3,9 +3,10 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use crate::cluster::Cluster;
 use etcd_client::{Client, GetOptions, Txn, TxnOp};
 use testkit::DEADLINE;
+
+use crate::cluster::Cluster;
 
 /// Writes this many keys of 64 KiB each.
 async fn fill(client: &mut Client, keys: usize) {

@@ -4,12 +4,13 @@
 use std::fs;
 use std::process::Command;
 
-use crate::cluster::Cluster;
 use etcd_client::{
     Client, Compare, CompareOp, ConnectOptions, GetOptions, LockOptions, Permission, PutOptions,
     ResignOptions, Txn, TxnOp,
 };
 use testkit::DEADLINE;
+
+use crate::cluster::Cluster;
 
 /// Waits for a lock with a lease of this many seconds, and returns its key and its fencing token.
 async fn lock(client: &mut Client, ttl: i64) -> (Vec<u8>, i64) {

@@ -4,13 +4,14 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use crate::cluster::Cluster;
 use etcd_client::{
     Client, CompactionOptions, DeleteOptions, EventType, GetOptions, LeaseTimeToLiveOptions,
     PutOptions, WatchFilterType, WatchOptions, WatchStream,
 };
 use serde_json::{Value, json};
 use testkit::DEADLINE;
+
+use crate::cluster::Cluster;
 
 /// An event: its revision, its key and its new value, or `None` if the key was deleted.
 type Change = (i64, String, Option<String>);

@@ -3,8 +3,9 @@
 //! A flag is ignored only if no client can miss its effect, and if the node is as secure and as
 //! durable without it. `docs/flags.md` is generated from this table.
 
-use super::value::Kind::{self, Boolean, Duration, Integer, List, Path, Switch, Text};
 use Verdict::{Gates, Ignored, Refused, Renamed, Supported};
+
+use super::value::Kind::{self, Boolean, Duration, Integer, List, Path, Switch, Text};
 
 /// What Synod does with a flag.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
