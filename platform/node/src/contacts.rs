@@ -4,7 +4,9 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use model::{NodeId, NodeSet};
+use model::NodeId;
+
+use crate::peer_table::PeerTable;
 
 /// The time for which the longest silence is shown; after that, it is forgotten at some point.
 const SHOWN: Duration = Duration::from_secs(300);
@@ -13,7 +15,7 @@ const SHOWN: Duration = Duration::from_secs(300);
 #[derive(Debug)]
 pub struct Contacts {
     start: Instant,
-    nodes: [Contact; NodeSet::CAPACITY],
+    nodes: PeerTable<Contact>,
 }
 
 /// The contact with a node, with times in milliseconds since the start plus one, or 0.
@@ -35,14 +37,14 @@ pub struct Silence {
 
 impl Default for Contacts {
     fn default() -> Contacts {
-        Contacts { start: Instant::now(), nodes: std::array::from_fn(|_| Contact::default()) }
+        Contacts { start: Instant::now(), nodes: PeerTable::default() }
     }
 }
 
 impl Contacts {
     /// Notes a message from a node. Only the event loop calls this.
     pub fn note(&self, node: NodeId, now: Instant) {
-        let Some(contact) = self.nodes.get(usize::from(node.0)) else { return };
+        let Some(contact) = self.nodes.get_or_add(node) else { return };
         let now = self.millis(now);
         let before = contact.last.swap(now, Ordering::Relaxed);
         let (longest, ended) = &contact.longest;
@@ -56,11 +58,18 @@ impl Contacts {
 
     /// Returns the silences of a node, if it has ever sent a message.
     pub fn silence(&self, node: NodeId) -> Option<Silence> {
-        let contact = self.nodes.get(usize::from(node.0))?;
+        let contact = self.nodes.get(node)?;
         let last = Some(contact.last.load(Ordering::Relaxed)).filter(|last| *last > 0)?;
         let current = Duration::from_millis(self.millis(Instant::now()).saturating_sub(last));
         let longest = Duration::from_millis(contact.longest.0.load(Ordering::Relaxed));
         Some(Silence { current, longest: longest.max(current) })
+    }
+
+    /// Forgets all other nodes.
+    pub(crate) fn retain(&self, nodes: &[NodeId]) {
+        self.nodes.retain(nodes, |Contact { last, longest }| {
+            [last, &longest.0, &longest.1].iter().for_each(|it| it.store(0, Ordering::Relaxed));
+        });
     }
 
     fn millis(&self, at: Instant) -> u64 {
@@ -81,7 +90,9 @@ mod tests {
         note(0);
         note(70);
         note(100);
-        let longest = || contacts.nodes[1].longest.0.load(Ordering::Relaxed);
+        let longest = || {
+            contacts.nodes.get(NodeId(1)).expect("It is known.").longest.0.load(Ordering::Relaxed)
+        };
         assert_eq!(longest(), 70);
         let after = 70 + SHOWN.as_millis() as u64;
         (100..after + 40).step_by(20).for_each(note);

@@ -10,6 +10,9 @@ use crate::engine::Engine;
 /// log holds.
 pub const MAX_FRAME: usize = crate::log::MAX_FRAME;
 
+/// The largest question in bytes, and the largest answer: 1 KiB for each possible member.
+pub const MAX_QUESTION: usize = 64 << 10;
+
 /// The size of a hello in bytes.
 pub(super) const HELLO: usize = 32;
 
@@ -102,15 +105,26 @@ impl Hello {
         Ok(Hello { cluster, from, to, port: u16_at(24), order: u16_at(26) })
     }
 
-    /// Checks that the sender of this hello belongs to a cluster and uses its protocol.
-    pub fn check_cluster(&self, cluster: u64, order: u16) -> Result<(), CloseReason> {
-        let ([theirs, _], [ours, _]) = (self.order.to_be_bytes(), order.to_be_bytes());
+    /// Returns whether this hello begins a question; see `inquiry.rs`.
+    pub fn is_question(&self) -> bool {
+        (self.cluster, self.from, self.to) == (0, NO_MEMBER, NO_MEMBER)
+    }
+
+    /// Checks that the sender of this hello runs the system of this engine.
+    pub fn check_system(&self, engine: u16) -> Result<(), CloseReason> {
+        let ([theirs, _], [ours, _]) = (self.order.to_be_bytes(), engine.to_be_bytes());
         if theirs != ours {
             return Err(CloseReason::Io(format!(
                 "it runs another system (number {theirs}; this one has {ours}): check the \
                  addresses of the peers"
             )));
         }
+        Ok(())
+    }
+
+    /// Checks that the sender of this hello belongs to a cluster and uses its protocol.
+    pub fn check_cluster(&self, cluster: u64, order: u16) -> Result<(), CloseReason> {
+        self.check_system(order)?;
         if self.cluster != cluster {
             return Err(CloseReason::WrongCluster(self.cluster));
         }
@@ -188,6 +202,21 @@ pub(super) fn frames_before(bytes: &[u8], limit: usize) -> (u64, usize) {
         end = next;
     }
     (frames, end)
+}
+
+/// Decodes a hello and frames from the input, as it is and with correct checksums.
+#[cfg(feature = "fuzzing")]
+pub fn fuzz(input: &[u8], deliver: &mut dyn FnMut(&[u8])) {
+    if let Some(hello) = input.first_chunk() {
+        let _ = Hello::decode(hello).map(|decoded| assert_eq!(decoded.encode(), *hello));
+    }
+    let _ = decode_frames(input, MAX_FRAME, &mut *deliver);
+    let mut frames = Vec::new();
+    for payload in input.split(|byte| *byte == 0xff) {
+        encode_frame(&mut frames, MAX_FRAME, |out| out.extend_from_slice(payload));
+    }
+    let decoded = decode_frames(&frames, MAX_FRAME, deliver);
+    assert_eq!(decoded.map(|(_, size)| size), Ok(frames.len()));
 }
 
 impl fmt::Display for CloseReason {

@@ -6,7 +6,10 @@ use std::time::Instant;
 
 use model::NodeId;
 
-use super::format::{CloseReason, HELLO, Hello, MAX_FRAME, decode_frames, is_hello_prefix};
+use super::format::{
+    CloseReason, HELLO, Hello, MAX_FRAME, MAX_QUESTION, decode_frames, encode_frame,
+    is_hello_prefix,
+};
 use super::stream::PeerStream;
 
 /// The number of bytes read from one connection before other connections are served: the work of
@@ -28,6 +31,8 @@ pub(super) enum ReadResult {
     BudgetExhausted,
     /// A complete hello arrived. Reading stopped after it.
     Hello(Hello),
+    /// A complete question arrived.
+    Question(Vec<u8>),
 }
 
 #[derive(Debug)]
@@ -44,6 +49,8 @@ pub(super) struct InboundConnection {
     /// length that a header announces.
     buffer: Vec<u8>,
     pub frames: u64,
+    /// Whether the hello has announced a question.
+    is_asking: bool,
 }
 
 impl InboundConnection {
@@ -56,6 +63,7 @@ impl InboundConnection {
             order,
             buffer: Vec::new(),
             frames: 0,
+            is_asking: false,
         }
     }
 
@@ -69,7 +77,11 @@ impl InboundConnection {
     ) -> Result<ReadResult, CloseReason> {
         let mut budget = READ_BUDGET;
         while budget > 0 || self.stream.has_decrypted() {
-            let wanted = if self.peer.is_some() { chunk.len() } else { HELLO - self.buffer.len() };
+            if let Some(question) = self.question()? {
+                return Ok(ReadResult::Question(question));
+            }
+            let has_hello = self.peer.is_some() || self.is_asking;
+            let wanted = if has_hello { chunk.len() } else { HELLO - self.buffer.len() };
             let count = match self.stream.read(&mut chunk[..wanted]) {
                 Ok(0) => return Err(CloseReason::ClosedByPeer),
                 Ok(count) => count,
@@ -88,6 +100,7 @@ impl InboundConnection {
                         return Ok(ReadResult::Drained);
                     }
                 }
+                None if self.is_asking => self.buffer.extend_from_slice(&chunk[..count]),
                 None => {
                     self.buffer.extend_from_slice(&chunk[..count]);
                     if !is_hello_prefix(&self.buffer) {
@@ -113,6 +126,24 @@ impl InboundConnection {
             Ok(_) => Err(CloseReason::ClosedByPeer),
             Err(error) => Err(CloseReason::Io(error.to_string())),
         }
+    }
+
+    /// Takes the next frame for a question. Without a frame, the question is empty.
+    pub fn expect_question(&mut self, has_frame: bool) {
+        self.buffer.clear();
+        self.is_asking = true;
+        if !has_frame {
+            encode_frame(&mut self.buffer, 0, |_| {});
+        }
+    }
+
+    /// Returns the question once it is complete.
+    fn question(&self) -> Result<Option<Vec<u8>>, CloseReason> {
+        let mut question = None;
+        if self.is_asking {
+            decode_frames(&self.buffer, MAX_QUESTION, |frame| question = Some(frame.to_vec()))?;
+        }
+        Ok(question)
     }
 
     /// Sends a hello that refuses the peer. If it is lost, the peer connects again.

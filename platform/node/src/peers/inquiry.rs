@@ -1,10 +1,10 @@
 //! A single question to the port for peers, from a node that needs no number for it.
 //!
-//! The question is a hello without a cluster, a sender or a recipient. The answer is one frame, and
-//! then the connection ends. TLS protects it like any other connection between peers. An earlier
-//! version takes the hello for that of another cluster, and closes the connection.
+//! The question begins with a hello without a cluster, a sender or a recipient. If its port is not 0,
+//! one frame follows; otherwise the question is empty. The answer is one frame, and then the
+//! connection ends. TLS protects it like any other connection between peers. An earlier version
+//! takes the hello for that of another cluster, and closes the connection.
 
-use std::fmt;
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
@@ -12,57 +12,73 @@ use std::time::{Duration, Instant};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, StreamOwned};
 
-use super::format::{Hello, NO_MEMBER, decode_frames, encode_frame};
-use super::inbound::InboundConnection;
+use super::format::{Hello, MAX_QUESTION, NO_MEMBER, decode_frames, encode_frame, is_hello_prefix};
+use super::stream::PeerStream;
 use crate::address::Address;
+use crate::engine::Engine;
 use crate::tls::Credentials;
 
-pub(super) const HELLO: Hello =
-    Hello { cluster: 0, from: NO_MEMBER, to: NO_MEMBER, port: 0, order: 0 };
+/// The time limit for connecting: three round trips around the Earth.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The largest answer in bytes: 1 KiB for each possible member.
-const MAX_ANSWER: usize = 64 << 10;
+/// A question with the connection on which its sender waits. Any thread can answer it at any time.
+/// Dropping it closes the connection.
+#[derive(Debug)]
+pub struct Question {
+    /// What the other node asks.
+    pub bytes: Vec<u8>,
+    stream: PeerStream,
+}
 
-/// The time limit for connecting, and that for the answer: three round trips around the Earth.
-const TIMEOUT: Duration = Duration::from_secs(2);
+impl Question {
+    pub(super) fn new(bytes: Vec<u8>, stream: PeerStream) -> Question {
+        Question { bytes, stream }
+    }
 
-/// Appends the current answer to a vector.
-pub struct Answerer(pub Box<Encode>);
-
-type Encode = dyn Fn(&mut Vec<u8>) + Send;
-
-impl fmt::Debug for Answerer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Answerer")
+    /// Sends the answer without blocking, and closes the connection. The empty buffer of a new
+    /// socket has room for it. The other node gets no answer that exceeds [`MAX_QUESTION`].
+    pub fn answer(mut self, answer: &[u8]) {
+        let mut frame = Vec::new();
+        encode_frame(&mut frame, MAX_QUESTION, |out| out.extend_from_slice(answer));
+        _ = self.stream.write_all(&frame); // The other node asks again.
     }
 }
 
-/// Sends the answer, and closes the connection. The empty buffer of a new socket has room for it.
-pub(super) fn answer(answerer: Option<&Answerer>, connection: Option<InboundConnection>) {
-    let (Some(answerer), Some(mut connection)) = (answerer, connection) else { return };
-    let mut frame = Vec::new();
-    encode_frame(&mut frame, MAX_ANSWER, &answerer.0);
-    _ = connection.stream.write_all(&frame); // The other node asks again.
-}
-
-/// Returns the answer of the node at an address. Tries every IP address of its name.
+/// Asks the node at an address, and waits at most `timeout` for its answer. Tries every IP address
+/// of its name.
 ///
 /// # Errors
-/// Fails if the node cannot be reached, or gives no answer.
-pub fn inquire(address: &Address, tls: Option<&Credentials>) -> io::Result<Vec<u8>> {
+/// Fails if the question exceeds [`MAX_QUESTION`], or if the node cannot be reached, runs another
+/// system or gives no answer.
+pub fn ask(
+    address: &Address,
+    tls: Option<&Credentials>,
+    engine: Engine,
+    question: &[u8],
+    timeout: Duration,
+) -> io::Result<Vec<u8>> {
+    // Only the system counts: a node may ask before it knows the protocol of the cluster.
+    let order = Engine { system: engine.system, ..Engine::default() }.number();
+    let port = u16::from(!question.is_empty());
+    let mut request =
+        Hello { cluster: 0, from: NO_MEMBER, to: NO_MEMBER, port, order }.encode().to_vec();
+    if port > 0 && !encode_frame(&mut request, MAX_QUESTION, |out| out.extend(question)) {
+        return Err(io::Error::other(format!("a question has at most {MAX_QUESTION} bytes")));
+    }
     let mut failure = None;
     let all = match address.all_known() {
         Some(known) => known,
         None => (address.host.as_str(), address.port).to_socket_addrs()?.collect(),
     };
     for found in all {
-        let result = TcpStream::connect_timeout(&found, TIMEOUT).and_then(|socket| {
+        let result = TcpStream::connect_timeout(&found, CONNECT_TIMEOUT).and_then(|socket| {
             socket.set_nodelay(true)?;
-            socket.set_read_timeout(Some(TIMEOUT))?;
-            let Some(credentials) = tls else { return exchange(socket) };
+            socket.set_read_timeout(Some(timeout))?;
+            let Some(credentials) = tls else { return exchange(socket, &request, order, timeout) };
             let name = ServerName::try_from(address.host.clone()).map_err(io::Error::other)?;
             let tls = ClientConnection::new(credentials.client(), name);
-            exchange(StreamOwned::new(tls.map_err(io::Error::other)?, socket))
+            let stream = StreamOwned::new(tls.map_err(io::Error::other)?, socket);
+            exchange(stream, &request, order, timeout)
         });
         match result {
             Ok(answer) => return Ok(answer),
@@ -76,10 +92,15 @@ pub fn inquire(address: &Address, tls: Option<&Credentials>) -> io::Result<Vec<u
     Err(failure.unwrap_or_else(|| io::Error::other("the name has no address")))
 }
 
-fn exchange(mut stream: impl Read + Write) -> io::Result<Vec<u8>> {
+fn exchange(
+    mut stream: impl Read + Write,
+    request: &[u8],
+    engine: u16,
+    timeout: Duration,
+) -> io::Result<Vec<u8>> {
     let no_answer = || io::Error::other("it gives no answer on its port for peers");
-    stream.write_all(&HELLO.encode())?;
-    let (mut received, mut chunk, deadline) = (Vec::new(), [0; 4096], Instant::now() + TIMEOUT);
+    stream.write_all(request)?;
+    let (mut received, mut chunk, deadline) = (Vec::new(), [0; 4096], Instant::now() + timeout);
     while Instant::now() < deadline {
         match stream.read(&mut chunk) {
             Ok(0) => break,
@@ -88,8 +109,12 @@ fn exchange(mut stream: impl Read + Write) -> io::Result<Vec<u8>> {
             Err(error) if error.kind() == io::ErrorKind::InvalidData => return Err(error),
             Err(_) => break,
         }
+        if is_hello_prefix(&received) {
+            let Some(Ok(refusal)) = received.first_chunk().map(Hello::decode) else { continue };
+            refusal.check_system(engine).map_err(|reason| io::Error::other(reason.to_string()))?;
+        }
         let mut answer = None;
-        let decoded = decode_frames(&received, MAX_ANSWER, |frame| answer = Some(frame.to_vec()));
+        let decoded = decode_frames(&received, MAX_QUESTION, |frame| answer = Some(frame.to_vec()));
         decoded.map_err(|_| no_answer())?;
         if let Some(answer) = answer {
             return Ok(answer);

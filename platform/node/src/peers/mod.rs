@@ -10,6 +10,7 @@
 //! [`Peers::send`]. Before it polls again it calls [`Peers::flush`] and [`Peers::tick`], which
 //! returns how long the poll may sleep.
 
+mod counters;
 mod error;
 mod event;
 mod format;
@@ -31,16 +32,20 @@ use std::time::{Duration, Instant};
 use mio::event::Event;
 use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
-use model::{NodeId, NodeSet};
+use model::NodeId;
+use served::Refusal;
 
+pub use counters::Counters;
 pub use error::PeersError;
 use event::EventQueue;
 pub use event::PeerEvent;
-pub use format::{CloseReason, MAX_FRAME};
+#[cfg(feature = "fuzzing")]
+pub use format::fuzz;
+pub use format::{CloseReason, MAX_FRAME, MAX_QUESTION};
 use format::{Hello, NO_MEMBER};
 use host_check::HostCheck;
 use inbound::{InboundConnection, READ_SIZE, ReadResult};
-pub use inquiry::{Answerer, inquire};
+pub use inquiry::{Question, ask};
 use listeners::Listeners;
 pub use outbound::MAX_QUEUED_BYTES;
 use outbound::{OutboundConnection, StateChange};
@@ -53,6 +58,9 @@ use crate::bind;
 use crate::engine::Engine;
 use crate::tls::Credentials;
 
+/// The maximum number of peers at a time. Their numbers can be any but the highest.
+pub const MAX_PEERS: usize = 64;
+
 /// The maximum number of connections that have not sent a hello yet. A peer sends its hello within
 /// a round trip, so more than a few are an attack or a port scan. Beyond the limit, a new
 /// connection replaces the oldest of them.
@@ -60,46 +68,13 @@ pub const MAX_UNIDENTIFIED_CONNECTIONS: usize = 32;
 
 /// The maximum number of inbound connections: one for each possible peer, and the unidentified
 /// ones.
-const MAX_INBOUND_CONNECTIONS: usize = NodeSet::CAPACITY + MAX_UNIDENTIFIED_CONNECTIONS;
+const MAX_INBOUND_CONNECTIONS: usize = MAX_PEERS + MAX_UNIDENTIFIED_CONNECTIONS;
 
 /// The time that a new connection has to send its hello.
 pub const HELLO_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The maximum number of connections accepted before existing connections are served.
 const MAX_ACCEPTS: usize = 64;
-
-/// Decodes a hello and frames from the input, as it is and with correct checksums.
-#[cfg(feature = "fuzzing")]
-pub fn fuzz(input: &[u8], deliver: &mut dyn FnMut(&[u8])) {
-    if let Some(hello) = input.first_chunk() {
-        let _ = Hello::decode(hello).map(|decoded| assert_eq!(decoded.encode(), *hello));
-    }
-    let _ = format::decode_frames(input, MAX_FRAME, &mut *deliver);
-    let mut frames = Vec::new();
-    for payload in input.split(|byte| *byte == 0xff) {
-        format::encode_frame(&mut frames, MAX_FRAME, |out| out.extend_from_slice(payload));
-    }
-    let decoded = format::decode_frames(&frames, MAX_FRAME, deliver);
-    assert_eq!(decoded.map(|(_, size)| size), Ok(frames.len()));
-}
-
-/// Counts of connections and frames.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counters {
-    /// The outbound connections that are established now.
-    pub connected: usize,
-    /// The inbound connections that are established now.
-    pub accepted: usize,
-    /// The frames passed to the operating system.
-    pub sent: u64,
-    /// The frames received.
-    pub received: u64,
-    /// The frames dropped: without a connection, with a full queue, too large, or lost with a
-    /// connection.
-    pub dropped: u64,
-    /// The inbound connections closed because of invalid or missing data.
-    pub rejected: u64,
-}
 
 /// The connections of one node to its peers.
 #[derive(Debug)]
@@ -113,11 +88,11 @@ pub struct Peers {
     /// Where the peers may be.
     routes: Vec<(NodeId, Route)>,
     host_check: HostCheck,
-    /// The listeners' token. Those of the outbound connections follow, by the peer's number, and
-    /// then those of the inbound connections.
+    /// The listeners' token. Those of the outbound connections follow, and then
+    /// those of the inbound connections.
     first_token: usize,
-    /// The nodes that were removed from the cluster.
-    removed: NodeSet,
+    /// The nodes that were removed from the cluster, in ascending order.
+    removed: Vec<NodeId>,
     removed_by: Option<NodeId>,
     last_foreigner: Option<(u64, NodeId)>,
     outbound: Vec<OutboundConnection>,
@@ -134,13 +109,14 @@ pub struct Peers {
     /// The frames received on closed connections.
     received: u64,
     rejected: u64,
-    answerer: Option<Answerer>,
+    /// The questions that the caller has not taken yet.
+    questions: Vec<Question>,
 }
 
 impl Peers {
     /// The number of tokens that the connections need: the listener's, two for each possible peer,
     /// and one for each unidentified connection.
-    pub const REQUIRED_TOKENS: usize = 1 + NodeSet::CAPACITY + MAX_INBOUND_CONNECTIONS;
+    pub const REQUIRED_TOKENS: usize = 1 + MAX_PEERS + MAX_INBOUND_CONNECTIONS;
 
     /// Listens on `listen`, and prepares connections to `peers`, which are all nodes but this one.
     ///
@@ -174,7 +150,7 @@ impl Peers {
         }
         for (index, (peer, _)) in peers.iter().enumerate() {
             let is_repeated = peers[..index].iter().any(|(other, _)| other == peer);
-            if *peer == me || is_repeated || peer.index() >= NodeSet::CAPACITY {
+            if *peer == me || is_repeated || *peer == NO_MEMBER || index >= MAX_PEERS {
                 return Err(PeersError::InvalidPeer(*peer));
             }
         }
@@ -187,7 +163,7 @@ impl Peers {
             routes: peers.into_iter().map(|(peer, target)| (peer, target.into())).collect(),
             host_check: HostCheck::default(),
             first_token: tokens.start,
-            removed: NodeSet::EMPTY,
+            removed: Vec::new(),
             removed_by: None,
             last_foreigner: None,
             outbound: Vec::new(),
@@ -199,7 +175,7 @@ impl Peers {
             min_timeout: Duration::ZERO,
             received: 0,
             rejected: 0,
-            answerer: None,
+            questions: Vec::new(),
         };
         new.renew_outbound();
         Ok(new)
@@ -230,11 +206,6 @@ impl Peers {
         self.renew_outbound();
     }
 
-    /// Answers the inquiries of nodes that are not peers.
-    pub fn answer_inquiries(&mut self, answerer: Answerer) {
-        self.answerer = Some(answerer);
-    }
-
     /// Prepares the connections to peers again, because all of them change.
     fn renew_outbound(&mut self) {
         self.outbound.clear();
@@ -254,22 +225,24 @@ impl Peers {
         for connection in &mut self.outbound {
             connection.is_leaving = !known().any(|(peer, _)| *peer == connection.peer);
         }
-        known().for_each(|(peer, route)| self.connect(*peer, route));
+        known().for_each(|(peer, route)| _ = self.connect(*peer, route));
         self.routes = routes;
     }
 
     /// Disconnects the nodes that were removed. They learn why when they connect again.
-    pub fn set_removed(&mut self, removed: NodeSet) {
-        self.removed = removed;
+    pub fn set_removed(&mut self, mut removed: Vec<NodeId>) {
+        removed.sort_unstable();
+        let is_removed = |peer: &NodeId| removed.binary_search(peer).is_ok();
         for index in 0..self.inbound.len() {
             let peer = self.inbound[index].as_ref().and_then(|connection| connection.peer);
-            if let Some(peer) = peer.filter(|peer| removed.contains(*peer)) {
+            if let Some(peer) = peer.filter(is_removed) {
                 self.close(index, CloseReason::Removed(peer));
             }
         }
         for connection in &mut self.outbound {
-            connection.is_leaving |= removed.contains(connection.peer);
+            connection.is_leaving |= is_removed(&connection.peer);
         }
+        self.removed = removed;
     }
 
     /// Returns a peer that has said that this node was removed.
@@ -282,22 +255,34 @@ impl Peers {
         self.last_foreigner
     }
 
-    /// Connects to a peer along a route that has at least one address.
-    fn connect(&mut self, peer: NodeId, route: &Route) {
+    /// Connects to a peer along a route that has at least one address. Returns `None` if
+    /// there are too many peers.
+    fn connect(&mut self, peer: NodeId, route: &Route) -> Option<()> {
         let attempts = route.attempts(match &self.credentials {
             None => Mode::Plain,
             Some(credentials) if !credentials.policy().allows_plain_peers => Mode::Tls,
             Some(_) => Mode::ByScheme { prefers_tls: self.listeners.has_tls() },
         });
         if let Some(connection) = self.outbound.iter_mut().find(|c| c.peer == peer) {
-            return connection.move_to(attempts);
+            connection.move_to(attempts);
+            return Some(());
         }
-        let token = Token(self.first_token + 1 + peer.index());
+        let token = self.free_token()?;
         let credentials = self.credentials.clone();
         let hello = self.hello(peer, self.listeners.first_port);
         let new =
             OutboundConnection::new(peer, attempts, token, hello, credentials, self.min_timeout);
         self.outbound.push(new);
+        Some(())
+    }
+
+    /// Returns a token for an outbound connection. If all are in use, drops a former peer.
+    fn free_token(&mut self) -> Option<Token> {
+        let mut tokens = (1..=MAX_PEERS).map(|index| Token(self.first_token + index));
+        tokens.find(|token| self.outbound.iter().all(|c| c.token != *token)).or_else(|| {
+            let index = self.outbound.iter().position(|connection| connection.is_leaving)?;
+            Some(self.outbound.remove(index).token)
+        })
     }
 
     fn hello(&self, to: NodeId, port: u16) -> Hello {
@@ -328,11 +313,11 @@ impl Peers {
         let Some(index) = event.token().0.checked_sub(self.first_token) else {
             return;
         };
-        let first_inbound = 1 + NodeSet::CAPACITY;
+        let first_inbound = 1 + MAX_PEERS;
         if index == 0 {
             self.accept();
         } else if index < first_inbound {
-            let is_it = |connection: &OutboundConnection| connection.peer.index() == index - 1;
+            let is_it = |connection: &OutboundConnection| connection.token == event.token();
             let Some(index) = self.outbound.iter().position(is_it) else {
                 return; // The peer has moved or left.
             };
@@ -412,6 +397,11 @@ impl Peers {
         self.events.drain()
     }
 
+    /// Removes and returns the questions since the last call. Their number is limited.
+    pub fn take_questions(&mut self) -> impl Iterator<Item = Question> + '_ {
+        self.questions.drain(..)
+    }
+
     fn accept(&mut self) {
         for _ in 0..MAX_ACCEPTS {
             let Some((socket, address, has_tls)) = self.listeners.accept(&mut self.events) else {
@@ -460,7 +450,7 @@ impl Peers {
     }
 
     fn inbound_token(&self, index: usize) -> Token {
-        Token(self.first_token + 1 + NodeSet::CAPACITY + index)
+        Token(self.first_token + 1 + MAX_PEERS + index)
     }
 
     fn read(&mut self, index: usize, is_closed: bool, deliver: &mut impl FnMut(NodeId, &[u8])) {
@@ -471,9 +461,7 @@ impl Peers {
             };
             let result = match connection.read(is_closed, &mut self.read_buffer, deliver) {
                 Ok(ReadResult::Drained) => return,
-                Ok(ReadResult::Hello(inquiry::HELLO)) => {
-                    return inquiry::answer(self.answerer.as_ref(), self.inbound[index].take());
-                }
+                Ok(ReadResult::Question(bytes)) => return self.take_question(index, bytes),
                 Ok(ReadResult::Hello(hello)) => self.process_hello(index, hello),
                 Ok(ReadResult::BudgetExhausted) => {
                     // Registering the stream again makes the poll report the remaining bytes.
@@ -491,20 +479,44 @@ impl Peers {
         }
     }
 
+    /// Hands a connection over to its question.
+    fn take_question(&mut self, index: usize, bytes: Vec<u8>) {
+        let Some(InboundConnection { mut stream, .. }) = self.inbound[index].take() else { return };
+        let has_room = self.questions.len() < MAX_UNIDENTIFIED_CONNECTIONS;
+        if has_room && self.registry.deregister(&mut stream).is_ok() {
+            self.questions.push(Question::new(bytes, stream));
+        }
+    }
+
+    /// Sends a hello that refuses the other end of an inbound connection.
+    fn refuse(&mut self, index: usize) {
+        let refusal = self.hello(NO_MEMBER, 0);
+        self.inbound[index].iter_mut().for_each(|connection| connection.refuse(refusal));
+    }
+
     /// Checks a hello. If it is valid, the connection replaces an older one of the same peer.
     fn process_hello(&mut self, index: usize, hello: Hello) -> Result<(), CloseReason> {
-        if hello.cluster != self.cluster {
-            self.last_foreigner = Some((hello.cluster, hello.from));
+        hello.check_system(self.order).inspect_err(|_| self.refuse(index))?;
+        if hello.is_question() {
+            self.inbound[index].iter_mut().for_each(|it| it.expect_question(hello.port > 0));
+            return Ok(());
+        }
+        let Hello { cluster, from, to, .. } = hello;
+        let checked =
+            served::Hello { cluster, from, to }.check(self.cluster, self.me, &self.removed);
+        if checked == Err(Refusal::OtherCluster) {
+            self.last_foreigner = Some((cluster, from));
         }
         hello.check_cluster(self.cluster, self.order)?;
-        if self.removed.contains(hello.from) {
-            let refusal = self.hello(NO_MEMBER, 0);
-            self.inbound[index].iter_mut().for_each(|connection| connection.refuse(refusal));
-            return Err(CloseReason::Removed(hello.from));
-        }
-        if hello.to != self.me {
-            return Err(CloseReason::WrongRecipient(hello.to));
-        }
+        checked.map_err(|refusal| match refusal {
+            Refusal::OtherCluster => CloseReason::WrongCluster(cluster),
+            Refusal::Removed => {
+                self.refuse(index);
+                CloseReason::Removed(from)
+            }
+            Refusal::WrongRecipient => CloseReason::WrongRecipient(to),
+            Refusal::WrongSender => CloseReason::WrongSender(from),
+        })?;
         self.check_host(index, hello.from)?;
         self.connect_back(index, hello)?;
         let is_old = |connection: &Option<InboundConnection>| {
@@ -540,13 +552,13 @@ impl Peers {
             outbound.retry_now();
             return Ok(());
         }
-        let is_possible = hello.from != self.me && hello.from.index() < NodeSet::CAPACITY;
+        let is_possible = hello.from != NO_MEMBER;
         let inbound = self.inbound[index].as_ref().filter(|_| is_possible && hello.port > 0);
         let inbound = inbound.ok_or(CloseReason::WrongSender(hello.from))?;
         let target = SocketAddr::new(inbound.address.ip(), hello.port).into();
         let targets = vec![(target, Some(inbound.stream.has_tls()))];
-        self.connect(hello.from, &Route { targets, hosts: Vec::new() });
-        Ok(())
+        let route = Route { targets, hosts: Vec::new() };
+        self.connect(hello.from, &route).ok_or(CloseReason::WrongSender(hello.from))
     }
 
     /// Closes an inbound connection, and counts it as rejected unless a peer merely disconnected.

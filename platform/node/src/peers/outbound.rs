@@ -66,7 +66,7 @@ pub(super) struct OutboundConnection {
     attempts: Vec<Attempt>,
     /// The way that is in use, or that is tried next.
     attempt: usize,
-    token: Token,
+    pub token: Token,
     hello: Hello,
     /// The identity of this node, with TLS.
     credentials: Option<Arc<Credentials>>,

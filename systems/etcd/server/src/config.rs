@@ -25,7 +25,7 @@ pub const DEFAULT_QUOTA: u64 = 2 << 30;
 
 /// The usual growth of the log before a checkpoint: 200,000 puts of 256 bytes, which a restart
 /// replays in less than a second.
-pub const DEFAULT_CHECKPOINT_BYTES: u64 = 64 << 20;
+pub const DEFAULT_CHECKPOINT_BYTES: u64 = node::DEFAULT_CHECKPOINT_BYTES;
 
 /// The usual interval at which idle watchers that want it hear of the revision, as in etcd.
 pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(600);
@@ -213,6 +213,19 @@ impl Config {
         self.founders().len() == 1 && !self.names.is_empty()
     }
 
+    /// Returns the settings that the nodes of all systems have. They lack the ports, which
+    /// [`Options::urls`] can change.
+    pub(crate) fn of_node(&self) -> node::Config {
+        let (data, no_port) = (self.data.clone(), SocketAddr::from(([0; 4], 0)));
+        let mut node = node::Config::new(self.me, self.cluster, self.order.into(), data, no_port);
+        node.listen.clear();
+        node.tls = self.tls.to_node().peers;
+        node.routes.clone_from(&self.routes);
+        node.checkpoint_bytes = self.checkpoint_bytes;
+        node.gate.clone_from(&self.disk_gate);
+        node
+    }
+
     /// Returns the node with this id in etcd's API.
     pub fn node(&self, member_id: u64) -> Option<NodeId> {
         node(self.cluster, member_id)
@@ -226,7 +239,7 @@ impl Config {
 
 /// Returns the node of a cluster with this id in etcd's API.
 pub fn node(cluster: u64, id: u64) -> Option<NodeId> {
-    NodeId::first(NodeSet::CAPACITY).find(|node| member_id(cluster, *node) == id)
+    (0..u16::MAX).map(NodeId).find(|node| member_id(cluster, *node) == id)
 }
 
 /// Returns the id of a cluster's node in etcd's API. It is never 0.

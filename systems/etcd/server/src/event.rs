@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use model::{NodeId, NodeSet};
-use tracing::{info, warn};
+use node::Event;
+use tracing::info;
 
 use crate::log::Opened;
 use crate::peers::PeerEvent;
@@ -37,7 +38,8 @@ pub enum NodeEvent {
         /// The leader, if one is known.
         leader: Option<NodeId>,
     },
-    /// The members of the cluster have changed.
+    /// The members of the cluster have changed. A [`NodeSet`] cannot hold a number above 63, so a
+    /// node that knows such a member writes this event to the log of the program instead.
     Members {
         /// The members that vote.
         voters: NodeSet,
@@ -54,26 +56,10 @@ pub enum NodeEvent {
 impl NodeEvent {
     /// Writes the event to the log of the program.
     pub fn log(&self) {
-        let list = |nodes: &NodeSet| nodes.iter().map(|node| node.0).collect::<Vec<u16>>();
-        match self {
-            NodeEvent::Recovered(opened) => {
-                let Opened { frames, bytes, .. } = opened;
-                match &opened.discarded {
-                    Some(write) => {
-                        let discarded = write.bytes;
-                        warn!(event = "recovered", frames, bytes, discarded, "recovered {opened}");
-                    }
-                    None => info!(event = "recovered", frames, bytes, "recovered {opened}"),
-                }
-            }
-            NodeEvent::Repairing { file, kept } => warn!(
-                event = "repairing",
-                "{} is damaged or missing, so this node fetches the lost data from the others. \
-                 Check its disk. The old files are in {}; remove them once the node is ready",
-                file.display(),
-                kept.display()
-            ),
-            NodeEvent::Ready => info!(event = "serving", "ready to serve requests"),
+        match self.clone() {
+            NodeEvent::Recovered(opened) => Event::Recovered(opened).log(),
+            NodeEvent::Repairing { file, kept } => Event::Repairing { file, kept }.log(),
+            NodeEvent::Ready => Event::Ready.log(),
             NodeEvent::Listening { clients, peers } => info!(
                 event = "listening",
                 pid = std::process::id(),
@@ -81,31 +67,44 @@ impl NodeEvent {
                 peers = peers.to_string(),
                 "listening for clients on {clients} and for peers on {peers}"
             ),
-            NodeEvent::Leader { term, leader: Some(leader) } => {
-                info!(event = "leader", term, leader = leader.0, "{leader} leads term {term}");
-            }
-            NodeEvent::Leader { term, leader: None } => {
-                info!(event = "leader", term, "term {term} has no known leader");
-            }
+            NodeEvent::Leader { term, leader } => Event::Leader { term, leader }.log(),
             NodeEvent::Members { voters, learners } => {
-                let (voting, learning) = (list(voters), list(learners));
-                let others = match learners.is_empty() {
-                    true => String::new(),
-                    false => format!(", and {learners} without a vote"),
-                };
-                info!(
-                    event = "members",
-                    voters = ?voting,
-                    learners = ?learning,
-                    "the members are {voters}{others}"
-                );
+                log_members(&Vec::from_iter(voters.iter()), &Vec::from_iter(learners.iter()));
             }
-            NodeEvent::Peers(event) => info!(event = "peers", "{event}"),
-            NodeEvent::UnreadableMessage(peer) => warn!(
-                event = "unreadable",
-                peer = peer.0,
-                "cannot read a message from {peer}; does it run another version?"
-            ),
+            NodeEvent::Peers(event) => Event::Peers(event).log(),
+            NodeEvent::UnreadableMessage(peer) => Event::UnreadableMessage(peer).log(),
         }
     }
+}
+
+impl From<Event> for NodeEvent {
+    fn from(event: Event) -> NodeEvent {
+        match event {
+            Event::Recovered(opened) => NodeEvent::Recovered(opened),
+            Event::Repairing { file, kept } => NodeEvent::Repairing { file, kept },
+            Event::Ready => NodeEvent::Ready,
+            Event::Leader { term, leader } => NodeEvent::Leader { term, leader },
+            Event::Peers(event) => NodeEvent::Peers(event),
+            Event::UnreadableMessage(peer) => NodeEvent::UnreadableMessage(peer),
+        }
+    }
+}
+
+/// Writes the members to the log of the program.
+pub(crate) fn log_members(voters: &[NodeId], learners: &[NodeId]) {
+    let numbers = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect::<Vec<u16>>();
+    let set = |nodes: &[NodeId]| {
+        format!("{{{}}}", nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" "))
+    };
+    let others = match learners.is_empty() {
+        true => String::new(),
+        false => format!(", and {} without a vote", set(learners)),
+    };
+    info!(
+        event = "members",
+        voters = ?numbers(voters),
+        learners = ?numbers(learners),
+        "the members are {}{others}",
+        set(voters)
+    );
 }

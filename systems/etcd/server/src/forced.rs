@@ -15,7 +15,7 @@ use std::sync::mpsc::Sender;
 
 use model::order::Order;
 use model::{NodeId, NodeSet, Process};
-use protocols::order::raft::{self, Content, Entry, Members, Raft};
+use protocols_order::raft::{self, Content, Entry, Members, Raft};
 use serde::{Deserialize, Serialize};
 use store::etcd::{self, Etcd};
 use store::{Command, Directory, Machine, MemberChange, Origin, Record, Replica};

@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use model::{NodeId, NodeSet};
-use protocols::order::raft::{self, Base, Content};
+use protocols_order::raft::{self, Base, Content};
 use serde::Deserialize;
 use store::etcd::{self, Part};
 use store::{Command, Introductions, Origin};

@@ -8,8 +8,8 @@ use std::path::Path;
 
 use model::NodeId;
 use model::order::Order;
-use protocols::order::multi_paxos::{self, MultiPaxos};
-use protocols::order::raft::{self, Raft};
+use protocols_order::multi_paxos::{self, MultiPaxos};
+use protocols_order::raft::{self, Raft};
 use store::etcd::{self, Etcd};
 use store::{Command, Machine, Member, MemberChange, Record};
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use bytes::BytesMut;
-use protocols::order::raft::Raft;
+use protocols_order::raft::Raft;
 use store::Replica;
 use store::etcd::{Command, Etcd};
 

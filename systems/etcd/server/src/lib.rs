@@ -16,7 +16,6 @@ mod format_1;
 mod founders_in_log;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
-mod histogram;
 mod join;
 pub mod log;
 mod member_calls;

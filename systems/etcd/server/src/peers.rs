@@ -9,7 +9,6 @@ use std::time::Instant;
 use mio::Registry;
 use mio::event::Event;
 use model::{NodeId, NodeSet};
-pub(crate) use node::peers::{Answerer, Route, inquire};
 pub use node::peers::{
     CloseReason, Counters, HELLO_TIMEOUT, MAX_FRAME, MAX_QUEUED_BYTES,
     MAX_UNIDENTIFIED_CONNECTIONS, PeerEvent, PeersError, Target,
@@ -58,7 +57,7 @@ impl Peers {
 
     /// Disconnects the nodes that were removed. They learn why when they connect again.
     pub fn set_removed(&mut self, removed: NodeSet) {
-        self.0.set_removed(removed);
+        self.0.set_removed(removed.iter().collect());
     }
 
     /// Returns a peer that has said that this node was removed.

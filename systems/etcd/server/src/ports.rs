@@ -1,14 +1,13 @@
 //! The ports and sockets at which a node listens.
 
 use std::net::{SocketAddr, TcpListener};
-use std::os::unix::net::UnixListener;
 
-use node::bind;
+use node::listeners;
+pub use node::listeners::Socket;
 
 use crate::config::Config;
 use crate::error::Error;
-use crate::peers::PeersError;
-use crate::urls::{Binding, Listener, Purpose, Urls};
+use crate::urls::{Listener, Purpose, Urls};
 
 /// The open ports and sockets.
 #[derive(Debug)]
@@ -21,13 +20,6 @@ pub struct Ports {
     pub client_address: SocketAddr,
     /// The first address for peers.
     pub peer_address: SocketAddr,
-}
-
-/// An open port or Unix socket.
-#[derive(Debug)]
-pub enum Socket {
-    Port(TcpListener),
-    Unix(UnixListener),
 }
 
 impl Ports {
@@ -43,38 +35,14 @@ impl Ports {
             let wanted = listeners.iter().filter(move |listener| is_wanted(listener.purpose));
             wanted.filter_map(|listener| listener.binding.port())
         };
-        let all: Vec<SocketAddr> = addresses(|_| true).collect();
         let client_address = addresses(|it| matches!(it, Purpose::Clients | Purpose::Grpc)).next();
         let peer_address = addresses(|it| it == Purpose::Peers).next();
-        let mut ports = Ports {
-            clients: Vec::new(),
-            peers: Vec::new(),
+        let listeners::Ports { clients, peers } = listeners::Ports::open(listeners)?;
+        Ok(Ports {
+            clients,
+            peers,
             client_address: client_address.unwrap_or_else(|| own.clients.listen()),
             peer_address: peer_address.unwrap_or_else(|| own.peers.listen()),
-        };
-        listeners.into_iter().try_for_each(|listener| ports.add(listener, &all))?;
-        Ok(ports)
-    }
-
-    fn add(&mut self, listener: Listener, all: &[SocketAddr]) -> Result<(), Error> {
-        match listener.binding {
-            Binding::Port(address) if listener.purpose == Purpose::Peers => {
-                let port = bind::port(address, all);
-                let port = port.map_err(|source| PeersError::Listen { address, source });
-                self.peers.push((port.map_err(Error::Peers)?, listener.accepts_tls));
-            }
-            Binding::Port(address) => {
-                let port = bind::port(address, all);
-                let port = port.map_err(|source| Error::Listen { address, source })?;
-                self.clients.push((Socket::Port(port), listener));
-            }
-            Binding::Socket(ref file) => {
-                let socket = bind::socket(file).map_err(|error| {
-                    Error::Config(format!("cannot listen on {}: {error}", file.display()))
-                })?;
-                self.clients.push((Socket::Unix(socket), listener));
-            }
-        }
-        Ok(())
+        })
     }
 }

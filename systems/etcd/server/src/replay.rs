@@ -5,33 +5,29 @@ use std::any::Any;
 
 use model::order::Order;
 use model::{NodeId, Process};
-use protocols::order::multi_paxos;
-use protocols::order::raft::{self, Raft};
+use protocols_order::multi_paxos;
+use protocols_order::raft::{self, Raft};
 use store::{Command, Machine, Record, Replica};
 
-/// Applies the records of a frame.
+/// Applies a record.
 ///
 /// # Errors
-/// Returns why a record cannot be applied.
-pub fn replay<M: Machine, O: Order<Command = Command<M::Command>>>(
+/// Returns why it cannot be applied.
+pub fn apply<M: Machine, O: Order<Command = Command<M::Command>>>(
     replica: &mut Replica<O, M>,
-    frame: &[u8],
+    record: <Replica<O, M> as Process>::Record,
 ) -> Result<(), String> {
-    let records: Vec<<Replica<O, M> as Process>::Record> = postcard::from_bytes(frame)
-        .map_err(|error| format!("it does not contain records of this version: {error}"))?;
-    for record in records {
-        let (order, applied) = (replica.order(), replica.applied());
-        if let Record::Order(record) = &record
-            && let Err(reason) = check::<O::Command>(order, record, applied)
-        {
-            if !is_dispensable::<O::Command>(order, record, replica.id()) {
-                return Err(reason);
-            }
-            tracing::warn!(event = "recovered", "ignores a record of its log: {reason}");
-            continue;
+    let (order, applied) = (replica.order(), replica.applied());
+    if let Record::Order(record) = &record
+        && let Err(reason) = check::<O::Command>(order, record, applied)
+    {
+        if !is_dispensable::<O::Command>(order, record, replica.id()) {
+            return Err(reason);
         }
-        replica.recover(record);
+        tracing::warn!(event = "recovered", "ignores a record of its log: {reason}");
+        return Ok(());
     }
+    replica.recover(record);
     Ok(())
 }
 

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use model::order::Order;
 use model::{NodeId, NodeSet, Process};
-use protocols::order::multi_paxos::{self, MultiPaxos};
-use protocols::order::raft::{self, Base, Members, Position, Raft};
+use protocols_order::multi_paxos::{self, MultiPaxos};
+use protocols_order::raft::{self, Base, Members, Position, Raft};
 use store::etcd::Etcd;
 use store::{Command, Machine, Record, Replica, StatePart};
 

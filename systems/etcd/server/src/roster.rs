@@ -1,28 +1,28 @@
 //! What a node says about its cluster on its port for peers; see `peers/inquiry.rs`. The
 //! answer travels as JSON, so later versions can add fields.
 
-use std::sync::Arc;
 use std::thread;
+use std::time::Duration;
 
 use model::NodeId;
-use node::Url;
+use node::peers::ask;
+use node::{Engine, Url};
 use replica::joiner::Roster;
 use store::{Directory, Member};
 
 use crate::config::Config;
-use crate::peers::{Answerer, inquire};
 use crate::status::Status;
 use crate::tls::Tls;
 
-/// Returns the function with which a running node answers.
-pub fn answerer(config: &Config, status: Arc<Status>) -> Answerer {
-    let (cluster, node) = (config.cluster, config.me);
-    Answerer(Box::new(move |out| {
-        let (leads, applied) = (status.leader() == Some(node), status.applied_slot());
-        let directory = Directory::clone(&status.directory());
-        let roster = Roster { cluster, node, leads, applied, directory };
-        serde_json::to_writer(out, &roster).expect("A vector accepts every roster.");
-    }))
+/// The time limit for an answer: three round trips around the Earth.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Returns the answer of a running node.
+pub fn answer(cluster: u64, node: NodeId, status: &Status) -> Vec<u8> {
+    let (leads, applied) = (status.leader() == Some(node), status.applied_slot());
+    let directory = Directory::clone(&status.directory());
+    let roster = Roster { cluster, node, leads, applied, directory };
+    serde_json::to_vec(&roster).expect("A vector accepts every roster.")
 }
 
 /// Asks the node with this URL for peers.
@@ -32,13 +32,14 @@ pub fn answerer(config: &Config, status: Arc<Status>) -> Answerer {
 fn fetch(url: &str, tls: &Tls) -> Result<Roster, String> {
     let url: Url = url.parse()?;
     let address = url.address().ok_or("it is not the URL of a port")?;
+    let inquire = |own: Option<&_>| ask(address, own, Engine::default(), &[], TIMEOUT);
     let answer = match tls.to_node().peers.as_deref() {
         None if url.is_secure() => return Err("it needs TLS: add --peer-cert-file".into()),
         // As for all connections to peers, an `http` URL may lead to a port with TLS.
         Some(own) if url.has_tls == Some(false) && own.policy().allows_plain_peers => {
-            inquire(address, Some(own)).or_else(|_| inquire(address, None))
+            inquire(Some(own)).or_else(|_| inquire(None))
         }
-        own => inquire(address, own),
+        own => inquire(own),
     };
     let answer = answer.map_err(|error| Tls::explain(&error))?;
     serde_json::from_slice(&answer).map_err(|error| format!("its answer is invalid: {error}"))

@@ -3,28 +3,25 @@
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use api::etcd::Header;
-use mio::{Poll, Token, Waker};
 use model::Host;
 use model::order::Order;
-use node::Resolver;
-use node::peers::Peers;
-use protocols::order::multi_paxos::{self, MultiPaxos};
-use protocols::order::raft::{Leases, Raft, Setup};
+use node::event_loop::{Checkpoints, EventLoop, LoopThread, Network};
+use protocols_order::multi_paxos::{self, MultiPaxos};
+use protocols_order::raft::{Leases, Raft, Setup};
+use replica::{Membership, seat};
 use store::etcd::Etcd;
 use store::{Command, Machine};
 use tokio::runtime::Runtime;
-use tokio::sync::oneshot;
 
 use crate::clients::{self, EtcdService};
 use crate::config::Config;
 use crate::data_folder;
 use crate::error::Error;
 use crate::event::NodeEvent;
-use crate::event_loop::{Checkpoints, EventLoop, Members};
+use crate::event_loop::{StoreObserver, setup};
 use crate::forced;
 use crate::log::Log;
 use crate::options::Options;
@@ -32,7 +29,6 @@ use crate::order::OrderProtocol;
 use crate::ports::Ports;
 use crate::recovery::recover;
 use crate::request_queue::RequestQueue;
-use crate::roster;
 use crate::states::States;
 use crate::status::Status;
 use crate::timing::Timing;
@@ -40,9 +36,6 @@ use crate::watches::Watches;
 
 /// The commands that are put into order.
 type Ordered = Command<<Etcd as Machine>::Command>;
-
-/// The poll token of the request queue. The tokens of the peers follow it.
-const QUEUE_TOKEN: Token = Token(0);
 
 /// The time that clients have to receive their last responses when the node stops.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
@@ -101,7 +94,7 @@ fn raft(config: &Config, options: &Options) -> Raft<Ordered> {
         saves_commit: true,
         election_timeout: options.election_timeout(),
         members: config.founders(),
-        ..Setup::new(config.me, config.members.len())
+        ..Setup::new(seat(config.me), config.members.len())
     };
     if let Some(timing) = options.timing {
         setup.heartbeat_interval = timing.heartbeat_interval();
@@ -140,73 +133,42 @@ where
     O: Order<Command = Ordered, Message: Send, Timer: Send, Record: Send, Base: Send> + Send,
 {
     let mut ports = Ports::open(&config, &options.urls)?;
-    let poll = Poll::new().map_err(Error::System)?;
-    let waker = Waker::new(poll.registry(), QUEUE_TOKEN).map_err(Error::System)?;
-    let queue = Arc::new(RequestQueue::new(waker).with_timeout(options.request_timeout()));
-    let wake = queue.clone();
-    let resolver = Resolver::start(move || wake.wake()).map_err(Error::System)?;
-    let members = Members::new(&config, resolver)?.with_urls(&config, &options.urls);
-    let mut peers = connect(&config, &options, &mut ports, &members, &poll)?;
+    let mut shared = config.of_node();
+    shared.timing = options.timing.map(|timing| timing.0);
+    let network = Network::new(&shared, std::mem::take(&mut ports.peers))?;
+    let (queue, setup) = (network.queue.clone(), setup(&config, &options.urls)?);
     let (replica, log) = recover::<Etcd, O>(order, &config, &events).map_err(Error::Log)?;
     // The receiver may be gone; ignore the error.
     let _ = events
         .send(NodeEvent::Listening { clients: ports.client_address, peers: ports.peer_address });
 
     let status = Arc::new(Status::default());
-    peers.answer_inquiries(roster::answerer(&config, status.clone()));
     let (runtime, start) = (start_runtime()?, start_time(config.order, &options, &log));
-    let checkpoints = Checkpoints::start(replica.machine().size(), config.checkpoint_bytes)
+    let checkpoints = Checkpoints::start(replica.machine().size(), shared.checkpoint_bytes)
         .map_err(Error::System)?;
     let watches = Arc::new(start_watches(&config, status.clone())?);
     let states = Arc::new(States::default());
     let observe = observe(watches.clone(), status.clone(), states.clone());
-    let event_loop = EventLoop::new(
-        config.me,
-        members,
-        poll,
-        Host::new(config.me, replica),
-        log,
-        checkpoints,
-        crate::peers::Peers(peers),
-        queue.clone(),
-        status.clone(),
-        events,
-        observe,
-        start,
-    )?
-    .with_election_timeout(options.election_timeout().end);
-    let (thread, mut end_receiver) = start_thread(move || event_loop.run())?;
+    let observer = Box::new(StoreObserver::new(&config, status.clone(), events, observe));
+    let host = Host::new(config.me, Membership::new(setup, replica));
+    let event_loop =
+        EventLoop::new(network, host, log.0, checkpoints, status.node.clone(), observer, start)?;
+    let mut thread = LoopThread::start(move || event_loop.run())?;
     let service =
         EtcdService::new(queue.clone(), status, watches, states, config).with_options(options);
-    let (served, is_running) = runtime.block_on(async {
+    let served = runtime.block_on(async {
         tokio::select! {
-            _ = stop => (Ok(()), true),
-            _ = &mut end_receiver => (Ok(()), false),
-            served = clients::serve(ports, service) => (served, true),
+            _ = stop => Ok(()),
+            () = thread.ended() => Ok(()),
+            served = clients::serve(ports, service) => served,
         }
     });
     let stopped = queue.stop().map_err(Error::System);
     runtime.block_on(async {
-        if is_running {
-            let _ = end_receiver.await;
-        }
+        thread.ended().await;
         finish_responses(&queue).await;
     });
-    thread.join().unwrap_or(Err(Error::Panicked)).and(served).and(stopped)
-}
-
-/// The thread of the event loop, and a channel that is closed when it returns or panics.
-type LoopThread = (thread::JoinHandle<Result<(), Error>>, oneshot::Receiver<()>);
-
-fn start_thread(
-    run: impl FnOnce() -> Result<(), Error> + Send + 'static,
-) -> Result<LoopThread, Error> {
-    let (end_sender, end_receiver) = oneshot::channel();
-    let thread = thread::Builder::new().name("event-loop".into()).spawn(move || {
-        let _end_sender = end_sender;
-        run()
-    });
-    Ok((thread.map_err(Error::System)?, end_receiver))
+    thread.join().map_err(Error::from).and(served).and(stopped)
 }
 
 /// Delivers the responses that the event loop has left, and fails all other requests.
@@ -226,39 +188,14 @@ fn observe(
     watches: Arc<Watches>,
     status: Arc<Status>,
     states: Arc<States>,
-) -> Box<dyn Fn(&Etcd) + Send> {
-    Box::new(move |store| {
+) -> impl Fn(&Etcd) + Send {
+    move |store| {
         status.set_revisions(store.revision(), store.compacted());
         status.set_auth(store.auth());
         status.set_raised_alarms(store.alarms());
         watches.publish(store);
         states.provide(store);
-    })
-}
-
-/// Takes the ports for peers, and begins to connect to them.
-fn connect(
-    config: &Config,
-    options: &Options,
-    ports: &mut Ports,
-    members: &Members,
-    poll: &Poll,
-) -> Result<Peers, Error> {
-    let registry = poll.registry().try_clone().map_err(Error::System)?;
-    let first_token = QUEUE_TOKEN.0 + 1;
-    let tokens = first_token..first_token + Peers::REQUIRED_TOKENS;
-    let own = std::mem::take(&mut ports.peers);
-    let others = members.configured();
-    let peers = Peers::with_ports(config.me, config.cluster, own, others, registry, tokens);
-    let mut peers = peers.map_err(Error::Peers)?;
-    peers.set_routes(members.configured_routes());
-    peers.use_engine(config.order.into());
-    // A long election timeout stands for a slow link. etcd allows as much time for connecting.
-    peers.use_min_timeout(Duration::from_secs(1) + options.election_timeout().start);
-    if let Some(credentials) = &config.tls.peers {
-        peers.use_credentials(credentials.to_node());
     }
-    Ok(peers)
 }
 
 /// Starts the thread of the watches.

@@ -1,39 +1,31 @@
 //! The status of a node. The event loop writes it and the client services read it.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
+use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use model::{NodeId, NodeSet};
-use node::contacts::Contacts;
-use node::traffic::Traffic;
+pub use node::Election;
+use node::{Recent, Trace};
+use replica::seat;
 use store::Directory;
 use store::etcd::{Alarm as RaisedAlarm, AlarmKind, Auth};
-use tokio::sync::SetOnce;
-
-use crate::event_loop::Trace;
-use crate::histogram::Histogram;
 
 /// The node's status, which can be read without asking the event loop. Each value is correct by
 /// itself, but two of them may come from different moments.
+///
+/// It extends the [`node::Status`] that every system has, whose `syncs`, `contacts` and `traffic`
+/// read as its own fields. A [`NodeSet`] here has the [seats](seat) of members.
 #[derive(Debug, Default)]
 pub struct Status {
-    /// Set once the node knows the members and the users.
-    ready: SetOnce<()>,
-    term: AtomicU64,
-    /// The leader's number plus one, or 0 if no leader is known.
-    leader: AtomicU64,
-    leader_lost: LeaderLost,
+    pub(crate) node: Arc<node::Status>,
     applied: AtomicU64,
     last: AtomicU64,
     size: AtomicU64,
-    /// The number plus one of the node that a client wants to lead, or 0.
-    successor: AtomicU64,
     /// The members that this node knows.
     directory: Mutex<Arc<Directory>>,
-    /// This node and the peers to which it is connected.
-    connected: Mutex<NodeSet>,
     /// The voters after the last complete change, if the order can change them.
     voters: Mutex<Option<NodeSet>>,
     /// The users and roles that this node knows, and whether it checks them.
@@ -41,9 +33,6 @@ pub struct Status {
     auth_revision: AtomicU64,
     is_auth_enabled: AtomicBool,
     is_disk_full: AtomicBool,
-    /// When the current sync began, and whether it has taken too long.
-    syncing_since: Mutex<Option<Instant>>,
-    is_stalled: AtomicBool,
     is_corrupt: AtomicBool,
     /// The alarms that clients have raised, and whether there is one of each kind.
     raised: Mutex<BTreeSet<RaisedAlarm>>,
@@ -51,45 +40,10 @@ pub struct Status {
     is_corrupt_raised: AtomicBool,
     /// Whether a write was refused because the store would become too large.
     has_refused: AtomicBool,
-    leader_changes: AtomicU64,
     /// The revision of the store, and the oldest readable one.
     revisions: (AtomicI64, AtomicI64),
-    /// How long it takes to write to the log and to sync it.
-    pub syncs: Histogram,
-    /// When this node has heard from the others.
-    pub contacts: Contacts,
-    /// The bytes sent to and received from each peer.
-    pub traffic: Traffic,
     /// The last alarms that this node has noticed.
-    alarms: Mutex<VecDeque<Alarm>>,
-    /// The stages of the last measured requests.
-    traces: Mutex<VecDeque<Trace>>,
-    /// The last changes of the leader.
-    elections: Mutex<VecDeque<Election>>,
-}
-
-/// The time at which the node has last lost its leader, or has started.
-#[derive(Debug)]
-struct LeaderLost(Mutex<Instant>);
-
-impl Default for LeaderLost {
-    fn default() -> LeaderLost {
-        LeaderLost(Mutex::new(Instant::now()))
-    }
-}
-
-/// The number of measured requests and of elections that a node remembers.
-const REMEMBERED: usize = 100;
-
-/// A change of the leader that a node has noticed.
-#[derive(Clone, Copy, Debug)]
-pub struct Election {
-    /// When it has noticed it.
-    pub at: SystemTime,
-    /// The term.
-    pub term: u64,
-    /// The leader, if the node knows it.
-    pub leader: Option<NodeId>,
+    alarms: Recent<Alarm>,
 }
 
 /// The beginning or the end of an alarm.
@@ -101,55 +55,75 @@ pub struct Alarm {
     pub text: &'static str,
 }
 
-impl Status {
-    /// Notes that the node knows the members and the users.
-    pub fn set_ready(&self) {
-        _ = self.ready.set(()); // It fails only if the node is ready already.
-    }
+impl Deref for Status {
+    type Target = node::Status;
 
-    /// Returns whether the node knows the members and the users.
-    pub fn is_ready(&self) -> bool {
-        self.ready.initialized()
+    fn deref(&self) -> &node::Status {
+        &self.node
+    }
+}
+
+/// Defines methods that call those of [`node::Status`], so that they have a path in this crate.
+macro_rules! delegate {
+    ($($name:ident($($argument:ident: $type:ty),*) $(-> $result:ty)?;)*) => {$(
+        #[doc = concat!("Calls [`node::Status::", stringify!($name), "`].")]
+        pub fn $name(&self, $($argument: $type),*) $(-> $result)? {
+            self.node.$name($($argument),*)
+        }
+    )*};
+}
+
+impl Status {
+    delegate! {
+        set_ready();
+        is_ready() -> bool;
+        set_leader(term: u64, leader: Option<NodeId>);
+        term() -> u64;
+        leader() -> Option<NodeId>;
+        leader_changes() -> u64;
+        elections() -> Vec<Election>;
+        time_without_leader() -> Option<Duration>;
+        add_trace(trace: Trace);
+        traces() -> Vec<Trace>;
+        request_transfer(to: NodeId);
+        take_transfer() -> Option<NodeId>;
+        set_syncing(since: Option<Instant>);
+        notice_stall(limit: Duration) -> bool;
     }
 
     /// Waits until the node knows the members and the users.
     pub async fn wait_until_ready(&self) {
-        self.ready.wait().await;
-    }
-
-    /// Sets the term, and its leader if the node knows it.
-    pub fn set_leader(&self, term: u64, leader: Option<NodeId>) {
-        self.term.store(term, Ordering::Relaxed);
-        remember(&self.elections, Election { at: SystemTime::now(), term, leader });
-        let leader = leader.map_or(0, |node| u64::from(node.0) + 1);
-        if leader == 0 && self.leader.load(Ordering::Relaxed) != 0 {
-            *self.leader_lost.0.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
-        }
-        if self.leader.swap(leader, Ordering::Relaxed) != leader && leader != 0 {
-            self.leader_changes.fetch_add(1, Ordering::Relaxed);
-        }
+        self.node.wait_until_ready().await;
     }
 
     /// Sets the nodes that this node reaches, including itself.
     pub fn set_connected(&self, nodes: NodeSet) {
-        *self.connected.lock().unwrap_or_else(PoisonError::into_inner) = nodes;
+        self.node.set_connected(nodes.iter().collect());
     }
 
-    /// Returns the nodes that this node reaches, including itself.
+    /// Returns the seats of the nodes that this node reaches, including itself.
     pub fn connected(&self) -> NodeSet {
-        *self.connected.lock().unwrap_or_else(PoisonError::into_inner)
+        let directory = self.directory();
+        let holds_seat = |node: &NodeId| directory.holder(seat(*node)).is_none_or(|it| it == *node);
+        self.connected_members().into_iter().filter(holds_seat).map(seat).collect()
     }
 
-    /// Returns whether the other voters would lack a connected majority without this node.
+    /// Returns the numbers of the nodes that this node reaches, including itself.
+    pub fn connected_members(&self) -> Vec<NodeId> {
+        self.node.connected()
+    }
+
+    /// Returns whether the other voters would lack a connected majority without this member.
     pub fn is_needed_for_quorum(&self, node: NodeId) -> bool {
-        let connected = self.connected();
-        connected.contains(node) && !self.other_started_voters(node).has_majority(connected)
+        self.connected_members().contains(&node)
+            && !self.other_started_voters(node).has_majority(self.connected())
     }
 
-    /// Returns the voters that have started, without this node.
+    /// Returns the voters that have started, without this member.
     pub fn other_started_voters(&self, node: NodeId) -> NodeSet {
         let directory = self.directory();
-        let remains = |other: &NodeId| *other != node && !directory.unstarted().contains(*other);
+        let remains =
+            |other: &NodeId| *other != seat(node) && !directory.unstarted().contains(*other);
         directory.voters().iter().filter(remains).collect()
     }
 
@@ -161,7 +135,7 @@ impl Status {
     /// Returns whether a node was a voter after the last complete change.
     pub fn is_voter(&self, node: NodeId) -> bool {
         let voters = *self.voters.lock().unwrap_or_else(PoisonError::into_inner);
-        voters.is_some_and(|voters| voters.contains(node))
+        voters.is_some_and(|voters| voters.contains(seat(node)))
     }
 
     /// Returns the members that have started and are meant to vote, but do not vote yet.
@@ -172,29 +146,14 @@ impl Status {
         directory.voters().iter().filter(|node| !others.contains(*node)).collect()
     }
 
-    /// Returns the last changes of the leader, oldest first.
-    pub fn elections(&self) -> Vec<Election> {
-        copy(&self.elections)
-    }
-
     /// Remembers the beginning or the end of an alarm.
     pub fn note_alarm(&self, text: &'static str) {
-        remember(&self.alarms, Alarm { at: SystemTime::now(), text });
+        self.alarms.add(Alarm { at: SystemTime::now(), text });
     }
 
     /// Returns the last alarms, oldest first.
     pub fn alarms(&self) -> Vec<Alarm> {
-        copy(&self.alarms)
-    }
-
-    /// Adds the stages of a measured request.
-    pub fn add_trace(&self, trace: Trace) {
-        remember(&self.traces, trace);
-    }
-
-    /// Returns the stages of the last measured requests.
-    pub fn traces(&self) -> Vec<Trace> {
-        copy(&self.traces)
+        self.alarms.all()
     }
 
     /// Sets the last applied slot, the last slot in the log, and the store's size in bytes.
@@ -213,25 +172,6 @@ impl Status {
     /// Returns the revision of the store, and the oldest readable one.
     pub fn revisions(&self) -> (i64, i64) {
         (self.revisions.0.load(Ordering::Relaxed), self.revisions.1.load(Ordering::Relaxed))
-    }
-
-    /// Returns how often a node has become the leader, as far as this node knows.
-    pub fn leader_changes(&self) -> u64 {
-        self.leader_changes.load(Ordering::Relaxed)
-    }
-
-    /// Asks the event loop to hand the leadership over to this node.
-    pub fn request_transfer(&self, to: NodeId) {
-        self.successor.store(u64::from(to.0) + 1, Ordering::Relaxed);
-    }
-
-    /// Returns the last request to hand the leadership over, once.
-    pub fn take_transfer(&self) -> Option<NodeId> {
-        let successor = match self.successor.load(Ordering::Relaxed) {
-            0 => 0,
-            _ => self.successor.swap(0, Ordering::Relaxed),
-        };
-        successor.checked_sub(1).map(|number| NodeId(number as u16))
     }
 
     /// Sets whether the disk is almost full.
@@ -344,43 +284,6 @@ impl Status {
         self.is_auth_enabled.load(Ordering::Acquire)
     }
 
-    /// Returns the term.
-    pub fn term(&self) -> u64 {
-        self.term.load(Ordering::Relaxed)
-    }
-
-    /// Returns the leader of the term, if the node knows it.
-    pub fn leader(&self) -> Option<NodeId> {
-        let leader = self.leader.load(Ordering::Relaxed);
-        // The event loop waits for the disk, so it cannot learn of an election.
-        let is_known = !self.is_stalled.load(Ordering::Relaxed);
-        leader.checked_sub(1).filter(|_| is_known).map(|number| NodeId(number as u16))
-    }
-
-    /// Returns for how long the node has not known a leader, or `None` if it knows one.
-    pub fn time_without_leader(&self) -> Option<Duration> {
-        if self.leader.load(Ordering::Relaxed) == 0 {
-            let lost = self.leader_lost.0.lock().unwrap_or_else(PoisonError::into_inner);
-            return Some(lost.elapsed());
-        }
-        let syncing = self.syncing_since.lock().unwrap_or_else(PoisonError::into_inner);
-        syncing.filter(|_| self.is_stalled.load(Ordering::Relaxed)).map(|since| since.elapsed())
-    }
-
-    /// Notes the beginning of a sync, or with `None` its end.
-    pub fn set_syncing(&self, since: Option<Instant>) {
-        let mut syncing = self.syncing_since.lock().unwrap_or_else(PoisonError::into_inner);
-        *syncing = since;
-        self.is_stalled.store(false, Ordering::Relaxed);
-    }
-
-    /// Notices a sync that has taken longer than `limit`. Returns true once for each.
-    pub fn notice_stall(&self, limit: Duration) -> bool {
-        let syncing = self.syncing_since.lock().unwrap_or_else(PoisonError::into_inner);
-        syncing.is_some_and(|since| since.elapsed() > limit)
-            && !self.is_stalled.swap(true, Ordering::Relaxed)
-    }
-
     /// Returns the last applied slot.
     pub fn applied_slot(&self) -> u64 {
         self.applied.load(Ordering::Relaxed)
@@ -395,17 +298,4 @@ impl Status {
     pub fn size(&self) -> u64 {
         self.size.load(Ordering::Relaxed)
     }
-}
-
-/// Adds a value, and forgets the oldest one if there are too many.
-fn remember<T>(values: &Mutex<VecDeque<T>>, value: T) {
-    let mut values = values.lock().unwrap_or_else(PoisonError::into_inner);
-    if values.len() == REMEMBERED {
-        values.pop_front();
-    }
-    values.push_back(value);
-}
-
-fn copy<T: Copy>(values: &Mutex<VecDeque<T>>) -> Vec<T> {
-    values.lock().unwrap_or_else(PoisonError::into_inner).iter().copied().collect()
 }

@@ -121,7 +121,7 @@ impl TestCluster {
 
 /// Returns an address with a free port below the range of ephemeral ports. An outgoing connection
 /// could take an ephemeral port while the node that listens on it restarts.
-fn free_address() -> SocketAddr {
+pub fn free_address() -> SocketAddr {
     use std::hash::{BuildHasher, Hasher, RandomState};
     loop {
         let port = 10_000 + (RandomState::new().build_hasher().finish() % 20_000) as u16;

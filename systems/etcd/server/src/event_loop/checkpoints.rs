@@ -1,54 +1,16 @@
-//! Checkpoints of a running node, written by a thread of their own.
+//! The checkpoints of [`node::event_loop`], with the errors of this crate.
 
-use std::sync::mpsc::{self, Receiver, Sender};
-use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
-use std::{io, mem};
+use std::io;
+use std::time::Instant;
 
+use node::one_per_frame;
 use serde::Serialize;
 
-use super::encode;
-use crate::log::{LogError, PendingCheckpoint};
-
-/// The number of bytes that a checkpoint must free, at least. With the checkpoint, the segment in
-/// use and the one that is prepared, the folder of a small store stays below 64 MiB.
-const MIN_FREED: u64 = 16 << 20;
-
-/// The log may be replaced once it has a quarter of the checkpoint's size, because a restart reads
-/// a checkpoint several times as fast as it replays a log.
-const EARLY_DIVISOR: u64 = 4;
-
-/// The pause before such an early checkpoint, as a multiple of the duration of the last one. Early
-/// checkpoints thus occupy the disk for at most a third of the time.
-const EARLY_PAUSE: u32 = 2;
-
-/// The pause after a checkpoint for which the disk had no space.
-const FULL_DISK_PAUSE: Duration = Duration::from_secs(10);
-
-/// The niceness of the thread. On a busy core, it gets a tenth of the time of another thread.
-const NICENESS: i32 = 10;
-
-/// A task that writes a checkpoint.
-pub type WriteCheckpoint = Box<dyn FnOnce() -> Result<(), LogError> + Send>;
+use crate::log::{LogError, PendingCheckpoint, store_error};
 
 /// The thread that writes checkpoints, one at a time.
 #[derive(Debug)]
-pub struct Checkpoints {
-    tasks: Option<Sender<WriteCheckpoint>>,
-    results: Receiver<Result<(), LogError>>,
-    thread: Option<JoinHandle<()>>,
-    writing_since: Option<Instant>,
-    /// The time from which an early checkpoint is allowed.
-    rested_at: Instant,
-    /// The time of the next attempt, if the disk was full at the last one.
-    retry_at: Option<Instant>,
-    /// The size of the log when the last checkpoint began.
-    begun_at: u64,
-    /// The size of the state in the last checkpoint.
-    size: u64,
-    /// See [`crate::Config::checkpoint_bytes`].
-    min_growth: u64,
-}
+pub struct Checkpoints(pub(super) node::event_loop::Checkpoints);
 
 impl Checkpoints {
     /// Starts the thread. `size` is that of the state in the last checkpoint, in bytes.
@@ -56,67 +18,31 @@ impl Checkpoints {
     /// # Errors
     /// Fails if the operating system does.
     pub fn start(size: u64, min_growth: u64) -> io::Result<Checkpoints> {
-        let (tasks, queue) = mpsc::channel::<WriteCheckpoint>();
-        let (sender, results) = mpsc::channel();
-        let work = move || {
-            // On Linux, this affects only the calling thread. A failure only costs latency.
-            _ = rustix::process::nice(NICENESS);
-            // The task also holds the state, so dropping it happens on this thread, too.
-            _ = queue.into_iter().try_for_each(|write| sender.send(write()).map_err(drop));
-        };
-        let thread = thread::Builder::new().name("checkpoints".into()).spawn(work)?;
-        let (tasks, thread) = (Some(tasks), Some(thread));
-        let (writing_since, rested_at) = (None, Instant::now());
-        Ok(Checkpoints {
-            tasks,
-            results,
-            thread,
-            writing_since,
-            rested_at,
-            retry_at: None,
-            begun_at: 0,
-            size,
-            min_growth,
-        })
+        node::event_loop::Checkpoints::start(size, min_growth).map(Checkpoints)
     }
 
-    /// Returns whether a checkpoint is due. That is so when the log has grown by the size of the
-    /// last one (or a part of it, after a pause), or when the state has shrunk so much that a
-    /// checkpoint frees more than half of the folder.
+    /// Returns whether a checkpoint is due.
     pub fn is_due(&self, log_size: u64, state_size: u64, now: Instant) -> bool {
-        if let Some(retry_at) = self.retry_at {
-            return now >= retry_at;
-        }
-        let growth = log_size - self.begun_at;
-        let has_shrunk = self.size + growth >= 2 * state_size + MIN_FREED;
-        let limit = if now >= self.rested_at { self.size / EARLY_DIVISOR } else { self.size };
-        self.writing_since.is_none() && (growth >= limit.max(self.min_growth) || has_shrunk)
+        self.0.is_due(log_size, state_size, now)
     }
 
     /// Begins to write a checkpoint.
-    pub fn begin(&mut self, log_size: u64, state_size: u64, write: WriteCheckpoint) {
-        let tasks = self.tasks.as_ref().expect("The thread runs until the node stops.");
-        self.writing_since = tasks.send(write).ok().map(|()| Instant::now());
-        (self.begun_at, self.size, self.retry_at) = (log_size, state_size, None);
+    pub fn begin(
+        &mut self,
+        log_size: u64,
+        state_size: u64,
+        write: Box<dyn FnOnce() -> Result<(), LogError> + Send>,
+    ) {
+        let write = || write().map_err(|error| error.map_owners(|owner| Some((*owner).into())));
+        self.0.begin(log_size, state_size, Box::new(write));
     }
 
     /// Notices the end of a checkpoint.
     ///
     /// # Errors
-    /// Fails if the disk failed while it was written. A full disk is harmless, because the log
-    /// still has everything.
+    /// Fails if the disk failed while it was written.
     pub fn poll(&mut self) -> Result<(), LogError> {
-        let Ok(result) = self.results.try_recv() else { return Ok(()) };
-        let took = self.writing_since.take().map(|since| since.elapsed()).unwrap_or_default();
-        self.rested_at = Instant::now() + EARLY_PAUSE * took;
-        match result {
-            Err(error) if error.is_disk_full() => {
-                tracing::warn!(event = "no-space", "{error}. Free some space on the disk");
-                self.retry_at = Some(self.rested_at + FULL_DISK_PAUSE);
-                Ok(())
-            }
-            result => result,
-        }
+        self.0.poll().map_err(store_error)
     }
 }
 
@@ -129,42 +55,4 @@ pub fn write_records(
     records: impl Iterator<Item: Serialize>,
 ) -> Result<(), LogError> {
     checkpoint.write(one_per_frame(records))
-}
-
-/// Returns a function that appends the next record as a payload, and returns whether there was one.
-pub fn one_per_frame(
-    mut records: impl Iterator<Item: Serialize>,
-) -> impl FnMut(&mut Vec<u8>) -> bool {
-    move |buffer| records.next().map(|record| encode(&[record][..], buffer)).is_some()
-}
-
-impl Drop for Checkpoints {
-    fn drop(&mut self) {
-        // The thread must not write to the folder after another process has opened it.
-        self.tasks = None;
-        let _ = mem::take(&mut self.thread).map(JoinHandle::join);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_checkpoint_is_repeated_only_if_the_disk_was_full() {
-        let mut checkpoints = Checkpoints::start(0, 100).expect("A thread can be started.");
-        for (kind, is_harmless) in
-            [(io::ErrorKind::StorageFull, true), (io::ErrorKind::Other, false)]
-        {
-            let error = LogError::Io { action: "write", path: "file".into(), source: kind.into() };
-            checkpoints.begin(100, 0, Box::new(|| Err(error)));
-            let mut result = Ok(());
-            while checkpoints.writing_since.is_some() {
-                result = checkpoints.poll();
-            }
-            assert_eq!(result.is_ok(), is_harmless);
-            let is_due = |pause| checkpoints.is_due(100, 0, checkpoints.rested_at + pause);
-            assert_eq!([Duration::ZERO, FULL_DISK_PAUSE].map(is_due), [false, is_harmless]);
-        }
-    }
 }

@@ -142,7 +142,7 @@ fn a_damaged_log_of_format_1_is_not_converted() {
 
 #[test]
 fn a_record_that_contradicts_the_log_is_an_error() {
-    use protocols::order::raft::{Base, Content, Entry, Position, Record};
+    use protocols_order::raft::{Base, Content, Entry, Position, Record};
     let entries = |terms: &[u64]| {
         Vec::from_iter(terms.iter().map(|term| Entry::<()> { term: *term, content: Content::NoOp }))
     };

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 
 use model::order::Order;
 use model::{NodeId, NodeSet, Process};
-use protocols::order::raft::Record as OrderRecord;
-use protocols::order::raft::{Base, Content, Entry, Members, Position, Raft, Setup};
+use protocols_order::raft::Record as OrderRecord;
+use protocols_order::raft::{Base, Content, Entry, Members, Position, Raft, Setup};
 use server::OrderProtocol;
 use server::event_loop::encode;
 use server::log::{Identity, Log};

@@ -59,7 +59,7 @@ impl EtcdService {
     fn write_traffic(&self, text: &mut String) {
         let traffic = &self.status.traffic;
         for (name, label, bytes) in [
-            ("etcd_network_peer_sent_bytes_total", "To", &*traffic.sent),
+            ("etcd_network_peer_sent_bytes_total", "To", &traffic.sent),
             ("etcd_network_peer_received_bytes_total", "From", &traffic.received),
         ] {
             _ = writeln!(text, "# TYPE {name} counter");

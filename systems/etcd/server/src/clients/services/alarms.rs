@@ -130,7 +130,9 @@ impl EtcdService {
     async fn wait_for_members(&self) {
         let slot = self.status.applied_slot();
         let all = async {
-            for node in self.status.connected().iter().filter(|node| *node != self.config.me) {
+            for node in
+                self.status.connected_members().into_iter().filter(|it| *it != self.config.me)
+            {
                 while self.applied_slot_of(node).await.is_some_and(|applied| applied < slot) {
                     sleep(SPREAD_CHECK_INTERVAL).await;
                 }

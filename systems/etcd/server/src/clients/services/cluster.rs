@@ -130,7 +130,7 @@ impl EtcdService {
         decide(Admission {
             directory: &directory,
             is_ready: status.is_ready(),
-            connected: &Vec::from_iter(status.connected().iter()),
+            connected: &status.connected_members(),
             applied: status.applied_slot(),
             max_learners: self.options.max_learners,
             mutant: JoinerMutant::None,

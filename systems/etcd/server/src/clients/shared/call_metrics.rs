@@ -10,7 +10,7 @@ use api::etcd::gateway::Route;
 use tonic::Code;
 use tonic::codegen::http::HeaderMap;
 
-use crate::histogram::Histogram;
+use node::histogram::Histogram;
 
 /// The number of codes that a method of gRPC can return.
 const CODES: usize = 17;

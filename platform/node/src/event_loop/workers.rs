@@ -5,27 +5,30 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::{io, mem};
 
-use node::long_commands::LongCommands;
-use store::{Machine, Work};
+use served::Work;
+
+use crate::long_commands::LongCommands;
 
 /// The maximum number of long reads at a time. A reply with a million keys takes 100 MB.
 const MAX_READERS: usize = 4;
 
-/// The threads that work for a replica. Commands have a thread of their own, because they must be
+/// The threads that work for a process. Commands have a thread of their own, because they must be
 /// executed in order. One thread for each core executes reads, up to [`MAX_READERS`].
 #[derive(Debug)]
-pub struct Workers<M: Machine> {
-    commands: Option<Sender<Work<M>>>,
-    reads: Option<Sender<Work<M>>>,
-    results: Receiver<Work<M>>,
+pub struct Workers<W> {
+    commands: Option<Sender<W>>,
+    reads: Option<Sender<W>>,
+    results: Receiver<Done<W>>,
     threads: Vec<JoinHandle<()>>,
-    idle_readers: usize,
+    readers: usize,
+    /// The number of reads that have begun and are not done.
+    reads_in_flight: usize,
 }
 
-impl<M> Workers<M>
-where
-    M: Machine<Command: Send, Query: Send, Reply: Send> + Send,
-{
+/// Whether work that is done was ordered, and the work itself if it has results.
+type Done<W> = (bool, Option<W>);
+
+impl<W: Work> Workers<W> {
     /// Starts the threads. They call `wake` when a result is ready.
     ///
     /// # Errors
@@ -33,7 +36,7 @@ where
     pub fn start(
         long: Arc<LongCommands>,
         wake: impl Fn() + Clone + Send + 'static,
-    ) -> io::Result<Workers<M>> {
+    ) -> io::Result<Workers<W>> {
         let (results_sender, results) = mpsc::channel();
         let mut threads = Vec::new();
         let mut spawn = |name: &str, count: usize| {
@@ -49,18 +52,18 @@ where
         };
         let readers = thread::available_parallelism().map_or(1, usize::from).min(MAX_READERS);
         let (commands, reads) = (spawn("commands", 1)?, spawn("reads", readers)?);
-        Ok(Workers { commands, reads, results, threads, idle_readers: readers })
+        Ok(Workers { commands, reads, results, threads, readers, reads_in_flight: 0 })
     }
 
     /// Returns whether a thread is free for a read.
     pub fn can_read(&self) -> bool {
-        self.idle_readers > 0
+        self.reads_in_flight < self.readers
     }
 
     /// Passes work to a thread.
-    pub fn begin(&mut self, work: Work<M>) {
-        self.idle_readers -= usize::from(!work.has_commands());
-        let tasks = if work.has_commands() { &self.commands } else { &self.reads };
+    pub fn begin(&mut self, work: W) {
+        self.reads_in_flight += usize::from(!work.is_ordered());
+        let tasks = if work.is_ordered() { &self.commands } else { &self.reads };
         let tasks = tasks.as_ref().expect("The threads run until the node stops.");
         // It fails only if the thread has panicked. Then no further command is executed, and the
         // requests that wait for one fail when their time is over.
@@ -68,30 +71,33 @@ where
     }
 
     /// Returns work that is done.
-    pub fn take_finished(&mut self) -> Option<Work<M>> {
-        let work = self.results.try_recv().ok()?;
-        self.idle_readers += usize::from(!work.has_commands());
-        Some(work)
+    pub fn take_finished(&mut self) -> Option<W> {
+        self.results.try_iter().find_map(|(was_ordered, work)| {
+            self.reads_in_flight -= usize::from(!was_ordered);
+            work
+        })
     }
 }
 
 /// Executes tasks until there are no more senders.
-fn execute<M: Machine>(
-    tasks: &Mutex<Receiver<Work<M>>>,
-    results: &Sender<Work<M>>,
+fn execute<W: Work>(
+    tasks: &Mutex<Receiver<W>>,
+    results: &Sender<Done<W>>,
     long: &LongCommands,
     wake: &impl Fn(),
 ) {
     loop {
         let next = tasks.lock().unwrap_or_else(PoisonError::into_inner).recv();
         let Ok(mut work) = next else { return };
-        match work.has_commands() {
+        let is_ordered = work.is_ordered();
+        match is_ordered {
             true => long.execute(|| work.run()),
             false => work.run(),
         }
-        // A state that the replica no longer needs is only dropped here, which can take long.
-        if work.has_results() {
-            if results.send(work).is_err() {
+        // A state that the process no longer needs is only dropped here, which can take long.
+        let work = work.has_results().then_some(work);
+        if work.is_some() || !is_ordered {
+            if results.send((is_ordered, work)).is_err() {
                 return;
             }
             wake();
@@ -99,7 +105,7 @@ fn execute<M: Machine>(
     }
 }
 
-impl<M: Machine> Drop for Workers<M> {
+impl<W> Drop for Workers<W> {
     fn drop(&mut self) {
         (self.commands, self.reads) = (None, None);
         for thread in mem::take(&mut self.threads) {

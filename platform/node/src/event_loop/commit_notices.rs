@@ -52,6 +52,12 @@ impl<M> CommitNotices<M> {
         [earlier, Some(message)]
     }
 
+    /// Forgets when all other nodes had notices and commands.
+    pub fn retain(&mut self, nodes: &[NodeId]) {
+        self.last_notice.retain(|node, _| nodes.contains(node));
+        self.last_forward.retain(|node, _| nodes.contains(node));
+    }
+
     /// Returns the time at which the next notice is due.
     pub fn next_due(&self) -> Option<Instant> {
         self.held.first().map(|(due, ..)| *due)

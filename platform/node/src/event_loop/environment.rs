@@ -4,23 +4,24 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use model::{Driver, NodeId, Process, Random};
-use node::peers::Peers;
-use node::traffic::PeerBytes;
-use postcard::ser_flavors::Flavor;
+use model::{Driver, NodeId, Random};
 use serde::Serialize;
+use served::Served;
 
 use super::commit_notices::CommitNotices;
 use super::disk::Disk;
 use super::timers::Timers;
+use crate::encoding::encode;
 use crate::log::LogError;
+use crate::peers::Peers;
+use crate::status::Status;
+use crate::traffic::PeerBytes;
 
 /// The environment of the process.
-#[derive(Debug)]
-pub struct Environment<P: Process> {
+pub struct Environment<P: Served> {
     pub disk: Disk,
     pub peers: Peers,
-    pub sent: Arc<PeerBytes>,
+    pub status: Arc<Status>,
     pub notices: CommitNotices<P::Message>,
     pub timers: Timers<P::Timer>,
     /// Picks the durations of timers.
@@ -33,20 +34,20 @@ pub struct Environment<P: Process> {
     pub log_error: Option<LogError>,
 }
 
-impl<P: Process> Environment<P> {
+impl<P: Served> Environment<P> {
     /// Writes the queued messages, and the notices that are due.
     pub fn flush_peers(&mut self) {
         for (to, notice) in self.notices.take_due(self.now) {
-            send(&mut self.peers, &self.sent, to, &notice);
+            send(&mut self.peers, &self.status.traffic.sent, to, &notice);
         }
         self.peers.flush();
     }
 }
 
-impl<P: Process> Driver<P> for Environment<P> {
+impl<P: Served> Driver<P> for Environment<P> {
     fn send(&mut self, to: NodeId, message: P::Message) {
         for message in self.notices.pass(to, message, self.now).iter().flatten() {
-            send(&mut self.peers, &self.sent, to, message);
+            send(&mut self.peers, &self.status.traffic.sent, to, message);
         }
     }
 
@@ -61,6 +62,10 @@ impl<P: Process> Driver<P> for Environment<P> {
     }
 
     fn set(&mut self, timer: P::Timer, range: Range<Duration>) {
+        // The workers do what such a timer is for, and wake the event loop when they are done.
+        if P::is_work_timer(&timer) {
+            return;
+        }
         let duration = self.random.duration(&range);
         self.timers.set(timer, self.now + duration);
     }
@@ -76,32 +81,4 @@ fn send(peers: &mut Peers, sent: &PeerBytes, to: NodeId, message: &impl Serializ
         encode(message, buffer);
         sent.add(to, buffer.len() - start);
     });
-}
-
-/// Appends a value to the buffer in postcard's format, which the log and the peers share.
-pub fn encode<T: Serialize + ?Sized>(value: &T, buffer: &mut Vec<u8>) {
-    // Encoding fails only for sequences of unknown length, and no message or record has one.
-    postcard::serialize_with_flavor(value, Appended(buffer))
-        .expect("Every sequence has a known length.");
-}
-
-/// Appends to a buffer. postcard's own way to do this copies values byte by byte.
-struct Appended<'a>(&'a mut Vec<u8>);
-
-impl Flavor for Appended<'_> {
-    type Output = ();
-
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.0.push(byte);
-        Ok(())
-    }
-
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        self.0.extend_from_slice(bytes);
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
-    }
 }

@@ -23,7 +23,7 @@ pub struct Trace {
 
 /// Measures one request at a time.
 #[derive(Debug)]
-pub struct Tracer {
+pub(crate) struct Tracer {
     current: Option<Current>,
     next: Instant,
 }

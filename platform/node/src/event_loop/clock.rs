@@ -1,4 +1,4 @@
-//! The clock that the replica reads.
+//! The clock that the process reads.
 //!
 //! A leader's lease is safe only if this clock keeps up with real time. `Instant` stands still
 //! while the machine is suspended, and the wall clock jumps when somebody sets it. The time since
@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use model::Moment;
-use node::Gate;
 use rustix::time::{ClockId, clock_gettime};
+
+use crate::gate::Gate;
 
 /// The time since the start of a node.
 #[derive(Debug)]

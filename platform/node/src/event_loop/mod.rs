@@ -1,0 +1,425 @@
+//! The event loop: one thread that owns the process, its log and its connections to peers.
+//!
+//! One iteration processes the available input (messages of peers, expired timers, requests) and
+//! flushes the process. It then sends messages and responses, writes and syncs the log, and sends
+//! what had to wait for the sync. The next batch of input accumulates during the sync, so a busier
+//! node covers more requests with each sync; see also `batching.rs`. With a slow disk, iterations
+//! go on during the sync: see `disk.rs`.
+
+mod batching;
+mod checkpoints;
+mod clock;
+mod commit_notices;
+mod disk;
+mod environment;
+mod network;
+mod observer;
+mod routes;
+mod thread;
+mod timers;
+mod workers;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use mio::{Events, Poll};
+use model::{Choices, Event as Step, Host, NodeId, Out, Random};
+use served::{Connection, Exit, Input, Output, Served};
+
+use crate::encoding::one_per_frame;
+use crate::error::Error;
+use crate::event::Event;
+use crate::log::{Log, LogError};
+use crate::recovery::encode_summary;
+use crate::request_queue::{RequestError, RequestQueue, Response};
+use crate::status::Status;
+use crate::trace::Tracer;
+use batching::Batching;
+pub use checkpoints::{Checkpoints, WriteCheckpoint};
+use clock::Clock;
+use commit_notices::CommitNotices;
+use disk::Disk;
+use environment::Environment;
+pub use network::Network;
+use network::Reported;
+pub use observer::Observer;
+pub use routes::Routes;
+pub use thread::LoopThread;
+use timers::Timers;
+use workers::Workers;
+
+/// The maximum number of poll events that one iteration processes. Others wait for the next one.
+const MAX_POLL_EVENTS: usize = 256;
+
+/// The time that one iteration spends on requests before it flushes, sends and responds: a tenth of
+/// a heartbeat interval, so that expensive requests do not cause elections. The remaining requests
+/// wait for the next iteration.
+const REQUEST_TIME_SLICE: Duration = Duration::from_millis(5);
+
+/// A running node: a process with its log, peers, timers and clients.
+pub struct EventLoop<P: Served> {
+    poll: Poll,
+    host: Host<P>,
+    out: Out<P>,
+    environment: Environment<P>,
+    batching: Batching,
+    checkpoints: Checkpoints,
+    workers: Workers<P::Work>,
+    routes: Routes,
+    reported: Reported,
+    queue: Arc<RequestQueue<P::Call, P::Reply>>,
+    status: Arc<Status>,
+    observer: Box<dyn Observer<P>>,
+    clock: Clock,
+    /// The calls that no iteration has processed yet.
+    unprocessed: VecDeque<(u64, P::Call)>,
+    /// The process has dropped all calls below this number.
+    first_pending: u64,
+    responses: Vec<Response<P::Reply>>,
+    tracer: Tracer,
+    stop_timeout: Duration,
+    /// The time at which the node stops in any case, once it was asked to.
+    stop_at: Option<Instant>,
+    exit: Option<Exit>,
+}
+
+impl<P: Served> EventLoop<P> {
+    /// Creates the event loop of a node whose process has recovered from `log`. Its clock and its
+    /// first timers count from `start`.
+    ///
+    /// # Errors
+    /// Fails if the operating system cannot start a thread.
+    pub fn new(
+        network: Network<P::Call, P::Reply>,
+        host: Host<P>,
+        log: Log,
+        checkpoints: Checkpoints,
+        status: Arc<Status>,
+        observer: Box<dyn Observer<P>>,
+        start: Instant,
+    ) -> Result<Self, Error> {
+        let Network { poll, queue, peers, routes, stop_timeout } = network;
+        let (waker, clock, seed) = (queue.clone(), Clock::new(start, log.gate()), seed());
+        let wake = move || waker.wake();
+        let environment = Environment {
+            disk: Disk::start(log, status.clone(), wake.clone()).map_err(Error::System)?,
+            peers,
+            status: status.clone(),
+            notices: CommitNotices::new(P::is_commit_notice),
+            timers: Timers::new(),
+            random: Random::child(seed, "timers"),
+            indications: Vec::new(),
+            now: start,
+            log_error: None,
+        };
+        status.set_connected(vec![host.me()]);
+        Ok(EventLoop {
+            workers: Workers::start(queue.long_commands.clone(), wake).map_err(Error::System)?,
+            poll,
+            host,
+            out: Out::new(Choices::Seeded(Random::child(seed, "choices"))),
+            environment,
+            batching: Batching::default(),
+            checkpoints,
+            routes,
+            reported: Reported::default(),
+            queue,
+            status,
+            observer,
+            clock,
+            unprocessed: VecDeque::new(),
+            first_pending: 1,
+            responses: Vec::new(),
+            tracer: Tracer::new(start),
+            stop_timeout,
+            stop_at: None,
+            exit: None,
+        })
+    }
+
+    /// Runs until the process exits, or for a limited time after [`RequestQueue::stop`].
+    ///
+    /// # Errors
+    /// Fails if the process exits for another reason than that request, or if the disk fails. The
+    /// node must stop then, because it no longer knows what is durable.
+    pub fn run(mut self) -> Result<(), Error> {
+        let mut poll_events = Events::with_capacity(MAX_POLL_EVENTS);
+        let (mut messages, mut requests) = (Vec::new(), Vec::new());
+        self.host.step(Step::Start, &mut self.out, &mut self.environment);
+        self.flush(false)?;
+        while self.exit.is_none() && self.stop_at.is_none_or(|at| self.environment.now < at) {
+            self.begin_work();
+            self.wait(&mut poll_events)?;
+            for event in &poll_events {
+                self.environment.peers.process_event(event, &mut |from, bytes| {
+                    self.status.traffic.received.add(from, bytes.len());
+                    messages.push((from, postcard::from_bytes(bytes).ok()));
+                });
+            }
+            self.read_clock();
+            // Messages come before timers. A heartbeat that arrived during a long sync must reach
+            // the process before the election timeout that it should have reset.
+            for (from, message) in messages.drain(..) {
+                self.process_message(from, message);
+            }
+            while let Some(timer) = self.environment.timers.take_expired(self.environment.now) {
+                self.step(Step::Timer(timer));
+            }
+            self.follow_connections();
+            self.finish_work();
+            let submitted = self.queue.take_requests(&mut requests);
+            if let Some((id, call)) = requests.first() {
+                let is_update = self.observer.is_update(call);
+                self.tracer.begin(*id, is_update, submitted, self.environment.now);
+            }
+            self.unprocessed.extend(requests.drain(..));
+            // A leader with a lease must not serve a read that arrived after it. So the clock is
+            // read after the requests were taken.
+            self.read_clock();
+            self.process_requests();
+            self.obey_operator();
+            self.flush(false)?;
+            self.advance_checkpoint()?;
+            self.forget_requests();
+            self.answer_questions();
+        }
+        match self.exit {
+            // The messages that wait for the disk may include the vote for a successor.
+            Some(Exit::Stopped) => self.flush(true),
+            Some(reason) => Err(Error::Exit(reason)),
+            None => Ok(()),
+        }
+    }
+
+    fn read_clock(&mut self) {
+        self.environment.now = Instant::now();
+        self.out.set_now(self.clock.now());
+    }
+
+    /// Sleeps until input is available. Returns at once if the last iteration has left any.
+    fn wait(&mut self, poll_events: &mut Events) -> Result<(), Error> {
+        let now = Instant::now();
+        let next_tick = self.environment.peers.tick(now);
+        let Environment { timers, notices, peers, .. } = &self.environment;
+        let batch = self.batching.next_due();
+        let deadlines = [next_tick, timers.next_expiry(), notices.next_due(), batch, self.stop_at];
+        let for_requests = match self.unprocessed.is_empty() && self.reported.is_current(peers) {
+            true => self.queue.prepare_to_sleep(self.host.process().progress().calls_in_flight),
+            false => Some(Duration::ZERO),
+        };
+        let timeouts = deadlines.into_iter().flatten().map(|at| at.saturating_duration_since(now));
+        let timeout = timeouts.chain(for_requests).min();
+        for event in self.environment.peers.take_events() {
+            self.observer.report(Event::Peers(event));
+        }
+        match self.poll.poll(poll_events, timeout) {
+            Err(error) if error.kind() != std::io::ErrorKind::Interrupted => {
+                Err(Error::System(error))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Processes one event and the messages that the process sends to itself as a result.
+    fn step(&mut self, event: Step<P>) {
+        self.host.step(event, &mut self.out, &mut self.environment);
+        while self.host.step_loopback(&mut self.out, &mut self.environment) {}
+    }
+
+    /// Passes the message of a peer to the process, if it could be decoded.
+    fn process_message(&mut self, from: NodeId, message: Option<P::Message>) {
+        self.status.contacts.note(from, self.environment.now);
+        let Some(message) = message else {
+            return self.observer.report(Event::UnreadableMessage(from));
+        };
+        if P::awaits_commit(&message) {
+            self.environment.notices.note_forward(from, self.environment.now);
+        }
+        self.step(Step::Message(from, message));
+    }
+
+    /// Follows names to new addresses, and passes the news of the connections to the process.
+    fn follow_connections(&mut self) {
+        if let Some(routes) = self.routes.take_changed() {
+            self.environment.peers.set_routes(routes);
+        }
+        while let Some(news) = self.reported.take_news(&self.environment.peers) {
+            if let Connection::Connected(peers) = &news {
+                self.status.set_connected([&peers[..], &[self.host.me()]].concat());
+            }
+            self.step(Step::Request(Input::Connection(news)));
+        }
+    }
+
+    /// Passes long commands and reads to the workers.
+    fn begin_work(&mut self) {
+        let EventLoop { host, out, environment, workers, .. } = self;
+        while let Some(work) =
+            host.run(|process, _| process.take_work(workers.can_read()), out, environment)
+        {
+            workers.begin(work);
+        }
+    }
+
+    /// Passes the results of the workers to the process.
+    fn finish_work(&mut self) {
+        let EventLoop { host, out, environment, workers, .. } = self;
+        while let Some(work) = workers.take_finished() {
+            let finish = |process: &mut P, out: &mut Out<P>| process.finish_work(work, out);
+            if let Some(rest) = host.run(finish, out, environment) {
+                workers.begin(rest);
+            }
+        }
+    }
+
+    /// Passes calls to the process until the time slice of this iteration is over.
+    fn process_requests(&mut self) {
+        while let Some((id, call)) = self.unprocessed.pop_front() {
+            self.step(Step::Request(Input::Call { id, call }));
+            if self.environment.now.elapsed() > REQUEST_TIME_SLICE {
+                return;
+            }
+        }
+    }
+
+    /// Passes the requests to hand the leadership over and to stop to the process.
+    fn obey_operator(&mut self) {
+        if let Some(successor) = self.status.take_transfer() {
+            self.step(Step::Request(Input::Transfer(successor)));
+        }
+        if self.stop_at.is_none() && self.queue.is_stopping() {
+            self.stop_at = Some(self.environment.now + self.stop_timeout);
+            self.step(Step::Request(Input::Stop));
+        }
+    }
+
+    /// Flushes the process, sends its messages and responses, and syncs the log; then repeats this
+    /// for the messages that waited for the sync. With `must_wait`, it returns only when all frames
+    /// are durable.
+    fn flush(&mut self, must_wait: bool) -> Result<(), Error> {
+        loop {
+            self.settle(must_wait);
+            if let Some(error) = self.environment.log_error.take() {
+                return Err(Error::Log(error));
+            }
+            self.environment.flush_peers();
+            self.process_outputs();
+            // A node that has forgotten its promises must not make further ones durable.
+            if let Some(reason @ Exit::LostData { .. }) = self.exit {
+                return Err(Error::Exit(reason));
+            }
+            let frames = match self.host.pending_frames() {
+                0 => 0,
+                pending => self.advance_disk(pending, must_wait).map_err(Error::Log)?,
+            };
+            if frames == 0 {
+                return Ok(());
+            }
+            self.tracer.sync();
+            self.host.synced(frames, &mut self.environment);
+        }
+    }
+
+    /// Calls [`Host::settle`], unless this node gathers a batch and may go on with that.
+    fn settle(&mut self, must_flush: bool) {
+        let EventLoop { host, out, environment, batching, .. } = self;
+        while host.step_loopback(out, environment) {}
+        if must_flush || !batching.must_wait(host.process().progress().committed, environment.now) {
+            host.settle(out, environment);
+            let progress = host.process().progress();
+            batching.note_flush(progress.committed, progress.proposed);
+            self.status.set_progress(progress.committed, progress.size);
+        }
+    }
+
+    /// Calls [`Disk::advance`]. If that begins a sync, the summary is its last frame.
+    fn advance_disk(&mut self, pending: usize, must_wait: bool) -> Result<usize, LogError> {
+        let disk = &mut self.environment.disk;
+        let summary = disk.log().map(|_| self.host.process().summary()).unwrap_or_default();
+        if !summary.is_empty() {
+            disk.append(|buffer| encode_summary(&summary, buffer))?;
+        }
+        disk.advance(pending, must_wait)
+    }
+
+    /// Begins a checkpoint if one is due.
+    fn advance_checkpoint(&mut self) -> Result<(), Error> {
+        self.checkpoints.poll().map_err(Error::Log)?;
+        let size = self.status.size();
+        let is_due =
+            self.checkpoints.is_due(self.environment.disk.size(), size, self.environment.now);
+        if !is_due || self.host.process().checkpoint().is_none() {
+            return Ok(());
+        }
+        self.flush(true)?;
+        if let Some((log, records)) =
+            self.environment.disk.log().zip(self.host.process().checkpoint())
+        {
+            let checkpoint = log.begin_checkpoint();
+            let write = Box::new(move || checkpoint.write(one_per_frame(records)));
+            self.checkpoints.begin(log.size(), size, write);
+        }
+        Ok(())
+    }
+
+    /// Carries out the outputs of the process. The observer sees the state before the clients that
+    /// caused it get their responses.
+    fn process_outputs(&mut self) {
+        self.observer.observe(self.host.process());
+        let mut outputs = std::mem::take(&mut self.environment.indications);
+        for output in outputs.drain(..) {
+            match output {
+                Output::Reply { id, reply } => {
+                    self.tracer.finish(id).inspect(|trace| self.status.add_trace(*trace));
+                    self.responses.push((id, Ok(reply)));
+                }
+                Output::Unknown { id } => self.responses.push((id, Err(RequestError::Unknown))),
+                Output::Peers(peers) => self.set_peers(peers),
+                Output::Ready => {
+                    self.status.set_ready();
+                    self.observer.report(Event::Ready);
+                }
+                Output::Leader { term, leader } => {
+                    self.status.set_leader(term, leader);
+                    self.observer.report(Event::Leader { term, leader });
+                }
+                Output::Warning { event, text } => tracing::warn!(event, "{text}"),
+                Output::Exit(reason) => _ = self.exit.get_or_insert(reason),
+            }
+        }
+        self.environment.indications = outputs;
+        self.queue.respond(&mut self.responses);
+    }
+
+    fn set_peers(&mut self, served::Peers { members, removed }: served::Peers) {
+        let numbers: Vec<NodeId> = members.iter().map(|peer| peer.member).collect();
+        self.status.traffic.retain(&numbers);
+        self.status.contacts.retain(&numbers);
+        self.environment.notices.retain(&numbers);
+        self.environment.peers.set_routes(self.routes.replace(members));
+        self.environment.peers.set_removed(removed);
+    }
+
+    /// Drops the requests that have timed out.
+    fn forget_requests(&mut self) {
+        let before = self.queue.first_pending();
+        if before > self.first_pending {
+            self.first_pending = before;
+            self.unprocessed.retain(|(id, _)| *id >= before);
+            self.step(Step::Request(Input::Forget { before }));
+        }
+    }
+
+    /// Passes on the questions of other nodes, and provides the reports that somebody waits for.
+    fn answer_questions(&mut self) {
+        self.environment.peers.take_questions().for_each(|question| self.observer.ask(question));
+        self.status.provide_report(|| self.host.process().report());
+    }
+}
+
+/// Returns a seed that differs between nodes and between starts, so that election timeouts do too.
+fn seed() -> u64 {
+    use std::hash::{BuildHasher, RandomState};
+    RandomState::new().hash_one(std::process::id())
+}

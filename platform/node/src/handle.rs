@@ -1,0 +1,83 @@
+//! The means by which the front end of a system uses its running node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::NodeId;
+use served::{Report, Served};
+use tokio::sync::{Mutex, mpsc};
+
+use crate::peers::Question;
+use crate::request_queue::{RequestError, RequestQueue};
+use crate::status::Status;
+
+/// The time after which an event loop counts as hung for a report. Probes wait about as long.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A running node as its clients and operators see it. Its clones refer to the same node. Calls get
+/// their replies only while [`Node::run`](crate::Node::run) is polled.
+pub struct Handle<P: Served> {
+    pub(crate) queue: Arc<RequestQueue<P::Call, P::Reply>>,
+    pub(crate) status: Arc<Status>,
+    pub(crate) questions: Arc<Mutex<mpsc::Receiver<Question>>>,
+}
+
+impl<P: Served> Handle<P> {
+    /// Passes a call to the process, and waits for its reply. `bytes` is the approximate size of
+    /// the call in memory.
+    ///
+    /// # Errors
+    /// Fails if too many calls are pending, if no reply comes in time, if the process has lost the
+    /// result, or if the node is stopping.
+    pub async fn call(&self, call: P::Call, bytes: usize) -> Result<P::Reply, RequestError> {
+        self.queue.execute(call, bytes).await
+    }
+
+    /// Returns the queue of calls, which has counts, and takes calls with callbacks or deadlines.
+    pub fn queue(&self) -> &Arc<RequestQueue<P::Call, P::Reply>> {
+        &self.queue
+    }
+
+    /// Returns the status of the node.
+    pub fn status(&self) -> &Status {
+        &self.status
+    }
+
+    /// Waits until the process can serve clients.
+    pub async fn ready(&self) {
+        self.status.wait_until_ready().await;
+    }
+
+    /// Returns a new report of the process, or `None` if the event loop hangs or has ended.
+    pub async fn report(&self) -> Option<Report> {
+        let report = self.status.request_report();
+        self.queue.wake();
+        tokio::time::timeout(REPORT_TIMEOUT, report).await.ok()?.ok()
+    }
+
+    /// Waits for the next question at the port for peers. After the end of the node, none comes.
+    pub async fn next_question(&self) -> Question {
+        match self.questions.lock().await.recv().await {
+            Some(question) => question,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Asks the process to hand its leadership over to this member.
+    pub fn transfer(&self, to: NodeId) {
+        self.status.request_transfer(to);
+        self.queue.wake();
+    }
+
+    /// Asks the node to stop. New calls fail from now on.
+    pub fn stop(&self) {
+        _ = self.queue.stop(); // It fails only if the event loop has ended.
+    }
+}
+
+impl<P: Served> Clone for Handle<P> {
+    fn clone(&self) -> Handle<P> {
+        let Handle { queue, status, questions } = self;
+        Handle { queue: queue.clone(), status: status.clone(), questions: questions.clone() }
+    }
+}
