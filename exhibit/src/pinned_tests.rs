@@ -1,5 +1,7 @@
 //! Compares the results that a protocol pins with those of the functions that the commands use.
 
+use std::fs::File;
+use std::io::Write;
 use std::sync::atomic::AtomicBool;
 
 use checker::{Network, Report, Verdict};
@@ -47,12 +49,13 @@ impl Pinned {
     /// A result differs from the pinned one.
     pub fn explore(entry: &Entry) {
         let name = entry.card.name;
-        for &(nodes, settings, distinct, depth) in entry.pinned.states {
+        for &(nodes, settings, states, depth) in entry.pinned.states {
             let report = explored(entry, nodes, settings, None);
             assert_eq!(report.verdict, Verdict::Holds, "{name}, {settings:?}: {report}");
-            assert_eq!(report.distinct, distinct, "{name}, {nodes} nodes, {settings:?}: {report}");
+            let pin = Pin { protocol: name, mutant: None, nodes, settings };
+            pin.compare("states", states, report.distinct, &report);
             if depth > 0 {
-                assert_eq!(report.depth, depth, "{name}, {nodes} nodes, {settings:?}: {report}");
+                pin.compare("depth", depth, report.depth, &report);
                 let needs_marks = entry.pinned.marks_from <= 3 || nodes >= entry.pinned.marks_from;
                 let unreached = report.unreached_marks().count();
                 assert!(!needs_marks || unreached == 0, "{name}, {settings:?}: {report}");
@@ -60,8 +63,9 @@ impl Pinned {
         }
         for &(mutant, nodes, settings, steps) in entry.pinned.steps {
             let report = explored(entry, nodes, settings, Some(mutant));
-            let found = (report.verdict, report.steps);
-            assert_eq!(found, (Verdict::Violated, steps), "{name}, {mutant}, {settings}: {report}");
+            assert_eq!(report.verdict, Verdict::Violated, "{name}, {mutant}, {settings}: {report}");
+            let pin = Pin { protocol: name, mutant: Some(mutant), nodes, settings };
+            pin.compare("steps", steps, report.steps, &report);
         }
     }
 
@@ -119,6 +123,37 @@ impl Pinned {
             let sound = Settings { mutant: None, ..mutated };
             assert_eq!(follow(&sound), None, "the sound protocol fails too: {failure}");
         }
+    }
+}
+
+/// An exploration whose numbers are pinned.
+#[derive(Debug)]
+struct Pin<'a> {
+    protocol: &'a str,
+    mutant: Option<&'a str>,
+    nodes: usize,
+    settings: &'a str,
+}
+
+impl Pin<'_> {
+    /// Panics if a number has changed. `cargo xtask bless` names a file in `SYNOD_MEASURED`, and
+    /// gets each number there as a line of JSON instead.
+    fn compare(&self, field: &str, pinned: u64, measured: u64, report: &Report) {
+        let Pin { protocol, mutant, nodes, settings } = *self;
+        let Some(path) = std::env::var_os("SYNOD_MEASURED") else {
+            return assert!(
+                pinned == measured,
+                "{self:?} pins {field} = {pinned}, but has {measured}. If that is intended, run: \
+                 cargo xtask bless pinned --only {protocol}\n{report}"
+            );
+        };
+        let line = serde_json::json!({
+            "protocol": protocol, "mutant": mutant, "nodes": nodes, "settings": settings,
+            "field": field, "pinned": pinned, "measured": measured,
+        });
+        let file = File::options().create(true).append(true).open(path);
+        let written = file.and_then(|mut file| file.write_all(format!("{line}\n").as_bytes()));
+        written.expect("SYNOD_MEASURED names a file that can be written.");
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, delays_until, even_run};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, state_space};
 use model::NodeId;
 use simulator::timed::MILLIS;
 use simulator::{Links, SystemModel};
@@ -39,7 +39,10 @@ impl Exhibit for Batched<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "", 13_266, 15), (3, "broadcasts=1", 4_081, 16)],
+        states: &[
+            state_space!(nodes = 2, states = 13_266, depth = 15),
+            state_space!(nodes = 3, settings = "broadcasts=1", states = 4_081, depth = 16),
+        ],
         runs: &[
             ("never-repeat", 5),
             ("take-beyond", 10),

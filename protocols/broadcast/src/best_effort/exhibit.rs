@@ -1,6 +1,6 @@
 //! Best-effort broadcast in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, interchangeable_nodes};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, interchangeable_nodes, state_space};
 use model::{NodeId, NodeSet};
 use simulator::SystemModel;
 use simulator::rename::Symmetry;
@@ -22,7 +22,7 @@ impl Exhibit for BestEffort<u64> {
     const NEEDS: &'static [&'static str] = &["links"];
     const PINNED: Pinned = Pinned {
         // Broadcasts of different nodes are independent: 25 states for each.
-        states: &[(3, "", 25 * 25, 13)],
+        states: &[state_space!(nodes = 3, states = 25 * 25, depth = 13)],
         runs: &[("skip-one", 8), ("deliver-as-own", 2)],
         needs: 2,
         ..Pinned::USUAL

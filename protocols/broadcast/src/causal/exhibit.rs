@@ -1,7 +1,7 @@
 //! Causal broadcast in the lab.
 
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Lab, Pinned, compare};
+use exhibit::{Card, Exhibit, Lab, Pinned, compare, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 use simulator::timed::MILLIS;
@@ -25,10 +25,13 @@ impl Exhibit for Causal<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 56_185, 13)],
+        states: &[state_space!(nodes = 3, states = 56_185, depth = 13)],
         // Each condition is needed. The textbook's run shows it: the answer to a question arrives
         // before the question.
-        steps: &[("skip-own", 3, "", 3), ("skip-others", 3, "", 4)],
+        steps: &[
+            shortest!(mutant = "skip-own", nodes = 3, steps = 3),
+            shortest!(mutant = "skip-others", nodes = 3, steps = 4),
+        ],
         runs: &[
             ("skip-own", 25),
             ("skip-others", 160),

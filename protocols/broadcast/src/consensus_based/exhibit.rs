@@ -1,7 +1,7 @@
 //! Total-order broadcast by consensus in the lab, alone and with FIFO order above it.
 
 use checker::{Bounds, Flushing};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, parameters, state_space};
 use model::{NodeId, NodeSet};
 use simulator::{SystemModel, Timing};
 
@@ -31,7 +31,7 @@ impl Exhibit for ConsensusBased<u64> {
     const GROWING: &'static [&'static str] = &["rounds"];
     const NEEDS: &'static [&'static str] = &["links", "faults", "count"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 215_515, 20)],
+        states: &[state_space!(nodes = 3, states = 215_515, depth = 20)],
         runs: &[("ignore-instances", 48), ("own-order", 2), ("order-twice", 50)],
         needs: 8,
         ..Pinned::USUAL
@@ -76,7 +76,7 @@ impl Exhibit for Fifo<u64, ConsensusBased<Numbered<u64>>> {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults", "count"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "", 12_049, 25)],
+        states: &[state_space!(nodes = 2, states = 12_049, depth = 25)],
         runs: &[("hold-nothing", 22), ("release-one", 22)],
         needs: 8,
         ..Pinned::USUAL

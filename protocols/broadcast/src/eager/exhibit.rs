@@ -1,6 +1,8 @@
 //! Eager reliable broadcast in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, interchangeable_nodes, parameters};
+use exhibit::{
+    Card, Exhibit, Formula, Lab, Pinned, interchangeable_nodes, parameters, state_space,
+};
 use model::{NodeId, NodeSet};
 use monitors::ReliableBroadcast;
 use simulator::SystemModel;
@@ -31,7 +33,7 @@ impl Exhibit for Eager<u64> {
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
         // Broadcasts of different nodes are independent: 85 states for each.
-        states: &[(3, "", 85 * 85, 13)],
+        states: &[state_space!(nodes = 3, states = 85 * 85, depth = 13)],
         runs: &[("no-relay", 60), ("deliver-again", 2), ("same-number", 2), ("relay-as-own", 2)],
         needs: 25,
         sound: 200,

@@ -1,6 +1,6 @@
 //! FIFO broadcast in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -22,8 +22,11 @@ impl Exhibit for Fifo<u64> {
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
         // Broadcasts of different nodes are independent: 85 states for each.
-        states: &[(3, "", 85 * 85, 13)],
-        steps: &[("hold-nothing", 3, "", 3), ("release-one", 3, "", 4)],
+        states: &[state_space!(nodes = 3, states = 85 * 85, depth = 13)],
+        steps: &[
+            shortest!(mutant = "hold-nothing", nodes = 3, steps = 3),
+            shortest!(mutant = "release-one", nodes = 3, steps = 4),
+        ],
         runs: &[("hold-nothing", 22), ("release-one", 22)],
         needs: 22,
         ..Pinned::USUAL

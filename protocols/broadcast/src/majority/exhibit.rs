@@ -1,6 +1,6 @@
 //! Uniform reliable broadcast in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, interchangeable_nodes};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, interchangeable_nodes, shortest, state_space};
 use model::{NodeId, NodeSet};
 use simulator::SystemModel;
 use simulator::rename::Symmetry;
@@ -22,9 +22,9 @@ impl Exhibit for Majority<u64> {
     const NEEDS: &'static [&'static str] = &["links", "faults", "count"];
     const PINNED: Pinned = Pinned {
         // Broadcasts of different nodes are independent: 421 states for each.
-        states: &[(3, "", 421 * 421, 17)],
+        states: &[state_space!(nodes = 3, states = 421 * 421, depth = 17)],
         // Of four nodes, two have what is delivered, and both may crash.
-        steps: &[("fewer-copies", 4, "", 2)],
+        steps: &[shortest!(mutant = "fewer-copies", nodes = 4, steps = 2)],
         runs: &[
             ("fewer-copies", 10),
             ("no-relay", 2),

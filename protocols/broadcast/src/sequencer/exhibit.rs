@@ -1,7 +1,7 @@
 //! Total-order broadcast by a sequencer in the lab.
 
 use exhibit::theory::{Measure, delays_until, even_run};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 use simulator::timed::MILLIS;
@@ -23,8 +23,11 @@ impl Exhibit for Sequenced<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 8_916, 15)],
-        steps: &[("hold-nothing", 3, "", 3), ("reuse-number", 3, "", 3)],
+        states: &[state_space!(nodes = 3, states = 8_916, depth = 15)],
+        steps: &[
+            shortest!(mutant = "hold-nothing", nodes = 3, steps = 3),
+            shortest!(mutant = "reuse-number", nodes = 3, steps = 3),
+        ],
         runs: &[("hold-nothing", 22), ("reuse-number", 2)],
         needs: 2,
         ..Pinned::USUAL

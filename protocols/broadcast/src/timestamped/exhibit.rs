@@ -1,7 +1,7 @@
 //! Total-order broadcast by timestamps in the lab.
 
 use checker::{Bounds, Network};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -21,8 +21,8 @@ impl Exhibit for Timestamped<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "order", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 2_754, 15)],
-        steps: &[("wait-for-one", 3, "", 4)],
+        states: &[state_space!(nodes = 3, states = 2_754, depth = 15)],
+        steps: &[shortest!(mutant = "wait-for-one", nodes = 3, steps = 4)],
         runs: &[("*", 2)],
         needs: 22,
         ..Pinned::USUAL

@@ -2,7 +2,9 @@
 
 use exhibit::rounds::{ROUND, lockstep, short_run};
 use exhibit::theory::{delays_until, even_run};
-use exhibit::{AtStart, Card, Cost, Exhibit, Family, Formula, Lab, Pinned, parameters};
+use exhibit::{
+    AtStart, Card, Cost, Exhibit, Family, Formula, Lab, Pinned, parameters, shortest, state_space,
+};
 use model::{NodeId, NodeSet, Process, Random};
 use monitors::ByzantineGenerals as Monitor;
 use protocols_consensus::{Decide, Propose};
@@ -77,8 +79,11 @@ impl Exhibit for OralMessages {
     const LARGE_SIZES: &'static [usize] = &[7];
     const NEEDS: &'static [&'static str] = &["links", "count", "timing"];
     const PINNED: Pinned = Pinned {
-        states: &[(4, "", 108, 7)],
-        steps: &[("trust-commander", 4, "", 4), ("ignore-own-claim", 4, "", 5)],
+        states: &[state_space!(nodes = 4, states = 108, depth = 7)],
+        steps: &[
+            shortest!(mutant = "trust-commander", nodes = 4, steps = 4),
+            shortest!(mutant = "ignore-own-claim", nodes = 4, steps = 5),
+        ],
         runs: &[("trust-commander", 12), ("ignore-own-claim", 12)],
         needs: 18,
         sizes: &[1, 2, 3, 4, 5, 7],
@@ -210,8 +215,14 @@ impl Exhibit for SignedMessages {
     };
     const NEEDS: &'static [&'static str] = &["links", "timing"];
     const PINNED: Pinned = Pinned {
-        states: &[(4, "", 45, 7), (4, "conspiracy=true", 125, 7)],
-        steps: &[("no-relay", 4, "", 5), ("fewer-rounds", 4, "conspiracy=true", 4)],
+        states: &[
+            state_space!(nodes = 4, states = 45, depth = 7),
+            state_space!(nodes = 4, settings = "conspiracy=true", states = 125, depth = 7),
+        ],
+        steps: &[
+            shortest!(mutant = "no-relay", nodes = 4, steps = 5),
+            shortest!(mutant = "fewer-rounds", nodes = 4, settings = "conspiracy=true", steps = 4),
+        ],
         runs: &[("no-relay", 2), ("fewer-rounds", 12), ("trust-signatures", 8)],
         sizes: &[1, 2, 3, 4, 5, 7],
         sound: 200,

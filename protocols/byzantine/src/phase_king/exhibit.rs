@@ -3,7 +3,7 @@
 use checker::Bounds;
 use exhibit::rounds::{ROUND, lockstep, short_run};
 use exhibit::theory::{Measure, faultless_run};
-use exhibit::{AtStart, Card, Exhibit, Lab, Pinned, interchangeable_nodes};
+use exhibit::{AtStart, Card, Exhibit, Lab, Pinned, interchangeable_nodes, shortest, state_space};
 use model::{NodeId, NodeSet};
 use protocols_consensus::Propose;
 use simulator::rename::Symmetry;
@@ -41,12 +41,15 @@ impl Exhibit for PhaseKing {
     const PINNED: Pinned = Pinned {
         // Byzantine is the last king, or a node that is never king. The first king takes 900,000
         // states: `synod check phase-king --set byzantine=0`.
-        states: &[(5, "byzantine=1", 46_486, 18), (5, "byzantine=4", 35_278, 15)],
+        states: &[
+            state_space!(nodes = 5, settings = "byzantine=1", states = 46_486, depth = 18),
+            state_space!(nodes = 5, settings = "byzantine=4", states = 35_278, depth = 15),
+        ],
         steps: &[
-            ("keep-on-fewer", 5, "byzantine=1", 8),
-            ("obey-always", 5, "byzantine=1", 10),
-            ("never-obey", 5, "byzantine=1", 8),
-            ("fewer-phases", 5, "byzantine=0", 7),
+            shortest!(mutant = "keep-on-fewer", nodes = 5, settings = "byzantine=1", steps = 8),
+            shortest!(mutant = "obey-always", nodes = 5, settings = "byzantine=1", steps = 10),
+            shortest!(mutant = "never-obey", nodes = 5, settings = "byzantine=1", steps = 8),
+            shortest!(mutant = "fewer-phases", nodes = 5, settings = "byzantine=0", steps = 7),
         ],
         runs: &[
             ("keep-on-fewer", 12),

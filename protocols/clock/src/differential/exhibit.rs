@@ -2,7 +2,7 @@
 
 use checker::{Bounds, Network};
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, shortest, state_space};
 use model::{NodeId, Random};
 use simulator::SystemModel;
 use simulator::timed::MILLIS;
@@ -25,8 +25,8 @@ impl Exhibit for DifferentialClock<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "order", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 1_860, 10)],
-        steps: &[("forget-update", 3, "", 4)],
+        states: &[state_space!(nodes = 3, states = 1_860, depth = 10)],
+        steps: &[shortest!(mutant = "forget-update", nodes = 3, steps = 4)],
         runs: &[("forget-update", 2), ("one-receiver", 8)],
         needs: 36,
         ..Pinned::USUAL

@@ -1,7 +1,7 @@
 //! Hybrid logical clocks in the lab.
 
 use checker::{Bounds, Flushing, TICK};
-use exhibit::{Card, Exhibit, Formula, Lab, MonitorOf, Pinned};
+use exhibit::{Card, Exhibit, Formula, Lab, MonitorOf, Pinned, shortest, state_space};
 use model::{Moment, NodeId};
 use monitors::HybridTimestamps;
 use simulator::SystemModel;
@@ -22,8 +22,12 @@ impl Exhibit for HybridClock<u64> {
     };
     const NEEDS: &'static [&'static str] = &["faults", "clocks"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 22_842, 11)],
-        steps: &[("ignore-message", 3, "", 2), ("follow-clock", 3, "", 2), ("run-ahead", 3, "", 2)],
+        states: &[state_space!(nodes = 3, states = 22_842, depth = 11)],
+        steps: &[
+            shortest!(mutant = "ignore-message", nodes = 3, steps = 2),
+            shortest!(mutant = "follow-clock", nodes = 3, steps = 2),
+            shortest!(mutant = "run-ahead", nodes = 3, steps = 2),
+        ],
         runs: &[("*", 8)],
         needs: 60,
         ..Pinned::USUAL

@@ -1,6 +1,6 @@
 //! Lamport's logical clock in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, MonitorOf, Pinned};
+use exhibit::{Card, Exhibit, Formula, Lab, MonitorOf, Pinned, shortest, state_space};
 use model::NodeId;
 use monitors::CausalTimestamps;
 use simulator::SystemModel;
@@ -21,8 +21,11 @@ impl Exhibit for LamportClock<u64> {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 1_860, 10)],
-        steps: &[("ignore-time", 3, "", 2), ("take-time", 3, "", 4)],
+        states: &[state_space!(nodes = 3, states = 1_860, depth = 10)],
+        steps: &[
+            shortest!(mutant = "ignore-time", nodes = 3, steps = 2),
+            shortest!(mutant = "take-time", nodes = 3, steps = 4),
+        ],
         runs: &[("*", 2)],
         needs: 6,
         ..Pinned::USUAL

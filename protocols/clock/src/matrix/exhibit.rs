@@ -1,6 +1,6 @@
 //! Matrix clocks in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -21,8 +21,11 @@ impl Exhibit for MatrixClock<u64> {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 1_860, 10)],
-        steps: &[("assume-receipt", 3, "", 2), ("keep-row", 3, "", 2)],
+        states: &[state_space!(nodes = 3, states = 1_860, depth = 10)],
+        steps: &[
+            shortest!(mutant = "assume-receipt", nodes = 3, steps = 2),
+            shortest!(mutant = "keep-row", nodes = 3, steps = 2),
+        ],
         runs: &[("*", 2)],
         needs: 6,
         ..Pinned::USUAL

@@ -1,6 +1,6 @@
 //! Vector clocks in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -20,7 +20,10 @@ impl Exhibit for VectorClock<u64> {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 1_860, 0), (3, "active=2 sends=2", 10_782, 11)],
+        states: &[
+            state_space!(nodes = 3, states = 1_860),
+            state_space!(nodes = 3, settings = "active=2 sends=2", states = 10_782, depth = 11),
+        ],
         runs: &[
             ("no-merge", 2),
             ("no-receive-tick", 2),

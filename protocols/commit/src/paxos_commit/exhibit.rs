@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, delays_until, even_run};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, parameters};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, parameters, shortest, state_space};
 use model::{NodeId, NodeSet};
 use simulator::timed::MILLIS;
 use simulator::trace::{Causality, EventKind};
@@ -41,11 +41,26 @@ impl Exhibit for PaxosCommit {
     const GROWING: &'static [&'static str] = &["ballots"];
     const NEEDS: &'static [&'static str] = &["faults", "disk", "count"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "quick", 55_323, 35)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 55_323, depth = 35)],
         steps: &[
-            ("ignore-reports", 2, "quick invariants=none", 20),
-            ("early-prepared", 2, "quick invariants=none", 19),
-            ("abort-in-doubt", 2, "quick invariants=none", 12),
+            shortest!(
+                mutant = "ignore-reports",
+                nodes = 2,
+                settings = "quick invariants=none",
+                steps = 20
+            ),
+            shortest!(
+                mutant = "early-prepared",
+                nodes = 2,
+                settings = "quick invariants=none",
+                steps = 19
+            ),
+            shortest!(
+                mutant = "abort-in-doubt",
+                nodes = 2,
+                settings = "quick invariants=none",
+                steps = 12
+            ),
         ],
         runs: &[
             ("fewer-promises", 2_200),

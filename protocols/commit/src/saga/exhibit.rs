@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, faultless_run};
-use exhibit::{Card, Exhibit, Family, Lab, Open, Pinned, parameters};
+use exhibit::{Card, Exhibit, Family, Lab, Open, Pinned, parameters, shortest, state_space};
 use model::{NodeId, Process, Random};
 use monitors::{AtomicSaga, SagaInterface};
 use simulator::timed::{MILLIS, SECONDS};
@@ -76,12 +76,17 @@ impl Exhibit for Saga {
     };
     const NEEDS: &'static [&'static str] = &["disk", "count"];
     const PINNED: Pinned = Pinned {
-        states: &[(4, "", 10_375, 29)],
+        states: &[state_space!(nodes = 4, states = 10_375, depth = 29)],
         steps: &[
-            ("do-again", 4, "invariants=none", 15),
-            ("early-done", 4, "invariants=none", 14),
-            ("early-request", 4, "", 3),
-            ("no-compensation", 4, "invariants=none", 11),
+            shortest!(mutant = "do-again", nodes = 4, settings = "invariants=none", steps = 15),
+            shortest!(mutant = "early-done", nodes = 4, settings = "invariants=none", steps = 14),
+            shortest!(mutant = "early-request", nodes = 4, steps = 3),
+            shortest!(
+                mutant = "no-compensation",
+                nodes = 4,
+                settings = "invariants=none",
+                steps = 11
+            ),
         ],
         runs: &[
             ("do-again", 80),

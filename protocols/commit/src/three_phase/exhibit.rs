@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use checker::Bounds;
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, parameters, shortest, state_space};
 use model::NodeId;
 use simulator::timed::{MILLIS, SECONDS};
 use simulator::{DELTA, Scale, SystemModel};
@@ -34,10 +34,15 @@ impl Exhibit for ThreePhaseCommit {
     };
     const NEEDS: &'static [&'static str] = &["links", "timing"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 5_856, 21)],
+        states: &[state_space!(nodes = 3, states = 5_856, depth = 21)],
         steps: &[
-            ("no-pre-commit", 3, "invariants=none", 12),
-            ("commit-alone", 3, "invariants=none", 14),
+            shortest!(
+                mutant = "no-pre-commit",
+                nodes = 3,
+                settings = "invariants=none",
+                steps = 12
+            ),
+            shortest!(mutant = "commit-alone", nodes = 3, settings = "invariants=none", steps = 14),
         ],
         // Two crashes within milliseconds are too rare for random runs.
         runs: &[("no-pre-commit", 2), ("commit-alone", 0), ("never-replace", 18)],

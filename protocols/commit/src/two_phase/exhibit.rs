@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use checker::{Bounds, Flushing};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, interchangeable_nodes, parameters};
+use exhibit::{
+    Card, Exhibit, Formula, Lab, Pinned, interchangeable_nodes, parameters, shortest, state_space,
+};
 use model::{NodeId, NodeSet};
 use simulator::rename::Symmetry;
 use simulator::{Scale, SystemModel, Timing};
@@ -35,12 +37,17 @@ impl Exhibit for TwoPhaseCommit {
     };
     const NEEDS: &'static [&'static str] = &["faults", "disk", "count"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 37_556, 23)],
+        states: &[state_space!(nodes = 3, states = 37_556, depth = 23)],
         steps: &[
-            ("abort-in-doubt", 3, "invariants=none", 12),
-            ("fewer-votes", 3, "invariants=none", 6),
-            ("early-yes", 3, "invariants=none", 12),
-            ("early-commit", 3, "invariants=none", 15),
+            shortest!(
+                mutant = "abort-in-doubt",
+                nodes = 3,
+                settings = "invariants=none",
+                steps = 12
+            ),
+            shortest!(mutant = "fewer-votes", nodes = 3, settings = "invariants=none", steps = 6),
+            shortest!(mutant = "early-yes", nodes = 3, settings = "invariants=none", steps = 12),
+            shortest!(mutant = "early-commit", nodes = 3, settings = "invariants=none", steps = 15),
         ],
         runs: &[
             ("abort-in-doubt", 150),

@@ -1,7 +1,9 @@
 //! Ben-Or's randomised consensus in the lab.
 
 use exhibit::theory::{Measure, delays_until, faultless_run};
-use exhibit::{Card, Exhibit, Lab, Pinned, interchangeable_nodes, parameters};
+use exhibit::{
+    Card, Exhibit, Lab, Pinned, interchangeable_nodes, parameters, shortest, state_space,
+};
 use model::{NodeId, NodeSet};
 use simulator::rename::Symmetry;
 use simulator::timed::MILLIS;
@@ -41,12 +43,12 @@ impl Exhibit for BenOr {
     const GROWING: &'static [&'static str] = &["rounds"];
     const NEEDS: &'static [&'static str] = &["links", "count"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 342_277, 19)],
+        states: &[state_space!(nodes = 3, states = 342_277, depth = 19)],
         steps: &[
-            ("fewer-reports", 3, "rounds=2", 3),
-            ("take-stale", 3, "rounds=2", 6),
-            ("decide-on-fewer", 3, "rounds=2", 7),
-            ("toss-anyway", 3, "rounds=2", 7),
+            shortest!(mutant = "fewer-reports", nodes = 3, settings = "rounds=2", steps = 3),
+            shortest!(mutant = "take-stale", nodes = 3, settings = "rounds=2", steps = 6),
+            shortest!(mutant = "decide-on-fewer", nodes = 3, settings = "rounds=2", steps = 7),
+            shortest!(mutant = "toss-anyway", nodes = 3, settings = "rounds=2", steps = 7),
         ],
         runs: &[
             ("fewer-reports", 40),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, delays_until, even_run};
-use exhibit::{Card, Exhibit, Lab, MonitorOf, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, MonitorOf, Pinned, parameters, shortest, state_space};
 use model::{NodeId, NodeSet};
 use simulator::timed::MILLIS;
 use simulator::{Scale, SystemModel, Timing};
@@ -38,12 +38,12 @@ impl Exhibit for Deterministic {
     const GROWING: &'static [&'static str] = &["rounds"];
     const NEEDS: &'static [&'static str] = &["links", "faults", "count"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 47_539, 17)],
+        states: &[state_space!(nodes = 3, states = 47_539, depth = 17)],
         steps: &[
-            ("fewer-estimates", 3, "", 1),
-            ("fewer-acks", 3, "", 4),
-            ("any-estimate", 3, "", 8),
-            ("keep-estimate", 3, "", 3),
+            shortest!(mutant = "fewer-estimates", nodes = 3, steps = 1),
+            shortest!(mutant = "fewer-acks", nodes = 3, steps = 4),
+            shortest!(mutant = "any-estimate", nodes = 3, steps = 8),
+            shortest!(mutant = "keep-estimate", nodes = 3, steps = 3),
         ],
         runs: &[
             ("fewer-estimates", 2),

@@ -2,7 +2,9 @@
 
 use exhibit::rounds::{ROUND, lockstep, short_run};
 use exhibit::theory::{delays_until, even_run};
-use exhibit::{AtStart, Card, Cost, Exhibit, Family, Formula, Lab, Pinned, parameters};
+use exhibit::{
+    AtStart, Card, Cost, Exhibit, Family, Formula, Lab, Pinned, parameters, shortest, state_space,
+};
 use model::{NodeId, Process, Random};
 use monitors::Consensus as Monitor;
 use simulator::{Scale, SystemModel, Timing};
@@ -75,8 +77,8 @@ impl Exhibit for Flooding<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "timing"];
     const PINNED: Pinned = Pinned {
-        states: &[(4, "", 79_425, 41)],
-        steps: &[("fewer-rounds", 4, "", 19)],
+        states: &[state_space!(nodes = 4, states = 79_425, depth = 41)],
+        steps: &[shortest!(mutant = "fewer-rounds", nodes = 4, steps = 19)],
         runs: &[("fewer-rounds", 320), ("no-relay", 320), ("decide-largest", 2)],
         sound: 200,
         ..Pinned::USUAL

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, delays_until, faultless_run};
-use exhibit::{Card, Exhibit, Family, Lab, Pinned, interchangeable_nodes, parameters};
+use exhibit::{
+    Card, Exhibit, Family, Lab, Pinned, interchangeable_nodes, parameters, shortest, state_space,
+};
 use model::{NodeId, NodeSet};
 use simulator::rename::Symmetry;
 use simulator::timed::{MILLIS, SECONDS};
@@ -45,17 +47,57 @@ impl Exhibit for Paxos<u64> {
     const GROWING: &'static [&'static str] = &["ballots", "values", "proposers"];
     const NEEDS: &'static [&'static str] = &["faults", "disk"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "quick", 2_283_884, 37)],
+        states: &[state_space!(nodes = 3, settings = "quick", states = 2_283_884, depth = 37)],
         // Clients see the violations of all mutants but the last.
         steps: &[
-            ("fewer-promises", 3, "invariants=none crashes=0 timeouts=0", 14),
-            ("fewer-votes", 3, "invariants=none crashes=0 timeouts=0", 14),
-            ("early-promise", 3, "invariants=none crashes=1 timeouts=0", 20),
-            ("early-accepted", 3, "invariants=none crashes=1 timeouts=0", 18),
-            ("early-accept", 3, "proposers=1 values=2 invariants=none crashes=1 timeouts=1", 25),
-            ("own-value", 3, "invariants=none crashes=0 timeouts=0", 20),
-            ("vote-below-promise", 3, "invariants=none crashes=0 timeouts=0", 20),
-            ("take-stale-promise", 3, "ballots=2 crashes=0 timeouts=1", 8),
+            shortest!(
+                mutant = "fewer-promises",
+                nodes = 3,
+                settings = "invariants=none crashes=0 timeouts=0",
+                steps = 14
+            ),
+            shortest!(
+                mutant = "fewer-votes",
+                nodes = 3,
+                settings = "invariants=none crashes=0 timeouts=0",
+                steps = 14
+            ),
+            shortest!(
+                mutant = "early-promise",
+                nodes = 3,
+                settings = "invariants=none crashes=1 timeouts=0",
+                steps = 20
+            ),
+            shortest!(
+                mutant = "early-accepted",
+                nodes = 3,
+                settings = "invariants=none crashes=1 timeouts=0",
+                steps = 18
+            ),
+            shortest!(
+                mutant = "early-accept",
+                nodes = 3,
+                settings = "proposers=1 values=2 invariants=none crashes=1 timeouts=1",
+                steps = 25
+            ),
+            shortest!(
+                mutant = "own-value",
+                nodes = 3,
+                settings = "invariants=none crashes=0 timeouts=0",
+                steps = 20
+            ),
+            shortest!(
+                mutant = "vote-below-promise",
+                nodes = 3,
+                settings = "invariants=none crashes=0 timeouts=0",
+                steps = 20
+            ),
+            shortest!(
+                mutant = "take-stale-promise",
+                nodes = 3,
+                settings = "ballots=2 crashes=0 timeouts=1",
+                steps = 8
+            ),
         ],
         runs: &[
             ("fewer-promises", 8),

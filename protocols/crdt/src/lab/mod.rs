@@ -7,7 +7,10 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, delays_until, even_run};
-use exhibit::{Card, Entry, Exhibit, Family, Lab, Open, Pinned, exhibit, parameters, words};
+use exhibit::{
+    Card, Entry, Exhibit, Family, Lab, Open, Pinned, exhibit, parameters, shortest, state_space,
+    words,
+};
 use model::{NodeId, Process, Random};
 use monitors::{Convergence, ConvergentObject};
 use objects::{
@@ -178,8 +181,8 @@ exhibits! {
     OnlyIncrements, GrowOnlyCounter, "g-counter",
     "a counter that all nodes increment without asking each other", "counter.rs", &["faults"],
     Pinned {
-        states: &[(2, "", 61, 6)],
-        steps: &[("overwrite", 2, "", 3)],
+        states: &[state_space!(nodes = 2, states = 61, depth = 6)],
+        steps: &[shortest!(mutant = "overwrite", nodes = 2, steps = 3)],
         runs: &[("overwrite", 2), ("no-gossip", 8)],
         needs: 210,
         ..Pinned::USUAL
@@ -188,8 +191,8 @@ exhibits! {
     "a set to which all nodes add elements, and from which none removes any", "set.rs",
     &["faults"],
     Pinned {
-        states: &[(2, "", 1_493, 9)],
-        steps: &[("overwrite", 2, "", 3)],
+        states: &[state_space!(nodes = 2, states = 1_493, depth = 9)],
+        steps: &[shortest!(mutant = "overwrite", nodes = 2, steps = 3)],
         runs: &[("overwrite", 2), ("no-gossip", 8)],
         needs: 130,
         ..Pinned::USUAL
@@ -197,8 +200,8 @@ exhibits! {
     KeptElements<TwoPhaseSet>, TwoPhaseSet, "two-phase-set",
     "a set in which a removal wins over all additions, forever", "set.rs", &["faults"],
     Pinned {
-        states: &[(2, "", 503, 8)],
-        steps: &[("overwrite", 2, "", 3)],
+        states: &[state_space!(nodes = 2, states = 503, depth = 8)],
+        steps: &[shortest!(mutant = "overwrite", nodes = 2, steps = 3)],
         runs: &[("overwrite", 2), ("no-gossip", 8)],
         needs: 130,
         ..Pinned::USUAL
@@ -206,16 +209,16 @@ exhibits! {
     AllValues, MultiValue, "mv-register",
     "a register that keeps values that were written concurrently", "multi_value.rs", &[],
     Pinned {
-        states: &[(2, "", 75, 6)],
-        steps: &[("overwrite", 2, "", 3)],
+        states: &[state_space!(nodes = 2, states = 75, depth = 6)],
+        steps: &[shortest!(mutant = "overwrite", nodes = 2, steps = 3)],
         runs: &[("overwrite", 2), ("no-gossip", 8)],
         ..Pinned::USUAL
     };
     MapWrites, OrMap, "or-map",
     "a map in which writes win over concurrent removals", "or_map.rs", &["faults"],
     Pinned {
-        states: &[(2, "", 1_548, 10)],
-        steps: &[("overwrite", 2, "", 3)],
+        states: &[state_space!(nodes = 2, states = 1_548, depth = 10)],
+        steps: &[shortest!(mutant = "overwrite", nodes = 2, steps = 3)],
         runs: &[("overwrite", 2), ("no-gossip", 8)],
         needs: 230,
         ..Pinned::USUAL
@@ -223,7 +226,7 @@ exhibits! {
     Pieces, Sequence, "rga",
     "a text that several people write at once", "sequence.rs", &["faults"],
     Pinned {
-        states: &[(2, "", 441_591, 14)],
+        states: &[state_space!(nodes = 2, states = 441_591, depth = 14)],
         runs: &[("overwrite", 2), ("no-gossip", 8)],
         needs: 160,
         sound: 30,
@@ -232,8 +235,8 @@ exhibits! {
     CountedUpdates, Counter, "pn-counter",
     "a counter that all nodes change without asking each other", "counter.rs", &["faults"],
     Pinned {
-        states: &[(2, "", 2_661, 10)],
-        steps: &[("overwrite", 2, "", 3)],
+        states: &[state_space!(nodes = 2, states = 2_661, depth = 10)],
+        steps: &[shortest!(mutant = "overwrite", nodes = 2, steps = 3)],
         runs: &[("overwrite", 8), ("no-gossip", 8)],
         needs: 210,
         ..Pinned::USUAL
@@ -241,8 +244,8 @@ exhibits! {
     KeptElements<OrSet>, OrSet, "or-set",
     "a set in which additions win over concurrent removals", "or_set.rs", &["faults"],
     Pinned {
-        states: &[(2, "", 1_548, 10)],
-        steps: &[("overwrite", 2, "", 3)],
+        states: &[state_space!(nodes = 2, states = 1_548, depth = 10)],
+        steps: &[shortest!(mutant = "overwrite", nodes = 2, steps = 3)],
         runs: &[("overwrite", 4), ("no-gossip", 8)],
         needs: 250,
         ..Pinned::USUAL
@@ -250,8 +253,11 @@ exhibits! {
     LastWrite, LastWriterWins, "lww-register",
     "a register in which the last writer wins, and concurrent writes are lost", "register.rs", &[],
     Pinned {
-        states: &[(2, "", 61, 6), (3, "", 4_605, 11)],
-        steps: &[("overwrite", 2, "", 3)],
+        states: &[
+            state_space!(nodes = 2, states = 61, depth = 6),
+            state_space!(nodes = 3, states = 4_605, depth = 11),
+        ],
+        steps: &[shortest!(mutant = "overwrite", nodes = 2, steps = 3)],
         runs: &[("overwrite", 240), ("no-gossip", 8)],
         ..Pinned::USUAL
     };
@@ -270,7 +276,7 @@ impl Exhibit for Operations<Sequence> {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "", 75_973, 13)],
+        states: &[state_space!(nodes = 2, states = 75_973, depth = 13)],
         runs: &[("keep-changes", 8), ("ignore-others", 8)],
         needs: 8,
         ..Pinned::USUAL

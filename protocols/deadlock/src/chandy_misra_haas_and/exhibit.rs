@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker::{Bounds, Network};
 use exhibit::theory::{Measure, faultless_run};
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::{NodeId, NodeSet};
 use simulator::SystemModel;
 use simulator::timed::MILLIS;
@@ -29,15 +29,20 @@ impl Exhibit for ChandyMisraHaasAnd {
     const NEEDS: &'static [&'static str] = &["links", "order"];
     const PINNED: Pinned = Pinned {
         states: &[
-            (2, "initiators=2 detections=2", 1_621, 0),
-            (3, "", 66_651, 29),
-            (3, "initiators=1 detections=2", 19_109, 26),
-            (4, "initiators=2", 93_330, 32),
+            state_space!(nodes = 2, settings = "initiators=2 detections=2", states = 1_621),
+            state_space!(nodes = 3, states = 66_651, depth = 29),
+            state_space!(
+                nodes = 3,
+                settings = "initiators=1 detections=2",
+                states = 19_109,
+                depth = 26
+            ),
+            state_space!(nodes = 4, settings = "initiators=2", states = 93_330, depth = 32),
         ],
         steps: &[
-            ("take-white", 3, "", 9),
-            ("any-initiator", 3, "", 5),
-            ("grant-blocked", 3, "", 8),
+            shortest!(mutant = "take-white", nodes = 3, steps = 9),
+            shortest!(mutant = "any-initiator", nodes = 3, steps = 5),
+            shortest!(mutant = "grant-blocked", nodes = 3, steps = 8),
         ],
         runs: &[
             ("take-white", 500),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, state_space};
 use model::NodeId;
 use monitors::ConfirmingDetector;
 use simulator::timed::{Conditions, MICROS, MILLIS, SECONDS, Spread};
@@ -45,7 +45,7 @@ impl Exhibit for AccrualDetector {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "quick", 4_013, 10)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 4_013, depth = 10)],
         runs: &[("never-restore", 12), ("keep-threshold", 4)],
         sizes: &[2, 3, 5],
         ..Pinned::USUAL

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, shortest, state_space};
 use model::NodeId;
 use monitors::ConfirmingDetector as ConfirmingMonitor;
 use simulator::timed::{Conditions, MILLIS, SECONDS};
@@ -40,8 +40,8 @@ impl Exhibit for ConfirmingDetector {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "quick", 6_236, 13)],
-        steps: &[("confirm-at-once", 2, "quick", 2)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 6_236, depth = 13)],
+        steps: &[shortest!(mutant = "confirm-at-once", nodes = 2, settings = "quick", steps = 2)],
         runs: &[("never-restore", 12), ("confirm-at-once", 4)],
         sizes: &[2, 3, 5],
         ..Pinned::USUAL

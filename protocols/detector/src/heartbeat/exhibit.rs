@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::Bounds;
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use monitors::EventuallyPerfectDetector;
 use simulator::timed::{Conditions, MILLIS, SECONDS};
@@ -29,8 +29,8 @@ impl Exhibit for HeartbeatDetector {
     };
     const NEEDS: &'static [&'static str] = &["links", "timing"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 5_962, 33)],
-        steps: &[("one-period", 3, "", 10)],
+        states: &[state_space!(nodes = 3, states = 5_962, depth = 33)],
+        steps: &[shortest!(mutant = "one-period", nodes = 3, steps = 10)],
         // In random runs, heartbeats never take as long as they may.
         runs: &[("one-period", 0), ("never-report", 2)],
         needs: 6,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use checker::{Bounds, Flushing, Network};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, shortest, state_space};
 use model::NodeId;
 use simulator::timed::SECONDS;
 use simulator::{Scale, SystemModel};
@@ -37,8 +37,11 @@ impl Exhibit for IncreasingTimeout {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "quick", 4_147, 24)],
-        steps: &[("never-grow", 2, "quick", 7), ("never-restore", 2, "quick", 7)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 4_147, depth = 24)],
+        steps: &[
+            shortest!(mutant = "never-grow", nodes = 2, settings = "quick", steps = 7),
+            shortest!(mutant = "never-restore", nodes = 2, settings = "quick", steps = 7),
+        ],
         runs: &[("never-grow", 2), ("never-restore", 2)],
         needs: 60,
         sizes: &[2, 3, 5],

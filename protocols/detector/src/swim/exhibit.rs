@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, state_space};
 use model::NodeId;
 use monitors::ConfirmingDetector;
 use simulator::timed::{Conditions, MILLIS, SECONDS};
@@ -44,7 +44,7 @@ impl Exhibit for Swim {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "quick", 61_769, 0)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 61_769)],
         runs: &[("no-defence", 12), ("never-confirm", 4)],
         sizes: &[2, 3, 5, 9],
         ..Pinned::USUAL

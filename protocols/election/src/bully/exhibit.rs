@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Network};
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::timed::{MILLIS, SECONDS};
 use simulator::{DELTA, Scale, SystemModel};
@@ -29,8 +29,14 @@ impl Exhibit for Bully {
     };
     const NEEDS: &'static [&'static str] = &["links", "timing"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 10_181, 20), (4, "beginners=1", 79_368, 28)],
-        steps: &[("no-answer", 3, "invariants=none", 4), ("ask-one", 3, "invariants=none", 3)],
+        states: &[
+            state_space!(nodes = 3, states = 10_181, depth = 20),
+            state_space!(nodes = 4, settings = "beginners=1", states = 79_368, depth = 28),
+        ],
+        steps: &[
+            shortest!(mutant = "no-answer", nodes = 3, settings = "invariants=none", steps = 4),
+            shortest!(mutant = "ask-one", nodes = 3, settings = "invariants=none", steps = 3),
+        ],
         runs: &[("no-answer", 35), ("ask-one", 2), ("wait-forever", 260)],
         needs: 2,
         sizes: &[1, 2, 3, 5, 9],

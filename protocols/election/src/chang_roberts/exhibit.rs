@@ -1,7 +1,7 @@
 //! Chang and Roberts' election in the lab.
 
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -27,12 +27,17 @@ impl Exhibit for ChangRoberts {
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
         states: &[
-            (3, "", 53, 9),
-            (3, "ring=0,2,1", 72, 10),
-            (4, "ring=3,2,1,0", 424, 15),
-            (5, "ring=0,3,1,4,2", 1_116, 17),
+            state_space!(nodes = 3, states = 53, depth = 9),
+            state_space!(nodes = 3, settings = "ring=0,2,1", states = 72, depth = 10),
+            state_space!(nodes = 4, settings = "ring=3,2,1,0", states = 424, depth = 15),
+            state_space!(nodes = 5, settings = "ring=0,3,1,4,2", states = 1_116, depth = 17),
         ],
-        steps: &[("forward-all", 3, "invariants=none", 4)],
+        steps: &[shortest!(
+            mutant = "forward-all",
+            nodes = 3,
+            settings = "invariants=none",
+            steps = 4
+        )],
         runs: &[("*", 4)],
         needs: 8,
         sizes: &[1, 2, 3, 5, 9],

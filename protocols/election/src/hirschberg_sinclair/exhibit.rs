@@ -1,7 +1,7 @@
 //! Hirschberg and Sinclair's election in the lab.
 
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -26,8 +26,17 @@ impl Exhibit for HirschbergSinclair {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 1_604, 25), (4, "", 14_231, 31), (4, "ring=0,2,1,3", 20_580, 33)],
-        steps: &[("pass-all", 3, "invariants=none", 16)],
+        states: &[
+            state_space!(nodes = 3, states = 1_604, depth = 25),
+            state_space!(nodes = 4, states = 14_231, depth = 31),
+            state_space!(nodes = 4, settings = "ring=0,2,1,3", states = 20_580, depth = 33),
+        ],
+        steps: &[shortest!(
+            mutant = "pass-all",
+            nodes = 3,
+            settings = "invariants=none",
+            steps = 16
+        )],
         runs: &[("*", 4)],
         needs: 8,
         sizes: &[1, 2, 3, 5, 9],

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use checker::{Bounds, Flushing, Network};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, shortest, state_space};
 use model::NodeId;
 use protocols_detector::increasing_timeout::IncreasingTimeout;
 use protocols_detector::lab::crash_stop_of_all_but_one;
@@ -37,8 +37,11 @@ impl Exhibit for Omega {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "quick", 4_147, 24)],
-        steps: &[("never-forgive", 2, "quick", 7), ("trust-anyway", 2, "quick", 2)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 4_147, depth = 24)],
+        steps: &[
+            shortest!(mutant = "never-forgive", nodes = 2, settings = "quick", steps = 7),
+            shortest!(mutant = "trust-anyway", nodes = 2, settings = "quick", steps = 2),
+        ],
         runs: &[("never-forgive", 2), ("trust-anyway", 2)],
         needs: 60,
         sizes: &[2, 3, 5],

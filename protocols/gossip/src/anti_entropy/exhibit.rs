@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters, words};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, state_space, words};
 use model::NodeId;
 use protocols_broadcast::lab::{Broadcasts, Regular};
 use protocols_clock::lab::crash_stop_over_lossy_links;
@@ -39,7 +39,7 @@ impl Exhibit for AntiEntropy<u64> {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "quick", 1_104, 17)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 1_104, depth = 17)],
         runs: &[("*", 10)],
         marks_from: 2,
         ..Pinned::USUAL

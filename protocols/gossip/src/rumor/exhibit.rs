@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use exhibit::theory::{Measure, mean};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, shortest, state_space};
 use model::NodeId;
 use protocols_broadcast::lab::{Broadcasts, Probable};
 use protocols_clock::lab::crash_stop_over_lossy_links;
@@ -38,8 +38,8 @@ impl Exhibit for RumorMongering<u64> {
     };
     const NEEDS: &'static [&'static str] = &["faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 108_605, 23)],
-        steps: &[("deliver-again", 3, "", 5)],
+        states: &[state_space!(nodes = 3, states = 108_605, depth = 23)],
+        steps: &[shortest!(mutant = "deliver-again", nodes = 3, steps = 5)],
         runs: &[("*", 4)],
         ..Pinned::USUAL
     };

@@ -1,7 +1,7 @@
 //! Point-to-point messages in causal order in the lab.
 
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, shortest, state_space};
 use model::NodeId;
 use monitors::CausalDelivery;
 use simulator::SystemModel;
@@ -23,9 +23,9 @@ impl Exhibit for CausalLink<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 29_225, 13)],
+        states: &[state_space!(nodes = 3, states = 29_225, depth = 13)],
         // FIFO order is not causal order: the shortest run that shows it is the triangle.
-        steps: &[("wait-for-sender", 3, "", 5)],
+        steps: &[shortest!(mutant = "wait-for-sender", nodes = 3, steps = 5)],
         runs: &[
             ("hold-nothing", 2),
             ("wait-for-sender", 2),

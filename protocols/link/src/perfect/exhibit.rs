@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use checker::{Bounds, Flushing};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, parameters, shortest, state_space};
 use model::{NodeId, Random};
 use monitors::PerfectLinks;
 use simulator::{Faults, Links, SystemModel, Timing};
@@ -38,8 +38,8 @@ impl Exhibit for PerfectLink<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "quick", 17_007, 20)],
-        steps: &[("deliver-repeats", 2, "quick", 4)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 17_007, depth = 20)],
+        steps: &[shortest!(mutant = "deliver-repeats", nodes = 2, settings = "quick", steps = 4)],
         runs: &[("never-repeat", 120), ("deliver-repeats", 2), ("acknowledge-all", 32)],
         needs: 1_000,
         sizes: &[2, 3, 5],

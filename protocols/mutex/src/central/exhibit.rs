@@ -1,6 +1,6 @@
 //! The central server's mutual exclusion in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -20,9 +20,9 @@ impl Exhibit for Central {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 7_264, 25)],
+        states: &[state_space!(nodes = 3, states = 7_264, depth = 25)],
         runs: &[("*", 4)],
-        steps: &[("grant-two", 3, "", 3)],
+        steps: &[shortest!(mutant = "grant-two", nodes = 3, steps = 3)],
         sizes: &[1, 2, 3, 5, 9],
         marks_from: 2,
         ..Pinned::USUAL

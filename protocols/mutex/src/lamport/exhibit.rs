@@ -1,7 +1,7 @@
 //! Lamport's mutual exclusion in the lab.
 
 use checker::{Bounds, Network};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -21,10 +21,18 @@ impl Exhibit for Lamport {
     };
     const NEEDS: &'static [&'static str] = &["links", "order", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "stays=2", 4_729, 21), (3, "", 396_007, 25)],
+        states: &[
+            state_space!(nodes = 2, settings = "stays=2", states = 4_729, depth = 21),
+            state_space!(nodes = 3, states = 396_007, depth = 25),
+        ],
         steps: &[
-            ("ignore-queue", 3, "invariants=none", 10),
-            ("ignore-missing", 3, "invariants=none", 2),
+            shortest!(mutant = "ignore-queue", nodes = 3, settings = "invariants=none", steps = 10),
+            shortest!(
+                mutant = "ignore-missing",
+                nodes = 3,
+                settings = "invariants=none",
+                steps = 2
+            ),
         ],
         runs: &[
             ("ignore-queue", 2),

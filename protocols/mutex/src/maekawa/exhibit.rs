@@ -2,7 +2,7 @@
 
 use checker::{Bounds, Network};
 use exhibit::theory::{Claim, Measure};
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -25,8 +25,16 @@ impl Exhibit for Maekawa {
     const LARGE_SIZES: &'static [usize] = &[7, 13];
     const NEEDS: &'static [&'static str] = &["links", "order", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "stays=2", 79_838, 0), (4, "", 235_934, 37)],
-        steps: &[("small-sets", 3, "invariants=none", 2)],
+        states: &[
+            state_space!(nodes = 3, settings = "stays=2", states = 79_838),
+            state_space!(nodes = 4, states = 235_934, depth = 37),
+        ],
+        steps: &[shortest!(
+            mutant = "small-sets",
+            nodes = 3,
+            settings = "invariants=none",
+            steps = 2
+        )],
         runs: &[("first-form", 2), ("paper-form", 90), ("keep-vote", 2), ("small-sets", 2)],
         needs: 60,
         sizes: &[1, 2, 3, 4, 7],

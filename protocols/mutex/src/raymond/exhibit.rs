@@ -1,7 +1,7 @@
 //! Raymond's tree-based algorithm in the lab.
 
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, parameters};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, parameters, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -30,8 +30,15 @@ impl Exhibit for Raymond {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 150, 15), (3, "stays=2", 8_665, 22), (5, "", 7_597, 27)],
-        steps: &[("pass-inside", 3, "invariants=none", 4), ("keep-token", 3, "invariants=none", 4)],
+        states: &[
+            state_space!(nodes = 3, states = 150, depth = 15),
+            state_space!(nodes = 3, settings = "stays=2", states = 8_665, depth = 22),
+            state_space!(nodes = 5, states = 7_597, depth = 27),
+        ],
+        steps: &[
+            shortest!(mutant = "pass-inside", nodes = 3, settings = "invariants=none", steps = 4),
+            shortest!(mutant = "keep-token", nodes = 3, settings = "invariants=none", steps = 4),
+        ],
         runs: &[("*", 2)],
         needs: 2,
         sizes: &[1, 2, 3, 5, 9],

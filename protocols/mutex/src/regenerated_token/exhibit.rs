@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::{Links, SystemModel};
 
@@ -29,11 +29,19 @@ impl Exhibit for RegeneratedToken {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "", 6_448, 16), (3, "", 153_363, 24)],
+        states: &[
+            state_space!(nodes = 2, states = 6_448, depth = 16),
+            state_space!(nodes = 3, states = 153_363, depth = 24),
+        ],
         steps: &[
-            ("any-number", 3, "invariants=none", 8),
-            ("forget-sent", 3, "invariants=none", 8),
-            ("search-together", 3, "invariants=none", 11),
+            shortest!(mutant = "any-number", nodes = 3, settings = "invariants=none", steps = 8),
+            shortest!(mutant = "forget-sent", nodes = 3, settings = "invariants=none", steps = 8),
+            shortest!(
+                mutant = "search-together",
+                nodes = 3,
+                settings = "invariants=none",
+                steps = 11
+            ),
         ],
         runs: &[
             ("any-number", 2),

@@ -1,6 +1,6 @@
 //! Ricart and Agrawala's algorithm in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, parameters, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -29,17 +29,42 @@ impl Exhibit for RicartAgrawala {
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
         states: &[
-            (1, "stays=2", 10, 0),
-            (2, "stays=2", 624, 0),
-            (3, "", 2_822, 0),
-            (3, "stays=2", 302_986, 0),
+            state_space!(nodes = 1, settings = "stays=2", states = 10),
+            state_space!(nodes = 2, settings = "stays=2", states = 624),
+            state_space!(nodes = 3, states = 2_822),
+            state_space!(nodes = 3, settings = "stays=2", states = 302_986),
         ],
         steps: &[
-            ("number-alone", 2, "stays=2 invariants=none", 6),
-            ("reply-inside", 2, "stays=2 invariants=none", 6),
-            ("fewer-replies", 2, "stays=2 invariants=none", 2),
-            ("same-number", 2, "stays=2 invariants=none", 6),
-            ("unseen-number", 2, "stays=2 invariants=none", 6),
+            shortest!(
+                mutant = "number-alone",
+                nodes = 2,
+                settings = "stays=2 invariants=none",
+                steps = 6
+            ),
+            shortest!(
+                mutant = "reply-inside",
+                nodes = 2,
+                settings = "stays=2 invariants=none",
+                steps = 6
+            ),
+            shortest!(
+                mutant = "fewer-replies",
+                nodes = 2,
+                settings = "stays=2 invariants=none",
+                steps = 2
+            ),
+            shortest!(
+                mutant = "same-number",
+                nodes = 2,
+                settings = "stays=2 invariants=none",
+                steps = 6
+            ),
+            shortest!(
+                mutant = "unseen-number",
+                nodes = 2,
+                settings = "stays=2 invariants=none",
+                steps = 6
+            ),
         ],
         runs: &[("*", 20)],
         sizes: &[1, 2, 3, 5, 9],

@@ -2,7 +2,7 @@
 
 use checker::Bounds;
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -22,8 +22,17 @@ impl Exhibit for RoucairolCarvalho {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "stays=2", 539, 17), (3, "", 2_872, 0), (3, "stays=2", 159_361, 37)],
-        steps: &[("keep-permission", 3, "stays=2 invariants=none", 12)],
+        states: &[
+            state_space!(nodes = 2, settings = "stays=2", states = 539, depth = 17),
+            state_space!(nodes = 3, states = 2_872),
+            state_space!(nodes = 3, settings = "stays=2", states = 159_361, depth = 37),
+        ],
+        steps: &[shortest!(
+            mutant = "keep-permission",
+            nodes = 3,
+            settings = "stays=2 invariants=none",
+            steps = 12
+        )],
         runs: &[("*", 4)],
         needs: 4,
         sizes: &[1, 2, 3, 5, 9],

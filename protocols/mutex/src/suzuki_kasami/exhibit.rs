@@ -1,6 +1,6 @@
 //! Suzuki and Kasami's algorithm in the lab.
 
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned};
+use exhibit::{Card, Exhibit, Formula, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -20,8 +20,17 @@ impl Exhibit for SuzukiKasami {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "stays=2", 345, 0), (3, "", 727, 16), (3, "stays=2", 407_934, 31)],
-        steps: &[("keep-token", 3, "invariants=none", 4)],
+        states: &[
+            state_space!(nodes = 2, settings = "stays=2", states = 345),
+            state_space!(nodes = 3, states = 727, depth = 16),
+            state_space!(nodes = 3, settings = "stays=2", states = 407_934, depth = 31),
+        ],
+        steps: &[shortest!(
+            mutant = "keep-token",
+            nodes = 3,
+            settings = "invariants=none",
+            steps = 4
+        )],
         runs: &[("*", 2)],
         needs: 2,
         sizes: &[1, 2, 3, 5],

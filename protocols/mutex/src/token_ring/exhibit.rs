@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 
@@ -27,8 +27,14 @@ impl Exhibit for TokenRing {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(2, "stays=2", 400, 15), (3, "stays=2", 6_000, 23)],
-        steps: &[("keep-token", 3, "invariants=none", 4), ("pass-inside", 3, "invariants=none", 4)],
+        states: &[
+            state_space!(nodes = 2, settings = "stays=2", states = 400, depth = 15),
+            state_space!(nodes = 3, settings = "stays=2", states = 6_000, depth = 23),
+        ],
+        steps: &[
+            shortest!(mutant = "keep-token", nodes = 3, settings = "invariants=none", steps = 4),
+            shortest!(mutant = "pass-inside", nodes = 3, settings = "invariants=none", steps = 4),
+        ],
         runs: &[("*", 2)],
         needs: 2,
         sizes: &[1, 2, 3, 5, 9],

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Family, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Family, Lab, Pinned, parameters, state_space};
 use model::order::{Order, Request};
 use model::{NodeId, Random, Value};
 use simulator::timed::SECONDS;
@@ -81,7 +81,7 @@ impl Exhibit for MultiPaxos<u64> {
     const GROWING: &'static [&'static str] = &["ballots", "slots"];
     const NEEDS: &'static [&'static str] = &["disk"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "quick", 38_502, 24)],
+        states: &[state_space!(nodes = 3, settings = "quick", states = 38_502, depth = 24)],
         runs: &[
             ("early-p1a", 36),
             ("early-p1b", 450),

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use checker::{Bounds, Flushing};
-use exhibit::{Card, Exhibit, Family, Lab, Pinned, interchangeable_nodes, parameters};
+use exhibit::{
+    Card, Exhibit, Family, Lab, Pinned, interchangeable_nodes, parameters, shortest, state_space,
+};
 use model::order::{Order, Request};
 use model::{NodeId, NodeSet, Process, Random, Value};
 use simulator::rename::Symmetry;
@@ -115,30 +117,69 @@ impl Exhibit for Raft<u64> {
     const NEEDS: &'static [&'static str] = &["disk", "rewrite"];
     const PINNED: Pinned = Pinned {
         states: &[
-            (3, "quick", 212_265, 31),
+            state_space!(nodes = 3, settings = "quick", states = 212_265, depth = 31),
             // A single node needs no special case.
-            (1, "proposals=2 entries=4 timeouts=3 free-flush", 1_145, 15),
+            state_space!(
+                nodes = 1,
+                settings = "proposals=2 entries=4 timeouts=3 free-flush",
+                states = 1_145,
+                depth = 15
+            ),
             // A change of the members, snapshots, and pre-votes.
-            (3, "voters=1 terms=1 entries=3 proposals=0 rounds=0 crashes=0 timeouts=1", 12_269, 0),
-            (3, "kept_entries=0 terms=1 rounds=0", 188_054, 0),
-            (3, "pre_vote=true entries=1 proposals=0 rounds=0 crashes=0", 535_598, 0),
+            state_space!(
+                nodes = 3,
+                settings = "voters=1 terms=1 entries=3 proposals=0 rounds=0 crashes=0 timeouts=1",
+                states = 12_269
+            ),
+            state_space!(nodes = 3, settings = "kept_entries=0 terms=1 rounds=0", states = 188_054),
+            state_space!(
+                nodes = 3,
+                settings = "pre_vote=true entries=1 proposals=0 rounds=0 crashes=0",
+                states = 535_598
+            ),
         ],
         steps: &[
             // RequestVote reveals the term. If it leaves before the term is durable, its sender can
             // lead the same term twice.
-            ("early-request-vote", 3, "terms=1 proposals=2 invariants=log-matching free-flush", 13),
-            ("early-request-vote", 3, "terms=1 proposals=2 invariants=none free-flush", 20),
+            shortest!(
+                mutant = "early-request-vote",
+                nodes = 3,
+                settings = "terms=1 proposals=2 invariants=log-matching free-flush",
+                steps = 13
+            ),
+            shortest!(
+                mutant = "early-request-vote",
+                nodes = 3,
+                settings = "terms=1 proposals=2 invariants=none free-flush",
+                steps = 20
+            ),
             // It also reveals the end of the log. A durable vote for itself does not help if others
             // have voted for a log that a crash then shortens.
-            (
-                "early-request-vote-own-vote-durable",
-                3,
-                "entries=1 proposals=0 rounds=0 timeouts=3 invariants=leader-completeness",
-                18,
+            shortest!(
+                mutant = "early-request-vote-own-vote-durable",
+                nodes = 3,
+                settings =
+                    "entries=1 proposals=0 rounds=0 timeouts=3 invariants=leader-completeness",
+                steps = 18
             ),
-            ("vote-not-saved", 3, "terms=1 entries=1 proposals=0", 6),
-            ("count-learners", 3, "voters=1 terms=1 proposals=0 rounds=0 crashes=0", 14),
-            ("mixed-quorum", 3, "voters=1 proposals=0 rounds=0 crashes=0", 18),
+            shortest!(
+                mutant = "vote-not-saved",
+                nodes = 3,
+                settings = "terms=1 entries=1 proposals=0",
+                steps = 6
+            ),
+            shortest!(
+                mutant = "count-learners",
+                nodes = 3,
+                settings = "voters=1 terms=1 proposals=0 rounds=0 crashes=0",
+                steps = 14
+            ),
+            shortest!(
+                mutant = "mixed-quorum",
+                nodes = 3,
+                settings = "voters=1 proposals=0 rounds=0 crashes=0",
+                steps = 18
+            ),
         ],
         runs: &[
             ("early-request-vote", 20),

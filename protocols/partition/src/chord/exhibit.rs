@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing, Network};
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Family, Lab, Open, Pinned, parameters};
+use exhibit::{Card, Exhibit, Family, Lab, Open, Pinned, parameters, shortest, state_space};
 use model::{NodeId, Process, Random};
 use monitors::RingLookup;
 use simulator::any::AnyValue;
@@ -97,8 +97,8 @@ impl Exhibit for Chord {
     const LARGE_SIZES: &'static [usize] = &[9];
     const NEEDS: &'static [&'static str] = &["links", "timing"];
     const PINNED: Pinned = Pinned {
-        states: &[(4, "quick", 2_022, 20)],
-        steps: &[("keep-keys", 4, "quick", 4)],
+        states: &[state_space!(nodes = 4, settings = "quick", states = 2_022, depth = 20)],
+        steps: &[shortest!(mutant = "keep-keys", nodes = 4, settings = "quick", steps = 4)],
         // Without stabilization, lookups take a step back for each new member, but are right.
         runs: &[("keep-keys", 4), ("keep-successor", 0)],
         marks_from: 6,

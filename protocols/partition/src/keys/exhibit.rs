@@ -1,7 +1,7 @@
 //! Partitioned keys in the lab.
 
 use exhibit::theory::{Measure, mean};
-use exhibit::{Card, Exhibit, Family, Lab, Open, Pinned, parameters, words};
+use exhibit::{Card, Exhibit, Family, Lab, Open, Pinned, parameters, shortest, state_space, words};
 use model::{NodeId, Process, Random};
 use monitors::KeyLookup;
 use simulator::SystemModel;
@@ -77,8 +77,11 @@ impl Exhibit for PartitionedKeys {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 12_290, 14)],
-        steps: &[("answer-early", 3, "", 6), ("drop-keys", 3, "", 4)],
+        states: &[state_space!(nodes = 3, states = 12_290, depth = 14)],
+        steps: &[
+            shortest!(mutant = "answer-early", nodes = 3, steps = 6),
+            shortest!(mutant = "drop-keys", nodes = 3, steps = 4),
+        ],
         runs: &[("*", 4)],
         ..Pinned::USUAL
     };

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Formula, Lab, Pinned, compare, interchangeable_nodes, parameters};
+use exhibit::{
+    Card, Exhibit, Formula, Lab, Pinned, compare, interchangeable_nodes, parameters, shortest,
+    state_space,
+};
 use model::{NodeId, NodeSet};
 use simulator::rename::Symmetry;
 use simulator::{SystemModel, Timing};
@@ -36,31 +39,71 @@ impl Exhibit for Abd<u64> {
     const NEEDS: &'static [&'static str] = &["faults", "disk", "count"];
     const PINNED: Pinned = Pinned {
         states: &[
-            (3, "single_writer=true", 206_876, 26),
-            (3, "single_writer=true readers=1 crashes=1", 16_404, 19),
-            (3, "single_writer=true writes=2 readers=1 crashes=1", 646_751, 27),
-            (3, "quick", 106_371, 23),
+            state_space!(nodes = 3, settings = "single_writer=true", states = 206_876, depth = 26),
+            state_space!(
+                nodes = 3,
+                settings = "single_writer=true readers=1 crashes=1",
+                states = 16_404,
+                depth = 19
+            ),
+            state_space!(
+                nodes = 3,
+                settings = "single_writer=true writes=2 readers=1 crashes=1",
+                states = 646_751,
+                depth = 27
+            ),
+            state_space!(nodes = 3, settings = "quick", states = 106_371, depth = 23),
         ],
         steps: &[
-            ("no-write-back", 3, "single_writer=true invariants=none", 10),
-            ("fewer-values", 3, "single_writer=true invariants=none", 9),
-            ("fewer-acks", 3, "single_writer=true invariants=none", 6),
-            ("early-ack", 3, "single_writer=true writes=2 readers=1 crashes=1 invariants=none", 12),
-            (
-                "early-propagate",
-                3,
-                "single_writer=true writes=2 readers=1 crashes=1 invariants=none",
-                19,
+            shortest!(
+                mutant = "no-write-back",
+                nodes = 3,
+                settings = "single_writer=true invariants=none",
+                steps = 10
             ),
-            (
-                "early-query",
-                3,
-                "single_writer=true readers=1 reads=2 crashes=1 invariants=none",
-                14,
+            shortest!(
+                mutant = "fewer-values",
+                nodes = 3,
+                settings = "single_writer=true invariants=none",
+                steps = 9
+            ),
+            shortest!(
+                mutant = "fewer-acks",
+                nodes = 3,
+                settings = "single_writer=true invariants=none",
+                steps = 6
+            ),
+            shortest!(
+                mutant = "early-ack",
+                nodes = 3,
+                settings = "single_writer=true writes=2 readers=1 crashes=1 invariants=none",
+                steps = 12
+            ),
+            shortest!(
+                mutant = "early-propagate",
+                nodes = 3,
+                settings = "single_writer=true writes=2 readers=1 crashes=1 invariants=none",
+                steps = 19
+            ),
+            shortest!(
+                mutant = "early-query",
+                nodes = 3,
+                settings = "single_writer=true readers=1 reads=2 crashes=1 invariants=none",
+                steps = 14
             ),
             // The invariants detect a forgotten timestamp long before a client can.
-            ("early-propagate", 3, "single_writer=true writes=2 readers=1 crashes=1", 3),
-            ("early-value", 3, "single_writer=true writes=2 readers=1 crashes=1", 6),
+            shortest!(
+                mutant = "early-propagate",
+                nodes = 3,
+                settings = "single_writer=true writes=2 readers=1 crashes=1",
+                steps = 3
+            ),
+            shortest!(
+                mutant = "early-value",
+                nodes = 3,
+                settings = "single_writer=true writes=2 readers=1 crashes=1",
+                steps = 6
+            ),
         ],
         runs: &[
             ("no-write-back", 160),

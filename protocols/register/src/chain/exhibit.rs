@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::Bounds;
 use exhibit::theory::{Measure, faultless_run};
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::timed::SECONDS;
 use simulator::{DELTA, Scale, SystemModel, Timing};
@@ -26,10 +26,15 @@ impl Exhibit for Chain<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "timing"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 144_561, 42)],
+        states: &[state_space!(nodes = 3, states = 144_561, depth = 42)],
         steps: &[
-            ("answer-at-head", 3, "invariants=none", 2),
-            ("read-at-head", 3, "invariants=none", 13),
+            shortest!(
+                mutant = "answer-at-head",
+                nodes = 3,
+                settings = "invariants=none",
+                steps = 2
+            ),
+            shortest!(mutant = "read-at-head", nodes = 3, settings = "invariants=none", steps = 13),
         ],
         runs: &[("answer-at-head", 2), ("read-at-head", 2), ("no-repair", 50), ("apply-again", 86)],
         needs: 2,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::Bounds;
 use exhibit::theory::{EVEN_DELAY, Measure, even_run, faultless_run};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters, words};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, shortest, state_space, words};
 use model::NodeId;
 use simulator::timed::SECONDS;
 use simulator::trace::{EventKind, TraceEvent};
@@ -37,8 +37,13 @@ impl Exhibit for PrimaryBackup<u64> {
     };
     const NEEDS: &'static [&'static str] = &["links", "timing"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 807_229, 46)],
-        steps: &[("ignore-states", 3, "mode=semi-synchronous invariants=none", 27)],
+        states: &[state_space!(nodes = 3, states = 807_229, depth = 46)],
+        steps: &[shortest!(
+            mutant = "ignore-states",
+            nodes = 3,
+            settings = "mode=semi-synchronous invariants=none",
+            steps = 27
+        )],
         // With synchronous replication, every backup has the answered writes.
         runs: &[("ignore-states", 0), ("answer-at-once", 320)],
         needs: 8,

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use checker::{Bounds, Flushing};
-use exhibit::{Card, ClosedLoop, Cost, Exhibit, Family, Formula, Lab, Pinned, parameters};
+use exhibit::{
+    Card, ClosedLoop, Cost, Exhibit, Family, Formula, Lab, Pinned, parameters, state_space,
+};
 use model::{NodeId, NodeSet, Process, Random};
 use monitors::{Linearizable, Monitor, RegularRegister};
 use simulator::{Faults, Links, SystemModel};
@@ -147,7 +149,7 @@ impl Exhibit for Quorums<u64> {
     };
     const NEEDS: &'static [&'static str] = &["disk"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "readers=1", 6_481, 21)],
+        states: &[state_space!(nodes = 3, settings = "readers=1", states = 6_481, depth = 21)],
         runs: &[("fewer-reads", 26), ("fewer-writes", 36), ("own-clock", 2), ("early-stored", 36)],
         needs: 2,
         ..Pinned::USUAL

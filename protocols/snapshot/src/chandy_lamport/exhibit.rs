@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker::{Bounds, Network};
 use exhibit::theory::{Measure, delays_until, faultless_run};
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 use simulator::timed::{MICROS, MILLIS};
@@ -29,16 +29,31 @@ impl Exhibit for ChandyLamport<Bank> {
     const NEEDS: &'static [&'static str] = &["links", "order", "faults"];
     const PINNED: Pinned = Pinned {
         states: &[
-            (1, "snapshots=2 initiators=1", 4, 0),
-            (2, "transfers=2 initiators=2", 1_943, 0),
-            (2, "snapshots=2 initiators=2", 4_254, 13),
-            (3, "", 30_123, 0),
-            (3, "snapshots=2 initiators=1", 114_386, 21),
+            state_space!(nodes = 1, settings = "snapshots=2 initiators=1", states = 4),
+            state_space!(nodes = 2, settings = "transfers=2 initiators=2", states = 1_943),
+            state_space!(
+                nodes = 2,
+                settings = "snapshots=2 initiators=2",
+                states = 4_254,
+                depth = 13
+            ),
+            state_space!(nodes = 3, states = 30_123),
+            state_space!(
+                nodes = 3,
+                settings = "snapshots=2 initiators=1",
+                states = 114_386,
+                depth = 21
+            ),
         ],
         steps: &[
-            ("forget-channels", 3, "initiators=1", 9),
-            ("record-beyond-marker", 3, "initiators=1", 9),
-            ("late-state", 3, "initiators=1", 8),
+            shortest!(mutant = "forget-channels", nodes = 3, settings = "initiators=1", steps = 9),
+            shortest!(
+                mutant = "record-beyond-marker",
+                nodes = 3,
+                settings = "initiators=1",
+                steps = 9
+            ),
+            shortest!(mutant = "late-state", nodes = 3, settings = "initiators=1", steps = 8),
         ],
         runs: &[
             ("forget-channels", 10),

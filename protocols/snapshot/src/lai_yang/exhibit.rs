@@ -2,7 +2,7 @@
 
 use checker::{Bounds, Network};
 use exhibit::theory::{Measure, delays_until, even_run};
-use exhibit::{Card, Exhibit, Lab, Pinned};
+use exhibit::{Card, Exhibit, Lab, Pinned, shortest, state_space};
 use model::NodeId;
 use simulator::SystemModel;
 use simulator::timed::MILLIS;
@@ -25,8 +25,11 @@ impl Exhibit for LaiYang<Bank> {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 66_388, 16)],
-        steps: &[("ignore-colour", 3, "", 9), ("late-history", 3, "", 9)],
+        states: &[state_space!(nodes = 3, states = 66_388, depth = 16)],
+        steps: &[
+            shortest!(mutant = "ignore-colour", nodes = 3, steps = 9),
+            shortest!(mutant = "late-history", nodes = 3, steps = 9),
+        ],
         runs: &[("ignore-colour", 36), ("late-history", 2), ("ignore-received", 2)],
         needs: 2,
         sizes: &[1, 2, 3, 5, 9],

@@ -4,6 +4,7 @@ use checker::{Bounds, Flushing, Network};
 use exhibit::theory::{Measure, faultless_run};
 use exhibit::{
     Card, Cost, Entry, Exhibit, Family, Formula, Lab, Open, Pinned, compare, exhibit, parameters,
+    shortest, state_space,
 };
 use model::{NodeId, NodeSet, Process, Random};
 use monitors::{Monitor, Termination};
@@ -133,8 +134,8 @@ impl Exhibit for DijkstraScholten {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 36_264, 25)],
-        steps: &[("ignore-own-tasks", 3, "", 2)],
+        states: &[state_space!(nodes = 3, states = 36_264, depth = 25)],
+        steps: &[shortest!(mutant = "ignore-own-tasks", nodes = 3, steps = 2)],
         runs: &[("ignore-own-tasks", 8), ("replace-parent", 10)],
         needs: 14,
         ..Pinned::USUAL
@@ -170,8 +171,11 @@ impl Exhibit for Safra {
     };
     const NEEDS: &'static [&'static str] = &["links", "faults"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "", 85_603, 25)],
-        steps: &[("stay-white", 3, "", 11), ("ignore-counts", 3, "", 5)],
+        states: &[state_space!(nodes = 3, states = 85_603, depth = 25)],
+        steps: &[
+            shortest!(mutant = "stay-white", nodes = 3, steps = 11),
+            shortest!(mutant = "ignore-counts", nodes = 3, steps = 5),
+        ],
         runs: &[("stay-white", 330), ("ignore-counts", 290)],
         needs: 6,
         ..Pinned::USUAL

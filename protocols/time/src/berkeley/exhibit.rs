@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, shortest, state_space};
 use model::{Moment, NodeId};
 use monitors::SynchronizedClocks;
 use simulator::timed::SECONDS;
@@ -44,8 +44,8 @@ impl Exhibit for Berkeley {
     };
     const NEEDS: &'static [&'static str] = &["faults", "clocks"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "drift=0", 35_675, 18)],
-        steps: &[("average-all", 3, "drift=0", 3)],
+        states: &[state_space!(nodes = 3, settings = "drift=0", states = 35_675, depth = 18)],
+        steps: &[shortest!(mutant = "average-all", nodes = 3, settings = "drift=0", steps = 3)],
         runs: &[("average-all", 12), ("correct-again", 4)],
         marks_from: 2,
         ..Pinned::USUAL

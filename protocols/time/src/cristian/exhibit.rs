@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, shortest, state_space};
 use model::{Moment, NodeId};
 use simulator::timed::{MILLIS, SECONDS};
 use simulator::{MAX_DRIFT_PPM, Scale, SystemModel};
@@ -37,8 +37,11 @@ impl Exhibit for Cristian {
     };
     const NEEDS: &'static [&'static str] = &["faults", "clocks"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "drift=0", 3_762, 12)],
-        steps: &[("any-reply", 3, "drift=0", 5), ("ignore-delay", 3, "drift=0", 4)],
+        states: &[state_space!(nodes = 3, settings = "drift=0", states = 3_762, depth = 12)],
+        steps: &[
+            shortest!(mutant = "any-reply", nodes = 3, settings = "drift=0", steps = 5),
+            shortest!(mutant = "ignore-delay", nodes = 3, settings = "drift=0", steps = 4),
+        ],
         runs: &[("*", 4)],
         marks_from: 2,
         ..Pinned::USUAL

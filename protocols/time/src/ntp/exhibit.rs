@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::{Bounds, Flushing};
 use exhibit::theory::{Measure, even_run};
-use exhibit::{Card, Exhibit, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Lab, Pinned, parameters, shortest, state_space};
 use model::{Moment, NodeId};
 use simulator::timed::{Conditions, MILLIS, SECONDS, Spread};
 use simulator::{MAX_DRIFT_PPM, Scale, SystemModel};
@@ -42,8 +42,11 @@ impl Exhibit for Ntp {
     };
     const NEEDS: &'static [&'static str] = &["faults", "clocks"];
     const PINNED: Pinned = Pinned {
-        states: &[(3, "drift=0", 11_680, 0)],
-        steps: &[("any-reply", 3, "drift=0", 6), ("own-error-only", 3, "drift=0", 8)],
+        states: &[state_space!(nodes = 3, settings = "drift=0", states = 11_680)],
+        steps: &[
+            shortest!(mutant = "any-reply", nodes = 3, settings = "drift=0", steps = 6),
+            shortest!(mutant = "own-error-only", nodes = 3, settings = "drift=0", steps = 8),
+        ],
         runs: &[("any-reply", 6), ("own-error-only", 10), ("never-age", 4)],
         marks_from: 5,
         ..Pinned::USUAL

@@ -8,7 +8,7 @@ mod guarantees;
 mod list;
 
 use checker::{Bounds, Flushing};
-use exhibit::{Card, Exhibit, Family, Lab, Pinned, parameters};
+use exhibit::{Card, Exhibit, Family, Lab, Pinned, parameters, state_space};
 use guarantees::ListGuarantees;
 use list::{Append, List, Read};
 use model::order::Order;
@@ -129,12 +129,24 @@ impl Exhibit for ListReplica {
     const PINNED: Pinned = Pinned {
         states: &[
             // A test catches every mutant of the replica within one of the first three bounds.
-            (2, "", 518_781, 0),
-            (2, "backlog=0 appends=1 timeouts=1 free-flush", 306_869, 0),
-            (2, "appends=1 forwards=0 timeouts=3 fifo", 903_656, 0),
-            (2, "reads=1 local_reads=1 timeouts=1", 106_120, 0),
-            (2, "introductions=true timeouts=1", 10_763, 0),
-            (3, "voters=3 timeouts=1 crashes=0", 147_924, 0),
+            state_space!(nodes = 2, states = 518_781),
+            state_space!(
+                nodes = 2,
+                settings = "backlog=0 appends=1 timeouts=1 free-flush",
+                states = 306_869
+            ),
+            state_space!(
+                nodes = 2,
+                settings = "appends=1 forwards=0 timeouts=3 fifo",
+                states = 903_656
+            ),
+            state_space!(
+                nodes = 2,
+                settings = "reads=1 local_reads=1 timeouts=1",
+                states = 106_120
+            ),
+            state_space!(nodes = 2, settings = "introductions=true timeouts=1", states = 10_763),
+            state_space!(nodes = 3, settings = "voters=3 timeouts=1 crashes=0", states = 147_924),
         ],
         // The simulations of `raft` and `store` catch the mutants of Raft.
         runs: &[("*", 0)],
