@@ -4,7 +4,9 @@
 //! one module and one row there, and `ci`, `conformance`, `bench`, `compat` and `dist` cover it.
 
 mod bench;
+mod bless;
 mod ci;
+mod compat;
 mod conformance;
 mod dist;
 mod fuzz;
@@ -32,6 +34,10 @@ enum Chore {
     Conformance(conformance::Conformance),
     /// Pass random bytes to every decoder that faces a socket or a file
     Fuzz(fuzz::Fuzz),
+    /// Update generated code, generated pages, stories and pinned numbers
+    Bless(bless::Bless),
+    /// Check the promises to the last release: API, flags, JSON, data, upgrades
+    Compat(compat::Compat),
     /// Build the programs for production, and pack them into an archive
     Dist(dist::Dist),
 }
@@ -42,6 +48,8 @@ fn main() -> ExitCode {
         Chore::Bench(bench) => bench.run(),
         Chore::Conformance(conformance) => conformance.run(),
         Chore::Fuzz(fuzz) => fuzz.run(),
+        Chore::Bless(bless) => bless.run(),
+        Chore::Compat(compat) => compat.run(),
         Chore::Dist(dist) => dist.run(),
     };
     match result {

@@ -25,6 +25,8 @@ pub struct System {
     pub peer: fn() -> Result<PathBuf>,
     /// The benchmarks. The first one is the default.
     pub benchmarks: &'static [Benchmark],
+    /// Its promises to the last release. Their names begin with the system's.
+    pub promises: &'static [Promise],
     /// Runs a typical load, for profile-guided optimisation. The servers must write their profiles
     /// to the second path, which is a value for `LLVM_PROFILE_FILE`.
     pub train: fn(&Path, &Path) -> Result<()>,
@@ -36,6 +38,15 @@ pub struct Check {
     /// One line for the help text.
     pub about: &'static str,
     pub run: fn(&Path) -> Result<()>,
+}
+
+/// A promise of a program to the last release.
+pub struct Promise {
+    pub name: &'static str,
+    /// One line for the help text.
+    pub about: &'static str,
+    /// Takes the released `synod` and today's.
+    pub check: fn(&Path, &Path) -> Result<()>,
 }
 
 /// Which tests of an outside suite run.

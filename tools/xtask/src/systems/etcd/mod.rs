@@ -6,6 +6,7 @@ mod load;
 mod operations;
 mod rates;
 mod suite;
+mod upgrade;
 
 use crate::system::System;
 
@@ -30,5 +31,6 @@ pub const SYSTEM: System = System {
         operations::ELECTIONS,
         operations::CHECK_PERF,
     ],
+    promises: upgrade::PROMISES,
     train: load::train,
 };

@@ -1,0 +1,106 @@
+//! `cargo xtask bless`: updates whatever is generated or pinned.
+
+mod pinned;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::{Result, ensure};
+use clap::Args;
+
+use crate::process::Run;
+use crate::steps::{Steps, choose, help_list};
+use crate::systems::SYSTEMS;
+use crate::workspace::{cargo, dev_program, files, find_program, in_root, root, write};
+
+const EXAMPLES: &str = "\
+Tests compare these files and numbers with what the code does. Run this command after a deliberate
+change, and read the difference before you commit it: a number that moves by surprise is a finding.
+A protocol that violates a property fails here as it does in its test.
+
+  cargo xtask bless                             everything
+  cargo xtask bless pages
+  cargo xtask bless pinned --only paxos,raft    builds only the crates of these protocols
+
+The logs in systems/etcd/server/tests/logs are never rewritten: they stand for released formats.";
+
+/// The name, the description and the work of a part.
+type Part = (&'static str, &'static str, fn(&Bless) -> Result<()>);
+
+const PARTS: &[Part] = &[
+    ("code", "code that is generated from protocol definitions", |_| code()),
+    ("pinned", "the numbers in `state_space!` and `shortest!`", |it| pinned::run(&it.only)),
+    ("stories", "the effects in the stories that tests replay", |_| stories()),
+    ("pages", "CANON.md, docs/flags.md and docs/lessons.md", pages),
+];
+
+/// Each generated page, with the command of `synod` that prints it.
+const PAGES: &[(&str, &str)] = &[
+    ("CANON.md", "list --markdown"),
+    ("docs/flags.md", "config flags"),
+    ("docs/lessons.md", "lessons --markdown"),
+];
+
+/// The package and the name of each test that rewrites its stories if `SYNOD_BLESS` is 1.
+const STORY_TESTS: &[(&str, &str)] = &[
+    ("protocols-consensus", "flp::the_run_is_saved_as_a_story"),
+    ("lab", "stories::every_story_has_its_written_effects"),
+];
+
+/// The arguments of `cargo xtask bless`.
+#[derive(Args)]
+#[command(after_help = help_list("Parts", PARTS.iter().map(|part| (part.0, part.1))) + EXAMPLES)]
+pub struct Bless {
+    /// The parts to update; all by default
+    parts: Vec<String>,
+    /// Update only the pinned numbers of these protocols
+    #[arg(long, value_name = "PROTOCOLS", value_delimiter = ',')]
+    only: Vec<String>,
+    /// Print the pages with this `synod`, and build none
+    #[arg(long, value_parser = find_program)]
+    program: Option<PathBuf>,
+}
+
+impl Bless {
+    /// Updates the parts, and lists the files that have changed.
+    pub fn run(self) -> Result<()> {
+        let parts = choose(PARTS, |part| part.0, &self.parts)?;
+        let has = |name| parts.iter().any(|part| part.0 == name);
+        ensure!(self.only.is_empty() || has("pinned"), "--only is for the part `pinned`");
+        ensure!(self.program.is_none() || has("pages"), "--program is for the part `pages`");
+        let (before, mut steps) = (contents()?, Steps::default());
+        for (name, _, update) in parts {
+            steps.run(name, || update(&self));
+        }
+        let mut changed = contents()?;
+        changed.retain(|file, content| before.get(file) != Some(content));
+        changed.keys().for_each(|file| println!("changed: {file}"));
+        println!("{}", if changed.is_empty() { "No file has changed.\n" } else { "" });
+        steps.finish()
+    }
+}
+
+fn contents() -> Result<BTreeMap<String, Vec<u8>>> {
+    files()?.into_iter().map(|file| Ok((file.clone(), fs::read(root().join(file))?))).collect()
+}
+
+fn code() -> Result<()> {
+    let mut manifests = SYSTEMS.iter().flat_map(|system| system.generators);
+    manifests.try_for_each(|path| cargo("run --quiet --manifest-path").arg(path).run())
+}
+
+fn stories() -> Result<()> {
+    for (package, test) in STORY_TESTS {
+        println!("{package}: {test}");
+        let mut tests = cargo(&format!("test -p {package} --test all -- --exact {test}"));
+        let output = tests.env("SYNOD_BLESS", "1").read()?;
+        ensure!(output.contains(" 1 passed"), "{package} has no test {test}: update STORY_TESTS");
+    }
+    Ok(())
+}
+
+fn pages(bless: &Bless) -> Result<()> {
+    let synod = dev_program(bless.program.as_deref(), "synod")?;
+    PAGES.iter().try_for_each(|(page, words)| write(page, &in_root(&synod, words).read()?))
+}
