@@ -224,3 +224,9 @@ fn every_command_works_on_every_protocol() {
         assert!(node.is_err(), "{name} has a node n999");
     }
 }
+
+#[test]
+fn the_canon_page_is_current() {
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../CANON.md"));
+    assert_eq!(page.expect("It exists."), lab::canon_table(), "Update it: cargo xtask bless");
+}

@@ -1,0 +1,131 @@
+//! Checks the dependencies between crates.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::project::{Crate, cargo, crates, files, read, report};
+
+/// The root folders, from the bottom up. A crate uses only its own folder and earlier ones.
+const LAYERS: &[&str] = &[
+    "model",
+    "monitors",
+    "histories",
+    "simulator",
+    "checker",
+    "specifications",
+    "draw",
+    "exhibit",
+    "protocols",
+    "platform",
+    "chaos",
+    "commands",
+    "examples",
+    "systems",
+    "lab",
+    "maelstrom",
+    "cli",
+    "tools",
+];
+
+/// Crates, and others that they must not reach without further features.
+const APART: &[(&str, &[&str])] = &[
+    ("node", &["replica", "protocols-order"]),
+    ("replica", &["node", "exhibit"]),
+    // The README's first command builds this program.
+    ("synod-etcd", &["exhibit", "simulator", "checker", "histories", "draw", "protocols"]),
+];
+
+#[test]
+fn dependencies_point_down() {
+    let crates = crates();
+    let layer = |of: &Crate| {
+        let top = of.folder.split('/').next();
+        let found = LAYERS.iter().position(|layer| Some(*layer) == top);
+        found.unwrap_or_else(|| panic!("{} is in no layer", of.folder))
+    };
+    let mut violations = Vec::new();
+    for user in &crates {
+        let used = crates.iter().filter(|used| user.dependencies.contains(&used.name));
+        for used in used.filter(|used| layer(used) > layer(user)) {
+            violations.push(format!("{} uses {}, which is above it", user.folder, used.folder));
+        }
+    }
+    report(&violations);
+}
+
+#[test]
+fn some_crates_stay_apart() {
+    let mut violations = Vec::new();
+    for (package, others) in APART {
+        let tree = cargo(&["tree", "--edges=normal", "--prefix=none", "--package", package]);
+        let reached: BTreeSet<_> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
+        let wrong = others.iter().filter(|other| reached.contains(*other));
+        violations.extend(wrong.map(|other| format!("{package} compiles {other}")));
+    }
+    report(&violations);
+}
+
+#[test]
+fn every_library_has_a_reason_and_every_reason_a_library() {
+    let (crates, page) = (crates(), read("docs/dependencies.md"));
+    let is_own = |name: &str| crates.iter().any(|own| own.name == name);
+    let users = crates.iter().filter(|user| user.name != "features");
+    let used = users.flat_map(|user| &user.dependencies).map(String::as_str);
+    let used: BTreeSet<&str> = used.filter(|name| !is_own(name)).collect();
+    let table = page.split("\n## ").next().unwrap_or_default();
+    let rows = table.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
+    let listed: BTreeSet<&str> = rows.collect();
+    let missing = used.difference(&listed).map(|name| format!("no reason for {name}"));
+    let unused = listed.difference(&used).map(|name| format!("nobody uses {name}"));
+    report(&Vec::from_iter(missing.chain(unused).map(|it| format!("docs/dependencies.md: {it}"))));
+}
+
+/// A library without tests says `test = false`, so that it is not compiled twice.
+#[test]
+fn unit_tests_run() {
+    let (sources, mut violations) = (files(".rs"), Vec::new());
+    for Crate { folder, .. } in crates().iter().filter(|it| !it.runs_unit_tests) {
+        let library = format!("{folder}/src/");
+        let own = sources.iter().filter(|(file, _)| file.starts_with(&library));
+        let is_library = own.clone().any(|(file, _)| file.ends_with("/lib.rs"));
+        for (file, _) in own.filter(|(_, text)| is_library && text.contains("#[test]")) {
+            violations.push(format!("{file} has tests: remove `test = false` from its manifest"));
+        }
+    }
+    report(&violations);
+}
+
+/// Otherwise each command compiles its own copy of our crates; see `tools/features`.
+#[test]
+fn the_tests_of_every_crate_use_the_same_features() {
+    let all = features(&["--workspace"]);
+    let mut violations = Vec::new();
+    for Crate { name: package, .. } in &crates() {
+        if package == "features" {
+            continue;
+        }
+        for (library, own) in features(&["--package", package]) {
+            // A library that derives or build scripts use as well has two sets.
+            if own.is_disjoint(&all[&library]) {
+                violations.push(format!(
+                    "the tests of {package} use {library} with {own:?}, those of the workspace \
+                     with {:?}: add the difference to tools/features/Cargo.toml",
+                    all[&library]
+                ));
+            }
+        }
+    }
+    report(&violations);
+}
+
+/// Returns the sets of features with which the tests of some crates use each library.
+fn features(crates: &[&str]) -> BTreeMap<String, BTreeSet<String>> {
+    let tree = cargo(&[&["tree", "--prefix=none", "--format={p}|{f}"], crates].concat());
+    let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for line in tree.replace(" (*)", "").lines() {
+        // Our own crates are printed with their paths.
+        if let Some((library, set)) = line.split_once('|').filter(|_| !line.contains(" (/")) {
+            found.entry(library.into()).or_default().insert(set.into());
+        }
+    }
+    found
+}
