@@ -80,7 +80,7 @@ pub struct Config {
     /// Which of the two ports use TLS.
     pub tls: Tls,
     /// Whether this node serves linearizable reads without asking the others when it leads; see
-    /// `protocols/src/order/raft/leases.rs`.
+    /// `protocols/order/src/raft/leases.rs`.
     pub uses_leases: bool,
     /// The faults that a test injects into this node.
     pub disk_gate: Option<Arc<Gate>>,

@@ -1,8 +1,8 @@
-//! Generates `api/src/etcd/generated` from `api/proto`. Run it after every change of a `.proto`
+//! Generates `systems/etcd/api/src/etcd/generated` from `systems/etcd/api/proto`. Run it after every change of a `.proto`
 //! file:
 //!
 //! ```text
-//! cargo run --manifest-path api/generate/Cargo.toml
+//! cargo run --manifest-path systems/etcd/api/generate/Cargo.toml
 //! ```
 //!
 //! With `--check` it writes nothing and fails if the committed files are out of date.
@@ -14,8 +14,8 @@ use std::{env, fs};
 use prost::Message;
 
 const HEADER: &str = "\
-// Generated from api/proto by api/generate. Do not edit; run:
-// cargo run --manifest-path api/generate/Cargo.toml
+// Generated from systems/etcd/api/proto by systems/etcd/api/generate. Do not edit; run:
+// cargo run --manifest-path systems/etcd/api/generate/Cargo.toml
 
 ";
 
