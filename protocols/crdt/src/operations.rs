@@ -3,8 +3,8 @@
 //!
 //! A client's update takes effect at its node at once. The node broadcasts the change to all
 //! others, and they change their copies in the same way. [Causal
-//! broadcast](protocols_broadcast::causal) below brings each change to every node exactly once, after
-//! all changes that its node had seen. Concurrent changes arrive in any order, so they must
+//! broadcast](protocols_broadcast::causal) below brings each change to every node exactly once,
+//! after all changes that its node had seen. Concurrent changes arrive in any order, so they must
 //! commute.
 //!
 //! Compared with [sending states](super::Replica), messages are small, and a type may even leave

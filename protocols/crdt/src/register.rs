@@ -1,7 +1,7 @@
 //! A register in which the last writer wins: the LWW-register of SPBZ.
 //!
-//! Each write has a [timestamp](protocols_clock::lamport::Timestamp) that is later than all that its
-//! node has seen. The merge keeps the value with the later one. So a write replaces every value
+//! Each write has a [timestamp](protocols_clock::lamport::Timestamp) that is later than all that
+//! its node has seen. The merge keeps the value with the later one. So a write replaces every value
 //! that its client could have read. Of two concurrent writes, one is lost, and no client learns of
 //! it: the price of a single value.
 

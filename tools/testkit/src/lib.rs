@@ -1,8 +1,8 @@
 //! Starts clusters and nodes of any system's program, for tests and measurements.
 //!
 //! A [`Cluster`] runs `PROGRAM up` on free ports and in a temporary folder, and can kill and
-//! restart its nodes. [`Running`] is a single process with any arguments. An [`Installation`] decides
-//! which other programs a program finds.
+//! restart its nodes. [`Running`] is a single process with any arguments. An [`Installation`]
+//! decides which other programs a program finds.
 //!
 //! Every wait is for an event. It panics after [`DEADLINE`], and shows what the processes have
 //! printed. All processes end with their owner.

@@ -18,9 +18,9 @@
 //! Cost: n(n-1) messages for the reliable broadcast, and one instance of consensus for all payloads
 //! that are ready: 3(n-1) + n(n-1) messages. Five delays.
 //!
-//! Model: that of [the consensus below](protocols_consensus::deterministic): a minority of the nodes
-//! may crash and not restart, perfect links, partially synchronous. Nothing outlives a crash, so
-//! plain `send` is enough for every message. Quorum: any majority.
+//! Model: that of [the consensus below](protocols_consensus::deterministic): a minority of the
+//! nodes may crash and not restart, perfect links, partially synchronous. Nothing outlives a crash,
+//! so plain `send` is enough for every message. Quorum: any majority.
 //!
 //! The order need not be that in which a node has sent its broadcasts. With [`fifo`](super::fifo)
 //! above this layer, it is.

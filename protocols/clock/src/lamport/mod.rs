@@ -9,8 +9,8 @@
 //! neither could have caused the other. [`vector`](super::vector) clocks can tell. One number is
 //! enough for a *total order*: with node numbers to break ties, all nodes sort all events in the
 //! same way, and that order never contradicts causality. Lamport's [mutual
-//! exclusion](protocols_mutex::lamport) and [total-order broadcast](protocols_broadcast::timestamped) are
-//! built on it.
+//! exclusion](protocols_mutex::lamport) and [total-order
+//! broadcast](protocols_broadcast::timestamped) are built on it.
 //!
 //! Cost: no additional messages, and one number in each message.
 //!

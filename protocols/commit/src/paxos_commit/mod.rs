@@ -15,9 +15,9 @@
 //! accepted vote it proposes to abort, so a participant that has crashed before it voted blocks
 //! nobody.
 //!
-//! Why it is safe: each instance chooses one value, as in [`paxos`](protocols_consensus::paxos), and
-//! the decision depends on nothing else. A node that votes no never proposes yes. Its instance can
-//! only choose to abort, so it aborts at once and tells everyone.
+//! Why it is safe: each instance chooses one value, as in [`paxos`](protocols_consensus::paxos),
+//! and the decision depends on nothing else. A node that votes no never proposes yes. Its instance
+//! can only choose to abort, so it aborts at once and tells everyone.
 //!
 //! Cost: (n+2)(n-1) messages, and at most three delays from the last vote, if all nodes are
 //! acceptors: the votes, one message of each acceptor, and the decision. With `a` acceptors these

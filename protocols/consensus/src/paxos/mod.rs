@@ -17,8 +17,8 @@
 //! announces the decision (Lamport §2.3, a distinguished learner).
 //!
 //! Cost: 4(n-1) messages and four message delays until the proposer decides. A leader that keeps
-//! its ballot for many decisions needs phase 1 only once; [`raft`](protocols_order::raft) works like
-//! that.
+//! its ballot for many decisions needs phase 1 only once; [`raft`](protocols_order::raft) works
+//! like that.
 //!
 //! Model: crash-recovery; fair-loss links, which may lose, duplicate and reorder messages; partial
 //! synchrony. Safety always holds. Progress needs a majority of nodes that are up and timely.

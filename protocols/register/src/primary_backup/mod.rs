@@ -23,8 +23,8 @@
 //! Nodes do not recover, so plain `send` is enough for every message. Quorum: all nodes that are
 //! up, one backup, or none.
 //!
-//! Each node has a [perfect failure detector](protocols_detector::heartbeat), so all know who is the
-//! primary: the lowest node that is up. If delays had no bound, there could be two, a *split
+//! Each node has a [perfect failure detector](protocols_detector::heartbeat), so all know who is
+//! the primary: the lowest node that is up. If delays had no bound, there could be two, a *split
 //! brain*.
 //!
 //! Left out: backups that were down and catch up.

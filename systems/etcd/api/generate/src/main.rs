@@ -1,5 +1,5 @@
-//! Generates `systems/etcd/api/src/etcd/generated` from `systems/etcd/api/proto`. Run it after every change of a `.proto`
-//! file:
+//! Generates `systems/etcd/api/src/etcd/generated` from `systems/etcd/api/proto`. Run it after
+//! every change of a `.proto` file:
 //!
 //! ```text
 //! cargo run --manifest-path systems/etcd/api/generate/Cargo.toml

@@ -1,6 +1,6 @@
 //! The write-ahead log of the store. It is that of [`node::log`], which has the details, with two
-//! differences: its owner has an [`OrderProtocol`](crate::OrderProtocol), and it refuses the folders
-//! of etcd.
+//! differences: its owner has an [`OrderProtocol`](crate::OrderProtocol), and it refuses the
+//! folders of etcd.
 
 pub mod damage;
 mod folder;
