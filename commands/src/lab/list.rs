@@ -84,6 +84,7 @@ fn entry_as_json(entry: &Entry) -> serde_json::Value {
         "source": card.source, "model": entry.model(card.nodes), "nodes": card.nodes,
         "sizes": [card.sizes.0, card.sizes.1], "commands": commands(entry),
         "mutants": (entry.mutants)(), "parameters": parameters, "needs": entry.needs,
+        "companions": entry.companions(),
     })
 }
 
@@ -108,6 +109,7 @@ fn describe(entry: &Entry) {
         ("needs", needs),
         ("sizes", sizes),
         ("commands", commands(entry).join(", ")),
+        ("sim adds", entry.companions().join(", ")),
         ("mutants", (entry.mutants)().join(", ")),
         ("--set", parameters.join("\n            ")),
     ];

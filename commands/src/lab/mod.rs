@@ -6,6 +6,7 @@ pub mod http;
 mod legacy;
 mod list;
 pub mod plan;
+mod reports;
 mod run;
 mod sharding;
 mod sim;

@@ -7,6 +7,7 @@ use simulator::{Report, Shard};
 
 use crate::failure::Failure;
 use crate::file;
+use crate::lab::reports::Reports;
 
 /// Parses the flag `--shard`.
 pub fn parse(text: &str) -> Result<Shard, String> {
@@ -45,31 +46,49 @@ fn from_scheduler(variable: impl Fn(&str) -> Option<String>) -> Result<Shard, St
 }
 
 /// Joins the reports in these files, one for each protocol, in the order in which they first
-/// appear.
-pub fn merge(files: &[PathBuf]) -> Result<Vec<Report>, Failure> {
-    let mut by_protocol: Vec<Vec<Report>> = Vec::new();
+/// appear. Companions stay with their protocol.
+pub fn merge(files: &[PathBuf]) -> Result<Vec<Reports>, Failure> {
+    let mut all = Vec::new();
     for file in files {
-        for report in read(file)? {
-            match by_protocol.iter_mut().find(|shards| shards[0].subject == report.subject) {
-                Some(shards) => shards.push(report),
-                None => by_protocol.push(vec![report]),
-            }
-        }
+        all.extend(read(file)?);
     }
     let join = |shards: Vec<Report>| {
         let marks = exhibit::find(&shards[0].subject)?.marks();
         Report::join(shards, &marks)
     };
-    by_protocol.into_iter().map(|shards| join(shards).map_err(Failure::new)).collect()
+    let join_all = |shards: Vec<Reports>| {
+        let (first, companions): (Vec<_>, Vec<_>) =
+            shards.into_iter().map(|shard| (shard.first, shard.companions)).unzip();
+        let first = join(first)?;
+        let companions = grouped(companions.into_iter().flatten(), |report| &report.subject);
+        Ok(Reports { first, companions: companions.map(join).collect::<Result<_, String>>()? })
+    };
+    let by_protocol = grouped(all, |reports| &reports.first.subject);
+    by_protocol.map(join_all).collect::<Result<_, String>>().map_err(Failure::new)
+}
+
+/// Returns the items with the same name together, in the order in which the names first appear.
+fn grouped<T>(
+    items: impl IntoIterator<Item = T>,
+    name: fn(&T) -> &String,
+) -> impl Iterator<Item = Vec<T>> {
+    let mut groups: Vec<Vec<T>> = Vec::new();
+    for item in items {
+        match groups.iter_mut().find(|group| name(&group[0]) == name(&item)) {
+            Some(group) => group.push(item),
+            None => groups.push(vec![item]),
+        }
+    }
+    groups.into_iter()
 }
 
 /// Reads the reports of a file. Each is one line of JSON.
-fn read(file: &Path) -> Result<Vec<Report>, Failure> {
+fn read(file: &Path) -> Result<Vec<Reports>, Failure> {
     let text = file::read(file)?;
     let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
-    let reports: Result<Vec<Report>, Failure> = lines
+    let reports: Result<Vec<Reports>, Failure> = lines
         .map(|(number, line)| {
-            serde_json::from_str(line).map_err(|error| {
+            Reports::parse(line).map_err(|error| {
                 let why = format!("line {number} is no report of synod sim --json: {error}");
                 file::fail(file, why)
             })

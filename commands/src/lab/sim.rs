@@ -9,9 +9,10 @@ use simulator::timed::Violation;
 use simulator::{Campaign, Options, Shard};
 
 use crate::failure::{Failure, LIVENESS_VIOLATION, PANIC, UNKNOWN, VIOLATION, conclude};
+use crate::lab::reports::{Reports, is_unknown};
 use crate::lab::sharding;
 use crate::lab::variant::{MAX_THREADS, Saved, Variant};
-use crate::print::{is_output_closed, print_document, print_line};
+use crate::print::{is_output_closed, print_document, print_line, print_named_report};
 use crate::watch::{ProgressLine, interrupt};
 
 /// How long a protocol is simulated, unless `--seconds` or `--runs` says otherwise: long enough for
@@ -24,7 +25,8 @@ const MAX_EVENTS: usize = 2_000;
 /// What to simulate.
 #[derive(Args)]
 pub struct Sim {
-    /// A protocol of `synod list`; with --all or --merge, none
+    /// A protocol of `synod list`; with --all or --merge, none. Its companions are simulated too,
+    /// if they have the --mutant and the parameters: each makes --runs, and all share --seconds
     #[arg(required_unless_present_any = ["all", "merge"])]
     pub(super) protocol: Option<String>,
     /// Simulate every protocol
@@ -131,12 +133,39 @@ impl Sim {
         if let Some(file) = &self.draw {
             return self.write_plan(entry, file);
         }
-        let report = self.simulate(entry)?;
-        match self.json {
-            true => print_document("sim", &report)?,
-            false => print_line(&report),
+        let entries = self.with_companions(entry)?;
+        let mut reports: Vec<simulator::Report> = Vec::new();
+        for entry in &entries {
+            if reports.last().is_none_or(|report| !report.interrupted) {
+                reports.push(self.simulate(entry, entries.len() as u32)?);
+            }
         }
-        self.finish(entry, &report)
+        self.report(&Reports::of(reports).expect("There is at least one entry."))
+    }
+
+    /// Returns those of an entry and its companions that have the size, the mutant and the
+    /// parameters of the flags. The assumptions that `--without` drops are those of the entry.
+    fn with_companions(
+        &self,
+        entry: &'static exhibit::Entry,
+    ) -> Result<Vec<&exhibit::Entry>, Failure> {
+        let names = if self.without.is_none() { entry.companions() } else { &[] };
+        let (mut entries, mut reasons) = (Vec::new(), Vec::new());
+        for entry in [Ok(entry)].into_iter().chain(names.iter().map(|name| exhibit::find(name))) {
+            let entry = entry.map_err(Failure::new)?;
+            match entry.runs().and_then(|runs| runs.subject(&self.settings())) {
+                Ok(_) => entries.push(entry),
+                Err(why) => reasons.push(why),
+            }
+        }
+        if entries.is_empty() { Err(Failure::new(reasons.join(". "))) } else { Ok(entries) }
+    }
+
+    /// Prints reports, and saves the first failure.
+    fn report(&self, reports: &Reports) -> Result<(), Failure> {
+        print_named_report("sim", reports, self.json)?;
+        let report = reports.decisive();
+        self.finish(exhibit::find(&report.subject).map_err(Failure::new)?, report)
     }
 
     /// Simulates every protocol. Exits with the code of the first failure.
@@ -148,7 +177,7 @@ impl Sim {
                 // The remaining protocols are not simulated, so there is no success to report.
                 return first.and(Err(Failure::verdict(UNKNOWN)));
             }
-            let report = self.simulate(entry)?;
+            let report = self.simulate(entry, 1)?;
             match (self.json, &report.first_failure) {
                 (true, _) => print_document("sim", &report)?,
                 (false, None) => print_line(report.line()),
@@ -169,13 +198,8 @@ impl Sim {
     /// failure.
     fn merge_reports(&self) -> Result<(), Failure> {
         let mut first = Ok(());
-        for report in sharding::merge(&self.merge)? {
-            match self.json {
-                true => print_document("sim", &report)?,
-                false => print_line(&report),
-            }
-            let entry = exhibit::find(&report.subject).map_err(Failure::new)?;
-            first = first.and(self.finish(entry, &report));
+        for reports in sharding::merge(&self.merge)? {
+            first = first.and(self.report(&reports));
         }
         first
     }
@@ -185,7 +209,12 @@ impl Sim {
         Settings { without: self.without.clone(), ..variant }
     }
 
-    fn simulate(&self, entry: &exhibit::Entry) -> Result<simulator::Report, Failure> {
+    /// Runs the campaign of an entry, which is one of `campaigns` that share the time.
+    fn simulate(
+        &self,
+        entry: &exhibit::Entry,
+        campaigns: u32,
+    ) -> Result<simulator::Report, Failure> {
         let usual = Campaign::default();
         let trace = if self.json { 0 } else { usual.options.trace };
         let options = match self.no_shrink {
@@ -194,6 +223,7 @@ impl Sim {
         };
         let usual_time = (self.runs.is_none() && !self.all).then_some(USUAL_TIME);
         let time = self.seconds.map(Duration::from_secs).or(usual_time);
+        let time = time.map(|time| time / campaigns);
         let campaign = Campaign {
             seed: self.seed,
             runs: self.runs.unwrap_or(if time.is_some() { u64::MAX } else { usual.runs }),
@@ -230,10 +260,7 @@ impl Sim {
             Some(failure) => {
                 conclude(exit_code(&failure.violation), self.save_failure(entry, failure))
             }
-            None if report.runs > 0 && report.undecided == report.runs => {
-                Err(Failure::verdict(UNKNOWN))
-            }
-            None if report.interrupted => Err(Failure::verdict(UNKNOWN)),
+            None if is_unknown(report) => Err(Failure::verdict(UNKNOWN)),
             None => Ok(()),
         }
     }

@@ -2,6 +2,7 @@
 
 mod list_replica;
 mod machine;
+pub mod servers;
 
 use exhibit::{Entry, exhibit};
 pub use machine::{ExhibitedMachine, StateMachine};

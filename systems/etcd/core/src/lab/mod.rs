@@ -5,13 +5,15 @@ mod watches;
 
 use exhibit::{Entry, exhibit};
 use protocols_order::multi_paxos::MultiPaxos;
+use replica::lab::servers::{Application, Server};
 
 pub use self::store::{Compared, Grammar, Reference, ServedStore, Store, served_store};
-use self::store::{Ordered, StoreOver};
+use self::store::{Ordered, StoreOver, StoreServers};
 
 /// The entries of this crate.
 pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<Store>(),
+    exhibit::<Store>().with_companions(&[StoreServers::CARD.name]),
+    exhibit::<Server<StoreServers>>(),
     exhibit::<StoreOver<MultiPaxos<Ordered>>>(),
     exhibit::<watches::Watched>(),
 ];

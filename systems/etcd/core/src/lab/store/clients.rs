@@ -10,8 +10,9 @@ use simulator::{
 
 use super::StoreRequest;
 use super::grammar::{Focus, Grammar};
-use super::history::{History, revision_of};
+use super::history::History;
 use super::membership::Administrator;
+use super::record::revision_of;
 use crate::etcd::{Command, Query, Reply};
 use crate::{Indication, Operation, Request};
 

@@ -97,7 +97,8 @@ impl Grammar<'_> {
         self.on_behalf(command)
     }
 
-    fn change(&mut self) -> Command {
+    /// Draws a command that changes keys or leases.
+    pub(super) fn change(&mut self) -> Command {
         let focus = self.focus;
         match focus {
             Focus::Versions if !self.one_in(16) => return Command::Put(self.put()),

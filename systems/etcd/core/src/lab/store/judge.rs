@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use simulator::HistoryVerdict;
 
-use super::history::Record;
+use super::record::Record;
 use super::reference::Reference;
 use crate::Operation;
 use crate::etcd::{Command, Error, KeyValue, LeaseReply, OperationReply, Query, Reply};

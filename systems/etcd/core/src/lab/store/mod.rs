@@ -12,7 +12,9 @@ mod members;
 mod membership;
 mod multi_paxos;
 mod observed;
+mod record;
 mod reference;
+mod servers;
 mod users;
 mod validity;
 
@@ -31,6 +33,7 @@ use protocols_order::lab::RaftLimits;
 use protocols_order::raft::{Mutant, Raft, Setup};
 pub use reference::Reference;
 use replica::lab::ExhibitedMachine;
+pub use servers::StoreServers;
 use simulator::{Faults, SystemModel};
 
 use crate::etcd::{
