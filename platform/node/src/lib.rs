@@ -13,6 +13,7 @@ pub mod bind;
 mod config;
 mod connect;
 pub mod contacts;
+pub mod data_folder;
 mod encoding;
 mod engine;
 mod error;

@@ -62,11 +62,9 @@ impl Join {
                     return self.reject(Rejection::Running(member.name.clone()), now);
                 }
                 self.is_learner = member.is_learner;
-                match settings.mutant {
-                    JoinerMutant::ForgetsLearner => self.remove_old_self(),
-                    // The cluster forgets the role with the member, so the folder has it first.
-                    _ => Step::Write(Record::Learner(member.is_learner)),
-                }
+                // The cluster forgets the node and its role, so the folder notes both first.
+                let keeps_role = settings.mutant != JoinerMutant::ForgetsLearner;
+                Step::Write(Record::Learner(self.is_learner && keeps_role))
             }
             (Step::Write(Record::Learner(_)), Answer::Done) => self.remove_old_self(),
             (_, Answer::Done) => self.list(),

@@ -17,12 +17,16 @@
 mod admission;
 mod calls;
 mod claim;
+mod inquiry;
 mod interface;
 mod join;
 mod mutant;
 mod place;
 mod roster;
 mod sole_founder;
+mod survivor;
+#[cfg(test)]
+mod tests;
 mod timing;
 
 use alloc::string::String;
@@ -33,12 +37,14 @@ use model::Moment;
 pub use admission::{Admission, Denial};
 pub use calls::{Listing, MemberCall};
 use claim::Claim;
+pub use inquiry::{Inquiry, Response};
 pub use interface::{Answer, Intent, Question, Refusal, Rejection, Settings, Step};
 use join::Join;
 pub use mutant::JoinerMutant;
 pub use place::{Folder, Place, Record};
 pub use roster::{Roster, member_elsewhere};
 pub use sole_founder::{cluster_of_sole_founder, has_same_founder};
+pub use survivor::{Survivor, Takeover};
 
 /// Finds the place of a node, one step at a time. A driver carries out [`step`](Joiner::step) and
 /// passes the result to [`advance`](Joiner::advance), until the step is a start or a refusal.
@@ -129,6 +135,13 @@ impl Joiner {
         match (self.settings.intent.clone(), remembered) {
             (Intent::Found { .. } | Intent::Claim { .. }, Some(place)) => self.restart(place, now),
             (Intent::Found { place, .. }, None) if self.has_data() => self.restart(place, now),
+            // The others may no longer know this node, or already know it as a new member.
+            (Intent::Found { .. }, None)
+                if self.is_between_places() || self.has_left_founders() =>
+            {
+                self.join_again(now)
+            }
+            (Intent::Claim { .. }, None) if self.is_between_places() => self.join_again(now),
             (Intent::Found { place, own, others }, None) => {
                 self.look_around(place, own, others, now)
             }
@@ -141,6 +154,17 @@ impl Joiner {
 
     fn has_data(&self) -> bool {
         self.folder.has_data || self.keeps_number()
+    }
+
+    /// Returns whether an earlier start has begun to join again, and this one can continue.
+    fn is_between_places(&self) -> bool {
+        self.folder.is_rejoining
+            && !self.settings.rejoin.is_empty()
+            && self.settings.mutant != JoinerMutant::ForgetsRejoining
+    }
+
+    fn has_left_founders(&self) -> bool {
+        self.folder.joined_place().is_some() && !self.settings.rejoin.is_empty()
     }
 
     fn keeps_number(&self) -> bool {

@@ -16,6 +16,8 @@ named! {
         SetsAsideFirst,
         /// A learner removes its old self without writing its role down.
         ForgetsLearner,
+        /// A node that has crashed after the removal of its old self obeys its first flags again.
+        ForgetsRejoining,
         /// A node removes the member with its URL, although that member is running.
         RemovesRunning,
         /// A founder does not ask whether a running cluster has a member with its URL.

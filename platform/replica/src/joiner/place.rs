@@ -31,19 +31,21 @@ pub struct Folder {
     pub has_log: bool,
     /// Whether a node has ever run in it: it has a log, or the remains of one.
     pub has_data: bool,
-    /// Whether a learner has begun to leave the cluster, and has not joined again. The cluster
-    /// forgets the role of a member that it removes.
+    /// Whether the node has begun to remove its old self, and has no new place yet. The cluster may
+    /// then have no member with its URL.
+    pub is_rejoining: bool,
+    /// Whether that old self was a learner. The cluster forgets the role with the member.
     pub is_learner: bool,
 }
 
 /// A change of the data folder.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Record {
-    /// Sets [`Folder::is_learner`].
+    /// Notes that the node is about to remove its old self, and whether that is a learner.
     Learner(bool),
-    /// Moves everything out of the way but the place of a node that has joined. Nothing is deleted.
+    /// Moves the log and the place of a founder out of the way, and forgets the old role.
     SetAside,
-    /// Sets the place.
+    /// Sets the place, which ends the rejoining.
     Place(Place),
 }
 
@@ -64,11 +66,14 @@ impl Folder {
     /// Changes this value as a record changes a real folder.
     pub fn apply(&mut self, record: &Record) {
         match record {
-            Record::Learner(is_learner) => self.is_learner = *is_learner,
-            Record::SetAside => {
-                *self = Folder { place: self.joined_place().cloned(), ..Folder::default() };
+            Record::Learner(is_learner) => {
+                (self.is_rejoining, self.is_learner) = (true, *is_learner);
             }
-            Record::Place(place) => self.place = Some(place.clone()),
+            Record::SetAside => {
+                let (place, is_rejoining) = (self.joined_place().cloned(), self.is_rejoining);
+                *self = Folder { place, is_rejoining, ..Folder::default() };
+            }
+            Record::Place(place) => (self.place, self.is_rejoining) = (Some(place.clone()), false),
         }
     }
 

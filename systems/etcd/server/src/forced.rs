@@ -5,9 +5,7 @@
 //! other members. They form one frame, so a crash leaves all of them or none. The cluster and the
 //! survivor keep their ids. Old members that return are refused like all removed ones.
 //!
-//! The flag is easily left in a service's file. A second use would remove the members that have
-//! joined since, with the writes that only they have. So it takes effect only once, until the node
-//! has started without it.
+//! [`Survivor`] decides whether it does so.
 
 use std::fs;
 use std::path::Path;
@@ -16,6 +14,7 @@ use std::sync::mpsc::Sender;
 use model::order::Order;
 use model::{NodeId, NodeSet, Process};
 use protocols_order::raft::{self, Content, Entry, Members, Raft};
+use replica::joiner::{Survivor, Takeover};
 use serde::{Deserialize, Serialize};
 use store::etcd::{self, Etcd};
 use store::{Command, Directory, Machine, MemberChange, Origin, Record, Replica};
@@ -25,7 +24,7 @@ use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;
 use crate::event_loop::encode;
-use crate::log::{self, Log};
+use crate::log;
 use crate::options::Options;
 use crate::place::write_json;
 use crate::recovery::recover;
@@ -35,19 +34,23 @@ use crate::roster;
 const FILE: &str = "forced.json";
 
 type Ordered = Command<etcd::Command>;
-type Survivor = Replica<Raft<Ordered>, Etcd>;
+type Recovered = Replica<Raft<Ordered>, Etcd>;
 
 #[derive(Default, Serialize, Deserialize)]
 struct LastUse {
     /// Whether every start since then has had the flag.
     is_flag_left_on: bool,
-    /// The nodes that counted as removed afterwards.
+    /// The numbers below 64 that counted as removed afterwards.
     removed: NodeSet,
+    /// The higher ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    removed_later: Vec<NodeId>,
 }
 
 /// Returns the nodes that the flag has removed. The survivor never needs them for a quorum.
-pub fn removed_members(data: &Path) -> NodeSet {
-    LastUse::load(data).removed
+pub fn removed_members(data: &Path) -> Vec<NodeId> {
+    let last_use = LastUse::load(data);
+    last_use.removed.iter().chain(last_use.removed_later).collect()
 }
 
 /// Makes this node the only member, if its options ask for that. `order` must be new.
@@ -72,90 +75,80 @@ pub fn prepare(
         return Err(refusal("the members are fixed with --order multi-paxos. Restore a backup"));
     }
     let (mut replica, mut log) = recover(order, config, events).map_err(Error::Log)?;
-    let directory = commit_whole_log(&mut replica, config)?;
-    let me = NodeSet::from_iter([config.me]);
-    let is_alone = replica.order().settled_voters() == Some(me)
-        && directory.members().all(|(node, _)| node == config.me);
-    let mut removed = directory.removed();
-    if !is_alone && last_use.is_flag_left_on {
-        return ignore_second_use(&directory, config);
-    } else if !is_alone {
-        removed = remove_others(&replica, directory, config, &mut log)?;
-        warn!(
-            event = "forced",
-            "this node is the only member of its cluster. Empty the folders of the other members \
-             before they join again, and remove --force-new-cluster"
-        );
+    let (decision, directory) = survivor(&mut replica, config, &last_use).decide();
+    match decision {
+        Takeover::Alone => {}
+        Takeover::Commit(changes) => {
+            let records = takeover(&replica, changes);
+            let appended = log.append(|buffer| encode(&records, buffer));
+            appended.and_then(|_| log.write()).and_then(|()| log.sync()).map_err(Error::Log)?;
+            warn!(
+                event = "forced",
+                "this node is the only member of its cluster. Empty the folders of the other \
+                 members before they join again, and remove --force-new-cluster"
+            );
+        }
+        Takeover::IgnoreIfOthersRun if !is_another_running(&directory, config) => {
+            return Err(refusal(&format!(
+                "it was used at an earlier start, and members have joined since. Remove the flag. \
+                 If these members are lost too, delete {} and start again",
+                config.data.join(FILE).display()
+            )));
+        }
+        Takeover::Ignore | Takeover::IgnoreIfOthersRun => {
+            warn!(
+                event = "forced",
+                "--force-new-cluster is ignored: it was used at an earlier start, and members have \
+                 been added since. Remove the flag"
+            );
+            return Ok(());
+        }
+        Takeover::IncompleteLog => {
+            return Err(refusal(
+                "this node has lost a part of its log. Choose another member, or restore a backup",
+            ));
+        }
+        Takeover::EmptyLog => {
+            return Err(refusal(&format!(
+                "{} has no data of the cluster. Check --data-dir, or remove the flag",
+                config.data.display()
+            )));
+        }
+        Takeover::NotMember => {
+            return Err(refusal(
+                "this node was removed, or has not caught up since it joined. Choose another one",
+            ));
+        }
     }
-    LastUse { is_flag_left_on: true, removed }.save(&config.data)
+    LastUse::after(&directory).save(&config.data)
 }
 
-/// Applies all entries to the replica in memory, and returns the members after them.
-fn commit_whole_log(replica: &mut Survivor, config: &Config) -> Result<Directory, Error> {
-    let last = replica.order().last_slot();
-    replica.recover(Record::Order(raft::Record::Commit(last)));
-    if replica.is_repairing() {
-        return Err(refusal(
-            "this node has lost a part of its log. Choose another member, or restore a backup",
-        ));
+/// Applies all entries to the replica in memory, and describes the node after them.
+fn survivor(replica: &mut Recovered, config: &Config, last_use: &LastUse) -> Survivor {
+    let last_slot = replica.order().last_slot();
+    replica.recover(Record::Order(raft::Record::Commit(last_slot)));
+    let founders = config.members.iter().filter(|_| !config.has_joined);
+    Survivor {
+        me: config.me,
+        founders: founders.map(|(node, it)| config.as_member(*node, it)).collect(),
+        directory: replica.machine().directory().cloned().unwrap_or_default(),
+        settled_voters: replica.order().settled_voters(),
+        last_slot,
+        is_repairing: replica.is_repairing(),
+        is_repeated: last_use.is_flag_left_on,
     }
-    if last == 0 && config.founders().len() != 1 {
-        return Err(refusal(&format!(
-            "{} has no data of the cluster. Check --data-dir, or remove the flag",
-            config.data.display()
-        )));
-    }
-    Ok(replica.machine().directory().cloned().unwrap_or_default())
 }
 
-/// Lets the node start as it is if another member runs. Otherwise only the operator knows whether
-/// the others are lost again.
-fn ignore_second_use(directory: &Directory, config: &Config) -> Result<(), Error> {
+fn is_another_running(directory: &Directory, config: &Config) -> bool {
     let mut others = directory.members().filter(|(node, _)| *node != config.me);
-    let is_needed = directory
-        .voters()
-        .iter()
-        .any(|node| node != config.me && !directory.unstarted().contains(node));
-    if is_needed && !others.any(|(node, it)| roster::of_member(node, it, config).is_some()) {
-        return Err(refusal(&format!(
-            "it was used at an earlier start, and members have joined since. Remove the flag. If \
-             these members are lost too, delete {} and start again",
-            config.data.join(FILE).display()
-        )));
-    }
-    warn!(
-        event = "forced",
-        "--force-new-cluster is ignored: it was used at an earlier start, and members have been \
-         added since. Remove the flag"
-    );
-    Ok(())
-}
-
-/// Makes the removal of all other members durable. Returns the nodes that count as removed then.
-fn remove_others(
-    replica: &Survivor,
-    mut directory: Directory,
-    config: &Config,
-    log: &mut Log,
-) -> Result<NodeSet, Error> {
-    // A cluster that was restored and has never run has no members yet.
-    let founders = config.members.iter().map(|(node, it)| config.as_member(*node, it));
-    let found = MemberChange::Found(founders.collect());
-    let mut changes = Vec::from_iter((directory.is_empty() && !config.has_joined).then_some(found));
-    changes.iter().for_each(|found| _ = directory.apply(found.clone()));
-    let removals = directory.changes_to_keep_only(config.me).ok_or_else(|| {
-        refusal("this node was removed, or has not caught up since it joined. Choose another one")
-    })?;
-    removals.iter().for_each(|change| _ = directory.apply(change.clone()));
-    changes.extend(removals);
-    let records = takeover(replica, changes);
-    let appended = log.append(|buffer| encode(&records, buffer));
-    appended.and_then(|_| log.write()).and_then(|()| log.sync()).map_err(Error::Log)?;
-    Ok(directory.removed())
+    others.any(|(node, member)| roster::of_member(node, member, config).is_some())
 }
 
 /// Returns the records with which a replica commits these changes as the only voter of a new term.
-fn takeover(replica: &Survivor, changes: Vec<MemberChange>) -> Vec<<Survivor as Process>::Record> {
+fn takeover(
+    replica: &Recovered,
+    changes: Vec<MemberChange>,
+) -> Vec<<Recovered as Process>::Record> {
     let (me, order): (NodeId, _) = (replica.id(), replica.order());
     let (term, after) = (order.term() + 1, order.last_slot());
     // The number 0 marks a command for which no client waits.
@@ -178,6 +171,13 @@ fn refusal(reason: &str) -> Error {
 }
 
 impl LastUse {
+    /// Returns the use of the flag that has left these members.
+    fn after(directory: &Directory) -> LastUse {
+        let (first, removed_later): (Vec<_>, _) =
+            directory.removed_members().partition(|node| node.index() < NodeSet::CAPACITY);
+        LastUse { is_flag_left_on: true, removed: first.into_iter().collect(), removed_later }
+    }
+
     fn load(data: &Path) -> LastUse {
         let text = fs::read(data.join(FILE)).unwrap_or_default();
         serde_json::from_slice(&text).unwrap_or_default()

@@ -2,19 +2,19 @@
 //! does not depend on the flags of its first start.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::{fs, io};
 
 use model::NodeId;
 use node::Address;
+use node::data_folder::{self, set_aside, set_mark};
 use replica::joiner::{self, Folder, Record};
 use serde::{Deserialize, Serialize};
 use store::Member;
 
 use crate::config::{Addresses, Config};
 use crate::error::Error;
-use crate::{log, private};
+use crate::log;
 
 /// The file with the place of a node that has joined a running cluster.
 const MEMBER_FILE: &str = "member.json";
@@ -22,7 +22,10 @@ const MEMBER_FILE: &str = "member.json";
 /// The file with the place of a founder.
 const FOUNDERS_FILE: &str = "founders.json";
 
-/// An empty file that exists while a learner has left the cluster and has not joined again.
+/// An empty file that exists while a node has left the cluster and has not joined again.
+const REJOINING_FILE: &str = "rejoining";
+
+/// An empty file that also exists then if the node was a learner.
 const LEARNER_FILE: &str = "learner";
 
 /// The number of a node, that of its cluster, and the members that it knew at its first start.
@@ -62,19 +65,24 @@ pub(crate) fn read_folder(data: &Path, is_given_up: bool) -> Result<Folder, Erro
         // The node gets a new place, so it only matters that it has had one.
         Err(_) => Some(joiner::Place { has_joined: true, ..joiner::Place::default() }),
     };
-    let is_learner = data.join(LEARNER_FILE).exists();
-    Ok(Folder { place, has_log, has_data: has_data(data), is_learner })
+    let [is_rejoining, is_learner] =
+        [REJOINING_FILE, LEARNER_FILE].map(|it| data.join(it).exists());
+    Ok(Folder { place, has_log, has_data: has_data(data), is_rejoining, is_learner })
 }
 
 /// Changes a folder that this process has locked, durably.
 pub(crate) fn write(data: &Path, record: &Record) -> Result<(), Error> {
     let written = match record {
-        Record::Learner(is_learner) => set_learner(data, *is_learner),
+        Record::Learner(is_learner) => set_mark(data, LEARNER_FILE, *is_learner)
+            .and_then(|()| set_mark(data, REJOINING_FILE, true)),
         Record::SetAside => {
             log::set_segments_aside(data).map_err(Error::Log)?;
-            set_learner(data, false).and_then(|()| move_old_files(data))
+            set_mark(data, LEARNER_FILE, false)
+                .and_then(|()| set_aside(data, &[MEMBER_FILE, REJOINING_FILE]))
         }
-        Record::Place(place) => Place::from(place.clone()).write(data),
+        Record::Place(place) => Place::from(place.clone())
+            .write(data)
+            .and_then(|()| set_mark(data, REJOINING_FILE, false)),
     };
     written.map_err(|error| {
         let text = format!("cannot write to {}: {error}", data.display());
@@ -206,35 +214,6 @@ impl From<Place> for joiner::Place {
     }
 }
 
-/// Creates or removes the [`LEARNER_FILE`], durably.
-fn set_learner(data: &Path, is_learner: bool) -> io::Result<()> {
-    let file = data.join(LEARNER_FILE);
-    if is_learner {
-        private::create(file)?;
-    } else if file.exists() {
-        fs::remove_file(file)?;
-    }
-    File::open(data)?.sync_all()
-}
-
-/// Moves the files of an earlier member of a cluster to a folder beside the new ones. They may be
-/// damaged, or the beginning of a log that the other members have refused.
-fn move_old_files(data: &Path) -> io::Result<()> {
-    let entries: Vec<_> = fs::read_dir(data)?.collect::<Result<_, _>>()?;
-    let is_old = |path: PathBuf| {
-        path.is_file() && !path.ends_with(log::LOCK) && !path.ends_with(MEMBER_FILE)
-    };
-    let mut files = entries.iter().filter(|entry| is_old(entry.path())).peekable();
-    if files.peek().is_none() {
-        return Ok(());
-    }
-    let is_free = |folder: &PathBuf| !folder.exists();
-    let old = (1..).map(|number| data.join(format!("old-{number}"))).find(is_free);
-    let old = old.expect("There are more numbers than folders.");
-    private::create_dir(&old)?;
-    files.try_for_each(|file| fs::rename(file.path(), old.join(file.file_name())))
-}
-
 fn read(file: &Path) -> Result<Place, String> {
     let text =
         fs::read(file).map_err(|error| format!("cannot read {}: {error}", file.display()))?;
@@ -242,12 +221,7 @@ fn read(file: &Path) -> Result<Place, String> {
         .map_err(|error| format!("{} is damaged: {error}. Restore it", file.display()))
 }
 
-/// Writes a file of the data folder atomically and durably: under another name first.
+/// Writes a file of the data folder atomically and durably.
 pub(crate) fn write_json(data: &Path, name: &str, value: &impl Serialize) -> io::Result<()> {
-    let temporary = data.join(format!("{name}.new"));
-    let mut new = private::create(&temporary)?;
-    new.write_all(&serde_json::to_vec(value)?)?;
-    new.sync_all()?;
-    fs::rename(&temporary, data.join(name))?;
-    File::open(data)?.sync_all()
+    data_folder::replace(data, name, &serde_json::to_vec(value)?)
 }

@@ -64,6 +64,6 @@ pub(crate) fn setup(config: &Config, urls: &Urls) -> Result<Setup, Error> {
         has_current_addresses: config.names.is_empty(),
         sole_founder_of: config.is_sole_founder().then_some(config.cluster),
         saved: AddressBook::new(&config.data).load(),
-        forced_out: forced::removed_members(&config.data).iter().collect(),
+        forced_out: forced::removed_members(&config.data),
     })
 }

@@ -17,6 +17,5 @@ pub(crate) use foreign::{RESTORING, check_is_one_node};
 pub use foreign::{check_folder, check_folder_with};
 pub(crate) use identity::store_error;
 pub use identity::{Identity, LogError};
-pub(crate) use node::log::LOCK;
 pub use node::log::{MAX_FRAME, Opened, SEGMENT, UnfinishedWrite, quoted};
 pub use open::{DamagedLog, Log, PendingCheckpoint};

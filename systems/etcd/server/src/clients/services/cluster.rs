@@ -11,8 +11,8 @@ use api::etcd::etcdserverpb::{
 };
 use model::NodeId;
 use node::Address;
-use replica::JoinerMutant;
 use replica::joiner::{Admission, Denial, MemberCall};
+use replica::{JoinerMutant, seat};
 use store::etcd::{Command, Reply};
 use store::{MemberChange, MemberError};
 use tonic::{Request, Response, Status};
@@ -99,7 +99,7 @@ impl Cluster for EtcdService {
         self.check_user(&request)?;
         let (header, members) = self.members().await?;
         let mut response = Response::new(MemberListResponse { header, members });
-        for node in self.status.directory().learners().iter() {
+        for (node, _) in self.status.directory().members().filter(|(_, it)| it.is_learner) {
             response.metadata_mut().append(LEARNER_HEADER, self.config.member_id(node).into());
         }
         Ok(response)
@@ -179,7 +179,7 @@ impl EtcdService {
             name: member.name.clone(),
             peer_ur_ls: member.peers.clone(),
             client_ur_ls: member.clients.clone(),
-            is_learner: member.is_learner || future_voters.contains(node),
+            is_learner: member.is_learner || future_voters.contains(seat(node)),
         });
         // As in etcd, the members have no revision.
         Ok((Some(self.header().at(0)), members.collect()))

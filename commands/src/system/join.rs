@@ -1,0 +1,284 @@
+//! Finds the place of a node through the ports for peers, and answers other nodes there.
+//!
+//! [`Joiner`] and [`Admission`] make the decisions. A node that can reach a port for peers can
+//! change the members, as it could send any other message of a peer; TLS restricts both.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use std::{fs, io, thread};
+
+use model::{Moment, NodeId};
+use node::tls::Credentials;
+use node::{Engine, Handle, Url, data_folder, log, peers};
+use replica::joiner::{
+    Admission, Answer, Denial, Folder, Inquiry, Listing, MemberCall, Place, Question, Record,
+    Refusal, Response, Roster, Settings, Step,
+};
+use replica::{
+    Directory, Joiner, JoinerMutant, Member, Operation, ReplicatedCommand, ReplicatedQuery,
+    ReplicatedReply,
+};
+use served::Served;
+
+use crate::failure::Failure;
+
+/// The file in the data folder that has the node's [`Folder`] as JSON.
+const FILE: &str = "place.json";
+
+/// The time limit of a call: an election and the commit of a change.
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time limit of a question that a node answers alone.
+const LOCAL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The time for which a change waits for the node's state or for a connection, and the interval at
+/// which it checks.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
+const SETTLE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The way to the ports for peers of a system's nodes.
+#[derive(Clone)]
+pub struct PeerClient {
+    /// The system.
+    pub engine: Engine,
+    /// This node's certificates for peers.
+    pub tls: Option<Arc<Credentials>>,
+}
+
+impl PeerClient {
+    /// Returns the place of the node with this data folder, which the folder then remembers. The
+    /// contacts in the settings are URLs for peers.
+    ///
+    /// # Errors
+    /// Fails if the node must not start, or if the folder cannot be used.
+    pub fn find_place(&self, data: &Path, settings: Settings) -> Result<Place, Failure> {
+        let _lock = log::lock(data).map_err(|error| Failure::new(error.to_string()))?;
+        let (began, mut folder, mut cluster) = (Instant::now(), read_folder(data)?, None);
+        let mut joiner = Joiner::new(folder.clone(), settings, Moment::ZERO);
+        loop {
+            let answer = match joiner.step() {
+                Step::Ask(Question::Call { contact, call }) => {
+                    let meant = cluster.filter(|_| *call != MemberCall::List);
+                    let listing = self.call_cluster(contact, meant, call);
+                    cluster = listing.as_ref().ok().map(|listing| listing.cluster);
+                    listing.map_or_else(Answer::Failed, Answer::Members)
+                }
+                Step::Ask(Question::Probe { cluster, node, member }) => {
+                    Answer::Running(self.progress_of(*cluster, *node, member).is_some())
+                }
+                Step::Ask(Question::Rosters(urls)) => Answer::Rosters(self.rosters(urls)),
+                Step::Write(record) => write(data, &mut folder, record).map(|()| Answer::Done)?,
+                Step::Wait(time) => {
+                    thread::park_timeout(*time);
+                    Answer::Done
+                }
+                Step::Start(place) => return Ok(place.clone()),
+                Step::Refuse(refusal) => return Err(explain(refusal)),
+            };
+            joiner.advance(answer, Moment::ZERO + began.elapsed());
+        }
+    }
+
+    /// Lists or changes the members through the node with this URL for peers. It blocks.
+    ///
+    /// # Errors
+    /// Returns why the call was refused or has no answer. In the second case it may take effect.
+    pub fn call(&self, contact: &str, call: &MemberCall) -> Result<Listing, String> {
+        self.call_cluster(contact, None, call)
+    }
+
+    fn call_cluster(
+        &self,
+        contact: &str,
+        cluster: Option<u64>,
+        call: &MemberCall,
+    ) -> Result<Listing, String> {
+        match self.ask(contact, &Inquiry::Call { cluster, call: call.clone() }, CALL_TIMEOUT)? {
+            Response::Members(listing) => Ok(listing),
+            _ => Err("its answer has no members".into()),
+        }
+    }
+
+    /// Returns the last slot that a member has applied, if exactly this member answers.
+    fn progress_of(&self, cluster: u64, node: NodeId, member: &Member) -> Option<u64> {
+        member.peers.iter().find_map(|url| match self.ask(url, &Inquiry::Identity, LOCAL_TIMEOUT) {
+            Ok(Response::Identity { cluster: its_cluster, node: its_node, applied }) => {
+                ((its_cluster, its_node) == (cluster, node)).then_some(applied)
+            }
+            _ => None,
+        })
+    }
+
+    fn rosters(&self, urls: &[String]) -> Vec<Result<Roster, String>> {
+        let roster = |url| match self.ask(url, &Inquiry::Roster, LOCAL_TIMEOUT)? {
+            Response::Roster(roster) => Ok(roster),
+            _ => Err("its answer has no roster".into()),
+        };
+        thread::scope(|scope| {
+            let threads: Vec<_> = urls.iter().map(|url| scope.spawn(|| roster(url))).collect();
+            threads.into_iter().map(|it| it.join().expect("An inquiry does not panic.")).collect()
+        })
+    }
+
+    fn ask(&self, url: &str, inquiry: &Inquiry, timeout: Duration) -> Result<Response, String> {
+        let url: Url = url.parse()?;
+        let address = url.address().ok_or("it is not the URL of a port")?;
+        let question = serde_json::to_vec(inquiry).expect("An inquiry is valid JSON.");
+        let answer = peers::ask(address, self.tls.as_deref(), self.engine, &question, timeout);
+        match serde_json::from_slice(&answer.map_err(|error| error.to_string())?) {
+            Ok(Response::Failed(reason)) => Err(reason),
+            Ok(response) => Ok(response),
+            Err(error) => Err(format!("its answer is invalid: {error}")),
+        }
+    }
+}
+
+/// A running member that answers the questions at its port for peers.
+pub struct Contact<P: Served> {
+    /// The number of its cluster.
+    pub cluster: u64,
+    /// Its number.
+    pub me: NodeId,
+    /// Its node.
+    pub node: Handle<P>,
+    /// The way to a learner, whose progress decides its promotion.
+    pub client: PeerClient,
+}
+
+impl<P, C, Q, R> Contact<P>
+where
+    P: Served<
+            Call = Operation<ReplicatedCommand<C>, ReplicatedQuery<Q>>,
+            Reply = ReplicatedReply<R>,
+        >,
+{
+    /// Returns the answer to a question. A change waits for its commit.
+    pub async fn answer(&self, question: &[u8]) -> Vec<u8> {
+        let response = self.respond(question).await.unwrap_or_else(Response::Failed);
+        serde_json::to_vec(&response).expect("A response is valid JSON.")
+    }
+
+    async fn respond(&self, question: &[u8]) -> Result<Response, String> {
+        let (cluster, node, status) = (self.cluster, self.me, self.node.status());
+        let invalid = |error| format!("it does not understand the question: {error}");
+        match serde_json::from_slice(question).map_err(invalid)? {
+            Inquiry::Identity => {
+                Ok(Response::Identity { cluster, node, applied: status.committed() })
+            }
+            Inquiry::Roster if !status.is_ready() => Err(Denial::NotReady.to_string()),
+            Inquiry::Roster => {
+                let directory = self.directory().await?;
+                let (leads, applied) = (status.leader() == Some(node), status.committed());
+                Ok(Response::Roster(Roster { cluster, node, leads, applied, directory }))
+            }
+            Inquiry::Call { cluster: Some(meant), .. } if meant != cluster => {
+                Err("it belongs to another cluster".into())
+            }
+            Inquiry::Call { call, .. } => {
+                check_form(&call)?;
+                self.admit(&call).await?;
+                let reply = self.node.call(call.operation(), question.len()).await;
+                Ok(Response::of_reply(cluster, reply.map_err(|error| error.to_string())?))
+            }
+        }
+    }
+
+    /// Checks that this node may execute a call. It waits a short time for a reason to end.
+    async fn admit(&self, call: &MemberCall) -> Result<(), String> {
+        let (status, deadline) = (self.node.status(), Instant::now() + SETTLE_TIMEOUT);
+        loop {
+            let (is_ready, mut connected) = (status.is_ready(), status.connected());
+            connected.push(self.me);
+            let admission = Admission {
+                directory: &self.directory().await?,
+                is_ready,
+                connected: &connected,
+                applied: status.committed(),
+                max_learners: None,
+                mutant: JoinerMutant::None,
+            };
+            let learner_applied = match admission.learner_to_ask(call) {
+                Some((node, member)) => {
+                    let (client, member) = (self.client.clone(), member.clone());
+                    let cluster = self.cluster;
+                    let ask = move || client.progress_of(cluster, node, &member);
+                    tokio::task::spawn_blocking(ask).await.ok().flatten()
+                }
+                None => None,
+            };
+            match admission.check(call, learner_applied) {
+                Err(denial) if denial.is_transient() && Instant::now() < deadline => {}
+                verdict => return verdict.map_err(|denial| denial.to_string()),
+            }
+            tokio::time::sleep(SETTLE_CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Returns the members in this node's state. It has none until it is ready.
+    async fn directory(&self) -> Result<Directory, String> {
+        if !self.node.status().is_ready() {
+            return Ok(Directory::default());
+        }
+        match self.node.call(Operation::LocalRead(ReplicatedQuery::Members), 0).await {
+            Ok(ReplicatedReply::Members(directory)) => Ok(directory),
+            Ok(_) => unreachable!("A query for the members returns them."),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+}
+
+/// Refuses a new member that no node could start as.
+fn check_form(call: &MemberCall) -> Result<(), String> {
+    let MemberCall::Add(member) = call else { return Ok(()) };
+    let is_port = |url: &String| url.parse::<Url>().is_ok_and(|url| url.address().is_some());
+    match member.name.is_empty() && !member.peers.is_empty() && member.peers.iter().all(is_port) {
+        true => Ok(()),
+        false => Err("a new member needs URLs like http://host:2380, and no name".into()),
+    }
+}
+
+fn read_folder(data: &Path) -> Result<Folder, Failure> {
+    let (file, has_data) = (data.join(FILE), log::has_log(data));
+    let has_log = log::exists(data).map_err(|error| Failure::new(error.to_string()))?;
+    let saved = match fs::read(&file) {
+        Ok(text) => serde_json::from_slice(&text).map_err(|error| {
+            Failure::damaged(format!("{} is damaged: {error}. Restore it", file.display()))
+        })?,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Folder::default(),
+        Err(error) => return Err(Failure::new(format!("cannot read {}: {error}", file.display()))),
+    };
+    Ok(Folder { has_log, has_data, ..saved })
+}
+
+fn write(data: &Path, folder: &mut Folder, record: &Record) -> Result<(), Failure> {
+    let fail = |error| Failure::new(format!("cannot write to {}: {error}", data.display()));
+    if *record == Record::SetAside {
+        log::set_segments_aside(data).map_err(|error| Failure::new(error.to_string()))?;
+        data_folder::set_aside(data, &[FILE]).map_err(fail)?;
+    }
+    folder.apply(record);
+    let text = serde_json::to_vec(folder).expect("A folder is valid JSON.");
+    data_folder::replace(data, FILE, &text).map_err(fail)
+}
+
+/// Adds to a refusal what the operator can do about it.
+fn explain(refusal: &Refusal) -> Failure {
+    let advice = match refusal {
+        Refusal::NoContacts | Refusal::HasStarted { .. } => {
+            return Failure::damaged(format!(
+                "cannot join the cluster: {refusal}. Check --data, or name the URLs for peers of \
+                 some members with --rejoin"
+            ));
+        }
+        Refusal::NotAccepted(_) | Refusal::NoQuorum(_) => {
+            "Check that the members run, that these are their URLs for peers, and that no running \
+             member has this node's address"
+        }
+        Refusal::AlreadyAdded | Refusal::NotAdded(_) | Refusal::NoOthers => {
+            "Start this node with --join and the URLs for peers of some members"
+        }
+        Refusal::FixedMembers => "Restore the folder of this node",
+    };
+    Failure::new(format!("cannot join the cluster: {refusal}. {advice}"))
+}
