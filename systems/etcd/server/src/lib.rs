@@ -1,7 +1,8 @@
 //! The server: runs one node of the replicated store.
 //!
 //! A request passes through [`clients`] (protobuf to a command), [`request_queue`], [`event_loop`]
-//! (consensus), [`log`] and [`peers`] in parallel, and the same way back.
+//! (consensus), [`log`] and [`peers`] in parallel, and the same way back. All but the first are
+//! those of the crate [`node`], which serves any system.
 
 mod backup;
 pub mod clients;

@@ -1,9 +1,10 @@
 //! The ports and sockets at which a node listens.
 
 use std::net::{SocketAddr, TcpListener};
+use std::path::PathBuf;
 
-use node::listeners;
 pub use node::listeners::Socket;
+use node::{Address, Location, Url, listeners};
 
 use crate::config::Config;
 use crate::error::Error;
@@ -29,7 +30,7 @@ impl Ports {
     /// Fails if the URLs contradict each other, or if a port is in use or cannot be opened.
     pub fn open(config: &Config, urls: &Urls) -> Result<Ports, Error> {
         let (own, tls) = (config.own_addresses()?, &config.tls);
-        let urls = urls.or_configured(config)?;
+        let urls = or_configured(urls, config)?;
         let listeners = urls.listeners(tls.clients.is_some(), tls.peers.is_some())?;
         let addresses = |is_wanted: fn(Purpose) -> bool| {
             let wanted = listeners.iter().filter(move |listener| is_wanted(listener.purpose));
@@ -45,4 +46,22 @@ impl Ports {
             peer_address: peer_address.unwrap_or_else(|| own.peers.listen()),
         })
     }
+}
+
+/// Returns these URLs, with those of the configuration in place of empty lists.
+fn or_configured(urls: &Urls, config: &Config) -> Result<Urls, Error> {
+    let (own, mut urls) = (config.own_addresses()?, urls.clone());
+    let port = |port: &SocketAddr| Url::from(Address::from(*port));
+    let socket = |file: &PathBuf| Url { location: Location::Socket(file.clone()), has_tls: None };
+    if urls.listen_clients.is_empty() {
+        urls.listen_clients.extend(config.client_ports(own).iter().map(port));
+        urls.listen_clients.extend(config.listen.sockets.iter().map(socket));
+    }
+    if urls.listen_metrics.is_empty() {
+        urls.listen_metrics.extend(config.listen.metrics.iter().map(|it| port(it).or_tls(false)));
+    }
+    if urls.listen_peers.is_empty() {
+        urls.listen_peers.push(port(&config.peer_port(own)));
+    }
+    Ok(urls)
 }

@@ -2,18 +2,14 @@
 //! stand for.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
 
-use node::Address;
+use node::Url;
 pub use node::listeners::{Listener, Purpose};
-use node::{Location, Url};
-use store::Member;
 
-use crate::config::Config;
 use crate::error::Error;
 
 /// The URLs of a node. Each scheme decides about TLS, and a URL without one has TLS if the node has
-/// a certificate. An empty list stands for the addresses in the [`Config`].
+/// a certificate. An empty list stands for the addresses in the [`Config`](crate::Config).
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Urls {
@@ -46,39 +42,6 @@ impl Urls {
     pub fn ports(&self) -> impl Iterator<Item = SocketAddr> {
         let listeners = self.listeners(true, true).unwrap_or_default();
         listeners.into_iter().filter_map(|listener| listener.binding.port())
-    }
-
-    /// Replaces the URLs of this node as a member by the advertised ones, if there are any.
-    pub(crate) fn advertise(&self, config: &Config, own: &mut Member) {
-        for (urls, advertised, credentials) in [
-            (&mut own.clients, &self.advertise_clients, &config.tls.clients),
-            (&mut own.peers, &self.advertise_peers, &config.tls.peers),
-        ] {
-            if !advertised.is_empty() {
-                let text = |url: &Url| url.or_tls(credentials.is_some()).to_string();
-                *urls = advertised.iter().map(text).collect();
-            }
-        }
-    }
-
-    /// Returns these URLs, with those of the configuration in place of empty lists.
-    pub(crate) fn or_configured(&self, config: &Config) -> Result<Urls, Error> {
-        let (own, mut urls) = (config.own_addresses()?, self.clone());
-        let port = |port: &SocketAddr| Url::from(Address::from(*port));
-        let socket =
-            |file: &PathBuf| Url { location: Location::Socket(file.clone()), has_tls: None };
-        if urls.listen_clients.is_empty() {
-            urls.listen_clients.extend(config.client_ports(own).iter().map(port));
-            urls.listen_clients.extend(config.listen.sockets.iter().map(socket));
-        }
-        if urls.listen_metrics.is_empty() {
-            urls.listen_metrics
-                .extend(config.listen.metrics.iter().map(|it| port(it).or_tls(false)));
-        }
-        if urls.listen_peers.is_empty() {
-            urls.listen_peers.push(port(&config.peer_port(own)));
-        }
-        Ok(urls)
     }
 
     /// Returns the listeners for these URLs.

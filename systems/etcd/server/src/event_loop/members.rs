@@ -1,8 +1,8 @@
 //! What the configuration and the data folder say about the members before the node reads its log.
 
 use model::NodeId;
-use node::Resolver;
 use node::event_loop::Routes;
+use node::{Resolver, Url};
 use replica::Setup;
 use served::Peer;
 use store::Member;
@@ -46,7 +46,7 @@ impl Members {
 /// Fails if the node is not one of its members.
 pub(crate) fn setup(config: &Config, urls: &Urls) -> Result<Setup, Error> {
     let mut own = config.as_member(config.me, config.own_addresses()?);
-    urls.advertise(config, &mut own);
+    advertise(urls, config, &mut own);
     // A configuration has only one URL of each member.
     let place = Place::load(&config.data).ok().flatten().filter(|place| place.is_of(config));
     let members = config.members.iter().map(|(node, addresses)| {
@@ -66,4 +66,17 @@ pub(crate) fn setup(config: &Config, urls: &Urls) -> Result<Setup, Error> {
         saved: AddressBook::new(&config.data).load(),
         forced_out: forced::removed_members(&config.data),
     })
+}
+
+/// Replaces the URLs of this node as a member by the advertised ones, if there are any.
+fn advertise(given: &Urls, config: &Config, own: &mut Member) {
+    for (urls, advertised, credentials) in [
+        (&mut own.clients, &given.advertise_clients, &config.tls.clients),
+        (&mut own.peers, &given.advertise_peers, &config.tls.peers),
+    ] {
+        if !advertised.is_empty() {
+            let text = |url: &Url| url.or_tls(credentials.is_some()).to_string();
+            *urls = advertised.iter().map(text).collect();
+        }
+    }
 }
