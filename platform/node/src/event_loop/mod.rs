@@ -397,7 +397,10 @@ impl<P: Served> EventLoop<P> {
         self.status.traffic.retain(&numbers);
         self.status.contacts.retain(&numbers);
         self.environment.notices.retain(&numbers);
-        self.environment.peers.set_routes(self.routes.replace(members));
+        // New routes end the attempts to connect back to members that the process does not know.
+        if let Some(routes) = self.routes.replace(members) {
+            self.environment.peers.set_routes(routes);
+        }
         self.environment.peers.set_removed(removed);
     }
 

@@ -35,10 +35,11 @@ impl Routes {
         })
     }
 
-    /// Replaces the peers, and returns their routes.
-    pub(super) fn replace(&mut self, peers: Vec<Peer>) -> Vec<(NodeId, Route)> {
+    /// Replaces the peers, and returns their routes unless nothing has changed.
+    pub(super) fn replace(&mut self, peers: Vec<Peer>) -> Option<Vec<(NodeId, Route)>> {
+        let has_changed = peers != self.peers;
         self.peers = peers;
-        self.find_all()
+        has_changed.then(|| self.find_all())
     }
 
     /// Returns the routes of all peers if a name has new addresses.

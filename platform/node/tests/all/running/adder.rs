@@ -10,6 +10,8 @@ use served::{Connection, Exit, Input, Output, Peers, Report, Served};
 pub struct Adder {
     me: NodeId,
     sum: u64,
+    /// The number of records that it has recovered.
+    recovered: i64,
     connected: Vec<NodeId>,
     /// Whether it ignores the request to stop.
     is_stubborn: bool,
@@ -31,7 +33,7 @@ pub enum Message {
 
 impl Adder {
     pub fn new(me: NodeId) -> Adder {
-        Adder { me, sum: 0, connected: Vec::new(), is_stubborn: false }
+        Adder { me, sum: 0, recovered: 0, connected: Vec::new(), is_stubborn: false }
     }
 }
 
@@ -45,6 +47,7 @@ impl Process for Adder {
 
     fn recover(&mut self, sum: u64) {
         self.sum = sum;
+        self.recovered += 1;
     }
 
     fn records(&self) -> Vec<u64> {
@@ -101,7 +104,8 @@ impl Served for Adder {
     fn report(&self) -> Report {
         let member = |number: &NodeId| served::Member { number: *number, ..Default::default() };
         let members = [&self.me].into_iter().chain(&self.connected).map(member).collect();
-        Report { role: "adder", members, gauges: vec![("sum", "The sum.", self.sum as i64)] }
+        let gauges = vec![("sum", "", self.sum as i64), ("recovered", "", self.recovered)];
+        Report { role: "adder", members, gauges }
     }
 
     fn checkpoint(&self) -> Option<impl Iterator<Item = u64> + Send + 'static> {

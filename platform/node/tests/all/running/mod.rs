@@ -107,9 +107,8 @@ async fn a_checkpoint_replaces_the_log() {
     .await;
     node.stop().await;
     let node = Running::start(&config).await;
-    let Ok(Event::Recovered(opened)) = node.events.recv() else { panic!("It recovers first.") };
-    // Each addition has written a record and a summary.
-    assert!(opened.frames < 2 * sum, "{opened} after {sum} additions");
+    let recovered = node.handle.report().await.unwrap().gauges[1].2;
+    assert!(recovered < sum as i64, "{recovered} records after {sum} additions");
     assert_eq!(node.add(config.me, 0).await, sum);
 }
 
