@@ -140,6 +140,11 @@ impl Directory {
         self.members.get(&node)
     }
 
+    /// Returns whether this is a member that only receives the log.
+    pub fn is_learner(&self, node: NodeId) -> bool {
+        self.get(node).is_some_and(|member| member.is_learner)
+    }
+
     /// Returns the number of changes so far. Equal numbers mean equal directories.
     pub fn changes(&self) -> u64 {
         self.changes

@@ -17,7 +17,7 @@ use super::command::Command;
 use super::reply::Error;
 use crate::MemberChange;
 
-/// The maximum number of alarms: both kinds for twice as many ids as a cluster can have members.
+/// The maximum number of alarms: both kinds for twice as many ids as a cluster has seats.
 pub const MAX_ALARMS: usize = 256;
 
 /// The number of the member that stands for the alarms.

@@ -5,4 +5,5 @@ mod forced;
 mod joining;
 mod mistakes;
 mod node;
+mod replacements;
 mod restarts;

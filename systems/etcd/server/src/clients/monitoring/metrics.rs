@@ -20,7 +20,7 @@ impl EtcdService {
             ("etcd_debugging_mvcc_watcher_total", watchers),
             ("etcd_server_has_leader", u64::from(leader.is_some())),
             ("etcd_server_is_leader", u64::from(leader == Some(me))),
-            ("etcd_server_is_learner", u64::from(status.directory().learners().contains(me))),
+            ("etcd_server_is_learner", u64::from(status.directory().is_learner(me))),
             ("synod_member_numbers_left", status.directory().numbers_left() as u64),
             ("etcd_server_proposals_applied_total", status.applied_slot()),
             ("etcd_server_proposals_committed_total", status.applied_slot()),

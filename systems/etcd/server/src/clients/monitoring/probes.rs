@@ -140,7 +140,7 @@ impl EtcdService {
                 self.status.is_corrupt().then(|| "alarm activated: CORRUPT".into())
             }
             Check::Voter => {
-                let is_learner = self.status.directory().learners().contains(self.config.me);
+                let is_learner = self.status.directory().is_learner(self.config.me);
                 is_learner.then(|| "not supported for learner".into())
             }
         }

@@ -73,8 +73,9 @@ impl EtcdService {
         let alarm = |kind, node| Alarm { kind, member: self.config.member_id(node) };
         let mut alarms = self.status.raised_alarms();
         alarms.extend(self.status.lacks_space().then(|| alarm(AlarmKind::NoSpace, self.config.me)));
-        let corrupt = self.status.directory().corrupt();
-        alarms.extend(corrupt.iter().map(|node| alarm(AlarmKind::Corrupt, node)));
+        let directory = self.status.directory();
+        let corrupt = directory.members().filter(|(node, _)| directory.is_corrupt(*node));
+        alarms.extend(corrupt.map(|(node, _)| alarm(AlarmKind::Corrupt, node)));
         alarms
     }
 

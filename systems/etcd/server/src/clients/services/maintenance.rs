@@ -67,7 +67,7 @@ impl Maintenance for EtcdService {
             raft_applied_index: status.applied_slot(),
             errors,
             storage_version: VERSION.to_string(),
-            is_learner: status.directory().learners().contains(self.config.me),
+            is_learner: status.directory().is_learner(self.config.me),
             ..StatusResponse::default()
         }))
     }
@@ -149,7 +149,8 @@ impl Maintenance for EtcdService {
             return Err(Error::NotLeader.into());
         }
         let target = self.config.node(request.into_inner().target_id);
-        let target = target.filter(|node| self.status.directory().voters().contains(*node));
+        let directory = self.status.directory();
+        let target = target.filter(|node| directory.get(*node).is_some_and(|it| !it.is_learner));
         let target = target.ok_or_else(|| Status::failed_precondition(BAD_TRANSFEREE))?;
         self.status.request_transfer(target);
         let deadline =
