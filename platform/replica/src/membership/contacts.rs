@@ -25,7 +25,8 @@ pub(super) struct Contacts {
 
 impl Contacts {
     /// Connects to the members of a directory, or to the configured ones while there are none.
-    pub fn follow(&mut self, setup: &Setup, directory: Option<&Directory>) {
+    /// With `prefers_setup`, founders are at their URLs in the setup until they publish new ones.
+    pub fn follow(&mut self, setup: &Setup, directory: Option<&Directory>, prefers_setup: bool) {
         let changes = Some(directory.map_or(0, Directory::changes));
         if core::mem::replace(&mut self.followed, changes) == changes {
             return;
@@ -38,7 +39,7 @@ impl Contacts {
         let peer = |(member, listed): (NodeId, &Member)| {
             let is_unchanged = at_start.get(member).is_none_or(|it| it.peers == listed.peers);
             let founder = setup.founders.get(member.index());
-            let configured = founder.filter(|_| setup.has_current_addresses && is_unchanged);
+            let configured = founder.filter(|_| prefers_setup && is_unchanged);
             Peer { member, urls: configured.unwrap_or(listed).peers.clone() }
         };
         let others = directory.members().filter(|(node, _)| *node != setup.me);

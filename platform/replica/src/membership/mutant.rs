@@ -2,7 +2,7 @@
 
 model::named! {
     /// The deliberate bugs of [`Membership`](crate::Membership), which tests must catch. The first
-    /// four are bugs that the server once had.
+    /// five are bugs that the server once had.
     pub enum MembershipMutant {
         /// A founder serves clients before the directory lists the founders.
         ReadyWithoutFounders,
@@ -12,6 +12,8 @@ model::named! {
         IgnoresForeigner,
         /// A founder that has lost its data waits for ever if the other founders were replaced.
         IgnoresParticipants,
+        /// A node with a name looks for the founders at their first URLs after a restart.
+        PrefersFirstUrls,
         /// A removed node goes on.
         IgnoresRemoval,
         /// A message of an earlier holder of a seat counts as one of the current holder.

@@ -223,7 +223,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
 
     /// Outputs the peers if they have changed.
     fn announce_peers(&mut self, out: &mut Out<Self>) {
-        self.contacts.follow(&self.setup, latest_directory(&self.setup, &self.replica));
+        let prefers_setup =
+            self.setup.has_current_addresses || self.is_mutant(MembershipMutant::PrefersFirstUrls);
+        let directory = latest_directory(&self.setup, &self.replica);
+        self.contacts.follow(&self.setup, directory, prefers_setup);
         if let Some(directory) = self.replica.machine().directory() {
             self.contacts.refuse_removed(&self.setup, directory, self.settled_voters());
         }

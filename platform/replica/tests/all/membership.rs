@@ -1,7 +1,7 @@
 //! The life of a member: its start, its peers, and its reasons to stop.
 
 use model::NodeId;
-use replica::{MemberChange, MembershipMutant, Setup};
+use replica::{MemberChange, MembershipMutant, ReplicatedCommand, Setup};
 use served::{Connection, Exit, Input, Output, Peers};
 
 use crate::cluster::{Cluster, member};
@@ -26,6 +26,23 @@ fn peers_follow_the_directory() {
         (&members[0].urls[..], &removed[..]),
         (&["http://new:1".into()][..], &[NodeId(2)][..])
     );
+}
+
+#[test]
+fn a_node_with_a_name_finds_a_founder_that_has_moved_after_a_restart() {
+    let buggy = Some(MembershipMutant::PrefersFirstUrls);
+    for (mutant, url) in [(None, "http://new:1"), (buggy, "http://n1:1")] {
+        let mut cluster = Cluster::new(mutant);
+        for me in NodeId::first(2) {
+            let founder = Setup::founder(me, vec![member("n0"), member("n1")]);
+            cluster.create(Setup { has_current_addresses: false, ..founder });
+        }
+        assert!(cluster.run_until(|it| NodeId::first(2).all(|node| it.get(node).is_ready())));
+        cluster.change(MemberChange::Move(NodeId(1), vec!["http://new:1".into()])).unwrap();
+        cluster.update(ReplicatedCommand::Machine(1)); // It saves the commit index.
+        cluster.restart(NodeId(0));
+        assert_eq!(last_peers(&cluster, NodeId(0)).members[0].urls, [url]);
+    }
 }
 
 #[test]
