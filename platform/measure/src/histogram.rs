@@ -1,46 +1,46 @@
-//! Counts durations with a relative error of at most 1.6 %.
+//! Counts durations with a relative error of at most 0.4 %.
 
 use std::time::Duration;
 
-/// The number of buckets for each power of two. A duration is at most half a bucket from the middle
-/// of its own: 1 / 64 of it.
-const STEPS: u64 = 32;
+/// The number of decimal digits that are exact. Each power of two then has 128 buckets, and a
+/// duration is at most half a bucket from the middle of its own: 1 / 256 of it.
+const DIGITS: u8 = 2;
 
-/// Durations from 2^40 ns on, which is 18 minutes, share the last bucket.
-const BUCKETS: usize = (40 - 5 + 1) * STEPS as usize;
+/// Longer durations, of more than 18 minutes, count as this many nanoseconds in quantiles.
+const MAX_NANOS: u64 = 1 << 40;
 
 /// How often each duration occurred.
 #[derive(Clone, Debug)]
 pub struct Histogram {
-    counts: Vec<u64>,
-    count: u64,
+    nanos: hdrhistogram::Histogram<u64>,
+    /// The longest duration, which the buckets know only roughly.
     longest: Duration,
 }
 
 impl Default for Histogram {
     fn default() -> Self {
-        Histogram { counts: vec![0; BUCKETS], count: 0, longest: Duration::ZERO }
+        let nanos = hdrhistogram::Histogram::new(DIGITS).expect("The precision is valid.");
+        Histogram { nanos, longest: Duration::ZERO }
     }
 }
 
 impl Histogram {
     /// Counts a duration.
     pub fn add(&mut self, duration: Duration) {
-        self.counts[bucket(duration.as_nanos() as u64)] += 1;
-        self.count += 1;
+        let nanos = duration.as_nanos().min(MAX_NANOS.into()) as u64;
+        self.nanos.record(nanos).expect("The histogram grows as needed.");
         self.longest = self.longest.max(duration);
     }
 
     /// Adds the counts of another histogram.
     pub fn merge(&mut self, other: &Histogram) {
-        self.counts.iter_mut().zip(&other.counts).for_each(|(own, other)| *own += other);
-        self.count += other.count;
+        self.nanos.add(&other.nanos).expect("The histogram grows as needed.");
         self.longest = self.longest.max(other.longest);
     }
 
     /// Returns how many durations were counted.
     pub fn count(&self) -> u64 {
-        self.count
+        self.nanos.len()
     }
 
     /// Returns the longest duration.
@@ -51,29 +51,9 @@ impl Histogram {
     /// Returns the duration that this share of all durations does not exceed, or zero if there are
     /// none.
     pub fn quantile(&self, share: f64) -> Duration {
-        let wanted = (self.count as f64 * share).ceil().max(1.0) as u64;
-        let mut seen = 0;
-        let is_it = |count: &u64| {
-            seen += count;
-            seen >= wanted
-        };
-        let bucket = self.counts.iter().position(is_it);
-        bucket.map_or(Duration::ZERO, middle).min(self.longest)
+        let middle = self.nanos.median_equivalent(self.nanos.value_at_quantile(share));
+        Duration::from_nanos(middle).min(self.longest)
     }
-}
-
-fn bucket(nanos: u64) -> usize {
-    // The first buckets have a width of 1 ns, the next ones of 2 ns, and so on.
-    let width = (nanos / STEPS).checked_ilog2().unwrap_or(0);
-    let index = u64::from(width) * STEPS + (nanos >> width);
-    (index as usize).min(BUCKETS - 1)
-}
-
-fn middle(bucket: usize) -> Duration {
-    let bucket = bucket as u64;
-    let width = (bucket / STEPS).saturating_sub(1);
-    let first = (bucket - width * STEPS) << width;
-    Duration::from_nanos(first + (1 << width) / 2)
 }
 
 #[cfg(test)]
@@ -81,14 +61,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantiles_are_exact_to_a_few_percent() {
+    fn quantiles_are_exact_to_half_a_percent() {
         let mut histogram = Histogram::default();
         (1..=100_000).for_each(|micros| histogram.add(Duration::from_micros(micros)));
         for share in [0.001, 0.01, 0.5, 0.99, 0.999, 1.0] {
             let (found, exact) = (histogram.quantile(share).as_secs_f64(), share * 0.1);
-            assert!((found / exact - 1.0).abs() < 1.0 / 60.0, "{share}: {found} {exact}");
+            assert!((found / exact - 1.0).abs() < 1.0 / 250.0, "{share}: {found} {exact}");
         }
         assert_eq!(histogram.longest(), Duration::from_millis(100));
         assert_eq!(Histogram::default().quantile(0.5), Duration::ZERO);
+    }
+
+    #[test]
+    fn a_merged_histogram_has_the_short_and_the_very_long_durations() {
+        let (mut short, mut long) = (Histogram::default(), Histogram::default());
+        short.add(Duration::from_nanos(100));
+        long.add(Duration::MAX);
+        short.merge(&long);
+        assert_eq!((short.count(), short.longest()), (2, Duration::MAX));
+        assert_eq!(short.quantile(0.5), Duration::from_nanos(100));
+        assert_eq!(short.quantile(1.0).as_secs() / 60, 18);
     }
 }
