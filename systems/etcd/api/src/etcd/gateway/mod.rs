@@ -107,14 +107,19 @@ impl Route {
 
     /// Returns the labels of the method in metrics.
     pub fn labels(&self) -> String {
+        self.label_pairs().map(|(name, value)| format!(r#"{name}="{value}""#)).join(",")
+    }
+
+    /// Returns the name and the value of each of the [`Route::labels`].
+    pub fn label_pairs(&self) -> [(&'static str, String); 3] {
         let (method, service) = (self.0.name(), self.0.parent_service());
         let kind = match (self.0.is_client_streaming(), self.is_streaming()) {
             (false, false) => "unary",
             (false, true) => "server_stream",
             (true, _) => "bidi_stream",
         };
-        let service = service.full_name();
-        format!(r#"grpc_method="{method}",grpc_service="{service}",grpc_type="{kind}""#)
+        [("grpc_method", method), ("grpc_service", service.full_name()), ("grpc_type", kind)]
+            .map(|(name, value)| (name, value.to_string()))
     }
 
     /// Returns the path of the method in gRPC.

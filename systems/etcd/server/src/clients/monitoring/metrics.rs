@@ -1,7 +1,22 @@
-//! The metrics of a node as text, with the names that etcd's dashboards and alerts use.
+//! The metrics of a node, with the names that etcd's dashboards and alerts use.
+//!
+//! Requests only add to atomic counters. A scrape reads them, and `prometheus-client` writes the
+//! text. It appends `_total` to the name of each counter.
 
-use std::fmt::Write;
-use std::sync::atomic::Ordering;
+use std::fmt::{self, Write};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{
+    DescriptorEncoder, EncodeLabelSet, EncodeMetric, prometheus_text,
+};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::registry::Registry;
+use rustix::process::{Resource, getrlimit};
+use store::etcd::Alarm;
+use tonic::Code;
 
 use crate::clients::services::maintenance::VERSION;
 use crate::clients::services::users::visible_revision;
@@ -10,64 +25,16 @@ use crate::clients::shared::EtcdService;
 impl EtcdService {
     /// Returns all metrics in the format of Prometheus.
     pub(crate) fn metrics(&self) -> String {
-        let status = &self.status;
-        let (me, leader) = (self.config.me, status.leader());
-        let (revision, compacted) = status.revisions();
-        let (revision, compacted) = (revision as u64, compacted.max(0) as u64);
-        let (streams, watchers) = self.watches.counts();
-        let gauges = [
-            ("etcd_debugging_mvcc_watch_stream_total", streams),
-            ("etcd_debugging_mvcc_watcher_total", watchers),
-            ("etcd_server_has_leader", u64::from(leader.is_some())),
-            ("etcd_server_is_leader", u64::from(leader == Some(me))),
-            ("etcd_server_is_learner", u64::from(status.directory().is_learner(me))),
-            ("synod_member_numbers_left", status.directory().numbers_left() as u64),
-            ("etcd_server_proposals_applied_total", status.applied_slot()),
-            ("etcd_server_proposals_committed_total", status.applied_slot()),
-            ("etcd_server_proposals_pending", self.queue.pending()),
-            ("etcd_server_quota_backend_bytes", self.config.quota),
-            ("etcd_mvcc_db_total_size_in_bytes", status.size()),
-            ("etcd_mvcc_db_total_size_in_use_in_bytes", status.size()),
-            ("etcd_debugging_mvcc_current_revision", revision),
-            ("etcd_debugging_mvcc_compact_revision", compacted),
-            ("etcd_debugging_auth_revision", visible_revision(&status.auth())),
-        ];
-        let counters = [
-            ("etcd_server_leader_changes_seen_total", status.leader_changes()),
-            ("etcd_server_proposals_failed_total", self.queue.failed()),
-            ("etcd_server_health_success", self.handled.health[0].load(Ordering::Relaxed)),
-            ("etcd_server_health_failures", self.handled.health[1].load(Ordering::Relaxed)),
-        ];
+        let mut registry = Registry::default();
+        registry.register_collector(Box::new(Scrape(self.clone())));
         let mut text = String::new();
-        for (name, value) in gauges {
-            _ = writeln!(text, "# TYPE {name} gauge\n{name} {value}");
+        prometheus_text::encode(&mut text, &registry).expect("Writing to a string cannot fail.");
+        // In etcd these counters lack `_total`, so the library cannot write them.
+        let names = ["etcd_server_health_success", "etcd_server_health_failures"];
+        for (name, count) in names.into_iter().zip(&self.handled.health) {
+            _ = writeln!(text, "# TYPE {name} counter\n{name} {}", read(count));
         }
-        for (name, value) in counters {
-            _ = writeln!(text, "# TYPE {name} counter\n{name} {value}");
-        }
-        _ = writeln!(text, "# TYPE etcd_server_version gauge");
-        _ = writeln!(text, "etcd_server_version{{server_version=\"{VERSION}\"}} 1");
-        status.syncs.write("etcd_disk_wal_fsync_duration_seconds", &mut text);
-        self.handled.calls.write(&mut text);
-        self.handled.write_versions(&mut text);
-        self.write_traffic(&mut text);
-        self.write_alarms(&mut text);
-        write_process(&mut text);
         text
-    }
-
-    fn write_traffic(&self, text: &mut String) {
-        let traffic = &self.status.traffic;
-        for (name, label, bytes) in [
-            ("etcd_network_peer_sent_bytes_total", "To", &traffic.sent),
-            ("etcd_network_peer_received_bytes_total", "From", &traffic.received),
-        ] {
-            _ = writeln!(text, "# TYPE {name} counter");
-            for (peer, total) in bytes.totals() {
-                let id = self.config.member_id(peer);
-                _ = writeln!(text, "{name}{{{label}=\"{id:x}\"}} {total}");
-            }
-        }
     }
 }
 
@@ -78,15 +45,167 @@ pub(crate) fn memory() -> Option<u64> {
     Some(numbers.split(' ').nth(1)?.parse::<u64>().ok()? * 4096)
 }
 
-/// Writes the metrics of the process, as far as the system tells them.
-fn write_process(text: &mut String) {
-    let files = std::fs::read_dir("/proc/self/fd").ok().map(|files| files.count() as u64);
-    let all = [
-        ("process_resident_memory_bytes", memory()),
-        ("process_open_fds", files),
-        ("process_max_fds", rustix::process::getrlimit(rustix::process::Resource::Nofile).current),
-    ];
-    for (name, value) in all.into_iter().filter_map(|(name, value)| Some((name, value?))) {
-        _ = writeln!(text, "# TYPE {name} gauge\n{name} {value}");
+/// The source of the metrics for one request.
+struct Scrape(EtcdService);
+
+/// The writer of the metrics, each with its name and its meaning.
+struct Families<'a>(DescriptorEncoder<'a>);
+
+impl Collector for Scrape {
+    fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let out = &mut Families(encoder);
+        self.write_consensus(out)?;
+        self.write_store(out)?;
+        self.write_calls(out)?;
+        self.write_traffic(out)?;
+        write_process(out)
     }
+}
+
+impl Scrape {
+    fn write_consensus(&self, out: &mut Families<'_>) -> fmt::Result {
+        let EtcdService { status, config, queue, .. } = &self.0;
+        let (leader, directory, applied) =
+            (status.leader(), status.directory(), status.applied_slot());
+        let (leads, learns) = (leader == Some(config.me), directory.is_learner(config.me));
+        out.gauge("etcd_server_has_leader", "1 if a leader is known.", leader.is_some().into())?;
+        out.gauge("etcd_server_is_leader", "1 if this member leads.", leads.into())?;
+        out.gauge("etcd_server_is_learner", "1 if this member is a learner.", learns.into())?;
+        let left = directory.numbers_left() as u64;
+        out.gauge("synod_member_numbers_left", "The members that can still be added.", left)?;
+        out.gauge("etcd_server_proposals_applied_total", "The last applied slot.", applied)?;
+        out.gauge("etcd_server_proposals_committed_total", "The last applied slot.", applied)?;
+        out.gauge("etcd_server_proposals_pending", "The requests that wait.", queue.pending())?;
+        let failed = ConstCounter::new(queue.failed());
+        out.one("etcd_server_proposals_failed", "The requests that have failed.", &failed)?;
+        let changes = ConstCounter::new(status.leader_changes());
+        out.one("etcd_server_leader_changes_seen", "The changes of the leader.", &changes)?;
+        out.one("etcd_disk_wal_fsync_duration_seconds", "The syncs of the log.", &status.syncs)
+    }
+
+    fn write_store(&self, out: &mut Families<'_>) -> fmt::Result {
+        let EtcdService { status, config, watches, .. } = &self.0;
+        let ((revision, compacted), (streams, watchers)) = (status.revisions(), watches.counts());
+        let (revision, compacted, size) = (revision as u64, compacted.max(0) as u64, status.size());
+        out.gauge("etcd_debugging_mvcc_watch_stream_total", "The streams of watchers.", streams)?;
+        out.gauge("etcd_debugging_mvcc_watcher_total", "The watchers.", watchers)?;
+        out.gauge("etcd_server_quota_backend_bytes", "The quota of the store.", config.quota)?;
+        out.gauge("etcd_mvcc_db_total_size_in_bytes", "The size of the store.", size)?;
+        out.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The size of the store.", size)?;
+        out.gauge("etcd_debugging_mvcc_current_revision", "The newest revision.", revision)?;
+        out.gauge("etcd_debugging_mvcc_compact_revision", "The last compaction.", compacted)?;
+        let users = visible_revision(&status.auth());
+        out.gauge("etcd_debugging_auth_revision", "The revision of users and roles.", users)?;
+        let version = [([("server_version", VERSION)], 1)];
+        out.gauges("etcd_server_version", "The version of etcd's API.", version)?;
+        let alarms = self.0.alarms().into_iter().map(|Alarm { kind, member }| {
+            ([("alarm_type", kind.to_string()), ("server_id", format!("{member:x}"))], 1)
+        });
+        out.gauges("etcd_debugging_server_alarms", "1 for each raised alarm.", alarms)
+    }
+
+    fn write_calls(&self, out: &mut Families<'_>) -> fmt::Result {
+        let calls = &self.0.handled.calls;
+        let started = calls.methods().map(|method| (&method.labels[..], read(&method.started)));
+        out.counters("grpc_server_started", "The calls that have begun.", started)?;
+        let handled = calls.methods().flat_map(|method| {
+            (0..).zip(&method.handled).map(|(code, count)| {
+                (([("grpc_code", code_name(code))], &method.labels[..]), read(count))
+            })
+        });
+        out.counters("grpc_server_handled", "The calls that have ended.", handled)?;
+        let (name, help) = ("grpc_server_handling_seconds", "The latencies of calls.");
+        let mut family = out.0.encode_descriptor(name, help, None, MetricType::Histogram)?;
+        for method in calls.methods().filter(|method| read(&method.started) > 0) {
+            method.latencies.encode(family.encode_family(&method.labels)?)?;
+        }
+        let ranges = calls.range_latencies();
+        out.one("etcd_server_range_duration_seconds", "The latencies of reads.", ranges)?;
+        let versions = self.0.handled.versions().into_iter().map(|(version, count)| {
+            ([("client_api_version", version), ("type", "unary".into())], count)
+        });
+        out.counters("etcd_server_client_requests", "The requests of each library.", versions)
+    }
+
+    fn write_traffic(&self, out: &mut Families<'_>) -> fmt::Result {
+        let EtcdService { status, config, .. } = &self.0;
+        for (name, label, bytes) in [
+            ("etcd_network_peer_sent_bytes", "To", &status.traffic.sent),
+            ("etcd_network_peer_received_bytes", "From", &status.traffic.received),
+        ] {
+            let labels = |peer| [(label, format!("{:x}", config.member_id(peer)))];
+            let totals = bytes.totals().map(|(peer, total)| (labels(peer), total));
+            out.counters(name, "The traffic with each member.", totals)?;
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Scrape {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Scrape").field(&self.0.config.me).finish()
+    }
+}
+
+impl Families<'_> {
+    /// Writes a metric without labels.
+    fn one(&mut self, name: &str, help: &str, metric: &impl EncodeMetric) -> fmt::Result {
+        metric.encode(self.0.encode_descriptor(name, help, None, metric.metric_type())?)
+    }
+
+    fn gauge(&mut self, name: &str, help: &str, value: u64) -> fmt::Result {
+        self.one(name, help, &ConstGauge::new(value))
+    }
+
+    /// Writes a gauge for each set of labels.
+    fn gauges(
+        &mut self,
+        name: &str,
+        help: &str,
+        series: impl IntoIterator<Item = (impl EncodeLabelSet, u64)>,
+    ) -> fmt::Result {
+        let mut family = self.0.encode_descriptor(name, help, None, MetricType::Gauge)?;
+        series.into_iter().try_for_each(|(labels, value)| {
+            ConstGauge::new(value).encode(family.encode_family(&labels)?)
+        })
+    }
+
+    /// Writes a counter for each set of labels.
+    fn counters(
+        &mut self,
+        name: &str,
+        help: &str,
+        series: impl IntoIterator<Item = (impl EncodeLabelSet, u64)>,
+    ) -> fmt::Result {
+        let mut family = self.0.encode_descriptor(name, help, None, MetricType::Counter)?;
+        series.into_iter().try_for_each(|(labels, value)| {
+            ConstCounter::new(value).encode(family.encode_family(&labels)?)
+        })
+    }
+}
+
+/// Writes the metrics of the process, as far as the system tells them.
+fn write_process(out: &mut Families<'_>) -> fmt::Result {
+    let files = std::fs::read_dir("/proc/self/fd").ok().map(|files| files.count() as u64);
+    for (name, help, value) in [
+        ("process_resident_memory_bytes", "The memory of the process.", memory()),
+        ("process_open_fds", "The open files and sockets.", files),
+        ("process_max_fds", "The limit of open files.", getrlimit(Resource::Nofile).current),
+    ] {
+        value.map_or(Ok(()), |value| out.gauge(name, help, value))?;
+    }
+    Ok(())
+}
+
+/// Returns the name that Go's library has for a code.
+fn code_name(code: i32) -> String {
+    match Code::from_i32(code) {
+        Code::Ok => "OK".into(),
+        Code::Cancelled => "Canceled".into(),
+        code => format!("{code:?}"),
+    }
+}
+
+fn read(count: &AtomicU64) -> u64 {
+    count.load(Ordering::Relaxed)
 }

@@ -5,7 +5,6 @@
 //! has NOSPACE by itself, until there is space again.
 
 use std::collections::BTreeSet;
-use std::fmt::Write;
 use std::time::Duration;
 
 use api::etcd::Error;
@@ -60,16 +59,8 @@ impl EtcdService {
         })
     }
 
-    /// Appends the alarms to the metrics.
-    pub(crate) fn write_alarms(&self, text: &mut String) {
-        const NAME: &str = "etcd_debugging_server_alarms";
-        _ = writeln!(text, "# TYPE {NAME} gauge");
-        for Alarm { kind, member } in self.alarms() {
-            _ = writeln!(text, "{NAME}{{alarm_type=\"{kind}\",server_id=\"{member:x}\"}} 1");
-        }
-    }
-
-    fn alarms(&self) -> BTreeSet<Alarm> {
+    /// Returns the alarms from all three sources.
+    pub(crate) fn alarms(&self) -> BTreeSet<Alarm> {
         let alarm = |kind, node| Alarm { kind, member: self.config.member_id(node) };
         let mut alarms = self.status.raised_alarms();
         alarms.extend(self.status.lacks_space().then(|| alarm(AlarmKind::NoSpace, self.config.me)));

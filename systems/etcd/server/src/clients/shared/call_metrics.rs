@@ -1,7 +1,6 @@
 //! Counts the calls of each method of gRPC, with the labels that etcd's alerts select.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -19,12 +18,14 @@ const CODES: usize = 17;
 #[derive(Debug)]
 pub struct CallMetrics(BTreeMap<String, Arc<MethodMetrics>>);
 
+/// The calls of one method.
 #[derive(Debug, Default)]
-struct MethodMetrics {
-    labels: String,
-    started: AtomicU64,
-    handled: [AtomicU64; CODES],
-    latencies: Histogram,
+pub struct MethodMetrics {
+    pub labels: [(&'static str, String); 3],
+    pub started: AtomicU64,
+    /// The number of calls that have ended, by their code.
+    pub handled: [AtomicU64; CODES],
+    pub latencies: Histogram,
 }
 
 /// A call that has started. It counts as handled when this is dropped.
@@ -40,7 +41,7 @@ impl Default for CallMetrics {
     fn default() -> CallMetrics {
         let metrics = |labels| Arc::new(MethodMetrics { labels, ..MethodMetrics::default() });
         CallMetrics(
-            Route::all().map(|route| (route.grpc_path(), metrics(route.labels()))).collect(),
+            Route::all().map(|route| (route.grpc_path(), metrics(route.label_pairs()))).collect(),
         )
     }
 }
@@ -60,36 +61,14 @@ impl CallMetrics {
         totals.fold((0, Duration::ZERO), |all, one| (all.0 + one.0, all.1 + one.1))
     }
 
-    /// Writes the metrics in the format of Prometheus.
-    pub fn write(&self, text: &mut String) {
-        let read = |count: &AtomicU64| count.load(Ordering::Relaxed);
-        let all = || self.0.values().map(Arc::as_ref);
-        _ = writeln!(text, "# TYPE grpc_server_started_total counter");
-        for MethodMetrics { labels, started, .. } in all() {
-            _ = writeln!(text, "grpc_server_started_total{{{labels}}} {}", read(started));
-        }
-        _ = writeln!(text, "# TYPE grpc_server_handled_total counter");
-        for MethodMetrics { labels, handled, .. } in all() {
-            for (code, count) in (0..).map(code_name).zip(handled) {
-                let labels = format!(r#"grpc_code="{code}",{labels}"#);
-                _ = writeln!(text, "grpc_server_handled_total{{{labels}}} {}", read(count));
-            }
-        }
-        _ = writeln!(text, "# TYPE grpc_server_handling_seconds histogram");
-        for MethodMetrics { labels, latencies, .. } in all().filter(|one| read(&one.started) > 0) {
-            latencies.write_series("grpc_server_handling_seconds", labels, text);
-        }
-        let ranges = &self.0["/etcdserverpb.KV/Range"].latencies;
-        ranges.write("etcd_server_range_duration_seconds", text);
+    /// Returns the metrics of every method.
+    pub fn methods(&self) -> impl Iterator<Item = &MethodMetrics> {
+        self.0.values().map(Arc::as_ref)
     }
-}
 
-/// Returns the name that Go's library has for a code.
-fn code_name(code: i32) -> String {
-    match Code::from_i32(code) {
-        Code::Ok => "OK".into(),
-        Code::Cancelled => "Canceled".into(),
-        code => format!("{code:?}"),
+    /// Returns the latencies of reads of keys.
+    pub fn range_latencies(&self) -> &Histogram {
+        &self.0["/etcdserverpb.KV/Range"].latencies
     }
 }
 

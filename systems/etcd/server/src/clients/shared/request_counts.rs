@@ -1,6 +1,5 @@
 //! Counts requests by method, by result and by the library of the client.
 
-use std::fmt::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock};
 
@@ -44,13 +43,9 @@ impl RequestCounts {
         }
     }
 
-    pub fn write_versions(&self, text: &mut String) {
-        const NAME: &str = "etcd_server_client_requests_total";
-        _ = writeln!(text, "# TYPE {NAME} counter");
-        for (version, count) in self.versions.read().unwrap_or_else(PoisonError::into_inner).iter()
-        {
-            let count = count.load(Ordering::Relaxed);
-            _ = writeln!(text, "{NAME}{{client_api_version=\"{version}\",type=\"unary\"}} {count}");
-        }
+    /// Returns the number of requests for each version that a client has named.
+    pub fn versions(&self) -> Vec<(String, u64)> {
+        let versions = self.versions.read().unwrap_or_else(PoisonError::into_inner);
+        versions.iter().map(|(name, count)| (name.clone(), count.load(Ordering::Relaxed))).collect()
     }
 }
