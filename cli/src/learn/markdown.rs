@@ -1,4 +1,6 @@
-//! The part of Markdown that lessons use: paragraphs, lists, `code` and *emphasis*.
+//! Converts the Markdown of lessons to HTML.
+
+use pulldown_cmark::{Event, Parser, Tag, TagEnd, html};
 
 /// Returns text with the characters that HTML reserves as entities.
 pub fn escape(text: &str) -> String {
@@ -7,34 +9,23 @@ pub fn escape(text: &str) -> String {
 
 /// Returns the HTML of a section.
 pub fn to_html(text: &str) -> String {
-    text.split("\n\n").map(str::trim).filter(|block| !block.is_empty()).map(block).collect()
-}
-
-fn block(text: &str) -> String {
-    let Some(list) = text.strip_prefix("- ") else {
-        return format!("<p>{}</p>\n", inline(text));
-    };
-    let items: String =
-        list.split("\n- ").map(|item| format!("<li>{}</li>", inline(item))).collect();
-    format!("<ul>{items}</ul>\n")
+    render(Parser::new(text))
 }
 
 /// Returns the HTML of text within a paragraph.
 pub fn inline(text: &str) -> String {
-    let mut html = String::new();
-    // Every second part is between backticks.
-    for (index, part) in text.split('`').enumerate() {
-        match index % 2 {
-            0 => html.push_str(&emphasis(&escape(part))),
-            _ => html.push_str(&format!("<code>{}</code>", escape(part))),
-        }
-    }
-    html
+    render(Parser::new(text).filter(|event| {
+        !matches!(event, Event::Start(Tag::Paragraph) | Event::End(TagEnd::Paragraph))
+    }))
 }
 
-fn emphasis(text: &str) -> String {
-    let parts = text.split('*').enumerate();
-    parts
-        .map(|(index, part)| if index % 2 == 0 { part.into() } else { format!("<em>{part}</em>") })
-        .collect()
+fn render<'a>(events: impl Iterator<Item = Event<'a>>) -> String {
+    // Lessons contain no HTML: angle brackets are a part of a formula or of a type.
+    let events = events.map(|event| match event {
+        Event::Html(text) | Event::InlineHtml(text) => Event::Text(text),
+        event => event,
+    });
+    let mut page = String::new();
+    html::push_html(&mut page, events);
+    page
 }

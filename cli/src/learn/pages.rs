@@ -6,8 +6,10 @@ use simulator::trace::EventKind;
 
 use super::lesson::{Lesson, SECTIONS};
 use super::markdown::{escape, inline, to_html};
-use super::server::EXPLORERS;
 use super::topics::{self, TOPICS, lessons};
+
+/// The beginning of the explorers' paths. The name of a lesson follows.
+pub const EXPLORERS: &str = "explore/";
 
 /// The folder of the diagrams.
 pub const RUNS: &str = "runs";

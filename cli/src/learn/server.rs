@@ -7,10 +7,8 @@ use commands::lab::variant::Variant;
 use lab::{Entry, Settings};
 
 use super::lesson::Lesson;
-use super::{pages, topics};
-
-/// The beginning of the explorers' paths. The name of a lesson follows.
-pub const EXPLORERS: &str = "explore/";
+use super::pages::{self, EXPLORERS};
+use super::topics;
 
 /// Answers a browser.
 pub fn respond(request: Request<'_>) -> Response {
