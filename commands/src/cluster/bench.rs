@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use measure::Measurement;
 use serde_json::{Value, json};
+use table::{Column, Table};
 
 use crate::failure::Failure;
 use crate::file;
@@ -112,24 +113,26 @@ impl Comparison {
     fn print_table(&self) {
         let clients = if self.clients == 1 { "client" } else { "clients" };
         print_line(format_args!("{}, {} {clients}", self.operation, self.clients));
-        print_line(format_args!(
-            "  {:>12} {:>9} {:>9} {:>9} {:>9}  cluster",
-            "requests/s", "median", "99 %", "99.9 %", "longest"
-        ));
+        let mut table = Table::indented([
+            Column::right("requests/s", 12),
+            Column::right("median", 9),
+            Column::right("99 %", 9),
+            Column::right("99.9 %", 9),
+            Column::right("longest", 9),
+            Column::left("cluster", 0),
+        ]);
         for (name, result) in &self.results {
             let latencies = &result.latencies;
             let [median, p99, p999] = [0.5, 0.99, 0.999].map(|share| latencies.quantile(share));
             let [median, p99, p999, longest] = [median, p99, p999, latencies.longest()].map(millis);
-            print_line(format_args!(
-                "  {:>12.0} {median:>9} {p99:>9} {p999:>9} {longest:>9}  {name}",
-                result.rate()
-            ));
+            let rate = format!("{:.0}", result.rate());
+            table.push([&rate, &median, &p99, &p999, &longest, name]);
             if let Some(error) = &result.first_error {
                 let errors = result.errors;
-                print_line(format_args!("  {errors} requests failed; the first: {error}"));
+                table.push_remark("", format_args!("{errors} requests failed; the first: {error}"));
             }
         }
-        print_line("");
+        print_line(table);
     }
 
     fn print_json(&self, rate: Option<u64>, fields: &[(&str, Value)]) {

@@ -1,10 +1,10 @@
 //! Shows the state of a cluster in the terminal, and refreshes it.
 
-use std::fmt::Write as _;
 use std::io::{IsTerminal, stdout};
 use std::time::Duration;
 
 use serde_json::Value;
+use table::{Column, Table};
 
 use crate::failure::Failure;
 use crate::print::{is_output_closed, print_line, print_screen};
@@ -40,12 +40,14 @@ pub fn run(
 pub fn members(state: &Value) -> String {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let number = |value: &Value| value.as_u64().unwrap_or_default();
-    let mut lines = String::new();
-    _ = writeln!(
-        lines,
-        "{:<8} {:<9} {:>12} {:>8} {:>10}  clients",
-        "member", "role", "executed", "waiting", "data"
-    );
+    let mut table = Table::new([
+        Column::left("member", 8),
+        Column::left("role", 9),
+        Column::right("executed", 12),
+        Column::right("waiting", 8),
+        Column::right("data", 10),
+        Column::left("clients", 0),
+    ]);
     for member in state["members"].as_array().into_iter().flatten() {
         let role = match (&member["is_leader"], &member["is_learner"]) {
             (Value::Bool(true), _) => "leader",
@@ -57,24 +59,21 @@ pub fn members(state: &Value) -> String {
         let name = text(&member["name"]);
         let report = &member["report"];
         if let Some(refusal) = member["refusal"].as_str() {
-            _ = writeln!(lines, "{name:<8} refuses to report: {refusal}  {clients}");
+            table.push_remark(&name, format_args!("refuses to report: {refusal}  {clients}"));
             continue;
         }
         if report.is_null() {
-            _ = writeln!(lines, "{name:<8} does not respond {clients:>34}");
+            table.push_remark(&name, format_args!("does not respond {clients:>34}"));
             continue;
         }
         let (executed, last) = (number(&report["applied"]), number(&report["last"]));
         let (waiting, size) = (last.saturating_sub(executed), bytes(number(&report["size"])));
-        _ = writeln!(
-            lines,
-            "{name:<8} {role:<9} {executed:>12} {waiting:>8} {size:>10}  {clients}"
-        );
+        table.push([&name, &role, &executed, &waiting, &size, &clients]);
         for error in report["errors"].as_array().into_iter().flatten() {
-            _ = writeln!(lines, "         {}", text(error));
+            table.push_remark("", text(error));
         }
     }
-    lines
+    table.to_string()
 }
 
 /// Returns a size with a unit.

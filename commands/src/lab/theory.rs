@@ -6,6 +6,7 @@ use clap::Args;
 use draw::{Figure, Options, Series, Shape};
 use exhibit::theory::Measure;
 use serde_json::json;
+use table::{Column, Table};
 
 use crate::failure::{Failure, VIOLATION, conclude};
 use crate::file;
@@ -103,29 +104,28 @@ fn figure(name: &str, measures: &[(&str, Measure)], options: &Options) -> Figure
 }
 
 fn print_table(rows: &[(&str, Measure)]) {
-    let mut last = ("", "");
-    for (name, measure) in rows {
-        let Measure { what, convention, nodes, measured, formula, expected, .. } = measure;
-        if last != (*name, *what) {
-            print_line(format_args!("\n{name}: {what}  [{convention}]"));
-            print_line(format_args!(
-                "  {:>4} {:>12} {:>8}    {:>12}  {:>6}",
-                "n",
-                "measured",
-                if measure.interval.is_some() { "± 99 %" } else { "" },
-                "formula",
-                "ratio"
-            ));
-            last = (name, what);
+    for rows in rows.chunk_by(|one, other| (one.0, one.1.what) == (other.0, other.1.what)) {
+        let (name, Measure { what, convention, interval, .. }) = &rows[0];
+        let mut table = Table::indented([
+            Column::right("n", 4),
+            Column::right("measured", 12),
+            Column::right(if interval.is_some() { "± 99 %" } else { "" }, 8),
+            Column::right("", 2),
+            Column::right("formula", 12),
+            Column::right("ratio", 7),
+            Column::left("", 0),
+        ]);
+        for (_, measure) in rows {
+            let Measure { nodes, measured, formula, expected, .. } = measure;
+            // Small values need more digits.
+            let digits = if measured.max(*expected) < 1.0 { 4 } else { 2 };
+            let round = |value: f64| format!("{value:.digits$}");
+            let (measured, expected) = (round(*measured), round(*expected));
+            let interval = measure.interval.map(round).unwrap_or_default();
+            let (ratio, sign) = (format!("{:.3}", measure.ratio()), measure.sign());
+            table.push([nodes, &measured, &interval, &sign, &expected, &ratio, formula]);
         }
-        let (ratio, sign) = (measure.ratio(), measure.sign());
-        // Small values need more digits.
-        let digits = if measured.max(*expected) < 1.0 { 4 } else { 2 };
-        let interval = measure.interval.map(|interval| format!("{interval:.digits$}"));
-        let interval = interval.unwrap_or_default();
-        print_line(format_args!(
-            "  {nodes:>4} {measured:>12.digits$} {interval:>8} {sign:>2} {expected:>12.digits$}  \
-             {ratio:>6.3}  {formula}"
-        ));
+        let table = table.to_string();
+        print_line(format_args!("\n{name}: {what}  [{convention}]\n{}", table.trim_end()));
     }
 }

@@ -5,9 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
-use std::fs::OpenOptions;
 use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -20,13 +18,13 @@ use time::OffsetDateTime;
 use time::format_description::StaticFormatDescription;
 use time::macros::format_description;
 use tracing::field::{Field, Visit};
-use tracing::level_filters::LevelFilter;
-use tracing::span::{Attributes, Id, Record};
-use tracing::{Event, Level, Metadata, Subscriber};
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
 use crate::failure::Failure;
-use crate::file;
 use crate::service::preflight;
+use crate::{file, name};
 
 /// The format of the time in messages: RFC 3339 in UTC.
 const TIME: StaticFormatDescription =
@@ -36,8 +34,9 @@ const TIME: StaticFormatDescription =
 /// take at most a megabyte.
 const MAX_WAITING: usize = 4096;
 
-/// The modules whose events are for operators. Of others, only warnings are.
-const OWN: [&str; 5] = ["commands", "node", "server", "synod", "synod_etcd"];
+/// The beginnings of the names of the crates whose events are for operators. Of others, only
+/// warnings are.
+const OWN: [&str; 4] = ["commands", "node", "server", "synod"];
 
 /// Returns the time, as lines begin with it.
 pub fn now() -> String {
@@ -100,8 +99,7 @@ impl LogFlags {
                 Output::Stdout => Box::new(std::io::stdout()),
                 Output::Stderr => Box::new(std::io::stderr()),
                 Output::File(path) => {
-                    let opened =
-                        OpenOptions::new().mode(0o600).create(true).append(true).open(path);
+                    let opened = node::private::options().create(true).append(true).open(path);
                     let fail = |error| file::fail(path, format!("cannot be written: {error}"));
                     Box::new(opened.map_err(fail)?)
                 }
@@ -161,9 +159,9 @@ impl Log {
         let level = if flags.debug { flags.log_level.max(Level::DEBUG) } else { flags.log_level };
         let is_json = flags.is_json();
         let lines = Lines::new(Mutex::new(Some(sender)));
-        let collector = Collector { me, level, is_json, lines: lines.clone() };
+        let log = subscriber(level, LineFormat { me, is_json, lines: lines.clone() });
         // It fails only if the process has a log already.
-        let _ = tracing::subscriber::set_global_default(collector);
+        let _ = tracing::subscriber::set_global_default(log);
         Log { lines, writer }
     }
 
@@ -174,28 +172,26 @@ impl Log {
     }
 }
 
-/// Receives the events of the process.
-struct Collector {
+/// Returns the receiver of all events of the process.
+fn subscriber(level: Level, format: LineFormat) -> impl Subscriber {
+    let own = OWN.map(|name| (name, level));
+    let filter = Targets::new().with_targets(own).with_default(level.min(Level::WARN));
+    tracing_subscriber::registry().with(format).with(filter)
+}
+
+/// Makes a line of each event, and queues it. Programs read the fields of a line of JSON, and they
+/// differ from those of the library's formats.
+struct LineFormat {
     me: NodeId,
-    level: Level,
     is_json: bool,
     lines: Lines,
 }
 
-impl Subscriber for Collector {
-    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        let module = metadata.target().split("::").next().unwrap_or_default();
-        let level = if OWN.contains(&module) { self.level } else { self.level.min(Level::WARN) };
-        metadata.is_event() && *metadata.level() <= level
-    }
-
-    fn max_level_hint(&self) -> Option<LevelFilter> {
-        Some(self.level.into())
-    }
-
-    fn event(&self, event: &Event<'_>) {
+impl<S: Subscriber> Layer<S> for LineFormat {
+    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let mut fields = Fields::default();
         event.record(&mut fields);
+        fields.text = name::in_text(fields.text);
         let (time, level, me) = (now(), event.metadata().level(), self.me);
         let line = match self.is_json {
             true => {
@@ -220,19 +216,6 @@ impl Subscriber for Collector {
             let _ = lines.try_send(line);
         }
     }
-
-    // Events name everything that they are about, so spans are not needed.
-    fn new_span(&self, _: &Attributes<'_>) -> Id {
-        Id::from_u64(1)
-    }
-
-    fn record(&self, _: &Id, _: &Record<'_>) {}
-
-    fn record_follows_from(&self, _: &Id, _: &Id) {}
-
-    fn enter(&self, _: &Id) {}
-
-    fn exit(&self, _: &Id) {}
 }
 
 /// The fields of an event.
@@ -276,5 +259,42 @@ impl Visit for Fields {
         let list = Some(&text).filter(|text| text.starts_with('['));
         let list = list.and_then(|text| serde_json::from_str(text).ok());
         self.insert(field, list.unwrap_or(Value::String(text)));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use tracing::{debug, info, warn};
+
+    use super::*;
+
+    /// Returns the lines of JSON for some events at the usual level, without their times.
+    fn lines(events: impl FnOnce()) -> Vec<Value> {
+        let (sender, receiver) = sync_channel(MAX_WAITING);
+        let lines = Lines::new(Mutex::new(Some(sender)));
+        let format = LineFormat { me: NodeId(2), is_json: true, lines };
+        tracing::subscriber::with_default(subscriber(Level::INFO, format), events);
+        let without_time = |line: String| {
+            let mut line: Map<String, Value> = serde_json::from_str(&line).unwrap();
+            line.remove("time").unwrap();
+            Value::Object(line)
+        };
+        receiver.try_iter().map(without_time).collect()
+    }
+
+    #[test]
+    fn the_log_has_the_events_of_every_system_and_the_warnings_of_libraries() {
+        let lines = lines(|| {
+            info!(target: "synod_counter::serve", event = "ready", peers = ?[0, 1], "ready");
+            debug!(target: "server::clients", "a detail");
+            info!(target: "h2::codec", "a frame");
+            warn!(target: "h2::codec", "a bad frame");
+        });
+        let expected = [
+            json!({"level": "info", "node": 2, "event": "ready", "peers": [0, 1], "text": "ready"}),
+            json!({"level": "warn", "node": 2, "text": "a bad frame"}),
+        ];
+        assert_eq!(lines, expected);
     }
 }

@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use serde::Serialize;
 use simulator::timed::MILLIS;
+use table::{Column, Table};
 
 use super::{DEADLINE, INTERVAL, SINGLE_RUNS};
 
@@ -142,39 +143,46 @@ impl Comparison {
     }
 
     fn write_served(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
-            "\n{:<24} {:>9} {:>8} {:>8} {:>6}  {:>11} {:>12} {:>9}",
-            self.what, "messages", "idle/s", "µs", "load", "after crash", "partition", "violates"
-        )?;
+        let mut table = Table::new([
+            Column::left(self.what, 24),
+            Column::right("messages", 9),
+            Column::right("idle/s", 8),
+            Column::right("µs", 8),
+            Column::right("load", 6),
+            Column::right("after crash", 12),
+            Column::right("partition", 12),
+            Column::right("violates", 9),
+        ]);
         for row in &self.rows {
-            let (crash, partition, violates) =
-                (percent(&row.crash), row.both_sides(), row.violates());
-            writeln!(
-                f,
-                "{:<24} {:>9.1} {:>8.0} {:>8} {:>6.1}  {crash:>11} {partition:>12} {violates:>9}",
-                row.protocol, row.messages, row.idle, row.latency, row.load
-            )?;
+            table.push([
+                &row.protocol,
+                &format!("{:.1}", row.messages),
+                &format!("{:.0}", row.idle),
+                &row.latency,
+                &format!("{:.1}", row.load),
+                &percent(&row.crash),
+                &row.both_sides(),
+                &row.violates(),
+            ]);
         }
-        Ok(())
+        write!(f, "\n{table}")
     }
 
     fn write_detectors(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
-            "\n{:<24} {:>10} {:>6} {:>8} {:>12} {:>9}",
-            self.what, "messages/s", "load", "crash", "partition", "violates"
-        )?;
+        let mut table = Table::new([
+            Column::left(self.what, 24),
+            Column::right("messages/s", 10),
+            Column::right("load", 6),
+            Column::right("crash", 8),
+            Column::right("partition", 12),
+            Column::right("violates", 9),
+        ]);
         for row in &self.rows {
             let crash = row.detection.map_or("-".to_string(), |time| format!("{time} ms"));
-            let (partition, violates) = (row.both_sides(), row.violates());
-            writeln!(
-                f,
-                "{:<24} {:>10.0} {:>6.1} {crash:>8} {partition:>12} {violates:>9}",
-                row.protocol, row.idle, row.load
-            )?;
+            let (idle, load) = (format!("{:.0}", row.idle), format!("{:.1}", row.load));
+            table.push([&row.protocol, &idle, &load, &crash, &row.both_sides(), &row.violates()]);
         }
-        Ok(())
+        write!(f, "\n{table}")
     }
 }
 

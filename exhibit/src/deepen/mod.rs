@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use checker::{Report, Verdict};
 use serde::Serialize;
+use table::{Column, Table};
 
 use self::bounds::Raisable;
 use self::lattice::{Branch, Lattice, Point};
@@ -322,15 +323,21 @@ impl Display for Deepened {
             return write!(f, "{report}");
         }
         writeln!(f, "{}: {}", report.subject, report.headline)?;
-        writeln!(f, "  {:>11}  {:>5}  {:>7}  bounds", "states", "depth", "seconds")?;
+        let mut table = Table::indented([
+            Column::right("states", 11),
+            Column::right("depth", 6),
+            Column::right("seconds", 8),
+            Column::left("bounds", 0),
+        ]);
         for Explored { bounds, verdict, is_finished, distinct, depth, seconds } in explored {
             let rest = match (is_finished, verdict) {
                 (false, _) => " (not finished)",
                 (true, Verdict::Unknown) => " (undecided within these bounds)",
                 (true, _) => "",
             };
-            writeln!(f, "  {distinct:>11}  {depth:>5}  {seconds:>7.1}  {bounds}{rest}")?;
+            table.push([distinct, depth, &format!("{seconds:.1}"), &format!("{bounds}{rest}")]);
         }
+        write!(f, "{table}")?;
         report.write_marks(f)
     }
 }

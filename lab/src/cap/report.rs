@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use serde::Serialize;
 use simulator::timed::{MICROS, MILLIS};
+use table::{Column, Table};
 
 use super::{DEADLINE, INTERVAL, smaller_side};
 
@@ -104,34 +105,32 @@ impl Display for Report {
             DEADLINE / MILLIS,
             smaller_side(*nodes).len(),
         )?;
-        writeln!(
-            f,
-            "{:<8} {:<11} {:>16} {:>16} {:>22} {:>22}  not linearizable",
-            "protocol",
-            "network",
-            "served, minority",
-            "served, majority",
-            "reads p50/p99/max µs",
-            "writes p50/p99/max µs",
-        )?;
+        let mut table = Table::new([
+            Column::left("protocol", 8),
+            Column::left("network", 11),
+            Column::right("served, minority", 16),
+            Column::right("served, majority", 16),
+            Column::right("reads p50/p99/max µs", 22),
+            Column::right("writes p50/p99/max µs", 22),
+            Column::left("not linearizable", 0),
+        ]);
         for row in rows {
             let network = if row.partitioned { "partitioned" } else { "connected" };
             let figures = |Latency { median, p99, max }| format!("{median}/{p99}/{max}");
-            write!(
-                f,
-                "{:<8} {network:<11} {:>14.1} % {:>14.1} % {:>22} {:>22}  {} of {runs}",
-                row.protocol,
-                row.minority.percent(),
-                row.majority.percent(),
-                figures(row.reads),
-                figures(row.writes),
-                row.violations,
-            )?;
-            match row.undecided {
-                0 => writeln!(f)?,
-                undecided => writeln!(f, ", {undecided} undecided")?,
-            }
+            let undecided = match row.undecided {
+                0 => String::new(),
+                undecided => format!(", {undecided} undecided"),
+            };
+            table.push([
+                &row.protocol,
+                &network,
+                &format!("{:.1} %", row.minority.percent()),
+                &format!("{:.1} %", row.majority.percent()),
+                &figures(row.reads),
+                &figures(row.writes),
+                &format!("{} of {runs}{undecided}", row.violations),
+            ]);
         }
-        Ok(())
+        write!(f, "{table}")
     }
 }

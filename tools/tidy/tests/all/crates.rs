@@ -13,6 +13,7 @@ const LAYERS: &[&str] = &[
     "checker",
     "specifications",
     "draw",
+    "table",
     "exhibit",
     "protocols",
     "platform",
