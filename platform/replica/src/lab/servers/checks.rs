@@ -34,7 +34,7 @@ impl<A: Application> Protocol for Server<A> {
             },
         },
         Mark {
-            name: "a member is added before the founders are listed",
+            name: "the operator adds a member before the founders are listed",
             seen: |event, server| {
                 matches!(event, Event::Request(Request::Members { call: MemberCall::Add(_), .. }))
                     && server.running().is_some_and(|it| it.directory().is_empty())

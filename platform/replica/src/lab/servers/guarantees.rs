@@ -15,6 +15,7 @@ use crate::joiner::MemberCall;
 ///   wiped server does not return under its old number, and no cluster is founded twice.
 /// - *One leader*: a term of a cluster has at most one leader.
 /// - *Readiness*: a server replies to no client before its state shows that it has started.
+/// - *Seats*: a member ignores the former holders of a seat that has a new one.
 /// - *Roles*: a learner stays one until the operator promotes it, even if it joins again.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct MemberGuarantees {
@@ -117,6 +118,9 @@ impl<C, Q, R> Monitor<Request<C, Q>, Indication<R>> for MemberGuarantees {
             Indication::Members { ref view, .. } => self.check_roles(view),
             Indication::Reply { id, has_started: false, .. } => Err(format!(
                 "{address} replies to #{id} before its state shows that it has started."
+            )),
+            Indication::Heard(NodeId(former)) => Err(format!(
+                "{address} acts on a message of m{former}, whose seat another member has."
             )),
             Indication::Leads { identity, term } => {
                 let Identity { cluster, member, .. } = identity;

@@ -91,6 +91,8 @@ pub enum Indication<R> {
         /// The flags, or `None` if the program stays off.
         flags: Option<Flags>,
     },
+    /// The server's joiner asks other servers.
+    Asks,
     /// The server runs as this member.
     Running(Identity),
     /// The member serves clients from now on.
@@ -100,7 +102,7 @@ pub enum Indication<R> {
         /// Whether its state lists it as a learner.
         is_learner: bool,
     },
-    /// The member connects to these addresses.
+    /// The member connects to these addresses, which refuse it once it is removed.
     Peers(Vec<NodeId>),
     /// The member leads this term.
     Leads {
@@ -118,6 +120,8 @@ pub enum Indication<R> {
         /// Whether it was added as a learner.
         is_learner: bool,
     },
+    /// The member has acted on a message of this one, although it knows a later holder of its seat.
+    Heard(NodeId),
     /// The program has ended.
     Stopped(Stop),
 }
@@ -240,6 +244,7 @@ impl<R: Display> Display for Indication<R> {
             Indication::Unknown { id } => write!(f, "#{id} unknown"),
             Indication::Restarted { flags: Some(flags), .. } => write!(f, "starts to {flags}"),
             Indication::Restarted { flags: None, .. } => f.write_str("is off"),
+            Indication::Asks => f.write_str("looks for its place"),
             Indication::Running(identity) => write!(f, "runs as {identity}"),
             Indication::Ready { identity, is_learner } => {
                 write!(f, "{identity} is ready as a {}", role(*is_learner))
@@ -250,6 +255,7 @@ impl<R: Display> Display for Indication<R> {
             }
             Indication::Leads { identity, term } => write!(f, "{identity} leads term {term}"),
             Indication::Added { member, .. } => write!(f, "added m{}", member.0),
+            Indication::Heard(member) => write!(f, "has heard m{}", member.0),
             Indication::Stopped(Stop::Exit(exit)) => served::Output::<R>::Exit(*exit).fmt(f),
             Indication::Stopped(Stop::Refused(reason)) => write!(f, "exit: {reason}"),
         }

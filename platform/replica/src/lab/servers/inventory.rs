@@ -24,6 +24,8 @@ pub(super) struct Status {
     pub is_ready: bool,
     /// The addresses to which that member connects.
     pub peers: NodeSet,
+    /// The number of questions and changes of its peers since its program started.
+    pub progress: u64,
     /// The reason why its program has ended.
     pub stop: Option<Stop>,
 }
@@ -71,11 +73,16 @@ impl Inventory {
                     *status = Status { restart: Some(id), flags, ..idle };
                 }
                 Indication::Running(identity) => {
-                    *status = Status { identity: Some(identity), ..idle };
+                    *status =
+                        Status { identity: Some(identity), progress: status.progress, ..idle };
                     self.cluster.get_or_insert(identity.cluster);
                 }
                 Indication::Ready { .. } => status.is_ready = true,
-                Indication::Peers(ref peers) => status.peers = peers.iter().copied().collect(),
+                Indication::Asks => status.progress += 1,
+                Indication::Peers(ref peers) => {
+                    status.peers = peers.iter().copied().collect();
+                    status.progress += 1;
+                }
                 Indication::Stopped(ref stop) => {
                     *status = Status { stop: Some(stop.clone()), ..idle }
                 }

@@ -8,7 +8,7 @@ use model::{NodeId, Out};
 
 use super::application::Application;
 use super::disk::address_in;
-use super::interface::{Inquiry, Packet, Response, ServerProcess, Timer};
+use super::interface::{Indication, Inquiry, Packet, Response, ServerProcess, Timer};
 use crate::joiner::{Answer, Joiner, Listing, Place, Question, Record, Refusal, Step};
 
 /// The time limit of a question. It is shorter than that of a real node, so that many calls take
@@ -60,6 +60,7 @@ impl Joining {
             // A crash that makes the server forget this is harmless: a new joiner asks again.
             out.send(address, Packet::Ask(id, inquiry.clone()));
         }
+        out.indicate(Indication::Asks);
         out.set(Timer::Joiner, TIMEOUT..TIMEOUT);
         Outcome::Waiting
     }

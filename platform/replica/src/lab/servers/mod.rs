@@ -65,6 +65,9 @@ parameters! {
         /// The weight of the applied commands that a member keeps for others. It is low, so that a
         /// server that joins often needs a state.
         log_weight: usize = 500 => [1, KEPT_WEIGHT],
+        /// Whether connections refuse removed members. If not, those may go on, and the members
+        /// themselves must ignore them.
+        refusals: bool = true => [false],
         /// How many members the operator replaces in a row; with 0, it draws its tasks.
         replacements: u64 = 0,
     }
@@ -118,7 +121,8 @@ impl<A: Application> Exhibit for Server<A> {
         let (founders, mutant) = (founders(lab), lab.mutant.map(|mutant| mutant.index));
         let mode = if is_numbered { Mode::Numbered(founders) } else { Mode::Found(founders) };
         let flags = Flags { mode, contacts: NodeSet::EMPTY, rejoins: false };
-        let setup = Setup { address, is_numbered, kept_weight, mutant };
+        let setup =
+            Setup { address, is_numbered, refuses_removed: lab.own.refusals, kept_weight, mutant };
         Server::new(setup, (address.0 < founders).then_some(flags))
     }
 

@@ -112,6 +112,10 @@ impl<C, Q> Operator<C, Q> {
         let (id, view) = match indication {
             Indication::Members { id, view } => (id, Some(view)),
             Indication::Rejected { id } | Indication::Unknown { id } => (id, None),
+            // The operator may wait for exactly this.
+            Indication::Restarted { .. } | Indication::Asks | Indication::Peers(_) => {
+                return self.wake_at = if self.awaited.is_empty() { now } else { self.wake_at };
+            }
             _ => return,
         };
         if !self.awaited.remove(id) || !self.awaited.is_empty() {
@@ -161,6 +165,15 @@ impl<C, Q> Operator<C, Q> {
                 let is_cut_off = status.peers.intersection(self.members).is_empty();
                 let is_gone = is_cut_off || inventory.member_at(address) != Some(member);
                 status.stop.is_some() || (runs && is_gone)
+            }
+            (Step::AwaitProgress(address, progress), _) => {
+                let status = inventory.status(address);
+                let has_ended = status.is_ready || status.stop.is_some();
+                status.progress >= progress || has_ended || now > self.step_began + TIMEOUT
+            }
+            (Step::TryToRemove(number), _) => {
+                self.call([MemberCall::Remove(number)], inventory);
+                true
             }
             (Step::Pause(time), _) => {
                 self.wake_at = self.step_began + time;

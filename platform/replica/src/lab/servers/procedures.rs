@@ -6,7 +6,7 @@
 use std::fmt::{self, Display};
 
 use model::{NodeId, Random};
-use simulator::timed::MILLIS;
+use simulator::timed::{MILLIS, SECONDS};
 
 use super::disk::{Mode, Wipe, address_of};
 use super::inventory::Inventory;
@@ -14,6 +14,10 @@ use crate::Directory;
 
 /// The number of voters that tolerate the loss of one.
 const TOLERANT: usize = 3;
+
+/// The progress of a server that has joined again: it has listed, probed, removed and added members,
+/// and has connected to those of its place and to those of its state.
+const MAX_PROGRESS: u64 = 6;
 
 /// Something that the operator wants to do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -50,6 +54,8 @@ pub(super) enum Step {
     },
     Promote(NodeId),
     Remove(NodeId),
+    /// Asks once for a removal that the cluster should deny.
+    TryToRemove(NodeId),
     /// Adds and removes members that never start, until the next one gets the seat of this member.
     SkipToSeatOf(NodeId),
     /// Stops a server, and starts it in this mode, if there is one.
@@ -61,6 +67,8 @@ pub(super) enum Step {
     },
     /// Waits until a server is ready. Makes it join if it cannot get there with its flags.
     AwaitReady(NodeId),
+    /// Waits a while until a server has come this far in joining; see `Status::progress`.
+    AwaitProgress(NodeId, u64),
     /// Waits until the server of this removed member stops.
     AwaitStop(NodeId, NodeId),
     /// Waits for this many nanoseconds.
@@ -110,16 +118,19 @@ impl Planner<'_> {
             (Task::Promote, Some(learner)) => Some(vec![Step::Promote(learner.number)]),
             (Task::WipeLearner, Some(learner)) => Some(self.wipe(learner.address)),
             (Task::Promote | Task::WipeLearner, None) => then_again(self.add_spare(true)),
+            (Task::Remove, None) if voters == 1 => self.remove_last_voter(),
             (Task::Remove, _) => {
                 self.pick(|it| it.is_learner || voters > 1).map(|member| self.remove(member))
             }
             (Task::Replace, _) if voters > 1 => self.pick(|_| true).map(|it| self.replace(it)),
-            (Task::WipeWhileJoining, _) if voters > 1 => self.interrupt(is_learner),
+            (Task::WipeWhileJoining, _) if voters > 1 => {
+                self.add_spare(is_learner).map(|steps| self.interrupted(steps, Wipe::Folder))
+            }
             (Task::Wipe, _) if voters >= TOLERANT => {
-                // The first server may be a sole founder.
-                let first =
-                    self.pick(|it| it.address == NodeId(0)).filter(|_| self.random.chance(1, 3));
-                first.or_else(|| self.pick(|_| true)).map(|member| self.wipe(member.address))
+                let inventory = self.inventory;
+                let mode = |it: &Started| Some(inventory.status(it.address).flags?.mode);
+                let sole_founder = self.pick(|it| mode(it) == Some(Mode::Found(1)));
+                sole_founder.or_else(|| self.pick(|_| true)).map(|member| self.wipe(member.address))
             }
             (Task::Revive, _) if voters >= TOLERANT => self.revive(),
             (_, Some(learner)) => then_again(Some(vec![Step::Promote(learner.number)])),
@@ -150,6 +161,13 @@ impl Planner<'_> {
         steps
     }
 
+    /// Tries to leave the cluster to a voter that never starts.
+    fn remove_last_voter(&mut self) -> Option<Vec<Step>> {
+        let (last, address) = (self.pick(|_| true)?.number, self.spare()?);
+        let add = Step::Add { address, is_learner: false };
+        Some(vec![stop(address, Wipe::Folder), add, Step::TryToRemove(last), Step::Settle])
+    }
+
     fn replace(&mut self, member: Started) -> Vec<Step> {
         let wipe = vec![stop(member.address, Wipe::Folder)];
         [self.remove(member), wipe, self.add(member.address, member.is_learner)].concat()
@@ -158,18 +176,23 @@ impl Planner<'_> {
     fn wipe(&mut self, address: NodeId) -> Vec<Step> {
         let wipe = if self.random.chance(1, 3) { Wipe::Log } else { Wipe::Folder };
         let mode = self.inventory.status(address).flags.map_or(Mode::Join, |flags| flags.mode);
-        vec![self.start(address, wipe, mode), Step::AwaitReady(address)]
+        let steps = vec![self.start(address, wipe, mode), Step::AwaitReady(address)];
+        if self.random.chance(1, 2) { self.interrupted(steps, Wipe::Nothing) } else { steps }
     }
 
-    /// Adds a member, and wipes it at about the time at which it starts to take part.
-    fn interrupt(&mut self, is_learner: bool) -> Option<Vec<Step>> {
-        let mut steps = self.add_spare(is_learner)?;
-        let (await_ready, start) = (steps.pop()?, *steps.last()?);
-        let Step::Restart { address, mode, rejoins, .. } = start else { return None };
-        let longest = MILLIS << self.random.below(11);
-        let again = Step::Restart { address, wipe: Wipe::Folder, mode, rejoins };
-        steps.extend([Step::Pause(self.random.below(longest)), again, await_ready]);
-        Some(steps)
+    /// Returns the same steps, but the server that they start is restarted while it joins.
+    fn interrupted(&mut self, mut steps: Vec<Step>, wipe: Wipe) -> Vec<Step> {
+        if let [.., Step::Restart { address, mode, rejoins, .. }, _] = steps[..] {
+            let progress = Step::AwaitProgress(address, 1 + self.random.below(MAX_PROGRESS));
+            let longest = MILLIS << self.random.below(7);
+            let pause = Step::Pause(self.random.below(longest));
+            let last = steps.len() - 1;
+            steps.splice(
+                last..last,
+                [progress, pause, Step::Restart { address, wipe, mode, rejoins }],
+            );
+        }
+        steps
     }
 
     fn revive(&mut self) -> Option<Vec<Step>> {
@@ -181,7 +204,8 @@ impl Planner<'_> {
         let mut steps = [leave, self.add_spare(false)?].concat();
         // The old holder of the seat returns while the new one joins, or later.
         steps.insert(steps.len() - self.random.below(2) as usize, back);
-        steps.extend([Step::Settle, Step::AwaitStop(address, number)]);
+        // It campaigns after an election timeout, unless it is refused.
+        steps.extend([Step::Pause(SECONDS), Step::Settle, Step::AwaitStop(address, number)]);
         Some(steps)
     }
 
@@ -239,7 +263,9 @@ impl Display for Step {
             Step::AwaitStop(address, NodeId(number)) => {
                 write!(f, "{address} stops, whose member m{number} is removed")
             }
-            Step::Pause(_) => f.write_str("a pause ends"),
+            Step::TryToRemove(_) | Step::AwaitProgress(..) | Step::Pause(_) => {
+                f.write_str("a pause ends")
+            }
         }
     }
 }

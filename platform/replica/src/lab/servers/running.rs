@@ -5,7 +5,7 @@ use std::mem;
 use std::time::Duration;
 
 use model::{Choices, Effect, NodeId, NodeSet, Out, Process, Random};
-use served::{Connection, Exit, Hello, Input, Output, Refusal};
+use served::{Connection, Exit, Hello, Input, Output, Peers, Refusal};
 
 use super::application::{Application, MemberOf, MessageOf, OperationOf, ReplyOf, TimerOf};
 use super::connections::Connections;
@@ -15,7 +15,7 @@ use super::interface::{
 use super::mutant::MutantIndex;
 use super::setup::Setup;
 use crate::joiner::{Admission, MemberCall, Roster};
-use crate::{Directory, Machine, Operation};
+use crate::{Directory, Machine, Operation, seat};
 
 /// The interval at which a server tests its connections.
 const TICK: Duration = Duration::from_millis(250);
@@ -160,7 +160,16 @@ impl<A: Application> Running<A> {
         match packet {
             Packet::Own(message) => self.step(out, |member, out| member.message(me, message, out)),
             Packet::Frame(hello, message) if self.accept(address, hello, out) => {
-                self.step(out, |member, out| member.message(hello.from, message, out));
+                let holder = self.directory().holder(seat(hello.from));
+                let is_former = holder.is_some_and(|holder| holder > hello.from);
+                let mut has_effects = false;
+                self.step(out, |member, out| {
+                    member.message(hello.from, message, out);
+                    has_effects = !out.is_empty();
+                });
+                if is_former && has_effects {
+                    out.indicate(Indication::Heard(hello.from));
+                }
             }
             Packet::Hello(hello) if self.accept(address, hello, out) => {
                 out.send(address, Packet::Welcome(hello, self.member.replica().applied()));
@@ -325,9 +334,13 @@ impl<A: Application> Running<A> {
             Output::Unknown { id } => {
                 self.calls.remove(&id).into_iter().for_each(|call| call.caller.give_up(out));
             }
-            Output::Peers(peers) => {
+            Output::Peers(peers) if self.setup.refuses_removed => {
                 self.connections.set_peers(peers);
                 out.indicate(Indication::Peers(self.connections.addresses()));
+            }
+            Output::Peers(peers) => {
+                self.connections.set_peers(Peers { removed: Vec::new(), ..peers });
+                out.indicate(Indication::Peers(Vec::new()));
             }
             Output::Ready => {
                 self.is_ready = true;

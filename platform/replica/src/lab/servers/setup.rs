@@ -15,6 +15,8 @@ pub(super) struct Setup {
     pub address: NodeId,
     /// Whether founders are given their numbers instead of names.
     pub is_numbered: bool,
+    /// Whether connections refuse removed members.
+    pub refuses_removed: bool,
     /// See [`Limits::kept_weight`].
     pub kept_weight: usize,
     pub mutant: Option<MutantIndex>,
