@@ -1,6 +1,7 @@
 //! The life of a member: its start, its peers, and its reasons to stop.
 
 use model::NodeId;
+use model::order::Order;
 use replica::{MemberChange, MembershipMutant, ReplicatedCommand, Setup};
 use served::{Connection, Exit, Input, Output, Peers};
 
@@ -122,4 +123,17 @@ fn a_member_that_is_emptied_while_it_catches_up_says_what_to_do() {
     cluster.create(setup);
     assert!(cluster.run_until(|it| has_warned(it, emptied)));
     assert!(!cluster.get(emptied).is_ready() && !has_warned(&cluster, sound));
+}
+
+/// The directory does not list the member as started, so a joiner gives it the same number again.
+#[test]
+fn a_member_that_loses_its_data_before_it_has_started_gets_the_log_again() {
+    let mut cluster = Cluster::new(None).found(3);
+    let (setup, leader) = (cluster.add(false), cluster.leader());
+    let me = setup.me;
+    cluster.create(setup.clone());
+    assert!(cluster.run_until(|it| it.get(leader).replica().order().last_slot_of(me) > 0));
+    assert!(cluster.directory(leader).unstarted().contains(me));
+    cluster.create(setup);
+    assert!(cluster.run_until(|it| it.get(me).is_ready()));
 }

@@ -235,6 +235,13 @@ impl<V: Value> Raft<V> {
         if self.is_leader() {
             return; // No other node leads this term.
         }
+        // A node that has lost its data while it joined comes back under the same number, because
+        // it has never voted. The leader still counts on the entries of its first log and would
+        // never send them again, so the node enters the next term, as in `repair.rs`.
+        let has_lost_entries = commit > self.log.last().index && self.setup.members.is_empty();
+        if let Some(next) = self.term.checked_add(1).filter(|_| has_lost_entries) {
+            return self.enter_term(next, out);
+        }
         self.follow(from, out);
         // A correct leader sends no more than this node has acknowledged. The limit protects
         // against a faulty one.
