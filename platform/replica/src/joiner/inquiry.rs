@@ -13,7 +13,7 @@ use crate::replica::Operation;
 use crate::replicated::{ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
 
 /// A question at the port for peers.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Inquiry {
     /// Asks which member the node is. It answers even without its state.
     Identity,
@@ -29,7 +29,7 @@ pub enum Inquiry {
 }
 
 /// The answer to an [`Inquiry`].
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Response {
     /// Answers [`Inquiry::Identity`].
     Identity {

@@ -5,10 +5,10 @@ use served::Exit;
 
 use super::application::{Application, MemberOf};
 use super::disk::Wipe;
-use super::interface::{Inquiry, Packet, Request};
+use super::interface::{Packet, Request};
 use super::mutant::Mutant;
 use super::server::Server;
-use crate::joiner::MemberCall;
+use crate::joiner::{Inquiry, MemberCall};
 use crate::{Message, seat};
 
 impl<A: Application> Protocol for Server<A> {
@@ -60,7 +60,10 @@ impl<A: Application> Protocol for Server<A> {
             seen: |event, _| {
                 matches!(
                     event,
-                    Event::Message(_, Packet::Ask(_, Inquiry::Call(MemberCall::Remove(_))))
+                    Event::Message(
+                        _,
+                        Packet::Ask(_, Inquiry::Call { call: MemberCall::Remove(_), .. })
+                    )
                 )
             },
         },

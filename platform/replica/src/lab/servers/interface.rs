@@ -9,7 +9,7 @@ use served::{Exit, Hello};
 use super::application::{Application, MemberOf};
 use super::application::{CommandOf, MessageOf, QueryOf, ReplyOf, TimerOf};
 use super::disk::{Files, Flags, Wipe};
-use crate::joiner::{MemberCall, Roster};
+use crate::joiner::{Inquiry, MemberCall, Response};
 use crate::{Directory, Operation};
 
 /// A process with the interface of an application's server. The parts of a server emit their
@@ -140,8 +140,6 @@ pub struct Identity {
 /// The members as one server knows them after a call.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct View {
-    /// The number of the cluster.
-    pub cluster: u64,
     /// The members in the server's state.
     pub directory: Directory,
     /// The member that the call has added, removed or promoted.
@@ -178,26 +176,6 @@ pub enum Packet<M> {
     Answer(u32, Response),
     /// A server sends this to itself. It arrives once the files that it has written are durable.
     Durable(u32),
-}
-
-/// A question of a node that joins.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub enum Inquiry {
-    /// Lists or changes the members.
-    Call(MemberCall),
-    /// Asks which member runs here, and which members it knows.
-    Roster,
-}
-
-/// The answer to an [`Inquiry`].
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub enum Response {
-    /// The call has succeeded.
-    Members(View),
-    /// The member that runs here.
-    Roster(Roster),
-    /// The inquiry has failed, for this reason.
-    Failed(String),
 }
 
 /// A record of a server.
@@ -290,9 +268,13 @@ impl<M: Display> Display for Packet<M> {
             Packet::Welcome(hello, _) => write!(f, "Welcome m{}", hello.from.0),
             Packet::Removed(hello) => write!(f, "Removed m{}", hello.from.0),
             Packet::Own(message) => message.fmt(f),
-            Packet::Ask(id, Inquiry::Call(call)) => write!(f, "Ask {id:x} {call}"),
+            Packet::Ask(id, Inquiry::Identity) => write!(f, "Ask {id:x} identity"),
+            Packet::Ask(id, Inquiry::Call { call, .. }) => write!(f, "Ask {id:x} {call}"),
             Packet::Ask(id, Inquiry::Roster) => write!(f, "Ask {id:x} roster"),
-            Packet::Answer(id, Response::Members(view)) => write!(f, "Answer {id:x} {view}"),
+            Packet::Answer(id, Response::Members(listing)) => write!(f, "Answer {id:x} {listing}"),
+            Packet::Answer(id, Response::Identity { node, .. }) => {
+                write!(f, "Answer {id:x} m{}", node.0)
+            }
             Packet::Answer(id, Response::Roster(roster)) => write!(f, "Answer {id:x} {roster}"),
             Packet::Answer(id, Response::Failed(why)) => write!(f, "Answer {id:x} failed: {why}"),
             Packet::Durable(_) => f.write_str("Durable"),

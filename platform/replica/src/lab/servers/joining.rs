@@ -8,8 +8,8 @@ use model::{NodeId, Out};
 
 use super::application::Application;
 use super::disk::address_in;
-use super::interface::{Indication, Inquiry, Packet, Response, ServerProcess, Timer};
-use crate::joiner::{Answer, Joiner, Listing, Place, Question, Record, Refusal, Step};
+use super::interface::{Indication, Packet, ServerProcess, Timer};
+use crate::joiner::{Answer, Inquiry, Joiner, Place, Question, Record, Refusal, Response, Step};
 
 /// The time limit of a question. It is shorter than that of a real node, so that many calls take
 /// effect after the joiner has given them up.
@@ -50,8 +50,10 @@ impl Joining {
                 out.set(Timer::Joiner, time..time);
                 return Outcome::Waiting;
             }
-            Step::Ask(Question::Call { contact, call }) => (vec![contact], Inquiry::Call(call)),
-            Step::Ask(Question::Probe { member, .. }) => (member.peers, Inquiry::Roster),
+            Step::Ask(Question::Call { contact, call }) => {
+                (vec![contact], Inquiry::Call { cluster: None, call })
+            }
+            Step::Ask(Question::Probe { member, .. }) => (member.peers, Inquiry::Identity),
             Step::Ask(Question::Rosters(urls)) => (urls, Inquiry::Roster),
         };
         let id = *self.question.insert(out.choose(u32::MAX));
@@ -99,14 +101,14 @@ impl Joining {
         };
         let answer = match self.joiner.step() {
             Step::Ask(Question::Call { contact, .. }) => match response(contact) {
-                Some(Response::Members(view)) => {
-                    Answer::Members(Listing::of(view.cluster, &view.directory, view.changed))
-                }
+                Some(Response::Members(listing)) => Answer::Members(listing),
                 other => Answer::Failed(failure(other)),
             },
             Step::Ask(Question::Probe { cluster, node, member }) => {
-                let mut rosters = member.peers.iter().flat_map(roster);
-                Answer::Running(rosters.any(|it| (it.cluster, it.node) == (*cluster, *node)))
+                let probed = (*cluster, *node);
+                Answer::Running(member.peers.iter().filter_map(response).any(|it| {
+                    matches!(it, Response::Identity { cluster, node, .. } if (cluster, node) == probed)
+                }))
             }
             Step::Ask(Question::Rosters(urls)) => {
                 Answer::Rosters(urls.iter().map(roster).collect())

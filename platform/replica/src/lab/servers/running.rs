@@ -9,12 +9,10 @@ use served::{Connection, Exit, Hello, Input, Output, Peers, Refusal};
 
 use super::application::{Application, MemberOf, MessageOf, OperationOf, ReplyOf, TimerOf};
 use super::connections::Connections;
-use super::interface::{
-    Identity, Indication, Inquiry, Packet, Record, Response, ServerProcess, Timer, View,
-};
+use super::interface::{Identity, Indication, Packet, Record, ServerProcess, Timer, View};
 use super::mutant::MutantIndex;
 use super::setup::Setup;
-use crate::joiner::{Admission, MemberCall, Roster};
+use crate::joiner::{Admission, Inquiry, Listing, MemberCall, Response, Roster};
 use crate::{Directory, Machine, Operation, seat};
 
 /// The interval at which a server tests its connections.
@@ -182,7 +180,15 @@ impl<A: Application> Running<A> {
                 self.input(Input::Connection(Connection::RemovedBy(hello.to)), out);
             }
             Packet::Ask(id, inquiry) if self.questions.insert(id) => match inquiry {
-                Inquiry::Call(call) => self.admit(Caller::Joiner(address, id), call, out),
+                Inquiry::Identity => {
+                    let (cluster, applied) =
+                        (self.identity.cluster, self.member.replica().applied());
+                    out.send(
+                        address,
+                        Packet::Answer(id, Response::Identity { cluster, node: me, applied }),
+                    );
+                }
+                Inquiry::Call { call, .. } => self.admit(Caller::Joiner(address, id), call, out),
                 Inquiry::Roster => {
                     out.send(address, Packet::Answer(id, Response::Roster(self.roster())));
                 }
@@ -373,10 +379,15 @@ impl<A: Application> Running<A> {
         let voters: NodeSet =
             directory.voters().iter().filter(|it| !unstarted.contains(*it)).collect();
         let is_settled = self.member.settled_voters() == Some(voters);
-        let view = View { cluster, directory, changed, is_settled };
         match call.caller {
-            Caller::Local(id) => out.indicate(Indication::Members { id, view }),
-            Caller::Joiner(to, id) => out.send(to, Packet::Answer(id, Response::Members(view))),
+            Caller::Local(id) => out.indicate(Indication::Members {
+                id,
+                view: View { directory, changed, is_settled },
+            }),
+            Caller::Joiner(to, id) => out.send(
+                to,
+                Packet::Answer(id, Response::Members(Listing::of(cluster, &directory, changed))),
+            ),
         }
     }
 }

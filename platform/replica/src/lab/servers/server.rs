@@ -8,13 +8,11 @@ use served::Exit;
 
 use super::application::{Application, CommandOf, MemberOf, MessageOf, QueryOf, ReplyOf, TimerOf};
 use super::disk::{Files, Flags};
-use super::interface::{
-    Identity, Indication, Packet, Record, Request, Response, ServerProcess, Stop, Timer,
-};
+use super::interface::{Identity, Indication, Packet, Record, Request, ServerProcess, Stop, Timer};
 use super::joining::{Joining, Outcome};
 use super::running::Running;
 use super::setup::Setup;
-use crate::joiner::{self, Answer, Intent, Joiner, Place, Settings};
+use crate::joiner::{self, Answer, Intent, Joiner, Place, Response, Settings};
 
 /// The time after which a program that has found no place starts again.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
