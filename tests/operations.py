@@ -159,6 +159,23 @@ class Operations(unittest.TestCase):
             self.assertTrue(members("a")["b"].get("isLearner"))
             self.wipe("b")
 
+    def test_a_rejoin_continues_after_the_old_self_is_removed(self):
+        self.found("a")
+        post("a", "cluster/member/add", {"peerURLs": [peers("b")], "isLearner": True})
+        flags = [founders("ab"), "--initial-cluster-state=existing"]
+        self.start("b", *flags)
+        self.wait_until(lambda: "b" in members("a"), "b does not join")
+        self.wipe("b")
+        with socket.create_server(("127.0.0.1", 0)) as relay:
+            relay.settimeout(TIMEOUT)
+            node = self.start("b", *flags, f"--rejoin=http://127.0.0.1:{relay.getsockname()[1]}")
+            relay_while(relay, "a", lambda: "b" in members("a"))
+        self.assertNotEqual(node.wait(TIMEOUT), 0)
+        self.assertEqual(set(members("a")), {"a"})
+        self.start("b", *flags, f"--rejoin={clients('a')}")
+        self.wait_until(lambda: "b" in members("a"), "b does not join again")
+        self.assertTrue(members("a")["b"].get("isLearner"))
+
     def test_a_leader_with_a_hung_disk_is_replaced(self):
         for name in "abc":
             self.start(name, founders("abc"), f"--disk-gate={name}.gate")
