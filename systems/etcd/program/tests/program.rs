@@ -27,7 +27,7 @@ fn hints_name_this_program() {
         (&["bench", "--help"], "synod-etcd bench put"),
         (&["restore", "--help"], "`synod-etcd up --data`"),
         (&["serve", "--help"], "Usage: synod-etcd serve"),
-        (&["serve", "--qqqqqq"], "`synod-etcd serve --help`"),
+        (&["serve", "stray"], "`synod-etcd serve --help`"),
         (&["up", "--base-port=65535"], "synod-etcd: 3 nodes"),
     ] {
         let (_, text) = program.run(arguments);
