@@ -52,7 +52,8 @@ impl Settings {
         if let Some(question) = flags.iter().find(is_question) {
             let flag =
                 if question.setting.name == "h" { "-h" } else { &question.origin.to_string() };
-            name::in_help(command.clone()).get_matches_from([own_name(), flag.into()]); // It prints, and exits.
+            // This prints the answer, and exits.
+            name::in_help(command.clone()).get_matches_from([own_name(), flag.into()]);
         }
         let variables = sources.environment();
         let file =
