@@ -9,6 +9,7 @@
 //! itself and gives it an [`Observer`].
 
 mod address;
+pub mod admin;
 pub mod bind;
 mod config;
 mod connect;
@@ -23,6 +24,7 @@ mod gate;
 mod guarded;
 mod handle;
 pub mod histogram;
+mod limited_port;
 pub mod listeners;
 pub mod log;
 pub mod long_commands;
@@ -51,6 +53,7 @@ pub use gate::{DiskState, Gate};
 pub use guarded::guarded;
 pub use handle::Handle;
 pub use histogram::Histogram;
+pub use limited_port::LimitedPort;
 pub use recovery::recover;
 pub use srv::NameServers;
 pub use start::{Node, start};

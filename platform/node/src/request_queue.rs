@@ -252,6 +252,12 @@ impl<O, R> RequestQueue<O, R> {
         lock(&self.pending).count as u64
     }
 
+    /// Returns the number of requests that were accepted.
+    pub fn submitted(&self) -> u64 {
+        let pending = lock(&self.pending);
+        pending.first - 1 + pending.requests.len() as u64
+    }
+
     /// Returns the number of requests that got no response in time.
     pub fn failed(&self) -> u64 {
         self.failed.load(Ordering::Relaxed)

@@ -25,7 +25,7 @@ use super::gateway;
 use super::incoming::RequestBody;
 use super::websocket;
 use crate::clients::auth::CERTIFICATE_REFUSAL;
-use crate::clients::monitoring::console::{self, PAGE};
+use crate::clients::monitoring::console;
 use crate::clients::monitoring::probes;
 use crate::clients::shared::EtcdService;
 use crate::clients::transport::http_response::{failure, json, not_found, plain, text};
@@ -152,7 +152,7 @@ async fn respond(request: Request<Body>, service: Arc<EtcdService>) -> Response<
     // The console is for no other page.
     match (request.method(), request.uri().path()) {
         (&Method::GET | &Method::HEAD, "/") => {
-            text(StatusCode::OK, "text/html; charset=utf-8", PAGE)
+            text(StatusCode::OK, "text/html; charset=utf-8", console::page())
         }
         (&Method::GET, "/console") => match service.console(request.headers()).await {
             Ok(state) => json(StatusCode::OK, &state),

@@ -1,7 +1,6 @@
 //! The state that all services share, and their way to the event loop.
 
 pub mod call_metrics;
-pub mod history;
 mod pacing;
 pub mod random;
 mod request_counts;

@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 
 use api::etcd::{self, Error, Header};
 use node::DiskState;
+use node::admin::{History, Totals};
 use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
 use store::{Machine, Operation};
 use tonic::Status as GrpcStatus;
 use tracing::{info, warn};
 
-use super::history::History;
 use super::request_counts::RequestCounts;
 use super::workers::Workers;
 use crate::clients::transport::request_memory::RequestMemory;
@@ -200,7 +200,11 @@ impl EtcdService {
 
     /// Records the requests to this node, forever.
     pub async fn record_history(&self) {
-        self.history.record(&self.handled.calls, &self.status).await;
+        let totals = || {
+            let durations = self.handled.calls.kv_totals();
+            Totals { requests: durations.0, durations, size: self.status.size() }
+        };
+        self.history.record(totals).await;
     }
 
     /// Returns the free bytes of the data folder's file system, unless it cannot be asked, or those

@@ -12,6 +12,7 @@ use api::etcd::etcdserverpb::{StatusRequest, StatusResponse};
 use api::etcd::gateway::Route;
 use model::NodeId;
 use node::Address;
+use node::admin::{self, millis};
 use serde_json::{Value, json};
 use store::Member;
 use tokio::task::JoinSet;
@@ -23,17 +24,6 @@ use super::metrics::memory;
 use crate::clients::auth::Caller;
 use crate::clients::services::maintenance::VERSION;
 use crate::clients::shared::EtcdService;
-use crate::clients::shared::history::millis;
-
-/// The page with its style and its program. It loads nothing else.
-pub const PAGE: &str = concat!(
-    include_str!("page.html"),
-    "<style>",
-    include_str!("page.css"),
-    "</style><script>",
-    include_str!("page.js"),
-    "</script>"
-);
 
 /// The time that a member has to report its status.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -42,6 +32,11 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// they can take a certificate as a login, and remain when the gateway is switched off.
 const METHODS: [&str; 4] =
     ["/v3/auth/authenticate", "/v3/kv/range", "/v3/lease/leases", "/v3/lease/timetolive"];
+
+/// Returns the page with its style and its program.
+pub fn page() -> String {
+    admin::console::page(include_str!("page.html"), include_str!("page.js"))
+}
 
 /// Returns the method of the JSON API that the page calls under this path.
 pub fn route(path: &str) -> Option<Route> {

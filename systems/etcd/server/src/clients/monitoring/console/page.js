@@ -1,30 +1,5 @@
 "use strict";
 
-const element = (id) => document.getElementById(id);
-
-/** Creates an element. Texts are never read as HTML, because keys can contain anything. */
-function make(name, options = {}, ...children) {
-  const made = Object.assign(document.createElement(name), options);
-  made.append(...children);
-  return made;
-}
-
-const cell = (text, kind = "") => make("td", { className: kind }, text);
-const heading = (text, kind = "") => make("th", { className: kind }, text);
-const count = (number) => number.toLocaleString("en");
-
-function bytes(number) {
-  const units = ["B", "KiB", "MiB", "GiB"];
-  let unit = 0;
-  for (; number >= 1024 && unit + 1 < units.length; unit++) number /= 1024;
-  return `${number < 10 && unit ? number.toFixed(1) : Math.round(number)} ${units[unit]}`;
-}
-
-const time = (micros) => {
-  const millis = micros / 1000;
-  return `${millis < 10 ? millis.toFixed(2) : Math.round(millis)} ms`;
-};
-
 function showHealth(state) {
   const silent = state.members.filter((member) => !member.report && !member.refusal)
     .map((member) => member.name);
@@ -116,26 +91,6 @@ function showPaths(state) {
   element("paths").replaceChildren(...paths);
 }
 
-/** Draws one number of the history over time. */
-function chart(title, history, index, format) {
-  const values = history.map((record) => record[index]);
-  const highest = Math.max(...values, 1);
-  const first = Math.min(history[0]?.[0] ?? 0, Date.now() - 60_000);
-  const span = Math.max((history.at(-1)?.[0] ?? 0) - first, 1);
-  const points = history.map((record) =>
-    `${(100 * (record[0] - first)) / span} ${99 - (97 * record[index]) / highest}`);
-  const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
-  svg.setAttribute("viewBox", "0 0 100 100");
-  svg.setAttribute("preserveAspectRatio", "none");
-  svg.setAttribute("aria-hidden", "true");
-  const path = document.createElementNS(svg.namespaceURI, "path");
-  path.setAttribute("d", points.length ? `M${points.join("L")}` : "");
-  svg.append(path);
-  const now = values.length ? format(values.at(-1)) : "none yet";
-  const most = values.length ? `, at most ${format(highest)}` : "";
-  return make("figure", {}, make("figcaption", {}, `${title}: ${now}${most}`), svg);
-}
-
 function showCharts(state) {
   element("charts").replaceChildren(
     chart("Requests a second", state.history, 1, count),
@@ -146,10 +101,7 @@ function showCharts(state) {
 function showEvents(state) {
   const elections = state.elections.map(([at, term, leader]) =>
     [at, leader ? `${leader} leads term ${term}.` : `No leader is known in term ${term}.`]);
-  const events = [...elections, ...state.alarms].sort((one, other) => one[0] - other[0]);
-  const lines = events.slice(-20).reverse().map(([at, text]) =>
-    make("li", {}, make("time", {}, new Date(at).toLocaleString("en-GB")), text));
-  element("events").replaceChildren(...lines);
+  showTimeline([...elections, ...state.alarms].sort((one, other) => one[0] - other[0]));
 }
 
 /** The token of the user. It lives only in this page, and the password is not kept at all. */

@@ -1,0 +1,146 @@
+//! The admin port of any node: metrics, probes, its status and a console, over HTTP/1.1.
+//!
+//! | path | content |
+//! |---|---|
+//! | `/` | the console |
+//! | `/status` | a [`Snapshot`] as JSON, with the last hour |
+//! | `/metrics` | the same numbers for Prometheus |
+//! | `/livez` | 200 while the event loop responds, else 503 |
+//! | `/readyz`, `/health` | 200 while the node can serve clients, else 503 with the reason |
+//!
+//! Nothing here changes the node or shows what clients have stored. The port has no login and no
+//! TLS, so it belongs on loopback or in a private network.
+
+pub mod console;
+mod history;
+mod metrics;
+mod snapshot;
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Method, Request, Response, StatusCode};
+use hyper_util::rt::TokioIo;
+use serde_json::json;
+use served::Served;
+use tokio::net::TcpStream;
+
+use crate::handle::Handle;
+use crate::limited_port::LimitedPort;
+pub use history::{History, Totals};
+pub use snapshot::{Description, Gauge, MemberState, Snapshot, millis};
+
+/// The limit on connections: ten browsers with six connections each, and a few probes.
+pub const MAX_CONNECTIONS: usize = 64;
+
+/// The time after which a connection is closed. Each carries one request, so a client that sends
+/// or reads slowly holds its place only this long.
+const CONNECTION_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The maximum size of a request's head in bytes: twice what proxies usually allow.
+const MAX_HEAD: usize = 16 << 10;
+
+const TEXT: &str = "text/plain; charset=utf-8";
+const JSON: &str = "application/json";
+
+/// Answers requests about a node, forever.
+pub async fn serve<P: Served + Send>(
+    port: LimitedPort,
+    description: Description,
+    node: Handle<P>,
+) -> Infallible {
+    let admin = Arc::new(Admin { description, node, history: History::default() });
+    let accept = async {
+        loop {
+            if let (stream, Some(permit)) = port.accept().await {
+                let admin = admin.clone();
+                tokio::spawn(async move {
+                    admin.answer(stream).await;
+                    drop(permit);
+                });
+            }
+        }
+    };
+    tokio::select! {
+        never = accept => never,
+        never = admin.history.record(|| admin.totals()) => never,
+    }
+}
+
+struct Admin<P: Served> {
+    description: Description,
+    node: Handle<P>,
+    history: History,
+}
+
+impl<P: Served + Send> Admin<P> {
+    fn totals(&self) -> Totals {
+        let (status, requests) = (self.node.status(), self.node.queue().submitted());
+        Totals { requests, durations: status.syncs.totals(), size: status.size() }
+    }
+
+    async fn answer(&self, stream: TcpStream) {
+        let service =
+            service_fn(|request| async move { Ok::<_, Infallible>(self.respond(request).await) });
+        let mut builder = http1::Builder::new();
+        builder.keep_alive(false).half_close(true).max_buf_size(MAX_HEAD);
+        let connection = builder.serve_connection(TokioIo::new(stream), service);
+        // An invalid request has had its response, and a client that has left needs none.
+        let _ = tokio::time::timeout(CONNECTION_TIMEOUT, connection).await;
+    }
+
+    async fn respond<B>(&self, request: Request<B>) -> Response<String> {
+        if !matches!(*request.method(), Method::GET | Method::HEAD) {
+            let why = "This port only shows the node. Use GET.\n";
+            let mut refusal = response(StatusCode::METHOD_NOT_ALLOWED, TEXT, why.into());
+            refusal.headers_mut().insert(ALLOW, "GET, HEAD".try_into().expect("It is ASCII."));
+            return refusal;
+        }
+        let snapshot = || Snapshot::take(&self.description, &self.node);
+        match request.uri().path() {
+            "/" => response(StatusCode::OK, "text/html; charset=utf-8", console::own_page()),
+            "/status" => {
+                let mut status = json!(snapshot().await);
+                status["history"] = json!(self.history.records());
+                response(StatusCode::OK, JSON, status.to_string())
+            }
+            "/metrics" => {
+                let text = metrics::encode(snapshot().await, self.node.clone());
+                response(StatusCode::OK, metrics::CONTENT_TYPE, text)
+            }
+            "/livez" => {
+                let snapshot = snapshot().await;
+                probe(snapshot.problem.filter(|_| !snapshot.is_live))
+            }
+            "/readyz" => probe(snapshot().await.problem),
+            "/health" => {
+                let problem = snapshot().await.problem;
+                let health = json!({ "health": problem.is_none(), "reason": problem });
+                response(code(problem.is_none()), JSON, health.to_string())
+            }
+            _ => {
+                let paths = "The paths are /, /status, /metrics, /health, /livez and /readyz.\n";
+                response(StatusCode::NOT_FOUND, TEXT, paths.into())
+            }
+        }
+    }
+}
+
+fn probe(problem: Option<String>) -> Response<String> {
+    response(code(problem.is_none()), TEXT, problem.unwrap_or_else(|| "ok".into()) + "\n")
+}
+
+fn code(is_healthy: bool) -> StatusCode {
+    if is_healthy { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }
+}
+
+fn response(code: StatusCode, kind: &'static str, body: String) -> Response<String> {
+    let head = Response::builder().status(code).header(CONTENT_TYPE, kind);
+    // Names and URLs come from users, so no browser may take such a text for a page.
+    let head = head.header(X_CONTENT_TYPE_OPTIONS, "nosniff").header(CACHE_CONTROL, "no-store");
+    head.body(body).expect("The headers are valid.")
+}
