@@ -1,5 +1,6 @@
 //! The interface of a replicated state machine.
 
+use alloc::vec::Vec;
 use core::fmt::Debug;
 use core::hash::Hash;
 
@@ -107,5 +108,11 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
     /// Returns the approximate size of the state in bytes of memory, for status reports.
     fn size(&self) -> u64 {
         0
+    }
+
+    /// Returns numbers for metrics and the console, as in [`served::Report::gauges`]. It must take
+    /// constant time in the size of the state.
+    fn gauges(&self) -> Vec<(&'static str, &'static str, i64)> {
+        Vec::new()
     }
 }

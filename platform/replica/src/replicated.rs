@@ -1,5 +1,6 @@
 //! A state machine with a directory of members, made from one without.
 
+use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
@@ -144,6 +145,10 @@ impl<M: Machine> Machine for Replicated<M> {
 
     fn size(&self) -> u64 {
         self.machine.size()
+    }
+
+    fn gauges(&self) -> Vec<(&'static str, &'static str, i64)> {
+        self.machine.gauges()
     }
 }
 

@@ -33,7 +33,8 @@ where
             ("state_bytes", "The approximate size of the state.", self.machine().size()),
             ("member_numbers_left", "The numbers that new members can get.", numbers_left),
         ];
-        let gauges = gauges.map(|(name, help, value)| (name, help, value.cast_signed())).into();
+        let gauges = gauges.map(|(name, help, value)| (name, help, value.cast_signed()));
+        let gauges = self.machine().gauges().into_iter().chain(gauges).collect();
         let unlisted = if self.elected_at.is_some() { "leader" } else { "follower" };
         Report { role: own.map_or(unlisted, |member| member.role), members, gauges }
     }

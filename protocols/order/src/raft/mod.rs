@@ -173,6 +173,16 @@ fn equal_weights<V>() -> fn(&V) -> usize {
 }
 
 impl<V> Setup<V> {
+    /// Returns this configuration with other timers, such as those for a slow link.
+    #[must_use]
+    pub fn with_timers(self, heartbeat: Duration, election_timeout: Range<Duration>) -> Setup<V> {
+        // An Append on a slow link is not lost before half an election timeout has passed.
+        let heartbeats = election_timeout.start.as_millis() / heartbeat.as_millis().max(1);
+        let half = u8::try_from(heartbeats / 2).unwrap_or(u8::MAX);
+        let max_silent_heartbeats = self.max_silent_heartbeats.max(half);
+        Setup { heartbeat_interval: heartbeat, election_timeout, max_silent_heartbeats, ..self }
+    }
+
     /// Returns the usual configuration of node `me` in a cluster of `n0` to `n(nodes-1)`. Ten
     /// heartbeats fit into the shortest election timeout, so a machine that pauses for a few
     /// hundred milliseconds does not cause an election.

@@ -97,12 +97,7 @@ fn raft(config: &Config, options: &Options) -> Raft<Ordered> {
         ..Setup::new(seat(config.me), config.members.len())
     };
     if let Some(timing) = options.timing {
-        setup.heartbeat_interval = timing.heartbeat_interval();
-        // An Append on a slow link is not lost before half an election timeout has passed.
-        let heartbeats =
-            setup.election_timeout.start.as_millis() / setup.heartbeat_interval.as_millis();
-        let half = u8::try_from(heartbeats / 2).unwrap_or(u8::MAX);
-        setup.max_silent_heartbeats = setup.max_silent_heartbeats.max(half);
+        setup = setup.with_timers(timing.heartbeat_interval(), timing.election_timeout());
     }
     Raft::new(setup)
 }
