@@ -5,8 +5,9 @@
 //! | [`program`], [`failure`], [`print`], [`file`] | | arguments, exit codes, output and files |
 //! | [`name`], [`installed`] | | the name of this program, and the programs of other systems |
 //! | `service` | `serve` | what a node needs as a service: its log, systemd, signals |
-//! | `cluster` | `serve` | what `up`, `top` and `bench` do for every system |
+//! | `cluster` | `serve` | what `up`, `top`, `bench` and `chaos` do for every system |
 //! | `lab` | `lab` | `check`, `sim`, `trace` and the other commands that work on any protocol |
+//! | `system` | `system` | the whole program of any served system |
 
 #[cfg(feature = "serve")]
 pub mod cluster;
@@ -23,4 +24,6 @@ pub mod program;
 #[cfg(feature = "serve")]
 pub mod service;
 pub mod strict;
+#[cfg(feature = "system")]
+pub mod system;
 pub mod watch;

@@ -9,7 +9,9 @@ mod proxies;
 mod report;
 mod run;
 mod unsupported;
+mod verdict;
 
 pub use cluster::{Cluster, Joining, Notice, Program};
 pub use report::{Class, Report, Violation};
 pub use run::{DAMAGED_LOG, FAILED, Requests, Run};
+pub use verdict::check_history;

@@ -1,6 +1,8 @@
-//! The parts of the commands `up`, `top` and `bench` that are the same for every system.
+//! The parts of the commands `up`, `top`, `bench` and `chaos` that are the same for every system.
 
 pub mod bench;
+#[cfg(feature = "lab")]
+pub mod chaos;
 pub mod cluster_file;
 pub mod request;
 pub mod supervisor;

@@ -14,7 +14,7 @@ mod running;
 
 use std::time::Duration;
 
-pub use children::{Exit, PORTS_PER_NODE, free_ports};
+pub use children::{Exit, PORTS_PER_NODE, free_ports, kill};
 pub use cluster::{Cluster, Leader};
 pub use event::{Event, Source};
 pub use installation::Installation;

@@ -1,19 +1,16 @@
 //! `synod chaos`: the served store as real processes, under the faults of a plan.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use ::chaos::store::{self, Config, RESIZED_NODES, Scenario, WorkloadConfig, remaining_nodes};
 use clap::Args;
-use commands::failure::{Failure, conclude};
-use commands::lab::variant::Saved;
-use commands::print::{print_line, print_named_report};
-use commands::watch::{ProgressLine, interrupt};
-use exhibit::Settings;
+use commands::cluster::chaos::{ChaosFlags, this_program};
+use commands::failure::Failure;
+use commands::watch::interrupt;
 use model::{NodeId, NodeSet};
 use server::OrderProtocol;
 use simulator::timed::{Conditions, CrashPoint, Fault};
-use simulator::{Plan, Scale, ScheduledFault};
+use simulator::{Plan, ScheduledFault};
 
 /// Which faults to inject, and how clients use the store meanwhile.
 #[derive(Args)]
@@ -65,50 +62,19 @@ pub struct Chaos {
     /// The protocol that puts the commands of the store into one order
     #[arg(long, default_value_t, value_parser = crate::serve::order())]
     order: OrderProtocol,
-    /// Inject the faults of this plan
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "nodes"])]
-    plan: Option<PathBuf>,
-    /// Draw a plan from this seed, if there is no --plan
-    #[arg(long, default_value_t = 1)]
-    seed: u64,
-    /// Draw a plan for this many nodes
-    #[arg(long)]
-    nodes: Option<usize>,
-    /// How many clients use the store
-    #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(u64).range(1..=1000))]
-    clients: u64,
-    /// Milliseconds between a response and the client's next request
-    #[arg(long, alias = "pause", default_value_t = 5)]
-    think_time: u64,
-    /// Milliseconds that a client waits for a response
-    #[arg(long, alias = "patience", default_value_t = 2000)]
-    timeout: u64,
-    /// Write the history to this file, with its faults, as JSON lines for `synod verify`
-    #[arg(long, value_name = "FILE", default_value = "synod-history.jsonl")]
-    history: PathBuf,
-    /// Keep the nodes' logs in this folder, which must be new or empty
-    #[arg(long, value_name = "FOLDER")]
-    data: Option<PathBuf>,
-    /// Print every fault when it begins and ends
-    #[arg(long)]
-    trace: bool,
-    /// Print one line of JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    flags: ChaosFlags,
 }
 
 impl Chaos {
     /// Runs the cluster, checks what its clients saw, and exits with the verdict's code.
     pub fn run(self) -> Result<(), Failure> {
         let plan = self.plan()?;
-        commands::file::can_write_all([Some(&*self.history)])?;
-        let program = std::env::current_exe()
-            .map_err(|error| Failure::new(format!("cannot find this program: {error}")))?;
-        let folder = self.folder()?;
+        let (flags, program) = (&self.flags, this_program()?);
         let workload = WorkloadConfig {
-            clients: self.clients,
-            think_time: Duration::from_millis(self.think_time),
-            timeout: Duration::from_millis(self.timeout),
+            clients: flags.clients,
+            think_time: flags.think_time(),
+            timeout: flags.timeout(),
             seed: plan.seed,
         };
         let first_program = self.upgrade_from.clone().unwrap_or_else(|| program.clone());
@@ -120,41 +86,11 @@ impl Chaos {
             (_, true) => Scenario::Incidents,
             _ => Scenario::Plan,
         };
-        let (order, folder_of_logs) = (self.order, folder.clone());
-        let config = Config {
-            plan,
-            workload,
-            program,
-            first_program,
-            order,
-            scenario,
-            folder: folder_of_logs,
-        };
-        let (mut line, prints_faults) = (ProgressLine::new(), self.trace && !self.json);
-        let mut progress = |at: Duration, fault: &str| match prints_faults {
-            true => print_line(format_args!("{:8.3} s  {fault}", at.as_secs_f64())),
-            false => line.show(format_args!("{:.1} s: {fault}", at.as_secs_f64())),
-        };
-        let outcome = store::run(&config, interrupt(), &mut progress);
-        line.clear();
-        if self.data.is_none() {
-            std::fs::remove_dir_all(&folder)
-                .map_err(|error| commands::file::fail(&folder, error))?;
-        }
-        let (mut report, histories) = outcome.map_err(Failure::new)?;
-        let (mut commands, mut written) = (Vec::new(), Ok(()));
-        for (model, history) in histories {
-            let beside = self.history.with_extension(format!("{model}.jsonl"));
-            let file = if commands.is_empty() { &self.history } else { &beside };
-            written = written.and(commands::file::write(file, history));
-            commands.push(format!("history: synod verify {} --model {model}", file.display()));
-        }
-        report.file = Some(self.history.clone());
-        print_named_report("chaos", &report, self.json)?;
-        if !self.json && written.is_ok() {
-            commands.into_iter().for_each(print_line);
-        }
-        conclude(report.exit_code(), written)
+        flags.run(|folder, progress| {
+            let (order, folder) = (self.order, folder.to_path_buf());
+            let config = Config { plan, workload, program, first_program, order, scenario, folder };
+            store::run(&config, interrupt(), progress)
+        })
     }
 
     fn plan(&self) -> Result<Plan, Failure> {
@@ -163,39 +99,14 @@ impl Chaos {
             OrderProtocol::MultiPaxos => "store-multi-paxos",
         };
         let store = exhibit::find(store).map_err(Failure::new)?;
-        if let Some(file) = &self.plan {
-            return Saved::read(file, store, &Settings::default()).map(|saved| saved.plan);
-        }
-        let runs = store.runs().map_err(Failure::new)?;
         let usual = if self.resize { RESIZED_NODES } else { store.card.nodes };
-        let nodes = Some(self.nodes.unwrap_or(usual));
-        let settings = Settings { nodes, ..Settings::default() };
-        let plan = runs.plan(&settings, self.seed).map_err(Failure::new)?;
-        // Some simulations destroy so much that they check only safety. Real logs are never damaged
-        // that way, so the nodes must always recover, and are then searched for lost writes.
-        let plan = Plan { settle: Scale::default().settle, ..plan };
+        let plan = self.flags.plan(store, usual)?;
         Ok(match self.upgrade_from {
             Some(_) => upgrade(plan),
             None if self.resize => Plan { core: remaining_nodes(), ..without_faults(plan) },
             None if self.incidents => without_faults(plan),
             None => plan,
         })
-    }
-
-    /// Returns the empty folder for the nodes' logs.
-    fn folder(&self) -> Result<PathBuf, Failure> {
-        let temporary = || std::env::temp_dir().join(format!("synod-chaos-{}", std::process::id()));
-        let folder = self.data.clone().unwrap_or_else(temporary);
-        let fail = |error| commands::file::fail(&folder, error);
-        std::fs::create_dir_all(&folder).map_err(fail)?;
-        match std::fs::read_dir(&folder).map_err(fail)?.next() {
-            None => Ok(folder),
-            Some(_) => Err(commands::file::fail(
-                &folder,
-                "the folder is not empty, and the history of a store with earlier data cannot be \
-                 checked",
-            )),
-        }
     }
 }
 

@@ -2,16 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use faults::served::{Class, Violation};
+use faults::served::{Class, Violation, check_history};
 use histories::models::{RevisionsInput, RevisionsOutput};
-use histories::{Answer, Level, Limits, ModelName, verify};
+use histories::{Level, ModelName};
 
 use super::history::{Event, to_json_lines};
-
-/// How long the check may take.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What the check of a history has found.
 #[derive(Clone, Debug)]
@@ -29,31 +25,9 @@ pub struct Verdict {
 /// `synod verify` does it, on the JSON lines.
 pub fn check(events: &[(u64, Event)]) -> Verdict {
     let history = to_json_lines(events);
-    let limits = Limits { time: Some(CHECK_TIMEOUT), ..Limits::default() };
-    let report = verify(&history, ModelName::Revisions, Level::Linearizable, &limits);
-    let (summary, not_linearizable) = match report {
-        Err(error) => panic!("cannot read the recorded history: {error}"),
-        Ok(report) => {
-            let text = report.to_string();
-            let mut lines = text.lines().map(String::from);
-            let summary = lines.next().unwrap_or_default();
-            let unknown = || Violation { class: Class::Unknown, text: vec![summary.clone()] };
-            let violation = match report.verdict {
-                // The store responded to none of its clients' requests.
-                Answer::Holds(_) if report.operations > 0 && report.trivial_note.is_some() => {
-                    Some(unknown())
-                }
-                Answer::Holds(_) => None,
-                Answer::Violated(_) => {
-                    let first = "no single store could have given these responses".to_string();
-                    let text = [first].into_iter().chain(lines).collect();
-                    Some(Violation { class: Class::Safety, text })
-                }
-                Answer::Unknown => Some(unknown()),
-            };
-            (summary, violation)
-        }
-    };
+    let checked = check_history(&history, ModelName::Revisions, Level::Linearizable, "store");
+    let (summary, not_linearizable) =
+        checked.unwrap_or_else(|error| panic!("cannot read the recorded history: {error}"));
     let safety = |text| Violation { class: Class::Safety, text: vec![text] };
     let violation = find_invalid_response(events).or_else(|| find_decreasing_revision(events));
     Verdict { history, summary, violation: violation.map(safety).or(not_linearizable) }

@@ -1,0 +1,110 @@
+//! `chaos`: real processes under the faults of a plan, with a check of what their clients saw.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::Duration;
+
+use clap::Args;
+use faults::served::{Class, Joining, Program, Report, Run, Violation, check_history};
+use model::NodeSet;
+use simulator::Plan;
+
+use super::client::Client;
+use super::definition::System;
+use super::history::{History, Recorded};
+use super::node_flags::NodeFlags;
+use super::workload::Workload;
+use crate::cluster::chaos::{ChaosFlags, Outcome, this_program};
+use crate::failure::Failure;
+use crate::program::runtime;
+use crate::watch::interrupt;
+
+/// The number of nodes without `--nodes`.
+const NODES: usize = 3;
+
+/// The time that a new cluster has until every node has acknowledged a write.
+const START_TIMEOUT: Duration = Duration::from_secs(30);
+
+const HELP: &str = "\
+This command starts a cluster of `synod serve` processes, on free ports and in a folder of its own.
+It kills and pauses them, cuts their links, stalls their disks and moves their clocks, as a plan
+says. Meanwhile clients write and read. Once the faults have healed, every node must serve again,
+and the clients' history must be consistent. The exit code is 0 if nothing is violated, 1 for
+safety, 4 for liveness, 5 if a node exits by itself, and 2 if the result is unknown.
+
+  synod chaos --seed 6 --trace                  a plan drawn from a seed, fault by fault
+  synod chaos --plan plan.json                  a plan that `synod sim --draw plan.json` wrote";
+
+/// The arguments of `chaos`.
+#[derive(Args)]
+#[command(after_help = HELP)]
+pub struct Chaos<S: System> {
+    #[command(flatten)]
+    flags: ChaosFlags,
+    #[command(flatten)]
+    node: NodeFlags<S>,
+}
+
+impl<S: System> Chaos<S> {
+    /// Runs the cluster, checks what its clients saw, and exits with the verdict's code. Each node
+    /// gets the `arguments`.
+    pub fn run(self, arguments: Vec<String>) -> Result<(), Failure> {
+        self.node.timing()?;
+        let plan = self.flags.plan(&S::exhibit(), NODES)?;
+        let path = this_program()?;
+        let program =
+            Program { first_path: path.clone(), path, arguments, joining: Joining::ThroughPeers };
+        self.flags.run(|folder, progress| self.perform(&plan, &program, folder, progress))
+    }
+
+    fn perform(
+        &self,
+        plan: &Plan,
+        program: &Program,
+        folder: &Path,
+        progress: &mut dyn FnMut(Duration, &str),
+    ) -> Outcome {
+        let history = History::new();
+        let mut run = Run::start(plan, program, folder, plan.nodes, |at, text: &str| {
+            progress(at, text);
+            history.record_fault(text);
+        })?;
+        let workload = Workload {
+            nodes: run.cluster.clients().to_vec(),
+            history: &history,
+            clients: self.flags.clients,
+            think_time: self.flags.think_time(),
+            timeout: self.flags.timeout(),
+            seed: plan.seed,
+        };
+        let new_runtime = || runtime().map_err(|failure| failure.to_string());
+        let (own, of_clients) = (new_runtime()?, new_runtime()?);
+        let probe =
+            |nodes, within| own.block_on(workload.use_every_node::<S::Client>(nodes, within));
+        probe(NodeSet::first(plan.nodes), START_TIMEOUT)
+            .map_err(|nodes| format!("before any fault, {nodes} acknowledged no write"))?;
+        let is_over = AtomicBool::new(false);
+        thread::scope(|scope| {
+            scope.spawn(|| of_clients.block_on(workload.run::<S::Client>(&is_over)));
+            run.begin();
+            let performed = run.perform_plan(interrupt());
+            let recovered = performed.and_then(|()| run.recover(|time| Ok(probe(plan.core, time))));
+            is_over.store(true, Ordering::Relaxed);
+            recovered
+        })?;
+        let mut recorded = history.take();
+        recorded.requests.clients = workload.clients;
+        let report = judge::<S::Client>(run, &recorded)?;
+        Ok((report, vec![(S::Client::MODEL.name(), recorded.lines)]))
+    }
+}
+
+fn judge<C: Client>(mut run: Run<'_>, recorded: &Recorded) -> Result<Report, String> {
+    let (summary, violation) = check_history(&recorded.lines, C::MODEL, C::LEVEL, "server")
+        .map_err(|error| format!("the client's calls do not fit its model: {error}"))?;
+    let invalid = recorded.invalid_response.clone();
+    run.violations.extend(invalid.map(|text| Violation { class: Class::Safety, text: vec![text] }));
+    run.violations.extend(violation);
+    Ok(run.report(&recorded.requests, summary))
+}

@@ -1,0 +1,82 @@
+//! What a served system provides.
+
+use std::io;
+use std::net::SocketAddr;
+
+use clap::Args;
+use exhibit::Entry;
+use node::{Config, Engine, Handle, Protocol};
+use replica::Member;
+use replica::joiner::Place;
+use served::Served;
+use tokio::net::TcpStream;
+
+use super::client::Client;
+
+/// A served system. Its value holds its own flags, which `serve`, `up` and `chaos` all take.
+///
+/// The system's process makes every decision, so that the simulator sees it. The methods here only
+/// translate between bytes and calls.
+pub trait System: Args + 'static {
+    /// Its name in lower case. The program is `synod-NAME`.
+    const NAME: &'static str;
+    /// What it is, in one line of help.
+    const ABOUT: &'static str;
+    /// A number that no other system has. Logs and peers carry it, so it never changes.
+    const NUMBER: u8;
+    /// The usual port for clients. The next one is for peers, and the one after it for operators.
+    const PORT: u16;
+
+    /// The way in which its nodes share their state.
+    type Replication: Replication;
+    /// A client of its protocol.
+    type Client: Client;
+
+    /// Returns the replication that the flags choose.
+    fn replication(&self) -> Self::Replication;
+
+    /// Speaks the protocol on one connection, until the client leaves. It must read the next
+    /// request only when it can write the responses so far, so that its memory is bounded.
+    fn serve(
+        &self,
+        connection: TcpStream,
+        state: &<Self::Replication as Replication>::State,
+    ) -> impl Future<Output = io::Result<()>>;
+
+    /// Returns the bytes that tell a client why the node closes its new connection.
+    fn refusal(reason: &str) -> Vec<u8>;
+
+    /// Returns commands of real clients that `up` suggests, given the address of a node.
+    fn hints(clients: SocketAddr) -> Vec<String>;
+
+    /// Returns the simulation of the served process. `chaos` draws its plans from it, too.
+    fn exhibit() -> Entry;
+}
+
+/// The process that a node runs, and the way in which others reach it.
+pub trait Replication: 'static {
+    /// The protocol whose records and messages the process uses.
+    const PROTOCOL: Protocol;
+    /// Whether a node can serve only while it knows a leader.
+    const NEEDS_LEADER: bool;
+
+    /// The process.
+    type Process: Served<Message: Send, Timer: Send> + Send;
+    /// What a connection of a client calls.
+    type State: From<Handle<Self::Process>>;
+
+    /// Creates the process of a member before it has read its log. `own` has its name and URLs.
+    fn process(&self, place: &Place, own: &Member, config: &Config) -> Self::Process;
+
+    /// Answers a question at the port for peers: one of a node that joins, or of `members`.
+    fn answer(
+        question: &[u8],
+        config: &Config,
+        node: &Handle<Self::Process>,
+    ) -> impl Future<Output = Vec<u8>>;
+}
+
+/// Returns the number by which the logs and the peers of a system name it.
+pub(super) fn engine<S: System>() -> Engine {
+    Engine::new(S::NUMBER, S::Replication::PROTOCOL)
+}

@@ -1,0 +1,35 @@
+//! The whole program of a served system: [`main`] gives any [`System`] its commands.
+//!
+//! | a system writes | and gets |
+//! |---|---|
+//! | a [`Replication`], such as [`OverRaft`] | `up`, `serve`, `members`, `top`, the admin port |
+//! | [`System::serve`], its protocol for one connection | the port for clients, with a limit |
+//! | a [`Client`] of that protocol | `bench` and `chaos` |
+//! | [`System::exhibit`] | `sim`, `trace` and the other commands of the lab |
+//!
+//! docs/adding-a-system.md walks through an example.
+
+mod addresses;
+mod bench;
+mod chaos;
+mod client;
+mod definition;
+mod history;
+mod join;
+mod members;
+mod node_flags;
+mod over_raft;
+mod peer_tls;
+mod program;
+mod running;
+mod serve;
+mod simulated;
+mod top;
+mod up;
+mod workload;
+
+pub use client::{Call, CallError, Client};
+pub use definition::{Replication, System};
+pub use over_raft::{OverRaft, ReplicatedState, ThreadSafeMachine};
+pub use program::main;
+pub use simulated::SimulatedMachine;

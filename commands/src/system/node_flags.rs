@@ -1,0 +1,64 @@
+//! The flags that all nodes of a cluster have alike. `up` and `chaos` pass them on to `serve`.
+
+use std::time::Duration;
+
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, Command, value_parser};
+use node::Timing;
+
+use super::peer_tls::PeerTls;
+use crate::failure::Failure;
+
+/// The settings of a node, with those of its system `S`.
+#[derive(Args)]
+#[command(next_help_heading = "Settings of each node")]
+pub struct NodeFlags<S: Args> {
+    #[command(flatten)]
+    pub system: S,
+    /// How many clients may be connected to a node. Further ones are refused
+    // With the log and the peers, the default fits into the usual limit of 1024 open files.
+    #[arg(long, value_name = "COUNT", default_value_t = 800,
+        value_parser = value_parser!(u32).range(1..=1_000_000))]
+    pub max_clients: u32,
+    /// Milliseconds between two heartbeats, for a slow network
+    #[arg(long, value_name = "MS", requires = "election_timeout")]
+    heartbeat_interval: Option<u64>,
+    /// Milliseconds without a heartbeat after which a node counts as failed
+    #[arg(long, value_name = "MS", requires = "heartbeat_interval",
+        value_parser = value_parser!(u64).range(Timing::MIN_ELECTION_TIMEOUT.as_millis() as u64..))]
+    election_timeout: Option<u64>,
+    #[command(flatten)]
+    pub tls: PeerTls,
+}
+
+impl<S: Args> NodeFlags<S> {
+    /// Returns the timers, unless they are the usual ones.
+    pub fn timing(&self) -> Result<Option<Timing>, Failure> {
+        let given = self.heartbeat_interval.zip(self.election_timeout);
+        let timing = given.map(|(heartbeat, election)| {
+            Timing::new(Duration::from_millis(heartbeat), Duration::from_millis(election))
+        });
+        timing.transpose().map_err(|error| Failure::new(error.to_string()))
+    }
+
+    /// Returns those of these flags that a command line has, as arguments of `serve`.
+    pub fn arguments(matches: &ArgMatches) -> Result<Vec<String>, Failure> {
+        let mut arguments = Vec::new();
+        for flag in Self::augment_args(Command::new("serve")).get_arguments() {
+            let id = flag.get_id().as_str();
+            if matches.value_source(id) != Some(ValueSource::CommandLine) {
+                continue;
+            }
+            let name = flag.get_long().expect("Every flag of a system has a long name.");
+            if !flag.get_action().takes_values() {
+                arguments.push(format!("--{name}"));
+                continue;
+            }
+            for value in matches.get_raw(id).into_iter().flatten() {
+                let invalid = || Failure::new(format!("the value of --{name} must be UTF-8"));
+                arguments.push(format!("--{name}={}", value.to_str().ok_or_else(invalid)?));
+            }
+        }
+        Ok(arguments)
+    }
+}

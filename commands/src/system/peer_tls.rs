@@ -1,0 +1,65 @@
+//! The flags for TLS between the nodes.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use clap::Args;
+use node::tls::{Credentials, TlsFiles};
+
+use crate::failure::Failure;
+
+/// The certificate with which a node or an operator calls the ports for peers.
+#[derive(Args)]
+pub struct PeerTls {
+    /// Use TLS between the nodes, with this certificate. Only its holders can then take part or
+    /// change the members
+    #[arg(long, value_name = "FILE", requires_all = ["peer_key_file", "peer_trusted_ca_file"])]
+    peer_cert_file: Option<PathBuf>,
+    /// The key of that certificate
+    #[arg(long, value_name = "FILE", requires = "peer_cert_file")]
+    peer_key_file: Option<PathBuf>,
+    /// The certificates that sign those of the other nodes
+    #[arg(long, value_name = "FILE", requires = "peer_cert_file")]
+    peer_trusted_ca_file: Option<PathBuf>,
+    /// Encrypt the connections between the nodes with certificates that they make for themselves.
+    /// No node can check who its peers are
+    #[arg(long, conflicts_with = "peer_cert_file")]
+    peer_auto_tls: bool,
+}
+
+impl PeerTls {
+    /// Returns the credentials of a node with this host and this data folder, if it uses TLS.
+    pub fn of_node(&self, host: &str, data: &Path) -> Result<Option<Arc<Credentials>>, Failure> {
+        match self.peer_auto_tls {
+            true => share(
+                TlsFiles::self_signed(&data.join("tls"), vec![host.into()])
+                    .and_then(Credentials::load),
+            ),
+            false => self.of_operator(),
+        }
+    }
+
+    /// Returns the credentials of a command that calls a node, if it uses TLS.
+    pub fn of_operator(&self) -> Result<Option<Arc<Credentials>>, Failure> {
+        if self.peer_auto_tls {
+            return share(Credentials::for_client(None, None, true));
+        }
+        let Some((certificate, key)) = self.peer_cert_file.clone().zip(self.peer_key_file.clone())
+        else {
+            return Ok(None);
+        };
+        let trusted = self.peer_trusted_ca_file.clone();
+        let (requires_certificates, is_self_signed) = (true, false);
+        share(Credentials::load(TlsFiles {
+            certificate,
+            key,
+            trusted,
+            requires_certificates,
+            is_self_signed,
+        }))
+    }
+}
+
+fn share(loaded: Result<Credentials, node::Error>) -> Result<Option<Arc<Credentials>>, Failure> {
+    loaded.map(|it| Some(Arc::new(it))).map_err(|error| Failure::new(error.to_string()))
+}

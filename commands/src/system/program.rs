@@ -1,0 +1,87 @@
+//! The commands of a system's program.
+
+use std::process::ExitCode;
+
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
+
+use super::bench::Bench;
+use super::chaos::Chaos;
+use super::definition::System;
+use super::members::Members;
+use super::node_flags::NodeFlags;
+use super::serve::Serve;
+use super::top::Top;
+use super::up::Up;
+use crate::failure::{CODES, Failure};
+use crate::lab::LabCommand;
+use crate::lab::verify::Verify;
+use crate::program::{asks_for_json, finish, introduce, parse_as};
+
+#[derive(Parser)]
+#[command(name = &*format!("synod-{}", S::NAME).leak(), about = S::ABOUT, version,
+    arg_required_else_help = true, after_long_help = CODES)]
+struct Program<S: System> {
+    #[command(subcommand)]
+    command: Command<S>,
+}
+
+#[derive(Subcommand)]
+enum Command<S: System> {
+    /// Run a cluster on this machine
+    Up(Up<S>),
+    /// Run one node of a cluster
+    Serve(Box<Serve<S>>),
+    /// List the members of a cluster, or remove one
+    Members(Members),
+    /// Show what a node sees of its cluster
+    Top(Top),
+    /// Measure a cluster under load
+    Bench(Bench<S>),
+    /// Inject faults into real processes, and check what their clients saw
+    Chaos(Chaos<S>),
+    /// Check a recorded history
+    Verify(Verify),
+    #[command(flatten)]
+    Lab(LabCommand),
+}
+
+/// A parsed command, with the arguments as they were given.
+struct Invocation<S: System>(Program<S>, ArgMatches);
+
+/// Runs the program of a system with the arguments of this process.
+pub fn main<S: System>() -> ExitCode {
+    introduce::<Program<S>>();
+    exhibit::register([S::exhibit()]);
+    let invocation: Invocation<S> =
+        parse_as(Program::<S>::command(), std::env::args_os().collect());
+    // With --json, the standard output of a node is its log, and its parent reads standard error.
+    let is_server = matches!(invocation.0.command, Command::Up(_) | Command::Serve(_));
+    finish(invocation.run(), asks_for_json() && !is_server)
+}
+
+impl<S: System> Invocation<S> {
+    fn run(self) -> Result<(), Failure> {
+        let Invocation(program, matches) = self;
+        let (_, given) = matches.subcommand().expect("The parser demands a command.");
+        match program.command {
+            Command::Up(up) => up.run(NodeFlags::<S>::arguments(given)?),
+            Command::Serve(serve) => serve.run(),
+            Command::Members(members) => members.run::<S>(),
+            Command::Top(top) => top.run::<S>(),
+            Command::Bench(bench) => bench.run(),
+            Command::Chaos(chaos) => chaos.run(NodeFlags::<S>::arguments(given)?),
+            Command::Verify(verify) => verify.run(),
+            Command::Lab(command) => command.run(),
+        }
+    }
+}
+
+impl<S: System> FromArgMatches for Invocation<S> {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        Ok(Invocation(Program::from_arg_matches(matches)?, matches.clone()))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|invocation| *self = invocation)
+    }
+}

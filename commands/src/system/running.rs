@@ -1,0 +1,186 @@
+//! A node that runs: its event loop, and its ports for clients, peers and operators.
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
+
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use node::admin::{self, Description};
+use node::{Config, Error, Event, Handle, LimitedPort};
+use replica::Member;
+use replica::joiner::Place;
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+
+use super::definition::{Replication, System};
+use crate::service::memory;
+use crate::service::systemd::{Readiness, Systemd};
+
+/// The time for which a new connection waits until the node is ready: that of a request.
+const READY_TIMEOUT: Duration = Duration::from_secs(7);
+
+/// The time that a refused client has to read the reason.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The number of refused connections that stay open for that time. Further ones are only closed.
+const MAX_REFUSALS: usize = 64;
+
+/// The time that clients have to receive their last responses when the node stops.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
+
+type NodeOf<S> = Handle<<<S as System>::Replication as Replication>::Process>;
+
+/// Everything that a node needs to start.
+pub struct Setup {
+    pub place: Place,
+    pub own: Member,
+    pub config: Config,
+    pub clients: SocketAddr,
+    pub admin: SocketAddr,
+    pub max_clients: usize,
+    pub systemd: Systemd,
+}
+
+impl Setup {
+    /// Runs the node until it has been asked to stop and has done so, or until it fails.
+    pub fn run<S: System>(self, system: &S, stop: oneshot::Receiver<()>) -> Result<(), Error> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let (sender, events) = mpsc::channel();
+        let systemd = self.systemd.clone();
+        let reporter =
+            thread::spawn(move || report(&events, &systemd, S::Replication::NEEDS_LEADER));
+        let served = runtime.map_err(Error::System)?.block_on(self.serve(system, sender, stop));
+        let _ = reporter.join();
+        served
+    }
+
+    async fn serve<S: System>(
+        self,
+        system: &S,
+        events: mpsc::Sender<Event>,
+        stop: oneshot::Receiver<()>,
+    ) -> Result<(), Error> {
+        let Setup { place, own, config, clients, admin, .. } = &self;
+        let client_port = LimitedPort::open(*clients, self.max_clients)
+            .map_err(|source| Error::Listen { address: *clients, source })?;
+        let admin_port = LimitedPort::open(*admin, admin::MAX_CONNECTIONS).map_err(|error| {
+            Error::Config(format!("cannot open the admin port {admin}: {error}"))
+        })?;
+        let replication = system.replication();
+        let node = node::start(config.clone(), || replication.process(place, own, config), events)?;
+        let handle = node.handle();
+        let peers = own.peers.join(",");
+        tracing::info!(
+            event = "listening",
+            pid = std::process::id(),
+            clients = clients.to_string(),
+            peers,
+            admin = admin.to_string(),
+            "listening for clients on {clients}, for peers on {peers}, and for operators on \
+             http://{admin}"
+        );
+        let (cluster, me, needs_leader) = (place.cluster, place.node, S::Replication::NEEDS_LEADER);
+        let description = Description { system: S::NAME, cluster, me, needs_leader };
+        let stopping = async {
+            // An error means that the sender was dropped, which also requests a stop.
+            let _ = stop.await;
+            self.systemd.report_stopping();
+            handle.stop();
+            std::future::pending().await
+        };
+        let mut serving = std::pin::pin!(serve_clients(system, client_port, &handle));
+        let ended = tokio::select! {
+            ended = node.run() => ended,
+            never = &mut serving => match never {},
+            never = answer_questions::<S>(config, &handle) => match never {},
+            never = admin::serve(admin_port, description, handle.clone()) => match never {},
+            ended = stopping => ended,
+        };
+        let _ = timeout(SHUTDOWN_TIMEOUT, serving).await;
+        ended
+    }
+}
+
+/// Accepts clients and serves them on this thread, forever.
+async fn serve_clients<S: System>(system: &S, port: LimitedPort, node: &NodeOf<S>) -> Infallible {
+    let state = &node.clone().into();
+    let serve = |stream, permit| async move {
+        match timeout(READY_TIMEOUT, node.ready()).await {
+            // A client may leave at any time, so an error of its connection is no event.
+            Ok(()) => _ = system.serve(stream, state).await,
+            Err(_) => refuse::<S>(stream, "this node is not ready: try another one").await,
+        }
+        drop(permit);
+    };
+    let (mut clients, mut refused) = (FuturesUnordered::new(), FuturesUnordered::new());
+    loop {
+        tokio::select! {
+            accepted = port.accept() => match accepted {
+                (stream, Some(permit)) => clients.push(serve(stream, permit)),
+                (stream, None) if refused.len() < MAX_REFUSALS => {
+                    let reason = "this node has as many clients as --max-clients allows";
+                    refused.push(refuse::<S>(stream, reason));
+                }
+                _ => {}
+            },
+            Some(()) = clients.next() => {}
+            Some(()) = refused.next() => {}
+        }
+    }
+}
+
+async fn refuse<S: System>(mut stream: TcpStream, reason: &str) {
+    let say = async {
+        stream.write_all(&S::refusal(reason)).await?;
+        stream.shutdown().await?;
+        // A close with unread input resets the connection, and the client could miss the reason.
+        tokio::io::copy(&mut stream, &mut tokio::io::sink()).await
+    };
+    let _ = timeout(REFUSAL_TIMEOUT, say).await;
+}
+
+/// Answers the questions of nodes that join and of operators, forever. The port for peers limits
+/// how many are open.
+async fn answer_questions<S: System>(config: &Config, node: &NodeOf<S>) -> Infallible {
+    let mut open = FuturesUnordered::new();
+    loop {
+        tokio::select! {
+            question = node.next_question() => open.push(async move {
+                let answer = S::Replication::answer(&question.bytes, config, node).await;
+                question.answer(&answer);
+            }),
+            Some(()) = open.next() => {}
+        }
+    }
+}
+
+/// Logs the events of the node until it stops, and returns free memory between them.
+fn report(events: &Receiver<Event>, systemd: &Systemd, needs_leader: bool) {
+    let mut readiness = Readiness::default();
+    readiness.set_has_leader(!needs_leader);
+    loop {
+        let event = match events.recv_timeout(memory::RELEASE_INTERVAL) {
+            Ok(event) => event,
+            Err(RecvTimeoutError::Timeout) => {
+                memory::release();
+                continue;
+            }
+            Err(RecvTimeoutError::Disconnected) => return,
+        };
+        event.log();
+        match event {
+            Event::Ready => readiness.set_has_state(),
+            Event::Leader { leader, .. } => readiness.set_has_leader(leader.is_some()),
+            _ => {}
+        }
+        if readiness.becomes_ready()
+            && let Err(error) = systemd.report_ready()
+        {
+            tracing::warn!("cannot tell systemd that this node is ready: {error}");
+        }
+    }
+}

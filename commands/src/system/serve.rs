@@ -1,0 +1,250 @@
+//! `serve`: finds the place of one node in its cluster, and runs the node in this process.
+
+use std::hash::{BuildHasher, RandomState};
+use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::{Args, value_parser};
+use model::{NodeId, NodeSet};
+use node::tls::Credentials;
+use node::{Address, Config, Error, Gate};
+use replica::joiner::{Intent, Place, Settings};
+use served::Exit;
+
+use super::addresses::{ADMIN, Addresses, address, loopback, peer_url};
+use super::definition::{System, engine};
+use super::join::PeerClient;
+use super::node_flags::NodeFlags;
+use super::running::Setup;
+use crate::failure::Failure;
+use crate::file;
+use crate::service::log::{Log, LogFlags};
+use crate::service::stop::watch_for_stop;
+use crate::service::systemd::Systemd;
+use crate::service::{memory, preflight};
+
+/// The time for which a node that joins asks its contacts again: a few elections.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+const EXAMPLES: &str = "\
+A node founds a cluster alone, founds it with others, or joins one. It starts again with the same
+flags. Each address is HOST:PORT.
+
+  synod serve --data a
+  synod serve --data b --listen 127.0.0.1:9010/127.0.0.1:9011 --join PEER_ADDRESS_OF_A
+  synod serve --data n0 --node 0 --cluster c0ffee --members h0:9000/h0:9001,h1:9000/h1:9001
+
+The admin port has the console, /metrics, /health, /livez, /readyz and /status.";
+
+/// The arguments of `serve`. `up` and `chaos` start each of their nodes with them.
+#[derive(Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Serve<S: System> {
+    /// The folder of this node's log; created if it does not exist
+    #[arg(long, value_name = "FOLDER")]
+    data: PathBuf,
+    /// The addresses of this node, for clients and for peers. Without it, the system's usual ports
+    /// on 127.0.0.1
+    #[arg(long, value_name = "CLIENTS/PEERS", value_parser = Addresses::parse,
+        conflicts_with = "members")]
+    listen: Option<Addresses>,
+    /// The admin port, which has no login. Without it, the port for clients plus 2, on 127.0.0.1
+    #[arg(long, value_name = "IP:PORT")]
+    admin: Option<SocketAddr>,
+    /// Join a running cluster as a new member, through the peer addresses of some members. In
+    /// the folder of a founder, this moves its files to a subfolder
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = address,
+        conflicts_with = "members")]
+    join: Vec<Address>,
+    /// If this node's log is lost or beyond repair, join again as a new member through these peer
+    /// addresses. Without this, the node stops and says what is wrong
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = address)]
+    rejoin: Vec<Address>,
+    /// The addresses of the nodes that found the cluster together, in the same order for all
+    #[arg(long, value_name = "CLIENTS/PEERS,...", value_delimiter = ',',
+        value_parser = Addresses::parse, requires_all = ["node", "cluster"])]
+    members: Vec<Addresses>,
+    /// This node's place in --members, from 0
+    #[arg(long, requires = "members")]
+    node: Option<u16>,
+    /// The number of that cluster: up to 16 hexadecimal digits, which no other cluster has
+    #[arg(long, value_parser = cluster, requires = "members")]
+    cluster: Option<u64>,
+    /// Reach the member with this peer address through another one, such as that of a proxy. Can be
+    /// repeated
+    #[arg(long, value_name = "PEER=IP:PORT", value_parser = route)]
+    route: Vec<(String, SocketAddr)>,
+    /// The bytes that the log grows by, at least, between two checkpoints
+    #[arg(long, value_name = "BYTES", value_parser = value_parser!(u64).range(1..))]
+    checkpoint_bytes: Option<u64>,
+    /// A file through which a test injects faults into the disk and the clock of this node
+    #[arg(long, hide = true)]
+    disk_gate: Option<PathBuf>,
+    /// Stop when standard input ends, because the parent process has exited
+    #[arg(long, hide = true)]
+    with_parent: bool,
+    #[command(flatten)]
+    log: LogFlags,
+    #[command(flatten)]
+    flags: NodeFlags<S>,
+}
+
+impl<S: System> Serve<S> {
+    /// Runs the node until it is asked to stop.
+    pub fn run(self) -> Result<(), Failure> {
+        let own = self.own()?;
+        let (admin, timing) = (self.admin(&own)?, self.flags.timing()?);
+        // A join changes the members, so it must not be followed by a start that fails.
+        let ports = [own.clients.listen(), own.peers.listen(), admin];
+        if ports[0] == ports[1] || ports[..2].contains(&admin) {
+            return Err(Failure::new("clients, peers and --admin each need a port of their own"));
+        }
+        ports.into_iter().try_for_each(preflight::check_port_is_free)?;
+        let outputs = self.log.open()?;
+        let tls = self.flags.tls.of_node(&own.peers.host, &self.data)?;
+        let place = self.find_place(self.intent(&own, tls.is_some()), &own, tls.as_ref())?;
+        let mut config = self.config(&place, &own)?;
+        (config.tls, config.timing) = (tls.clone(), timing);
+        let me = place.node;
+        let log = Log::start(me, &self.log, outputs);
+        memory::use_small_pages();
+        let warnings =
+            [node::private::warning(&self.data), tls.as_ref().and_then(|it| it.warning())];
+        warnings.iter().flatten().for_each(|text| tracing::warn!(event = "setting", "{text}"));
+        let setup = Setup {
+            own: own.member(tls.is_some()),
+            clients: own.clients.listen(),
+            admin,
+            max_clients: self.flags.max_clients as usize,
+            systemd: Systemd::from_environment(self.with_parent),
+            place,
+            config,
+        };
+        let Serve { flags: NodeFlags { system, .. }, with_parent, .. } = &self;
+        let served = setup.run(system, watch_for_stop(*with_parent)?);
+        let has_lost_data = served.as_ref().is_err_and(has_lost_data);
+        let joins_again = has_lost_data && !self.rejoin.is_empty();
+        match &served {
+            Err(error @ Error::Exit(Exit::Removed)) => tracing::warn!(event = "removed", "{error}"),
+            Err(error) if joins_again => tracing::warn!("{error}. This node joins again"),
+            _ => {}
+        }
+        log.finish();
+        match served {
+            // A service manager must not start a removed node again.
+            Ok(()) | Err(Error::Exit(Exit::Removed)) => Ok(()),
+            Err(_) if joins_again => {
+                self.find_place(Intent::JoinAgain, &own, tls.as_ref())?;
+                Err(start_again())
+            }
+            Err(error)
+                if has_lost_data || matches!(error, Error::Exit(Exit::FoundedTwice { .. })) =>
+            {
+                Err(Failure::damaged(format!("{me}: {error}")))
+            }
+            Err(error) => Err(Failure::new(format!("{me}: {error}"))),
+        }
+    }
+
+    /// Returns the addresses of this node.
+    fn own(&self) -> Result<Addresses, Failure> {
+        let Some(node) = self.node else {
+            return Ok(self.listen.clone().unwrap_or_else(|| Addresses::local(S::PORT)));
+        };
+        let count = self.members.len();
+        if count > NodeSet::CAPACITY {
+            return Err(Failure::new(format!(
+                "a cluster has at most {} members",
+                NodeSet::CAPACITY
+            )));
+        }
+        for (index, member) in self.members.iter().enumerate() {
+            if self.members[..index].iter().any(|earlier| earlier.peers == member.peers) {
+                return Err(Failure::new(format!("--members has {} twice", member.peers)));
+            }
+        }
+        self.members.get(usize::from(node)).cloned().ok_or_else(|| {
+            Failure::new(format!(
+                "--members lists {count} nodes, so --node is at most {}",
+                count - 1
+            ))
+        })
+    }
+
+    fn admin(&self, own: &Addresses) -> Result<SocketAddr, Failure> {
+        let usual = own.clients.port.checked_add(ADMIN).map(loopback);
+        let admin = self.admin.or(usual).filter(|admin| admin.port() != 0);
+        admin.ok_or_else(|| Failure::new("choose a port from 1 to 65535 with --admin"))
+    }
+
+    fn intent(&self, own: &Addresses, has_tls: bool) -> Intent {
+        if let (Some(node), Some(cluster)) = (self.node, self.cluster) {
+            let founders = self.members.iter().map(|founder| founder.member(has_tls)).collect();
+            return Intent::Given(Place::founder(cluster, NodeId(node), founders));
+        }
+        if !self.join.is_empty() {
+            return Intent::Join(self.join.iter().map(|it| peer_url(it, has_tls)).collect());
+        }
+        // The joiner draws the other half of the number.
+        let (member, cluster) = (own.member(has_tls), u64::from(S::NUMBER) << 56);
+        let own = member.peers.clone();
+        Intent::Found {
+            place: Place::founder(cluster, NodeId(0), vec![member]),
+            own,
+            others: vec![],
+        }
+    }
+
+    fn find_place(
+        &self,
+        intent: Intent,
+        own: &Addresses,
+        tls: Option<&Arc<Credentials>>,
+    ) -> Result<Place, Failure> {
+        let url = |address| peer_url(address, tls.is_some());
+        let settings = Settings {
+            rejoin: self.rejoin.iter().map(url).collect(),
+            patience: PATIENCE,
+            random: RandomState::new().hash_one(std::process::id()),
+            ..Settings::new(url(&own.peers), intent)
+        };
+        PeerClient { engine: engine::<S>(), tls: tls.cloned() }.find_place(&self.data, settings)
+    }
+
+    fn config(&self, place: &Place, own: &Addresses) -> Result<Config, Failure> {
+        let (data, listen) = (self.data.clone(), own.peers.listen());
+        let mut config = Config::new(place.node, place.cluster, engine::<S>(), data, listen);
+        config.routes = self.route.iter().cloned().collect();
+        config.checkpoint_bytes = self.checkpoint_bytes.unwrap_or(config.checkpoint_bytes);
+        let open = |path| Gate::open(path).map_err(|error| file::fail(path, error));
+        config.gate = self.disk_gate.as_deref().map(open).transpose()?.map(Arc::new);
+        Ok(config)
+    }
+}
+
+/// Returns whether the node can only go on as a new member, which gets everything from the others.
+fn has_lost_data(error: &Error) -> bool {
+    matches!(error, Error::Exit(Exit::LostData { .. }))
+        || matches!(error, Error::Log(log) if log.damaged_file().is_some())
+}
+
+/// Starts this program anew with the same arguments. Returns only if that fails.
+fn start_again() -> Failure {
+    let execute = |program| Command::new(program).args(std::env::args_os().skip(1)).exec();
+    let error = std::env::current_exe().map_or_else(|error| error, execute);
+    Failure::new(format!("cannot start again: {error}"))
+}
+
+fn cluster(text: &str) -> Result<u64, &'static str> {
+    u64::from_str_radix(text, 16).map_err(|_| "expected up to 16 hexadecimal digits")
+}
+
+fn route(text: &str) -> Result<(String, SocketAddr), String> {
+    let (peer, through) = text.split_once('=').ok_or("expected PEER=IP:PORT")?;
+    let through = through.parse().map_err(|_| format!("{through} is not IP:PORT"))?;
+    Ok((address(peer)?.to_string(), through))
+}

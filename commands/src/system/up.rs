@@ -1,0 +1,51 @@
+//! `up`: runs a whole cluster on this machine, with each node in a child process.
+
+use std::net::SocketAddr;
+
+use clap::Args;
+
+use super::addresses::{ADMIN, loopback};
+use super::definition::System;
+use super::node_flags::NodeFlags;
+use crate::cluster::up::{Cluster, UpFlags};
+use crate::cluster::{cluster_file, supervisor};
+use crate::failure::Failure;
+
+/// The arguments of `up`.
+#[derive(Args)]
+#[command(
+    mut_arg("base_port", |flag| flag.default_value(&*S::PORT.to_string().leak()).help(
+        "The first port: node i listens for clients on BASE_PORT + 10 i, for peers on the next \
+         port, and for operators on the one after it")),
+    mut_arg("data", |flag| flag.default_value(&*format!("synod-{}-data", S::NAME).leak())),
+)]
+pub struct Up<S: System> {
+    #[command(flatten)]
+    cluster: UpFlags,
+    #[command(flatten)]
+    node: NodeFlags<S>,
+}
+
+impl<S: System> Up<S> {
+    /// Runs the cluster until it is asked to stop. Each node gets the `node_flags`.
+    pub fn run(self, node_flags: Vec<String>) -> Result<(), Failure> {
+        let flags = &self.cluster;
+        flags.check_ports()?;
+        self.node.timing()?;
+        let cluster = Cluster {
+            title: format!("Synod {}", S::NAME),
+            number: cluster_file::open(&flags.data, flags.nodes, None)?,
+            node_flags,
+            ignored_variables: Vec::new(),
+            hints: Box::new(hints::<S>),
+        };
+        supervisor::run(flags, &cluster)
+    }
+}
+
+fn hints<S: System>(clients: SocketAddr) -> Vec<String> {
+    let labels = ["Try"].into_iter().chain(std::iter::repeat(""));
+    let commands = labels.zip(S::hints(clients)).map(|(label, hint)| format!("{label:5} {hint}"));
+    let console = loopback(clients.port() + ADMIN);
+    commands.chain([format!("Open  http://{console}/ to see what the cluster does.")]).collect()
+}

@@ -1,0 +1,284 @@
+//! The program of the counter, as its users and operators see it.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{Shutdown, TcpStream};
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value, json};
+use testkit::{Cluster, DEADLINE, Event, Running, free_ports};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-counter");
+
+fn connect(address: &str) -> TcpStream {
+    let stream = TcpStream::connect(address).expect("The node listens.");
+    stream.set_read_timeout(Some(DEADLINE)).unwrap();
+    stream
+}
+
+/// Sends bytes as `nc -N` does, and returns the whole response.
+fn send(address: &str, request: impl AsRef<[u8]>) -> String {
+    let (mut stream, mut response) = (connect(address), String::new());
+    stream.write_all(request.as_ref()).unwrap();
+    stream.shutdown(Shutdown::Write).unwrap();
+    stream.read_to_string(&mut response).unwrap();
+    response
+}
+
+/// Returns the status and the body of a page of an admin port.
+fn get(port: u16, path: &str) -> (u16, String) {
+    let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\n\r\n");
+    let response = send(&format!("127.0.0.1:{port}"), request);
+    let (head, body) = response.split_once("\r\n\r\n").expect("The response has a head.");
+    (head[9..12].parse().unwrap(), body.into())
+}
+
+fn admin(cluster: &Cluster, node: u16) -> u16 {
+    cluster.base_port() + 10 * node + 2
+}
+
+/// Runs a command in a folder. Returns its exit code, and what it has printed.
+fn run(folder: &Path, command: &str) -> (i32, String) {
+    let output =
+        Command::new(PROGRAM).current_dir(folder).args(command.split(' ')).output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    (output.status.code().expect("No signal ends it."), text)
+}
+
+/// Starts a node whose port for clients is `port`, and waits until it serves.
+fn serve(data: &Path, port: u16, flags: &str) -> Running {
+    let listen = format!("127.0.0.1:{port}/127.0.0.1:{}", port + 1);
+    let arguments = format!("serve --with-parent --listen {listen} {flags}");
+    let mut arguments: Vec<String> = arguments.split_whitespace().map(String::from).collect();
+    arguments.push(format!("--data={}", data.display()));
+    let mut node = Running::spawn(PROGRAM, &arguments);
+    node.wait_for("ready to serve");
+    node
+}
+
+#[test]
+fn the_sum_survives_the_kill_of_the_leader_and_of_all_nodes() {
+    let mut cluster = Cluster::new(PROGRAM, 3);
+    for (node, expected) in [(0, "5\n5\n"), (1, "10\n10\n"), (2, "15\n15\n")] {
+        assert_eq!(send(&cluster.endpoint(node), "add 5\nget\n"), expected);
+    }
+    let leader = cluster.leader_after(0);
+    cluster.kill(leader.node);
+    let next = cluster.leader_after(leader.term);
+    assert_eq!(send(&cluster.endpoint(next.node), "add -20\n"), "-5\n");
+    cluster.restart(leader.node).unwrap();
+    assert_eq!(send(&cluster.endpoint(leader.node), "get\n"), "-5\n");
+    cluster.kill_all();
+    cluster.start().unwrap();
+    for node in cluster.nodes() {
+        assert_eq!(send(&cluster.endpoint(node), "get\n"), "-5\n");
+    }
+}
+
+#[test]
+fn a_bad_line_gets_its_reason_and_changes_nothing() {
+    let cluster = Cluster::new(PROGRAM, 1);
+    let node = cluster.endpoint(0);
+    let padded = |length: usize| format!("add{:>1$}\n", 1, length - 4).into_bytes();
+    assert_eq!(send(&node, padded(256)), "1\n");
+    for (line, reason) in [
+        (b"\n".to_vec(), "a request is `add NUMBER` or `get`"),
+        (b"get 1\n".to_vec(), "a request is"),
+        (b"\xff\x00\n".to_vec(), "a request is"),
+        (b"add 1.5\n".to_vec(), "add takes a whole number"),
+        (b"add 9223372036854775808\n".to_vec(), "add takes a whole number"),
+        (b"add 9223372036854775807\n".to_vec(), "the sum would not fit"),
+        (padded(257), "a line has at most 256 bytes"),
+        ([vec![b' '; 1 << 20], b"add 1\n".to_vec()].concat(), "a line has at most 256 bytes"),
+    ] {
+        let response = send(&node, [&line[..], b"get\r\n"].concat());
+        let (error, sum) = response.split_once('\n').unwrap();
+        assert!(error.starts_with(&format!("error: {reason}")), "{response}");
+        assert_eq!(sum, "1\n", "after {error}");
+    }
+    assert_eq!(send(&node, "add 10"), "error: a line must end with a line feed\n");
+    assert_eq!(send(&node, "get\n"), "1\n");
+}
+
+#[test]
+fn up_passes_the_limit_on_clients_to_its_nodes() {
+    let cluster = Cluster::prepared(PROGRAM, 1, &["--max-clients=1"], |_| {});
+    let (mut first, mut sum) = (BufReader::new(connect(&cluster.endpoint(0))), String::new());
+    first.get_mut().write_all(b"get\n").unwrap();
+    first.read_line(&mut sum).unwrap();
+    assert!(send(&cluster.endpoint(0), "add 1\n").contains("error: this node has as many clients"));
+    first.get_mut().write_all(b"get\n").unwrap();
+    first.read_line(&mut sum).unwrap();
+    assert_eq!(sum, "0\n0\n");
+}
+
+#[test]
+fn nodes_join_over_tls_and_the_founder_leaves() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), free_ports(3));
+    let (folder, address) = (folder.path(), |offset| format!("127.0.0.1:{}", port + offset));
+    let mut founder = serve(&folder.join("a"), port, "--peer-auto-tls");
+    assert_eq!(send(&address(0), "add 7\n"), "7\n");
+    let join = format!("--peer-auto-tls --join {}", address(1));
+    let second = serve(&folder.join("b"), port + 10, &join);
+    assert_eq!(send(&address(10), "add 1\n"), "8\n");
+    let _third = serve(&folder.join("c"), port + 20, &join);
+
+    let (code, text) = run(folder, &format!("members {} --remove n0", address(11)));
+    assert_eq!(code, 2, "A call without TLS is refused: {text}");
+    let remove = format!("members {} --remove n0 --peer-auto-tls --json", address(11));
+    let (code, text) = run(folder, &remove);
+    assert_eq!(code, 0, "{text}");
+    let members: Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(members["members"][0]["peers"], json!([format!("https://{}", address(11))]));
+    assert_eq!(members["members"].as_array().unwrap().len(), 2);
+    assert_eq!(founder.wait_for_exit().code, Some(0));
+    assert!(founder.log().contains("was removed"), "{}", founder.log());
+    assert!(run(folder, &remove).1.contains("member not found"));
+
+    // A member that has joined starts again with the same flags, although its contact is gone.
+    assert_eq!(second.stop().code, Some(0));
+    let _second = serve(&folder.join("b"), port + 10, &join);
+    assert_eq!(send(&address(20), "add 1\n"), "9\n");
+}
+
+#[test]
+fn a_wiped_node_is_refused_unless_it_may_join_again() {
+    let mut cluster = Cluster::new(PROGRAM, 3);
+    assert_eq!(send(&cluster.endpoint(2), "add 3\n"), "3\n");
+    cluster.kill(2);
+    std::fs::remove_dir_all(cluster.node_data(2)).unwrap();
+    let exit = Running::spawn(PROGRAM, &cluster.serve_arguments(2)).wait_for_exit();
+    assert_eq!(exit.code, Some(3), "{exit}");
+    assert!(exit.stderr.contains("remembers this node"), "{exit}");
+
+    let rejoin = format!("--rejoin={},{}", cluster.peer_endpoint(0), cluster.peer_endpoint(1));
+    let mut node = Running::spawn(PROGRAM, &[cluster.serve_arguments(2), vec![rejoin]].concat());
+    node.wait_for("ready to serve");
+    assert_eq!(send(&cluster.endpoint(2), "add 1\n"), "4\n");
+    let status: Value = serde_json::from_str(&get(admin(&cluster, 2), "/status").1).unwrap();
+    assert_eq!(status["node"], 3);
+}
+
+#[test]
+fn the_admin_port_shows_the_sum_and_the_loss_of_the_majority() {
+    let mut cluster = Cluster::new(PROGRAM, 3);
+    let leader = cluster.leader_after(0).node;
+    let port = admin(&cluster, leader);
+    assert_eq!(send(&cluster.endpoint(leader), "add 42\nget\n"), "42\n42\n");
+    let metrics = get(port, "/metrics").1;
+    for line in
+        ["synod_counter_sum 42", "synod_is_leader 1", "synod_members 3", "synod_requests_total 2"]
+    {
+        assert!(metrics.lines().any(|it| it == line), "no {line} in {metrics}");
+    }
+    assert_eq!(get(port, "/health"), (200, r#"{"health":true,"reason":null}"#.into()));
+    assert!(get(port, "/").1.contains("function showGauges"));
+    assert_eq!(get(port, "/sum").0, 404);
+    let post = send(&format!("127.0.0.1:{port}"), "POST /status HTTP/1.1\r\n\r\n");
+    assert!(post.starts_with("HTTP/1.1 405"), "{post}");
+    let (_, top) = run(&cluster.data(), &format!("top 127.0.0.1:{port}"));
+    assert!(top.contains(&format!("n{leader} leads term")) && top.contains("counter_sum"), "{top}");
+    let (code, text) = run(&cluster.data(), &format!("top {}", cluster.peer_endpoint(leader)));
+    assert!(code == 2 && text.contains("name a node's admin port"), "{text}");
+
+    let [first, second] = [1, 2].map(|step| (leader + step) % 3);
+    cluster.kill(first);
+    testkit::kill(cluster.pids()[&second]);
+    cluster.wait("leader that steps down", |_, event| {
+        let Event::Line(_, line) = event else { return None };
+        (line["node"] == leader && line["event"] == "leader" && line["leader"].is_null())
+            .then_some(())
+    });
+    assert_eq!(get(port, "/readyz"), (503, "no leader is known\n".into()));
+    assert_eq!(get(port, "/health").0, 503);
+    assert_eq!(get(port, "/livez"), (200, "ok\n".into()));
+}
+
+#[test]
+fn the_admin_port_limits_requests_and_connections() {
+    let cluster = Cluster::new(PROGRAM, 1);
+    let address = format!("127.0.0.1:{}", admin(&cluster, 0));
+    let mut idle: Vec<TcpStream> = (0..64).map(|_| connect(&address)).collect();
+    assert_eq!(connect(&address).read(&mut [0]).unwrap(), 0);
+    assert_eq!(send(&cluster.endpoint(0), "get\n"), "0\n");
+    let mut status = [0; 12];
+    idle[0].write_all(format!("GET / HTTP/1.1\r\nx: {}", "x".repeat(20_000)).as_bytes()).unwrap();
+    idle[0].read_exact(&mut status).unwrap();
+    assert_eq!(&status, b"HTTP/1.1 431");
+}
+
+#[test]
+fn bench_counts_no_more_writes_than_the_counter() {
+    let cluster = Cluster::new(PROGRAM, 1);
+    let flags = format!("--endpoints {} --clients 4 --rate 100 --seconds 1", cluster.endpoint(0));
+    let (code, text) = run(&cluster.data(), &format!("bench add-and-get {flags} --json"));
+    assert_eq!(code, 0, "{text}");
+    let measured = serde_json::from_str::<Value>(&text).unwrap()["requests"].as_u64().unwrap();
+    let sum: u64 = send(&cluster.endpoint(0), "get\n").trim().parse().unwrap();
+    assert!(0 < measured && measured < sum, "{measured} of {sum}");
+}
+
+#[test]
+fn a_setting_that_cannot_be_obeyed_is_refused_before_anything_is_written() {
+    let folder = tempfile::tempdir().unwrap();
+    let founder = "serve --data d --cluster 1 --members 127.0.0.1:1/127.0.0.1:2";
+    for (command, reason) in [
+        (&*format!("{founder} --node 1"), "--node is at most 0"),
+        (&format!("{founder},127.0.0.1:3/127.0.0.1:2 --node 0"), "has 127.0.0.1:2 twice"),
+        ("serve --data d --listen 127.0.0.1:1/127.0.0.1:3", "a port of their own"),
+        ("serve --data d --listen 127.0.0.1:1", "for clients and for peers"),
+        ("serve --data d --peer-cert-file c", "--peer-key-file"),
+        ("up --heartbeat-interval 100 --election-timeout 200", "at least five times"),
+    ] {
+        let (code, text) = run(folder.path(), command);
+        assert!(code == 2 && text.contains(reason), "{command}: {text}");
+    }
+    assert_eq!(folder.path().read_dir().unwrap().count(), 0);
+}
+
+/// Writes `plan.json`, in which n0 is cut off for two seconds, and n1 crashes after that.
+fn write_plan(folder: &Path) {
+    const SECOND: u64 = 1_000_000_000;
+    let file = folder.join("plan.json");
+    assert_eq!(run(folder, "sim counter --nodes 3 --draw plan.json").0, 0);
+    let mut plan: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    let partition = json!({ "from": 1, "to": 6, "both": true, "span": 2 * SECOND });
+    let crash = json!({ "node": 1, "down": 1000, "point": "Now", "keep": 255, "compacted": false });
+    plan["faults"] = json!([
+        { "at": SECOND, "fault": { "Partition": partition } },
+        { "at": 3 * SECOND, "fault": { "Crash": crash } },
+    ]);
+    // The operator gets no task, because all counts are odd.
+    let request =
+        |it: u64| json!({ "at": it * SECOND / 10, "client": it % 3, "count": 2 * it + 1 });
+    plan["operations"] = (1..30).map(request).collect();
+    (plan["heal"], plan["parameters"]) = (json!(3 * SECOND + SECOND / 2), json!([]));
+    std::fs::write(&file, plan.to_string()).unwrap();
+}
+
+#[test]
+fn sim_passes_and_catches_stale_reads() {
+    let folder = tempfile::tempdir().unwrap();
+    write_plan(folder.path());
+    for command in ["sim counter --runs 5", "sim counter --plan plan.json"] {
+        let (code, text) = run(folder.path(), command);
+        assert_eq!(code, 0, "{text}");
+    }
+    let (code, text) = run(folder.path(), "sim counter --plan plan.json --mutant stale-reads");
+    assert!(code == 1 && text.contains("not linearizable"), "{text}");
+}
+
+#[test]
+fn chaos_passes_and_catches_stale_reads() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    write_plan(folder);
+    let (code, text) = run(folder, "chaos --plan plan.json --timeout 200 --json");
+    assert_eq!(code, 0, "{text}");
+    let report: Value = serde_json::from_str(&text).unwrap();
+    assert!(report["faults"] == 2 && report["writes"].as_u64() > Some(6), "{report}");
+    assert_eq!(run(folder, "verify synod-history.jsonl --model counter").0, 0);
+
+    let (code, text) = run(folder, "chaos --plan plan.json --timeout 200 --stale-reads");
+    assert!(code == 1 && text.contains("no single server could have given"), "{text}");
+}
