@@ -1,7 +1,7 @@
 //! A single question to the port for peers, from a node that needs no number for it.
 //!
-//! The question begins with a hello without a cluster, a sender or a recipient. If its port is not 0,
-//! one frame follows; otherwise the question is empty. The answer is one frame, and then the
+//! The question begins with a hello without a cluster, a sender or a recipient. If its port is not
+//! 0, one frame follows; otherwise the question is empty. The answer is one frame, and then the
 //! connection ends. TLS protects it like any other connection between peers. An earlier version
 //! takes the hello for that of another cluster, and closes the connection.
 

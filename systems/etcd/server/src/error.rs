@@ -66,7 +66,8 @@ impl fmt::Display for Error {
             Error::LostData { by } => write!(
                 f,
                 "{}. `etcdctl member remove` and `member add` work too: then delete the files that \
-                 this start has made in the folder, and start with --initial-cluster-state existing",
+                 this start has made in the folder, and start with --initial-cluster-state \
+                 existing",
                 node::Error::Exit(Exit::LostData { by: *by })
             ),
             Error::FoundedTwice { by } => node::Error::Exit(Exit::FoundedTwice { by: *by }).fmt(f),
