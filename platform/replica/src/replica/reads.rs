@@ -17,7 +17,7 @@ pub(super) struct Reads<Q> {
     pub last_batch: u64,
     /// The reads that wait until the machine has applied a slot, by slot.
     pub by_slot: BTreeMap<u64, Vec<(u64, Q)>>,
-    /// The local reads that wait until the machine reflects the log that this node has started with.
+    /// The local reads that wait until the machine reflects the log of this node at its start.
     pub early: Vec<(u64, Q)>,
 }
 
