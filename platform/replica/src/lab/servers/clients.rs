@@ -112,6 +112,32 @@ impl<A: Application> Users<A> {
         }
     }
 
+    /// Returns the next request of a client or of the operator that is due.
+    fn next_request(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, RequestOf<A>)> {
+        if self.add_at.take_if(|at| *at <= now).is_some() {
+            self.operator.schedule(Task::AddAtOnce, Random::child(self.seed, "first task"));
+        }
+        while let Some(address) = self.started.iter().next() {
+            self.started.remove(address);
+            let read = Operation::LocalRead(A::read());
+            if let Some(request) = up.contains(address).then(|| self.send(address, read)).flatten()
+            {
+                return Some(request);
+            }
+        }
+        while let Some(planned) = self.operations.pop_front_if(|next| next.at <= now) {
+            if let Some(request) = self.perform(planned) {
+                return Some(request);
+            }
+        }
+        while let Some((address, count)) = self.probes.as_mut().and_then(|probes| probes.due(now)) {
+            if let Some(request) = self.probe(address, count) {
+                return Some(request);
+            }
+        }
+        self.operator.act(now, &self.inventory)
+    }
+
     fn send(
         &mut self,
         address: NodeId,
@@ -155,28 +181,9 @@ impl<A: Application> Clients<RequestOf<A>, Indication<ReplyOf<A>>> for Users<A> 
     }
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, RequestOf<A>)> {
-        if self.add_at.take_if(|at| *at <= now).is_some() {
-            self.operator.schedule(Task::AddAtOnce, Random::child(self.seed, "first task"));
-        }
-        while let Some(address) = self.started.iter().next() {
-            self.started.remove(address);
-            let read = Operation::LocalRead(A::read());
-            if let Some(request) = up.contains(address).then(|| self.send(address, read)).flatten()
-            {
-                return Some(request);
-            }
-        }
-        while let Some(planned) = self.operations.pop_front_if(|next| next.at <= now) {
-            if let Some(request) = self.perform(planned) {
-                return Some(request);
-            }
-        }
-        while let Some((address, count)) = self.probes.as_mut().and_then(|probes| probes.due(now)) {
-            if let Some(request) = self.probe(address, count) {
-                return Some(request);
-            }
-        }
-        self.operator.act(now, &self.inventory)
+        let (address, request) = self.next_request(now, up)?;
+        self.events.push((now, InterfaceEvent::Request(address, request.clone())));
+        Some((address, request))
     }
 
     fn listens(&self) -> bool {

@@ -95,7 +95,7 @@ pub enum Indication<R> {
     Asks,
     /// The server runs as this member.
     Running(Identity),
-    /// The member serves clients from now on.
+    /// The member serves clients, and everything that it has saved before that is durable.
     Ready {
         /// The member.
         identity: Identity,
@@ -176,6 +176,8 @@ pub enum Packet<M> {
     Answer(u32, Response),
     /// A server sends this to itself. It arrives once the files that it has written are durable.
     Durable(u32),
+    /// Does the same when its member is ready, and says whether that is a learner.
+    Ready(bool),
 }
 
 /// A record of a server.
@@ -278,6 +280,7 @@ impl<M: Display> Display for Packet<M> {
             Packet::Answer(id, Response::Roster(roster)) => write!(f, "Answer {id:x} {roster}"),
             Packet::Answer(id, Response::Failed(why)) => write!(f, "Answer {id:x} failed: {why}"),
             Packet::Durable(_) => f.write_str("Durable"),
+            Packet::Ready(_) => f.write_str("Ready"),
         }
     }
 }

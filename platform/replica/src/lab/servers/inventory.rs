@@ -11,6 +11,8 @@ pub(super) struct Inventory {
     servers: Vec<Status>,
     /// The number of the cluster: the first one that any server has run in.
     pub cluster: Option<u64>,
+    /// The servers that have ever been ready.
+    pub have_served: NodeSet,
 }
 
 /// The last known state of one server.
@@ -32,7 +34,11 @@ pub(super) struct Status {
 
 impl Inventory {
     pub fn new(servers: usize) -> Inventory {
-        Inventory { servers: vec![Status::default(); servers], cluster: None }
+        Inventory {
+            servers: vec![Status::default(); servers],
+            cluster: None,
+            have_served: NodeSet::EMPTY,
+        }
     }
 
     pub fn status(&self, address: NodeId) -> &Status {
@@ -68,7 +74,7 @@ impl Inventory {
         let idle = Status { restart: status.restart, flags: status.flags, ..Status::default() };
         match event {
             InterfaceEvent::Crash(_) => *status = idle,
-            InterfaceEvent::Indication(_, indication) => match *indication {
+            &InterfaceEvent::Indication(address, ref indication) => match *indication {
                 Indication::Restarted { id, flags } => {
                     *status = Status { restart: Some(id), flags, ..idle };
                 }
@@ -77,7 +83,10 @@ impl Inventory {
                         Status { identity: Some(identity), progress: status.progress, ..idle };
                     self.cluster.get_or_insert(identity.cluster);
                 }
-                Indication::Ready { .. } => status.is_ready = true,
+                Indication::Ready { .. } => {
+                    status.is_ready = true;
+                    self.have_served.insert(address);
+                }
                 Indication::Asks => status.progress += 1,
                 Indication::Peers(ref peers) => {
                     status.peers = peers.iter().copied().collect();

@@ -122,8 +122,8 @@ impl<C, Q> Operator<C, Q> {
             return;
         }
         self.view = view.cloned();
-        let is_useful = view.is_some_and(|view| view.is_settled || view.changed.is_some());
-        self.wake_at = if is_useful { now } else { now + RETRY_INTERVAL };
+        let has_changed = view.is_some_and(|view| view.changed.is_some());
+        self.wake_at = if has_changed { now } else { now + RETRY_INTERVAL };
         if let Some(view) = view {
             self.members = view.directory.members().filter_map(|(_, it)| address_of(it)).collect();
         }
@@ -196,8 +196,14 @@ impl<C, Q> Operator<C, Q> {
     /// Returns the calls that a step about the members still needs.
     fn missing_calls(&mut self, step: Step, view: &View, inventory: &Inventory) -> Vec<MemberCall> {
         let directory = &view.directory;
+        // A founder needs all others until it has begun, so none may be removed or wiped before.
+        let mut started = directory.members().filter(|(_, member)| !member.name.is_empty());
+        let have_begun = started
+            .all(|(_, it)| address_of(it).is_some_and(|it| inventory.have_served.contains(it)));
         match step {
-            Step::Plan(_) | Step::Settle if !view.is_settled => vec![MemberCall::List],
+            Step::Plan(_) | Step::Settle if !view.is_settled || !have_begun => {
+                vec![MemberCall::List]
+            }
             Step::Plan(task) => {
                 let steps = Planner { directory, inventory, random: &mut self.random }.steps(task);
                 steps.into_iter().rev().for_each(|step| self.steps.push_front(step));

@@ -169,6 +169,9 @@ impl<A: Application> Running<A> {
                     out.indicate(Indication::Heard(hello.from));
                 }
             }
+            Packet::Ready(is_learner) => {
+                out.indicate(Indication::Ready { identity: self.identity, is_learner });
+            }
             Packet::Hello(hello) if self.accept(address, hello, out) => {
                 out.send(address, Packet::Welcome(hello, self.member.replica().applied()));
             }
@@ -352,7 +355,7 @@ impl<A: Application> Running<A> {
                 self.is_ready = true;
                 let own = self.directory().get(identity.member);
                 let is_learner = own.is_none_or(|own| own.is_learner);
-                out.indicate(Indication::Ready { identity, is_learner });
+                out.send_durable(self.setup.address, Packet::Ready(is_learner));
             }
             Output::Leader { term, leader } if leader == Some(identity.member) => {
                 out.indicate(Indication::Leads { identity, term });

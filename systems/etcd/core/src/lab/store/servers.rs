@@ -1,6 +1,6 @@
 //! The store on servers that join, leave, lose their data and are replaced.
 
-use ::model::{Never, NodeId, NodeSet, Random};
+use ::model::{NodeId, NodeSet, Random, named};
 use bytes::Bytes;
 use exhibit::{Card, Pinned};
 use protocols_order::raft::{Leases, Raft, Setup};
@@ -17,10 +17,18 @@ use crate::etcd::{Command, Etcd, Keys, Query, Range};
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct StoreServers;
 
+named! {
+    /// The deliberate bugs in what a server does with the requests of clients.
+    pub enum ServerMutant {
+        /// A server answers linearizable reads from its own state.
+        StaleReads,
+    }
+}
+
 impl Application for StoreServers {
     type Machine = Etcd;
     type Order = Raft<Ordered>;
-    type Mutant = Never;
+    type Mutant = ServerMutant;
 
     const CARD: Card = Card {
         name: "store-members",
@@ -52,6 +60,16 @@ impl Application for StoreServers {
 
     fn read() -> Query {
         Query::Range(Range::new(Keys::From(Bytes::from_static(b"\0"))))
+    }
+
+    fn translate(
+        operation: Operation<Command, Query>,
+        mutant: Option<ServerMutant>,
+    ) -> Operation<Command, Query> {
+        match (operation, mutant) {
+            (Operation::Read(query), Some(ServerMutant::StaleReads)) => Operation::LocalRead(query),
+            (operation, _) => operation,
+        }
     }
 
     fn check_history(events: &[(u64, ClientEvent<Self>)]) -> HistoryVerdict {
