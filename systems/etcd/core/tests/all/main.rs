@@ -3,6 +3,7 @@
 mod etcd;
 mod etcd_check;
 mod page_cache;
+mod servers;
 mod simulated;
 
 exhibit::pinned_tests!(store::lab::PROTOCOLS);

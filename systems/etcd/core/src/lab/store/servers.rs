@@ -37,7 +37,38 @@ impl Application for StoreServers {
         source: "Ongaro 2014, chapter 4; etcd v3",
         ..Card::USUAL
     };
-    const PINNED: Pinned = Pinned { runs: &[("*", 0)], sizes: &[4], ..Pinned::USUAL };
+    const PINNED: Pinned = Pinned {
+        // The tests of the crate `replica` catch those with 0, which need rare schedules or mistakes
+        // that this operator does not make.
+        runs: &[
+            ("keeps-number", 10),
+            ("same-cluster", 120),
+            ("sets-aside-first", 0),
+            ("forgets-learner", 200),
+            ("forgets-rejoining", 0),
+            ("removes-running", 0),
+            ("founds-beside", 0),
+            ("claims-started", 10),
+            ("trusts-one-roster", 0),
+            ("counts-unstarted", 60),
+            ("adds-before-founders", 60),
+            ("ready-without-founders", 10),
+            ("ready-before-start", 10),
+            ("ignores-foreigner", 120),
+            ("ignores-participants", 0),
+            ("prefers-first-urls", 0),
+            ("ignores-removal", 10),
+            ("hears-former-holder", 40),
+            ("counts-later-holder", 0),
+            ("trusts-old-directory", 0),
+            ("keeps-session", 30),
+            ("keeps-progress", 0),
+            ("stale-reads", 40),
+        ],
+        sizes: &[4],
+        sound: 120,
+        ..Pinned::USUAL
+    };
 
     fn order(seat: NodeId, founders: NodeSet) -> Raft<Ordered> {
         Raft::new(Setup {
