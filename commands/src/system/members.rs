@@ -17,7 +17,8 @@ use crate::print::print_line;
 #[derive(Args)]
 #[command(
     after_help = "A node adds itself with `synod serve --join`. To replace a node, remove it \
-    first, and then let an empty one join. Both need a majority of the members."
+    first, and then let an empty one join. Both need a majority of the members. If the nodes use \
+    TLS, this command needs the same flags."
 )]
 pub struct Members {
     /// The peer address of any member. Without it, the usual one on 127.0.0.1
