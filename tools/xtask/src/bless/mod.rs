@@ -44,6 +44,8 @@ const PAGES: &[(&str, &str)] = &[
 
 /// The package and the name of each test that rewrites its stories if `SYNOD_BLESS` is 1.
 const STORY_TESTS: &[(&str, &str)] = &[
+    ("simulator", "story::the_sound_protocol_stores_before_it_acknowledges"),
+    ("simulator", "story::the_hasty_mutant_loses_acknowledged_values"),
     ("protocols-consensus", "flp::the_run_is_saved_as_a_story"),
     ("lab", "stories::every_story_has_its_written_effects"),
 ];
