@@ -1,5 +1,5 @@
 // Package client tests Synod with etcd's official Go client and the packages that build on it.
-// run.sh starts the cluster.
+// `cargo xtask conformance etcd go-client` starts the cluster.
 package client
 
 import (

@@ -66,12 +66,12 @@ pub fn flags(old: &Path, new: &Path) -> Result<()> {
 
 /// Checks that the new program prints every field of the old one, with a value of the same kind.
 pub fn json(old: &Path, new: &Path) -> Result<()> {
-    let folders = [tempfile::tempdir()?, tempfile::tempdir()?];
+    let folder = tempfile::tempdir()?;
     let mut broken = Vec::new();
     for words in JSON_COMMANDS {
-        let run =
-            |program, folder| command(program, words).arg("--json").current_dir(folder).capture();
-        let (before, after) = (run(old, &folders[0])?, run(new, &folders[1])?);
+        let run = |program| command(program, words).arg("--json").current_dir(&folder).capture();
+        // The old program runs last, so that both read its files later.
+        let (after, before) = (run(new)?, run(old)?);
         if before.status != after.status {
             broken.push(format!("synod {words}: {}, not {}", after.status, before.status));
         }

@@ -5,5 +5,8 @@ mod forced;
 mod joining;
 mod mistakes;
 mod node;
+mod recipes;
 mod replacements;
 mod restarts;
+
+pub use node::enable_users;

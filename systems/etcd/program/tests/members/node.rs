@@ -81,6 +81,11 @@ impl Node {
     /// Starts the process, and returns its exit code and all that it prints.
     pub fn run(&mut self, flags: &[&str]) -> (Option<i32>, String) {
         self.spawn(flags);
+        self.wait_for_exit()
+    }
+
+    /// Returns the exit code of the process, and all that it has printed.
+    pub fn wait_for_exit(&mut self) -> (Option<i32>, String) {
         let running = self.running.as_mut().unwrap().get_mut();
         let exit = running.wait_for_exit();
         (exit.code, running.log().to_string() + &exit.stderr)

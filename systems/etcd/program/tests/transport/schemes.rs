@@ -140,3 +140,21 @@ fn a_certificate_is_made_by_a_start_and_not_by_a_check() {
     };
     assert!(lasts(729) && !lasts(731));
 }
+
+#[tokio::test]
+async fn bench_measures_a_cluster_with_tls_and_users() {
+    let machine = Machine::new();
+    let node = machine.serve("--listen-client-urls=http://127.0.0.1:@0");
+    let client = etcd_client::Client::connect([machine.expand("127.0.0.1:@0")], None).await;
+    crate::members::enable_users(&mut client.unwrap()).await;
+    drop(node);
+    let urls = "--listen-client-urls=https://127.0.0.1:@0";
+    let _node = machine.serve(&format!("{urls} {CLIENT_TLS} --client-cert-auth"));
+    let bench = "bench put --endpoints=https://127.0.0.1:@0 --cacert=ca.crt --cert=node.crt \
+                 --key=node.key --clients=4 --rate=100 --keys=10 --seconds=1 --json";
+    let (is_success, refusal) = machine.synod(bench);
+    assert!(!is_success && refusal.contains("permission denied"), "{refusal}");
+    let (_, output) = machine.synod(&format!("{bench} --user=root:secret"));
+    let result: serde_json::Value = serde_json::from_str(&output).expect(&output);
+    assert!(result["errors"] == 0 && result["rate"] == 100 && result["requests"] != 0, "{result}");
+}

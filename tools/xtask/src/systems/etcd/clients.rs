@@ -1,18 +1,19 @@
 //! Checks with etcd's own clients, and comparisons with the newest etcd.
 
-use std::env;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::{env, thread};
 
 use anyhow::{Context, Result, ensure};
+use serde_json::json;
 
-use super::cluster::{Endpoint, list, up};
+use super::cluster::{Cluster, Endpoint, list, up};
 use crate::install;
 use crate::process::{Run, command};
 use crate::system::Check;
-use crate::workspace::{in_root, kept_folder, root};
+use crate::workspace::{in_root, kept_folder, read, root};
 
 /// The folder of the foreign clients.
 pub const FOLDER: &str = "systems/etcd/conformance";
@@ -47,14 +48,7 @@ pub const CHECKS: &[Check] = &[
         about: "the same for root, users and strangers",
         run: |synod| compare("users.py", synod),
     },
-    Check {
-        name: "operations",
-        about: "the recipes of docs/operations.md, and the mistakes of operators",
-        run: |synod| {
-            install::debian("openssl", "openssl")?;
-            in_root("python3", "tests/operations.py").env("SYNOD", synod).run()
-        },
-    },
+    Check { name: "long-txns", about: "long transactions cause no election", run: long_txns },
 ];
 
 /// Commands of etcdctl with their outputs in one line, after `key0` to `key2` are written.
@@ -118,9 +112,9 @@ fn etcdctl(synod: &Path) -> Result<()> {
     etcdctl(&all, "endpoint status --write-out=table").run()?;
     etcdctl(&all, "member list").run()?;
     command(synod, "top").arg(list(&all[..1])).run()?;
-    command(synod, "bench --clients 8 --seconds 1 --keys 1000 --endpoints")
-        .arg(list(&all))
-        .run()?;
+    let mut bench = command(synod, "bench --clients 8 --seconds 1 --keys 1000 --chart chart.html");
+    bench.args(["--endpoints", &list(&all)]).current_dir(&folder).run()?;
+    ensure!(read(folder.path().join("chart.html"))?.contains("<svg"), "the chart has no picture");
     cluster.stop()
 }
 
@@ -145,6 +139,38 @@ fn tour(synod: &Path) -> Result<()> {
     let path = env::var_os("PATH").unwrap_or_default();
     let path = env::join_paths([newest_etcd()?].into_iter().chain(env::split_paths(&path)))?;
     script("tour.py --synod").arg(synod).env("PATH", path).run()
+}
+
+/// This needs the machine for itself, so it is no test of `cargo test`.
+fn long_txns(synod: &Path) -> Result<()> {
+    let mut cluster = Cluster::new(synod, false, 3)?;
+    cluster.start_all()?;
+    // Any eight digits are a key in Base64.
+    for first in (0..10_000).step_by(125) {
+        let puts =
+            (first..first + 125).map(|key| json!({ "requestPut": { "key": format!("{key:08}") } }));
+        cluster.endpoints[0].call("kv/txn", &json!({ "success": Vec::from_iter(puts) }))?;
+    }
+    let count =
+        json!({ "requestRange": { "key": "AA==", "range_end": "AA==", "count_only": true } });
+    let txn = json!({ "success": vec![count; 128] });
+    let leader = cluster.leader()?;
+    let leader = cluster.endpoints[leader];
+    let term = leader.header("raft_term")?;
+    let served = thread::scope(|scope| {
+        let call = || leader.call("kv/txn", &txn).is_ok();
+        let clients: Vec<_> = (0..150).map(|_| scope.spawn(call)).collect();
+        clients.into_iter().filter_map(|client| client.join().ok()).filter(|is_ok| *is_ok).count()
+    });
+    // A slow machine may not serve all of them in time.
+    ensure!(served > 0, "no transaction was served");
+    for endpoint in &cluster.endpoints {
+        let status = endpoint.call("maintenance/status", &json!({}))?;
+        let now = status["raftTerm"].as_str().context("the status has no term")?;
+        ensure!(now.parse() == Ok(term), "the term has risen from {term} to {now}");
+    }
+    println!("{served} of 150 transactions were served, all in term {term}.");
+    Ok(())
 }
 
 fn compare(words: &str, synod: &Path) -> Result<()> {
