@@ -32,9 +32,10 @@ pub fn check() -> Result<()> {
 fn valid_probes() -> Result<String> {
     let (user, folder) = (User::of_release()?, folder()?);
     let page = |library: &String| user.target().join(format!("doc/{library}.json"));
-    if !user.libraries.iter().all(|library| page(library).exists()) {
+    let missing: Vec<_> = user.libraries.iter().filter(|library| !page(library).exists()).collect();
+    if !missing.is_empty() {
         user.cargo("doc --no-deps --lib")
-            .args(user.libraries.iter().flat_map(|library| ["-p", library]))
+            .args(missing.iter().flat_map(|library| ["-p", library]))
             .env("RUSTDOCFLAGS", "-Zunstable-options --output-format=json --cap-lints=allow")
             .run()?;
     }
