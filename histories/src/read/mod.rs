@@ -34,7 +34,7 @@ pub mod array;
 pub mod complete;
 pub mod edn;
 pub mod enqueues;
-mod event;
+pub mod event;
 mod events;
 mod fields;
 pub mod jepsen_log;
