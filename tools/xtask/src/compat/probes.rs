@@ -9,9 +9,16 @@ use serde_json::Value;
 
 use super::syntax::{Generics, Syntax, definition, list, text, variant};
 
-/// Traits that the compiler implements, and on which users hardly rely.
-const UNPROMISED: &[&str] =
-    &["Freeze", "RefUnwindSafe", "StructuralPartialEq", "Unpin", "UnsafeUnpin", "UnwindSafe"];
+/// Traits that users hardly name in a bound.
+const UNPROMISED: &[&str] = &[
+    "Drop",
+    "Freeze",
+    "RefUnwindSafe",
+    "StructuralPartialEq",
+    "Unpin",
+    "UnsafeUnpin",
+    "UnwindSafe",
+];
 
 /// Returns the probes. Each ends with a comment that says what it uses.
 pub fn probes(crates: &[Value]) -> Vec<String> {
@@ -126,8 +133,8 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Returns an arm of a `match` that checks the type of each field. Unless some field is private,
-    /// it also fails for a new one, which would break whoever builds such a value.
+    /// Returns an arm of a `match` that checks the type of each field. Unless a field is private,
+    /// it also fails for a new one, which would break code that builds such a value.
     fn arm(&self, path: &str, (shape, inner): (&str, &'a Value), owner: &Value) -> String {
         let fields: Vec<_> =
             self.items(if shape == "tuple" { inner } else { &inner["fields"] }).collect();
