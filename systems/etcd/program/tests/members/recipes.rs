@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use testkit::DEADLINE;
 
-use super::node::{Node, found, has, list, members, wait_for_voters};
+use super::node::{EXISTING, Node, found, has, list, members, wait_for_voters};
 use crate::cluster::run_until_exit;
 
 /// The exit code of a node that has lost its data.
@@ -74,6 +74,21 @@ async fn a_learner_without_its_disk_stays_a_learner() {
         assert!(members(&mut client).await.iter().any(|it| it.1 == "b" && it.2));
         b.lose_data();
     }
+}
+
+#[tokio::test]
+async fn a_rejoin_continues_after_the_old_self_is_removed() {
+    let ([a], mut b) = (found(["a"]).await, Node::new("b"));
+    let (mut client, founders) = (a.client().await, list([&a, &b]));
+    b.add(&mut client, true).await;
+    b.start(&[&founders, EXISTING]);
+    assert!(is_learner(&a, "b").await);
+    b.lose_data();
+    let relay = format!("--rejoin=http://127.0.0.1:{}", relay_until_removal(&a));
+    assert_ne!(b.run(&[&founders, EXISTING, &relay]).0, Some(0));
+    assert_eq!(members(&mut client).await.len(), 1);
+    b.start(&[&founders, EXISTING, &format!("--rejoin={}", url(&a))]);
+    assert!(is_learner(&a, "b").await);
 }
 
 #[tokio::test]
@@ -177,6 +192,17 @@ async fn assert_serve(nodes: &[Node]) {
         let names: BTreeSet<String> = voters.map(|member| member.1).collect();
         assert_eq!(names, nodes.iter().map(|node| node.name.to_string()).collect());
         assert!(has(&mut client, "key").await);
+    }
+}
+
+/// Waits until a member has published its name, and returns whether it is a learner.
+async fn is_learner(via: &Node, name: &str) -> bool {
+    let (mut client, deadline) = (via.client().await, Instant::now() + DEADLINE);
+    loop {
+        if let Some(member) = members(&mut client).await.iter().find(|member| member.1 == name) {
+            return member.2;
+        }
+        assert!(Instant::now() < deadline, "The member publishes its name in time.");
     }
 }
 
