@@ -100,10 +100,8 @@ fn unit_tests_run() {
 fn the_tests_of_every_crate_use_the_same_features() {
     let all = features(&["--workspace"]);
     let mut violations = Vec::new();
-    for Crate { name: package, .. } in &crates() {
-        if package == "features" {
-            continue;
-        }
+    for Crate { name: package, .. } in crates().iter().filter(|it| !it.folder.starts_with("tools/"))
+    {
         for (library, own) in features(&["--package", package]) {
             // A library that derives or build scripts use as well has two sets.
             if own.is_disjoint(&all[&library]) {

@@ -33,7 +33,7 @@ impl Checkpoints {
         state_size: u64,
         write: Box<dyn FnOnce() -> Result<(), LogError> + Send>,
     ) {
-        let write = || write().map_err(|error| error.map_owners(|owner| Some((*owner).into())));
+        let write = || write().map_err(|error| error.of_node());
         self.0.begin(log_size, state_size, Box::new(write));
     }
 

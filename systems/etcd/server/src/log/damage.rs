@@ -6,7 +6,7 @@ use std::path::Path;
 use node::log::damage;
 pub use node::log::damage::FrameLocation;
 
-use super::identity::{LogError, store_error};
+use super::error::{LogError, store_error};
 
 /// Returns the locations of all frames of the log in `dir`, in order.
 pub fn locate_frames(dir: &Path) -> Result<Vec<FrameLocation>, LogError> {

@@ -5,8 +5,9 @@ use std::path::Path;
 
 use node::log;
 
+use super::error::{LogError, store_error};
 use super::foreign::{check_folder, check_segment_folder};
-use super::identity::{Identity, LogError, store_error};
+use super::identity::Identity;
 
 /// Returns whether the data folder has a log, or names another folder that must have it.
 ///

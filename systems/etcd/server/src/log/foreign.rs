@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use node::log::{file_of_later_version, has_log, quoted, segment_folder};
 
-use super::identity::LogError;
+use super::error::LogError;
 
 /// The file that exists while a restore writes a folder.
 pub(crate) const RESTORING: &str = "RESTORING";

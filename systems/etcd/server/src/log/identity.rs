@@ -1,4 +1,4 @@
-//! The owner of a log of the store, and the errors that name it.
+//! The owner of a log of the store.
 
 use std::fmt;
 
@@ -13,14 +13,6 @@ pub struct Identity {
     pub node: u16,
     /// The protocol whose records the log holds.
     pub order: OrderProtocol,
-}
-
-/// An error of the log.
-pub type LogError = node::log::LogError<Identity>;
-
-/// Returns an error of the node's log as one of the store's.
-pub(crate) fn store_error(error: node::log::LogError) -> LogError {
-    error.map_owners(Identity::of_store)
 }
 
 impl Identity {

@@ -3,11 +3,14 @@
 //! folders of etcd.
 
 pub mod damage;
+mod error;
 mod folder;
 mod foreign;
 mod identity;
 mod open;
 
+pub use error::LogError;
+pub(crate) use error::store_error;
 pub(crate) use folder::{
     check_segments_have_data, check_wal_folder, convert_format_1, create_dir,
     create_from_checkpoint, lock, set_segments_aside, use_wal_folder,
@@ -15,7 +18,6 @@ pub(crate) use folder::{
 pub use folder::{exists, owner, write_checkpoint};
 pub(crate) use foreign::{RESTORING, check_is_one_node};
 pub use foreign::{check_folder, check_folder_with};
-pub(crate) use identity::store_error;
-pub use identity::{Identity, LogError};
+pub use identity::Identity;
 pub use node::log::{MAX_FRAME, Opened, SEGMENT, UnfinishedWrite, quoted};
 pub use open::{DamagedLog, Log, PendingCheckpoint};

@@ -7,8 +7,9 @@ use std::time::Instant;
 use node::Gate;
 use node::log::{self, Opened, SEGMENT};
 
+use super::error::{LogError, store_error};
 use super::foreign::check_folder;
-use super::identity::{Identity, LogError, store_error};
+use super::identity::Identity;
 
 /// An open log. Dropping it loses the frames that were appended but not written.
 #[derive(Debug)]
