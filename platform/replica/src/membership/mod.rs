@@ -19,7 +19,6 @@ mod protocol;
 mod seats;
 mod serving;
 mod setup;
-mod stall;
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -41,7 +40,6 @@ use crate::replica::{Command, Replica, Timer};
 use buffer::EffectBuffer;
 use contacts::Contacts;
 use seats::Seats;
-use stall::Stall;
 
 /// The interval at which requests are repeated that may have been lost with a leader.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
@@ -64,7 +62,6 @@ pub struct Membership<O: Order<Command = Command<M::Command>>, M: Machine> {
     reports: Reports,
     phase: Phase,
     is_ready: bool,
-    stall: Stall,
     /// Whether the directory has had this node's own URLs since it started. If a client changes
     /// them later, they are what this node will have after its next start.
     is_published: bool,
@@ -133,7 +130,6 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
             reports: Reports::default(),
             phase: Phase::Running,
             is_ready: false,
-            stall: Stall::None,
             is_published: false,
             is_change_pending: false,
             elected_at: None,

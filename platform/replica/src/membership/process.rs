@@ -93,9 +93,6 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
         }
         self.seats.note_sender(from);
         self.with_replica(out, |replica, out| replica.message(seat(from), message, out));
-        if !self.is_ready && self.setup.founders.is_empty() {
-            self.notice_stall(from, out);
-        }
     }
 
     fn timer(&mut self, timer: Self::Timer, out: &mut Out<Self>) {
@@ -201,17 +198,6 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
     fn prepare_campaign(&mut self, out: &mut Out<Self>) {
         if !self.is_mutant(MembershipMutant::TrustsOldDirectory) {
             self.with_replica(out, Replica::deliver_previous_configuration);
-        }
-    }
-
-    /// Warns if this node has joined, and the messages of its leader bring nothing.
-    fn notice_stall(&mut self, from: NodeId, out: &mut Out<Self>) {
-        let replica = &self.replica;
-        if self.phase != Phase::Exited && replica.leader().1 == Some(seat(from)) {
-            let has_nothing = replica.order().last_slot() == 0 && !replica.receives_state();
-            if let Some(warning) = self.stall.note(has_nothing, out.now()) {
-                out.indicate(warning);
-            }
         }
     }
 

@@ -33,11 +33,6 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         !has_parts && self.execution.commands.len() <= COMMANDS_PER_WORK
     }
 
-    /// Returns whether this node is fetching the state of another one.
-    pub(crate) fn receives_state(&self) -> bool {
-        self.transfers.incoming.is_some()
-    }
-
     /// Returns everything that this node must remember, as of now. It takes little time, because
     /// the machine is cloned and the records are made only when they are read. Another thread can
     /// therefore write them to disk.

@@ -18,6 +18,9 @@ use served::{Exit, Input, Output, Served};
 /// Several election timeouts.
 const PATIENCE: Duration = Duration::from_secs(10);
 
+/// The time that a message takes, so that timers also fire while two nodes keep each other busy.
+const MESSAGE_TIME: Duration = Duration::from_micros(20);
+
 /// The command that takes long.
 pub const LONG: u64 = 0;
 
@@ -209,7 +212,7 @@ impl Cluster {
         };
         assert!(self.run_until(|it| reply(it).is_some()), "{node} does not reply.");
         let reply = reply(self).expect("The node has replied.");
-        self.deliver_until(|_| false);
+        while self.deliver() {}
         reply
     }
 
@@ -257,29 +260,32 @@ impl Cluster {
     /// Runs until a condition holds, for at most [`PATIENCE`]. Returns whether it does.
     pub fn run_until(&mut self, holds: impl Fn(&Cluster) -> bool) -> bool {
         let deadline = self.now + PATIENCE;
-        while !self.deliver_until(&holds) {
+        while !holds(self) {
             let timers = self.nodes.iter().flat_map(|(me, node)| {
                 let timers = node.effects.timers.iter();
                 let timers = timers.filter(|(it, _)| node.fires(it));
                 timers.map(|(timer, at)| (*at, *me, *timer))
             });
-            let Some((at, me, timer)) = timers.min().filter(|(at, ..)| *at <= deadline) else {
-                return false;
-            };
-            self.now = self.now.max(at);
-            self.node(me).effects.timers.remove(&timer);
-            self.step(me, Event::Timer(timer));
+            match timers.min().filter(|(at, ..)| *at <= self.now || self.in_flight.is_empty()) {
+                _ if self.now > deadline => return false,
+                Some((at, me, timer)) => {
+                    self.now = self.now.max(at);
+                    self.node(me).effects.timers.remove(&timer);
+                    self.step(me, Event::Timer(timer));
+                }
+                None if self.deliver() => {}
+                None => return false,
+            }
         }
         true
     }
 
-    /// Delivers messages until a condition holds or none is left. Returns whether it holds.
-    fn deliver_until(&mut self, holds: impl Fn(&Cluster) -> bool) -> bool {
-        while !holds(self) {
-            let Some((from, to, message)) = self.in_flight.pop_front() else { return false };
-            if self.isolated.contains(&from) == self.isolated.contains(&to) {
-                self.step(to, Event::Message(from, message));
-            }
+    /// Delivers the next message, and returns whether there was one.
+    fn deliver(&mut self) -> bool {
+        let Some((from, to, message)) = self.in_flight.pop_front() else { return false };
+        self.now += MESSAGE_TIME;
+        if self.isolated.contains(&from) == self.isolated.contains(&to) {
+            self.step(to, Event::Message(from, message));
         }
         true
     }

@@ -105,26 +105,6 @@ fn a_sole_founder_stops_if_a_member_of_its_first_cluster_connects() {
     }
 }
 
-#[test]
-fn a_member_that_is_emptied_while_it_catches_up_says_what_to_do() {
-    let has_warned = |it: &Cluster, node| {
-        let is_stall = |it: &_| matches!(it, Output::Warning { event, .. } if event == "stalled");
-        it.outputs(node).iter().any(is_stall)
-    };
-    let mut cluster = Cluster::new(None).found(3);
-    let sound = cluster.grow();
-    let setup = cluster.add(false);
-    let emptied = setup.me;
-    // Without a name, the node stays a member that has not started.
-    let own = replica::Member { name: String::new(), ..setup.own.clone() };
-    cluster.create(Setup { own, ..setup.clone() });
-    assert!(cluster.run_until(|it| it.directory(emptied).get(emptied).is_some()));
-    assert!(!cluster.run_until(|it| has_warned(it, emptied)));
-    cluster.create(setup);
-    assert!(cluster.run_until(|it| has_warned(it, emptied)));
-    assert!(!cluster.get(emptied).is_ready() && !has_warned(&cluster, sound));
-}
-
 /// The directory does not list the member as started, so a joiner gives it the same number again.
 #[test]
 fn a_member_that_loses_its_data_before_it_has_started_gets_the_log_again() {
