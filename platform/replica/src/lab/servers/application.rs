@@ -15,11 +15,9 @@ use crate::{Command, Indication, Machine, Membership, Operation, Request};
 /// interest: it only names the system.
 pub trait Application: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     /// The state machine. Its state includes a [`Directory`](crate::Directory).
-    type Machine: Machine<Command: Send + Sync, Query: Send + Sync, Reply: Send + Sync, Part: Send + Sync>
-        + Send
-        + Sync;
+    type Machine: Machine<Command: Shared, Query: Shared, Reply: Shared, Part: Shared> + Shared;
     /// The order, which can change its members.
-    type Order: Order<Command = Command<CommandOf<Self>>, Base: Send + Sync> + Protocol + ThreadSafe;
+    type Order: Order<Command = Command<CommandOf<Self>>, Base: Shared> + Protocol + ThreadSafe;
 
     /// The application's own mutants, or [`model::Never`]; see [`translate`](Self::translate).
     type Mutant: Named;
@@ -51,6 +49,11 @@ pub trait Application: Clone + Eq + Hash + Debug + Send + Sync + 'static {
         history::check_linearizable::<Self::Machine>(events)
     }
 }
+
+/// A value that the threads of a campaign can share.
+pub trait Shared: Send + Sync {}
+
+impl<T: Send + Sync> Shared for T {}
 
 /// A request of a client, a response to it, or the end of a member's program.
 pub type ClientEvent<A> = InterfaceEvent<Request<CommandOf<A>, QueryOf<A>>, Indication<ReplyOf<A>>>;

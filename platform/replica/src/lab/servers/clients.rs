@@ -19,8 +19,8 @@ use crate::Operation;
 /// One planned operation in this many is a task of the operator.
 const TASK_EVERY: u64 = 4;
 
-/// The number of the operation with which the first of the replacements in a row begins. The exhibit
-/// draws a request for each replacement, and none for a later number.
+/// The number of the operation with which the first of the replacements in a row begins. The
+/// exhibit draws a request for each replacement, and none for a later number.
 pub(super) const FIRST_REPLACEMENT: u64 = 1 << 48;
 
 /// The latest time at which an impatient operator adds a member, in nanoseconds: about the time of

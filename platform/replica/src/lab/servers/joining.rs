@@ -105,10 +105,12 @@ impl Joining {
                 other => Answer::Failed(failure(other)),
             },
             Step::Ask(Question::Probe { cluster, node, member }) => {
-                let probed = (*cluster, *node);
-                Answer::Running(member.peers.iter().filter_map(response).any(|it| {
-                    matches!(it, Response::Identity { cluster, node, .. } if (cluster, node) == probed)
-                }))
+                let identity = |url| match response(url)? {
+                    Response::Identity { cluster, node, .. } => Some((cluster, node)),
+                    _ => None,
+                };
+                let mut identities = member.peers.iter().filter_map(identity);
+                Answer::Running(identities.any(|it| it == (*cluster, *node)))
             }
             Step::Ask(Question::Rosters(urls)) => {
                 Answer::Rosters(urls.iter().map(roster).collect())

@@ -11,7 +11,7 @@
 //! | replies are linearizable, so no acknowledged write is lost | [`Application::check_history`] |
 //! | numbers, readiness and roles | [`MemberGuarantees`] |
 //! | clusters with the same number have the same history | `checks.rs` |
-//! | once faults heal, each procedure ends, removed servers stop, and members reply | `clients.rs` |
+//! | after faults, procedures end, removed servers stop, and members reply | `clients.rs` |
 //!
 //! A system implements [`Application`], and registers `exhibit::<Server<It>>()`.
 
@@ -37,7 +37,7 @@ use model::{NodeId, NodeSet, Random};
 use simulator::timed::SECONDS;
 use simulator::{Scale, SystemModel};
 
-pub use application::{Application, ClientEvent};
+pub use application::{Application, ClientEvent, Shared};
 use clients::{FIRST_REPLACEMENT, OperatedClients, RequestOf};
 use disk::{Flags, Mode};
 pub use guarantees::MemberGuarantees;

@@ -15,8 +15,8 @@ use crate::Directory;
 /// The number of voters that tolerate the loss of one.
 const TOLERANT: usize = 3;
 
-/// The progress of a server that has joined again: it has listed, probed, removed and added members,
-/// and has connected to those of its place and to those of its state.
+/// The progress of a server that has joined again: it has listed, probed, removed and added
+/// members, and has connected to those of its place and to those of its state.
 const MAX_PROGRESS: u64 = 6;
 
 /// Something that the operator wants to do.

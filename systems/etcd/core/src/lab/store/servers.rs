@@ -38,8 +38,8 @@ impl Application for StoreServers {
         ..Card::USUAL
     };
     const PINNED: Pinned = Pinned {
-        // The tests of the crate `replica` catch those with 0, which need rare schedules or mistakes
-        // that this operator does not make.
+        // The tests of the crate `replica` catch those with 0, which need rare schedules or
+        // mistakes that this operator does not make.
         runs: &[
             ("keeps-number", 10),
             ("same-cluster", 120),
