@@ -154,12 +154,12 @@ async fn respond(request: Request<Body>, service: Arc<EtcdService>) -> Response<
         (&Method::GET | &Method::HEAD, "/") => {
             text(StatusCode::OK, "text/html; charset=utf-8", console::page())
         }
-        (&Method::GET, "/console") => match service.console(request.headers()).await {
+        (&Method::GET, "/console") => match service.console_for(request.headers()).await {
             Ok(state) => json(StatusCode::OK, &state),
             Err(status) => failure(&status),
         },
         (&Method::GET, "/console/watchers") => {
-            match service.watched_keys(request.headers()).await {
+            match service.watched_keys_for(request.headers()).await {
                 Ok(keys) => json(StatusCode::OK, &keys),
                 Err(status) => failure(&status),
             }

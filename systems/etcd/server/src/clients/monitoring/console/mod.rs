@@ -48,13 +48,19 @@ impl EtcdService {
     ///
     /// # Errors
     /// Fails if authentication is enabled, and the request does not come from a user.
-    pub(crate) async fn console(&self, headers: &HeaderMap) -> Result<Value, Status> {
+    pub(crate) async fn console_for(&self, headers: &HeaderMap) -> Result<Value, Status> {
         self.check_user(&request(headers))?;
+        let shown = self.console().await;
+        self.check_user(&request(headers))?; // The node may have caught up in between.
+        Ok(shown)
+    }
+
+    /// Returns what the page shows, without a check of permissions.
+    pub async fn console(&self) -> Value {
         let status = &self.status;
         // A node that is not ready may lack the users, so it shows nothing about other members.
         let is_ready = status.is_ready();
         let members = self.member_reports(|node| is_ready || node == self.config.me).await;
-        self.check_user(&request(headers))?; // The node may have caught up in between.
         let directory = status.directory();
         let name = |node| directory.get(node).map_or_else(|| node.to_string(), |m| m.name.clone());
         let elections = status
@@ -78,7 +84,7 @@ impl EtcdService {
         let timeout = self.options.election_timeout();
         let timeout = [timeout.start, timeout.end];
         let user = Some(self.user_name(&Caller::new(headers))).filter(|name| !name.is_empty());
-        Ok(json!({
+        json!({
             "user": user, "is_ready": is_ready,
             "memory": memory(), "free": free, "watchers": self.watches.counts().1,
             "contacts": contacts.collect::<Vec<_>>(), "alarms": alarms.collect::<Vec<_>>(),
@@ -90,14 +96,23 @@ impl EtcdService {
             "quota": self.config.quota, "pending": self.queue.pending(),
             "members": members, "elections": elections.collect::<Vec<_>>(),
             "traces": traces.collect::<Vec<_>>(), "history": self.history.records(),
-        }))
+        })
     }
 
     /// Returns the keys that clients watch at this node.
     ///
     /// # Errors
-    /// Fails unless the user of the request may do everything.
-    pub(crate) async fn watched_keys(&self, headers: &HeaderMap) -> Result<Value, Status> {
+    /// Fails unless the user of the token may do everything.
+    pub async fn watched_keys(&self, token: Option<&str>) -> Result<Value, Status> {
+        let mut headers = HeaderMap::new();
+        if let Some(token) = token.and_then(|token| token.parse().ok()) {
+            headers.insert("token", token);
+        }
+        self.watched_keys_for(&headers).await
+    }
+
+    /// Does the same for a request with these headers.
+    pub(crate) async fn watched_keys_for(&self, headers: &HeaderMap) -> Result<Value, Status> {
         self.check_root(&request(headers))?;
         let list = self.watches.list().await.into_iter();
         let list = list.map(|keys| json!([keys.keys.to_string(), keys.watchers, keys.lagging]));
