@@ -50,8 +50,10 @@ impl EtcdService {
     /// Fails if authentication is enabled, and the request does not come from a user.
     pub(crate) async fn console_for(&self, headers: &HeaderMap) -> Result<Value, Status> {
         self.check_user(&request(headers))?;
-        let shown = self.console().await;
+        let mut shown = self.console().await;
         self.check_user(&request(headers))?; // The node may have caught up in between.
+        let user = Some(self.user_name(&Caller::new(headers))).filter(|name| !name.is_empty());
+        shown["user"] = user.into();
         Ok(shown)
     }
 
@@ -83,9 +85,8 @@ impl EtcdService {
         let free = disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
         let timeout = self.options.election_timeout();
         let timeout = [timeout.start, timeout.end];
-        let user = Some(self.user_name(&Caller::new(headers))).filter(|name| !name.is_empty());
         json!({
-            "user": user, "is_ready": is_ready,
+            "is_ready": is_ready,
             "memory": memory(), "free": free, "watchers": self.watches.counts().1,
             "contacts": contacts.collect::<Vec<_>>(), "alarms": alarms.collect::<Vec<_>>(),
             "election_timeout": timeout.map(|time| time.as_millis() as u64),
