@@ -81,7 +81,7 @@ impl<A: Application> Family<Server<A>> for Servers {
     type Workload = OperatedClients<A>;
 
     fn monitor(lab: &Lab<Server<A>>) -> MemberGuarantees {
-        MemberGuarantees::new(founders(lab))
+        MemberGuarantees::new(lab.own.founders)
     }
 
     /// Returns a list of the members and a read.
@@ -118,7 +118,7 @@ impl<A: Application> Exhibit for Server<A> {
 
     fn process(lab: &Lab<Self>, address: NodeId) -> Self {
         let Deployment { numbered: is_numbered, log_weight: kept_weight, .. } = lab.own;
-        let (founders, mutant) = (founders(lab), lab.mutant.map(|mutant| mutant.index));
+        let (founders, mutant) = (lab.own.founders, lab.mutant.map(|mutant| mutant.index));
         let mode = if is_numbered { Mode::Numbered(founders) } else { Mode::Found(founders) };
         let flags = Flags { mode, contacts: NodeSet::EMPTY, rejoins: false };
         let setup =
@@ -146,14 +146,15 @@ impl<A: Application> Exhibit for Server<A> {
         SystemModel { core: lab.nodes, ..SystemModel::consensus(lab.nodes) }
     }
 
+    /// Returns no variant with fewer servers than founders.
+    fn resized(lab: &Lab<Self>, nodes: usize) -> Option<Lab<Self>> {
+        let nodes = Self::CARD.size(Some(nodes)).ok()?;
+        (nodes >= usize::from(lab.own.founders)).then(|| Lab { nodes, ..lab.clone() })
+    }
+
     /// Gives each replacement time for an election, even if none succeeds before faults heal.
     fn scale_of(lab: &Lab<Self>) -> Scale {
         let usual = Scale::default();
         Scale { settle: usual.settle + lab.own.replacements * SECONDS / 2, ..usual }
     }
-}
-
-/// Returns the number of founders. A smaller run of a failure may have fewer servers.
-fn founders<A: Application>(lab: &Lab<Server<A>>) -> u16 {
-    lab.own.founders.min(lab.nodes as u16)
 }
