@@ -40,7 +40,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Never, NodeId, NodeSet, Out, Process, Protocol, named};
+use model::{Never, NodeId, NodeSet, Out, Process, named};
 use protocols_consensus::{Decide, Propose};
 use serde::{Deserialize, Serialize};
 

@@ -28,7 +28,7 @@ pub(crate) mod exhibit;
 use core::fmt::{self, Display};
 use core::marker::PhantomData;
 
-use model::{Never, NodeId, Out, Process, Protocol, Value, named};
+use model::{Never, NodeId, Out, Process, Value, named};
 use serde::{Deserialize, Serialize};
 
 use super::vector::Vector;

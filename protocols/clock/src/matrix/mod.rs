@@ -33,7 +33,7 @@ pub(crate) mod exhibit;
 use alloc::collections::BTreeMap;
 use core::fmt::{self, Display};
 
-use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Value, named};
+use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, Value, named};
 use serde::{Deserialize, Serialize};
 
 use super::vector::Vector;

@@ -26,7 +26,7 @@ use core::cmp::Ordering;
 use core::fmt::{self, Display};
 use core::marker::PhantomData;
 
-use model::{Never, NodeId, NodeMap, Out, Process, Protocol, Value, named};
+use model::{Never, NodeId, NodeMap, Out, Process, Value, named};
 use serde::{Deserialize, Serialize};
 
 use super::{EventKind, EventRequest, Stamped};

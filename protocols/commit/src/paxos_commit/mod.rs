@@ -39,7 +39,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{NodeId, NodeSet, Out, Process, Protocol, named};
+use model::{NodeId, NodeSet, Out, Process, named};
 use protocols_consensus::paxos::Ballot;
 use serde::{Deserialize, Serialize};
 

@@ -33,7 +33,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{NodeId, Out, Process, Protocol, named};
+use model::{NodeId, Out, Process, named};
 use serde::{Deserialize, Serialize};
 
 use super::COORDINATOR;

@@ -36,7 +36,7 @@ pub(crate) mod exhibit;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, named};
+use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, named};
 use serde::{Deserialize, Serialize};
 
 use super::{COORDINATOR, Decision, Outcome, Vote};

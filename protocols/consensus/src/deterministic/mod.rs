@@ -32,7 +32,7 @@ use core::cmp::Reverse;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Value, named};
+use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, Value, named};
 use serde::{Deserialize, Serialize};
 
 use super::{Decide, Propose};

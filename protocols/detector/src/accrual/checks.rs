@@ -3,7 +3,7 @@
 use alloc::string::String;
 use core::time::Duration;
 
-use model::{Effect, Event, Invariant, Mark, NodeId, Process, Protocol, Rule};
+use model::{Effect, Event, Invariant, Mark, NodeId, Protocol, Rule};
 
 use super::{AccrualDetector, Heartbeat, Mutant, PHI, STEP, Settings, Timer, distribution};
 use crate::Status;

@@ -27,7 +27,7 @@ pub(crate) mod exhibit;
 
 use core::fmt::{self, Display};
 
-use model::{Never, NodeId, Out, Process, Protocol, named};
+use model::{Never, NodeId, Out, Process, named};
 use serde::{Deserialize, Serialize};
 
 use super::{Elect, Elected};

@@ -37,7 +37,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Fingerprint, Never, NodeId, Out, Process, Protocol, Value, named};
+use model::{Fingerprint, Never, NodeId, Out, Process, Value, named};
 use protocols_broadcast::{Broadcast, BroadcastId, BroadcastSet, Deliver};
 use serde::{Deserialize, Serialize};
 

@@ -33,7 +33,7 @@ pub(crate) mod exhibit;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Never, NodeId, Out, Process, Protocol, named};
+use model::{Never, NodeId, Out, Process, named};
 use serde::{Deserialize, Serialize};
 
 use super::{Indication, Request};

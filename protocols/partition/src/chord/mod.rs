@@ -45,7 +45,7 @@ use core::fmt::{self, Display};
 use core::time::Duration;
 
 pub use message::{Indication, Message, Purpose, Request, Route};
-use model::{Never, NodeId, Out, Process, Protocol, named};
+use model::{Never, NodeId, Out, Process, named};
 pub use ring::Ring;
 use serde::{Deserialize, Serialize};
 

@@ -31,7 +31,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use model::{Never, NodeId, NodeSet, Out, Process, Protocol, named};
+use model::{Never, NodeId, NodeSet, Out, Process, named};
 use serde::{Deserialize, Serialize};
 
 use super::placement::Placement;

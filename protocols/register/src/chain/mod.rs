@@ -41,7 +41,7 @@ use alloc::collections::BTreeMap;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Value, named};
+use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, Value, named};
 use protocols_detector::Suspicion;
 use protocols_detector::heartbeat::Period;
 use protocols_detector::master::{Heartbeat, MasterDetector};

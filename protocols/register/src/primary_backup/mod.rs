@@ -37,7 +37,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, Protocol, Value, named};
+use model::{Never, NodeId, NodeMap, NodeSet, Out, Process, Value, named};
 use protocols_detector::Suspicion;
 use protocols_detector::heartbeat::{Heartbeat, HeartbeatDetector, Period};
 use serde::{Deserialize, Serialize};

@@ -42,7 +42,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{NodeId, NodeMap, NodeSet, Out, Process, Protocol, Value, named};
+use model::{NodeId, NodeMap, NodeSet, Out, Process, Value, named};
 use serde::{Deserialize, Serialize};
 
 use super::abd::{QueryId, Timestamp, Version};

@@ -38,7 +38,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use model::{NodeId, NodeMap, NodeSet, Out, Process, Protocol, named};
+use model::{NodeId, NodeMap, NodeSet, Out, Process, named};
 use serde::{Deserialize, Serialize};
 
 use super::{Application, Indication, Part, Request, pass_to_application};

@@ -39,7 +39,7 @@ mod checks;
 
 use core::fmt::{self, Display};
 
-use model::{Never, NodeId, Out, Process, Protocol, named};
+use model::{Never, NodeId, Out, Process, named};
 use serde::{Deserialize, Serialize};
 
 use super::{Indication, ROOT, Request};

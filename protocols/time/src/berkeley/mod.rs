@@ -33,7 +33,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
 
-use model::{Moment, Never, NodeId, NodeMap, Out, Process, Protocol, named};
+use model::{Moment, Never, NodeId, NodeMap, Out, Process, named};
 use serde::{Deserialize, Serialize};
 
 use super::{Drift, Offset, ReadClock, Reading, RoundTrip, SERVER, shift};
