@@ -8,32 +8,32 @@ use exhibit::Entry;
 /// crate has registered its own.
 pub static REGISTRY: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     let specifications = specifications::ALL.iter().map(Entry::specification);
-    exhibit::register(FAMILIES.iter().copied().flatten().copied().chain(specifications));
+    exhibit::register(FAMILIES.iter().flat_map(|entries| entries()).copied().chain(specifications));
     exhibit::registry().to_vec()
 });
 
 /// The protocols of each family, in teaching order.
-const FAMILIES: &[&[Entry]] = &[
-    protocols::link::lab::PROTOCOLS,
-    protocols::time::lab::PROTOCOLS,
-    protocols::clock::lab::PROTOCOLS,
-    protocols::detector::lab::PROTOCOLS,
-    protocols::broadcast::lab::PROTOCOLS,
-    protocols::gossip::lab::PROTOCOLS,
-    protocols::snapshot::lab::PROTOCOLS,
-    protocols::termination::lab::PROTOCOLS,
-    protocols::mutex::lab::PROTOCOLS,
-    protocols::deadlock::lab::PROTOCOLS,
-    protocols::election::lab::PROTOCOLS,
-    protocols::consensus::lab::PROTOCOLS,
-    protocols::commit::lab::PROTOCOLS,
-    protocols::byzantine::lab::PROTOCOLS,
-    protocols::register::lab::PROTOCOLS,
-    protocols::crdt::lab::PROTOCOLS,
-    protocols::partition::lab::PROTOCOLS,
-    protocols::order::lab::PROTOCOLS,
-    replica::lab::PROTOCOLS,
-    store::lab::PROTOCOLS,
+const FAMILIES: &[fn() -> &'static [Entry]] = &[
+    protocols::link::lab::entries,
+    protocols::time::lab::entries,
+    protocols::clock::lab::entries,
+    protocols::detector::lab::entries,
+    protocols::broadcast::lab::entries,
+    protocols::gossip::lab::entries,
+    protocols::snapshot::lab::entries,
+    protocols::termination::lab::entries,
+    protocols::mutex::lab::entries,
+    protocols::deadlock::lab::entries,
+    protocols::election::lab::entries,
+    protocols::consensus::lab::entries,
+    protocols::commit::lab::entries,
+    protocols::byzantine::lab::entries,
+    protocols::register::lab::entries,
+    protocols::crdt::lab::entries,
+    protocols::partition::lab::entries,
+    protocols::order::lab::entries,
+    replica::lab::entries,
+    store::lab::entries,
 ];
 
 /// Returns the entry with this name.

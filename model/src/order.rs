@@ -84,15 +84,15 @@ pub enum Indication<V> {
 /// The configurations in the log of a node whose members can change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Configurations {
-    /// The nodes that vote in the last configuration, committed or not. The one before it has all
-    /// of them, as voters or as learners.
+    /// The nodes that vote in the last configuration, committed or not. The one at
+    /// `previous_slot` has all of them, as voters or as learners.
     pub voters: NodeSet,
     /// All nodes of the last committed configuration and of the later ones.
     pub named: NodeSet,
     /// The slot of the last configuration.
     pub last_slot: u64,
-    /// The slot of the configuration before it, or 0. It is committed, because a change begins only
-    /// after the one before it is.
+    /// The slot of the latest earlier configuration that is not joint, or 0. It is committed,
+    /// because a change begins only after the one before it is.
     pub previous_slot: u64,
 }
 
@@ -141,6 +141,12 @@ pub trait Order:
 
     /// Delivers the slots up to [`Configurations::previous_slot`], if this node has not yet.
     fn deliver_previous_configuration(&mut self, out: &mut Out<Self>) {
+        let _ = out;
+    }
+
+    /// Ends this node's campaign or leadership, and with it the votes and acknowledgements that it
+    /// has counted. An order whose members can change must implement it.
+    fn resign(&mut self, out: &mut Out<Self>) {
         let _ = out;
     }
 

@@ -39,6 +39,11 @@ pub trait Served:
     /// thread writes them, so the call itself must be quick.
     fn checkpoint(&self) -> Option<impl Iterator<Item = Self::Record> + Send + 'static>;
 
+    /// Returns whether [`checkpoint`](Served::checkpoint) would return records now.
+    fn can_checkpoint(&self) -> bool {
+        self.checkpoint().is_some()
+    }
+
     /// Returns how far the process has come. The node calls it several times in each iteration.
     fn progress(&self) -> Progress {
         Progress::default()

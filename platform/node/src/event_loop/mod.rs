@@ -178,8 +178,11 @@ impl<P: Served> EventLoop<P> {
             // read after the requests were taken.
             self.read_clock();
             self.process_requests();
-            self.obey_operator();
             self.flush(false)?;
+            // A process may exit at once when it is asked to stop, so its calls are flushed first.
+            if self.obey_operator() {
+                self.flush(false)?;
+            }
             self.advance_checkpoint()?;
             self.forget_requests();
             self.answer_questions();
@@ -283,15 +286,19 @@ impl<P: Served> EventLoop<P> {
         }
     }
 
-    /// Passes the requests to hand the leadership over and to stop to the process.
-    fn obey_operator(&mut self) {
-        if let Some(successor) = self.status.take_transfer() {
+    /// Passes the requests to hand the leadership over and to stop to the process. Returns whether
+    /// there were any.
+    fn obey_operator(&mut self) -> bool {
+        let successor = self.status.take_transfer();
+        if let Some(successor) = successor {
             self.step(Step::Request(Input::Transfer(successor)));
         }
-        if self.stop_at.is_none() && self.queue.is_stopping() {
+        let must_stop = self.stop_at.is_none() && self.queue.is_stopping();
+        if must_stop {
             self.stop_at = Some(self.environment.now + self.stop_timeout);
             self.step(Step::Request(Input::Stop));
         }
+        successor.is_some() || must_stop
     }
 
     /// Flushes the process, sends its messages and responses, and syncs the log; then repeats this
@@ -349,7 +356,7 @@ impl<P: Served> EventLoop<P> {
         let size = self.status.size();
         let is_due =
             self.checkpoints.is_due(self.environment.disk.size(), size, self.environment.now);
-        if !is_due || self.host.process().checkpoint().is_none() {
+        if !is_due || !self.host.process().can_checkpoint() {
             return Ok(());
         }
         self.flush(true)?;

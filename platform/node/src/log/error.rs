@@ -153,7 +153,7 @@ impl<I: fmt::Display> fmt::Display for LogError<I> {
             LogError::WrongOwner { file, found, expected } => write!(
                 f,
                 "{} belongs to {found}, but this is {expected}: start this node with its own \
-                 folder and order, and with the --initial-cluster of its first start",
+                 folder and order",
                 file.display()
             ),
             LogError::Damaged { file, offset, found, expected } => write!(

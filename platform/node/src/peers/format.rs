@@ -226,12 +226,7 @@ impl fmt::Display for CloseReason {
             CloseReason::WrongVersion(v) => {
                 write!(f, "it uses protocol version {v}, but this program uses version {VERSION}")
             }
-            CloseReason::WrongCluster(cluster) => write!(
-                f,
-                "it belongs to cluster {cluster:016x}. Founders need the same --initial-cluster, \
-                 token and backup; a node that joins needs an empty folder and \
-                 --initial-cluster-state existing, or --join"
-            ),
+            CloseReason::WrongCluster(cluster) => write!(f, "it belongs to cluster {cluster:016x}"),
             CloseReason::WrongOrder(number) => match Engine::from_number(*number) {
                 Some(Engine { protocol, .. }) => {
                     write!(f, "it runs with --order {protocol}: all nodes need the same")

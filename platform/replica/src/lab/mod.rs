@@ -7,5 +7,8 @@ pub mod servers;
 use exhibit::{Entry, exhibit};
 pub use machine::{ExhibitedMachine, StateMachine};
 
-/// The entries of this crate.
-pub const PROTOCOLS: &[Entry] = &[exhibit::<list_replica::ListReplica>()];
+/// Returns the entries of this crate.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<list_replica::ListReplica>()] }
+}

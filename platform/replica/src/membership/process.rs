@@ -92,7 +92,12 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
             }
         }
         self.seats.note_sender(from);
+        let before_state = matches!(message, Message::State(_)).then(|| self.seats.holders());
         self.with_replica(out, |replica, out| replica.message(seat(from), message, out));
+        if before_state.is_some_and(|before| before != self.seats.holders()) {
+            // `seats.rs`, rule 2.
+            self.with_replica(out, Replica::resign);
+        }
     }
 
     fn timer(&mut self, timer: Self::Timer, out: &mut Out<Self>) {

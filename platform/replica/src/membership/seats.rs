@@ -14,12 +14,14 @@
 //! 2. **Only that member counts for a quorum.** A node drops a vote or an acknowledgement unless
 //!    its directory has both the sender and the node itself as holders. So a node that has slept
 //!    through any number of changes counts A, but never B with its empty log. And B cannot be
-//!    elected while it replays the part of the log in which its seat is A's.
+//!    elected while it replays the part of the log in which its seat is A's. A node that receives
+//!    a state with other holders forgets what it has counted.
 //! 3. **The directory must be recent enough for that.** It can lag behind the log, after a restart
 //!    or a long command, and would then take A for B. A node therefore counts nobody until it has
-//!    applied the configuration before its last one, which names all voters of the last one. That
-//!    configuration is committed, so the node needs no leader to apply it. It counts learners only
-//!    once it has applied the last configuration too, or all commands of earlier leaders.
+//!    applied the latest configuration before its last one that is not joint. That configuration
+//!    names all voters of the last one, and is committed, so the node needs no leader to apply it.
+//!    It counts learners only once it has applied the last configuration too, or all commands of
+//!    earlier leaders.
 //! 4. **B's incarnations follow A's.** The replicas therefore execute B's commands, and skip those
 //!    of A that arrive later. There are never more than 64 sessions.
 //!
@@ -28,11 +30,14 @@
 //!
 //! A node saves its vote by seat, and may give it to both A and B in one term. At most one of them
 //! wins. B counts votes only after a configuration that names it was committed in an earlier term.
-//! A would need that configuration to win, and by rule 3 would then know that it has no seat.
+//! A would need that configuration to win, and with it does not campaign: either the seat has no
+//! vote there, or rule 3 shows A that it has no seat.
 //!
-//! A state brings its directory along, so a transfer needs no rule. Introductions concern only
-//! founders, and use numbers. An order with fixed members releases no seat. A cluster that has used
-//! fewer than 64 numbers releases none either, so earlier versions can read all that it writes.
+//! Introductions concern only founders, and use numbers. An order with fixed members releases no
+//! seat. A cluster that has used fewer than 64 numbers releases none either, so earlier versions
+//! can read all that it writes.
+
+use alloc::vec::Vec;
 
 use model::{NodeId, NodeSet};
 
@@ -79,6 +84,11 @@ impl Seats {
                 *recipient = holder.max(*recipient);
             }
         }
+    }
+
+    /// Returns the holders of all seats.
+    pub fn holders(&self) -> Vec<Option<NodeId>> {
+        self.holders.to_vec()
     }
 
     /// Returns whether the directory has this member in its seat.

@@ -43,6 +43,10 @@ where
         self.replica.is_ready_for_checkpoint().then(|| self.replica.checkpoint().records())
     }
 
+    fn can_checkpoint(&self) -> bool {
+        self.replica.is_ready_for_checkpoint()
+    }
+
     fn progress(&self) -> Progress {
         let committed = self.replica.delivered();
         let open = self.replica.order().last_slot().saturating_sub(committed);

@@ -41,6 +41,11 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         }
     }
 
+    /// Calls [`Order::resign`].
+    pub(crate) fn resign(&mut self, out: &mut Out<Self>) {
+        self.with_order(out, O::resign);
+    }
+
     /// Calls [`Order::deliver_previous_configuration`].
     pub(crate) fn deliver_previous_configuration(&mut self, out: &mut Out<Self>) {
         if self.introductions.is_welcome {

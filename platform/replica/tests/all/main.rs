@@ -6,10 +6,10 @@ mod membership;
 mod mutants;
 mod seats;
 
-exhibit::pinned_tests!(replica::lab::PROTOCOLS);
+exhibit::pinned_tests!(replica::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
-    exhibit::register(replica::lab::PROTOCOLS.iter().copied());
+    exhibit::register(replica::lab::entries().iter().copied());
     exhibit::find(name)
 }

@@ -20,19 +20,24 @@ use crate::sequencer::Sequenced;
 use crate::timestamped::Timestamped;
 use crate::{Broadcast, Deliver};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<BestEffort<u64>>(),
-    exhibit::<Eager<u64>>(),
-    exhibit::<Majority<u64>>(),
-    exhibit::<Fifo<u64>>(),
-    exhibit::<Causal<u64>>(),
-    exhibit::<Sequenced<u64>>(),
-    exhibit::<Timestamped<u64>>(),
-    exhibit::<ConsensusBased<u64>>(),
-    exhibit::<Fifo<u64, ConsensusBased<Numbered<u64>>>>(),
-    exhibit::<Batched<u64>>(),
-];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<BestEffort<u64>>(),
+            exhibit::<Eager<u64>>(),
+            exhibit::<Majority<u64>>(),
+            exhibit::<Fifo<u64>>(),
+            exhibit::<Causal<u64>>(),
+            exhibit::<Sequenced<u64>>(),
+            exhibit::<Timestamped<u64>>(),
+            exhibit::<ConsensusBased<u64>>(),
+            exhibit::<Fifo<u64, ConsensusBased<Numbered<u64>>>>(),
+            exhibit::<Batched<u64>>(),
+        ]
+    }
+}
 
 /// The family of broadcasts. `G` is what they guarantee.
 pub struct Broadcasts<G>(PhantomData<G>);

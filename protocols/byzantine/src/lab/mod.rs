@@ -12,9 +12,11 @@ use crate::oral_messages::OralMessages;
 use crate::phase_king::PhaseKing;
 use crate::signed_messages::SignedMessages;
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] =
-    &[exhibit::<OralMessages>(), exhibit::<SignedMessages>(), exhibit::<PhaseKing>()];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<OralMessages>(), exhibit::<SignedMessages>(), exhibit::<PhaseKing>()] }
+}
 
 parameters! {
     /// How many nodes are Byzantine, and which.

@@ -2,10 +2,10 @@
 
 mod phase_king;
 
-exhibit::pinned_tests!(protocols_byzantine::lab::PROTOCOLS);
+exhibit::pinned_tests!(protocols_byzantine::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
-    exhibit::register(protocols_byzantine::lab::PROTOCOLS.iter().copied());
+    exhibit::register(protocols_byzantine::lab::entries().iter().copied());
     exhibit::find(name)
 }

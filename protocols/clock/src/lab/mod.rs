@@ -17,14 +17,19 @@ use crate::matrix::MatrixClock;
 use crate::vector::VectorClock;
 use crate::{EventRequest, Stamped};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<LamportClock<u64>>(),
-    exhibit::<HybridClock<u64>>(),
-    exhibit::<VectorClock<u64>>(),
-    exhibit::<DifferentialClock<u64>>(),
-    exhibit::<MatrixClock<u64>>(),
-];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<LamportClock<u64>>(),
+            exhibit::<HybridClock<u64>>(),
+            exhibit::<VectorClock<u64>>(),
+            exhibit::<DifferentialClock<u64>>(),
+            exhibit::<MatrixClock<u64>>(),
+        ]
+    }
+}
 
 /// The family of clocks with timestamps of type `S`, which `M` checks.
 pub struct Clocks<S, M = CausalTimestamps<u64, S>>(PhantomData<(S, M)>);

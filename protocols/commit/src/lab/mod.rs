@@ -14,13 +14,18 @@ use crate::three_phase::ThreePhaseCommit;
 use crate::two_phase::TwoPhaseCommit;
 use crate::{Outcome, Vote};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<TwoPhaseCommit>(),
-    exhibit::<ThreePhaseCommit>(),
-    exhibit::<PaxosCommit>(),
-    exhibit::<Saga>(),
-];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<TwoPhaseCommit>(),
+            exhibit::<ThreePhaseCommit>(),
+            exhibit::<PaxosCommit>(),
+            exhibit::<Saga>(),
+        ]
+    }
+}
 
 /// The family of protocols with the interface of [`crate`].
 pub struct AtomicCommit;

@@ -17,14 +17,19 @@ use crate::two_generals::General;
 pub use crate::two_generals::exhibit::disagreement;
 use crate::{Decide, Propose};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<Flooding<u64>>(),
-    exhibit::<Paxos<u64>>(),
-    exhibit::<BenOr>(),
-    exhibit::<Deterministic>(),
-    exhibit::<General>(),
-];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<Flooding<u64>>(),
+            exhibit::<Paxos<u64>>(),
+            exhibit::<BenOr>(),
+            exhibit::<Deterministic>(),
+            exhibit::<General>(),
+        ]
+    }
+}
 
 /// The family of protocols with the interface of [`crate`].
 pub struct Consensus;

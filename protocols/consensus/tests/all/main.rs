@@ -5,10 +5,10 @@ mod flp;
 mod paxos;
 mod two_generals;
 
-exhibit::pinned_tests!(protocols_consensus::lab::PROTOCOLS);
+exhibit::pinned_tests!(protocols_consensus::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
-    exhibit::register(protocols_consensus::lab::PROTOCOLS.iter().copied());
+    exhibit::register(protocols_consensus::lab::entries().iter().copied());
     exhibit::find(name)
 }

@@ -31,19 +31,24 @@ use crate::sequence::Sequence;
 use crate::set::{GrowOnlySet, TwoPhaseSet};
 use crate::{Changed, DataType, Replica, Shipping, Update};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<Replica<GrowOnlyCounter>>(),
-    exhibit::<Replica<Counter>>(),
-    exhibit::<Replica<GrowOnlySet>>(),
-    exhibit::<Replica<TwoPhaseSet>>(),
-    exhibit::<Replica<OrSet>>(),
-    exhibit::<Replica<LastWriterWins>>(),
-    exhibit::<Replica<MultiValue>>(),
-    exhibit::<Replica<OrMap>>(),
-    exhibit::<Replica<Sequence>>(),
-    exhibit::<Operations<Sequence>>(),
-];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<Replica<GrowOnlyCounter>>(),
+            exhibit::<Replica<Counter>>(),
+            exhibit::<Replica<GrowOnlySet>>(),
+            exhibit::<Replica<TwoPhaseSet>>(),
+            exhibit::<Replica<OrSet>>(),
+            exhibit::<Replica<LastWriterWins>>(),
+            exhibit::<Replica<MultiValue>>(),
+            exhibit::<Replica<OrMap>>(),
+            exhibit::<Replica<Sequence>>(),
+            exhibit::<Operations<Sequence>>(),
+        ]
+    }
+}
 
 /// The family of replicated data types. `O` says what their content may be.
 pub struct Convergent<O>(PhantomData<O>);

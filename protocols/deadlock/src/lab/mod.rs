@@ -12,8 +12,11 @@ pub use waits::Waits;
 use crate::chandy_misra_haas_and::ChandyMisraHaasAnd;
 use crate::{Indication, Request};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[exhibit::<ChandyMisraHaasAnd>()];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<ChandyMisraHaasAnd>()] }
+}
 
 /// The family of protocols with the interface of [`crate`].
 pub struct DeadlockDetection;

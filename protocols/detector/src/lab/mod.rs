@@ -16,15 +16,20 @@ use crate::increasing_timeout::IncreasingTimeout;
 use crate::master::MasterDetector;
 use crate::swim::Swim;
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<HeartbeatDetector>(),
-    exhibit::<MasterDetector>(),
-    exhibit::<IncreasingTimeout>(),
-    exhibit::<ConfirmingDetector>(),
-    exhibit::<AccrualDetector>(),
-    exhibit::<Swim>(),
-];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<HeartbeatDetector>(),
+            exhibit::<MasterDetector>(),
+            exhibit::<IncreasingTimeout>(),
+            exhibit::<ConfirmingDetector>(),
+            exhibit::<AccrualDetector>(),
+            exhibit::<Swim>(),
+        ]
+    }
+}
 
 /// The family of protocols with the interface of [`crate`], which `M` checks.
 pub struct Detectors<M = EventuallyPerfectDetector>(PhantomData<M>);

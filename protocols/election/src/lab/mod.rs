@@ -12,13 +12,18 @@ use crate::hirschberg_sinclair::HirschbergSinclair;
 use crate::omega::Omega;
 use crate::{Elect, Elected, Trust};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<Bully>(),
-    exhibit::<ChangRoberts>(),
-    exhibit::<HirschbergSinclair>(),
-    exhibit::<Omega>(),
-];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<Bully>(),
+            exhibit::<ChangRoberts>(),
+            exhibit::<HirschbergSinclair>(),
+            exhibit::<Omega>(),
+        ]
+    }
+}
 
 /// The family of leader detectors, which watch the leader themselves.
 pub struct Detection;

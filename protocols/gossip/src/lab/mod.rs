@@ -10,8 +10,11 @@ use simulator::{AnySubject, InterfaceEvent};
 use crate::anti_entropy::AntiEntropy;
 use crate::rumor::RumorMongering;
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[exhibit::<RumorMongering<u64>>(), exhibit::<AntiEntropy<u64>>()];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<RumorMongering<u64>>(), exhibit::<AntiEntropy<u64>>()] }
+}
 
 /// One broadcast in a simulated run.
 pub struct Spreading {

@@ -11,8 +11,11 @@ use crate::causal::CausalLink;
 use crate::perfect::PerfectLink;
 use crate::{Deliver, Send};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[exhibit::<PerfectLink<u64>>(), exhibit::<CausalLink<u64>>()];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<PerfectLink<u64>>(), exhibit::<CausalLink<u64>>()] }
+}
 
 /// The family of point-to-point links. `M` checks what they guarantee.
 pub struct Links<M>(std::marker::PhantomData<M>);

@@ -21,18 +21,23 @@ use crate::suzuki_kasami::SuzukiKasami;
 use crate::token_ring::TokenRing;
 use crate::{Indication, Request};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<Central>(),
-    exhibit::<TokenRing>(),
-    exhibit::<RegeneratedToken>(),
-    exhibit::<Lamport>(),
-    exhibit::<RicartAgrawala>(),
-    exhibit::<RoucairolCarvalho>(),
-    exhibit::<Maekawa>(),
-    exhibit::<SuzukiKasami>(),
-    exhibit::<Raymond>(),
-];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<Central>(),
+            exhibit::<TokenRing>(),
+            exhibit::<RegeneratedToken>(),
+            exhibit::<Lamport>(),
+            exhibit::<RicartAgrawala>(),
+            exhibit::<RoucairolCarvalho>(),
+            exhibit::<Maekawa>(),
+            exhibit::<SuzukiKasami>(),
+            exhibit::<Raymond>(),
+        ]
+    }
+}
 
 /// The family of protocols with the interface of [`crate`].
 pub struct MutualExclusion;

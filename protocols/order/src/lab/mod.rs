@@ -11,8 +11,11 @@ pub use crate::multi_paxos::exhibit::Limits as MultiPaxosLimits;
 use crate::raft::Raft;
 pub use crate::raft::exhibit::Limits as RaftLimits;
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[exhibit::<MultiPaxos<u64>>(), exhibit::<Raft<u64>>()];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<MultiPaxos<u64>>(), exhibit::<Raft<u64>>()] }
+}
 
 /// The family of protocols with the interface of [`model::order`].
 pub struct TotalOrder;

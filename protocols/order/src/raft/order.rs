@@ -39,11 +39,15 @@ impl<V: Value> Order for Raft<V> {
     fn configurations(&self) -> Option<Configurations> {
         let members = self.members();
         let possible = self.log.possible_members(self.commit);
+        // A joint configuration has only voters that the one before it names. Skipping it lets a
+        // leader that ends a change go on counting while its machine is busy.
+        let mut earlier = self.log.members.iter().rev().skip(1);
+        let previous = earlier.find(|(_, members)| !members.is_joint());
         Some(Configurations {
             voters: members.voters.union(members.outgoing),
             named: possible.fold(NodeSet::EMPTY, |named, members| named.union(members.all())),
             last_slot: self.log.members_index(),
-            previous_slot: self.log.members.iter().nth_back(1).map_or(0, |(index, _)| *index),
+            previous_slot: previous.map_or(0, |(index, _)| *index),
         })
     }
 
@@ -51,6 +55,12 @@ impl<V: Value> Order for Raft<V> {
         let slot = self.configurations().map_or(0, |it| it.previous_slot);
         if slot > self.commit {
             self.commit_up_to(slot, out);
+        }
+    }
+
+    fn resign(&mut self, out: &mut Out<Self>) {
+        if !matches!(self.role, Role::Follower { .. }) {
+            self.become_follower(None, out);
         }
     }
 

@@ -238,7 +238,11 @@ impl<V: Value> Raft<V> {
         // A node that has lost its data while it joined comes back under the same number, because
         // it has never voted. The leader still counts on the entries of its first log and would
         // never send them again, so the node enters the next term, as in `repair.rs`.
-        let has_lost_entries = commit > self.log.last().index && self.setup.members.is_empty();
+        // A voter must not do that: the leader may be the only other node with those entries.
+        let has_never_voted = self.setup.members.is_empty()
+            && self.vote.is_none()
+            && !self.members().is_voter(self.me());
+        let has_lost_entries = commit > self.log.last().index && has_never_voted;
         if let Some(next) = self.term.checked_add(1).filter(|_| has_lost_entries) {
             return self.enter_term(next, out);
         }

@@ -3,10 +3,10 @@
 mod rules;
 mod seeds;
 
-exhibit::pinned_tests!(protocols_order::lab::PROTOCOLS);
+exhibit::pinned_tests!(protocols_order::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
-    exhibit::register(protocols_order::lab::PROTOCOLS.iter().copied());
+    exhibit::register(protocols_order::lab::entries().iter().copied());
     exhibit::find(name)
 }

@@ -5,5 +5,8 @@ use exhibit::{Entry, exhibit};
 use crate::chord::Chord;
 use crate::keys::PartitionedKeys;
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[exhibit::<PartitionedKeys>(), exhibit::<Chord>()];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<PartitionedKeys>(), exhibit::<Chord>()] }
+}

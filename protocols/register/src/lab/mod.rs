@@ -17,13 +17,18 @@ use crate::primary_backup::PrimaryBackup;
 use crate::quorums::Quorums;
 use crate::{Indication, Request};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<Abd<u64>>(),
-    exhibit::<PrimaryBackup<u64>>(),
-    exhibit::<Chain<u64>>(),
-    exhibit::<Quorums<u64>>(),
-];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<Abd<u64>>(),
+            exhibit::<PrimaryBackup<u64>>(),
+            exhibit::<Chain<u64>>(),
+            exhibit::<Quorums<u64>>(),
+        ]
+    }
+}
 
 /// The family of protocols with the interface of [`crate`].
 pub struct AtomicRegister;

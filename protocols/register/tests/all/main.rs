@@ -2,4 +2,4 @@
 
 mod abd;
 
-exhibit::pinned_tests!(protocols_register::lab::PROTOCOLS);
+exhibit::pinned_tests!(protocols_register::lab::entries());

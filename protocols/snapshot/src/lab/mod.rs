@@ -13,8 +13,11 @@ use crate::chandy_lamport::ChandyLamport;
 use crate::lai_yang::LaiYang;
 use crate::{Indication, Part, Request};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[exhibit::<ChandyLamport<Bank>>(), exhibit::<LaiYang<Bank>>()];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<ChandyLamport<Bank>>(), exhibit::<LaiYang<Bank>>()] }
+}
 
 pub(crate) type BankRequest = Request<Transfer>;
 pub(crate) type BankIndication = Indication<Never, Balance, Credit>;

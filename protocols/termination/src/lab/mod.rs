@@ -16,8 +16,11 @@ use crate::dijkstra_scholten::DijkstraScholten;
 use crate::safra::Safra;
 use crate::{Indication, ROOT, Request};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[exhibit::<DijkstraScholten>(), exhibit::<Safra>()];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<DijkstraScholten>(), exhibit::<Safra>()] }
+}
 
 /// The family of protocols with the interface of [`crate`].
 pub struct TerminationDetection;

@@ -16,8 +16,11 @@ use crate::cristian::Cristian;
 use crate::ntp::Ntp;
 use crate::{ReadClock, Reading};
 
-/// The protocols of this family.
-pub const PROTOCOLS: &[Entry] = &[exhibit::<Cristian>(), exhibit::<Berkeley>(), exhibit::<Ntp>()];
+/// Returns the protocols of this family.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<Cristian>(), exhibit::<Berkeley>(), exhibit::<Ntp>()] }
+}
 
 /// The family of protocols with the interface of [`crate`].
 pub struct ClockSynchronization;

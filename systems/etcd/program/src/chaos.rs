@@ -148,7 +148,7 @@ mod tests {
 
     #[test]
     fn every_drawn_plan_ends_with_the_search_for_lost_writes() {
-        exhibit::register(::store::lab::PROTOCOLS.iter().copied());
+        exhibit::register(::store::lab::entries().iter().copied());
         for seed in 0..300 {
             let arguments = ["chaos".to_string(), format!("--seed={seed}")];
             let flags = Chaos::augment_args(Command::new("chaos")).get_matches_from(arguments);

@@ -100,7 +100,7 @@ pub fn run(name: &'static str, arguments: &[OsString]) -> ExitCode {
         _ => {}
     }
     #[cfg(feature = "lab")]
-    exhibit::register(store::lab::PROTOCOLS.iter().copied());
+    exhibit::register(store::lab::entries().iter().copied());
     let all = [&[name.into()], arguments].concat();
     match parse_as::<Program>(program, all).command {
         Command::Store(StoreCommand::Bench(bench))

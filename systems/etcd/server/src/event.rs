@@ -8,7 +8,7 @@ use node::Event;
 use tracing::info;
 
 use crate::log::Opened;
-use crate::peers::PeerEvent;
+use crate::peers::{CloseReason, PeerEvent};
 
 /// An event that a node reports to its operator.
 #[derive(Clone, Debug)]
@@ -71,6 +71,14 @@ impl NodeEvent {
             NodeEvent::Members { voters, learners } => {
                 log_members(&Vec::from_iter(voters.iter()), &Vec::from_iter(learners.iter()));
             }
+            NodeEvent::Peers(
+                event @ (PeerEvent::Disconnected(.., CloseReason::WrongCluster(_))
+                | PeerEvent::InboundClosed(.., CloseReason::WrongCluster(_))),
+            ) => info!(
+                event = "peers",
+                "{event}. Founders need the same --initial-cluster, token and backup; a node that \
+                 joins needs an empty folder and --initial-cluster-state existing, or --join"
+            ),
             NodeEvent::Peers(event) => Event::Peers(event).log(),
             NodeEvent::UnreadableMessage(peer) => Event::UnreadableMessage(peer).log(),
         }

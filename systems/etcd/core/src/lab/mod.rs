@@ -10,10 +10,15 @@ use replica::lab::servers::{Application, Server};
 pub use self::store::{Compared, Grammar, Reference, ServedStore, Store, served_store};
 use self::store::{Ordered, StoreOver, StoreServers};
 
-/// The entries of this crate.
-pub const PROTOCOLS: &[Entry] = &[
-    exhibit::<Store>().with_companions(&[StoreServers::CARD.name]),
-    exhibit::<Server<StoreServers>>(),
-    exhibit::<StoreOver<MultiPaxos<Ordered>>>(),
-    exhibit::<watches::Watched>(),
-];
+/// Returns the entries of this crate.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const {
+        &[
+            exhibit::<Store>().with_companions(&[StoreServers::CARD.name]),
+            exhibit::<Server<StoreServers>>(),
+            exhibit::<StoreOver<MultiPaxos<Ordered>>>(),
+            exhibit::<watches::Watched>(),
+        ]
+    }
+}

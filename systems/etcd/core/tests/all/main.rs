@@ -6,10 +6,10 @@ mod page_cache;
 mod servers;
 mod simulated;
 
-exhibit::pinned_tests!(store::lab::PROTOCOLS);
+exhibit::pinned_tests!(store::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
-    exhibit::register(store::lab::PROTOCOLS.iter().copied());
+    exhibit::register(store::lab::entries().iter().copied());
     exhibit::find(name)
 }

@@ -149,7 +149,13 @@ impl LogError {
 
 impl fmt::Display for LogError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.of_node().fmt(f)
+        self.of_node().fmt(f)?;
+        match self {
+            LogError::WrongOwner { .. } => {
+                f.write_str(", and with the --initial-cluster of its first start")
+            }
+            _ => Ok(()),
+        }
     }
 }
 
