@@ -8,6 +8,7 @@ mod explore;
 mod extremes;
 mod link;
 mod liveness_stories;
+mod page_cache;
 mod registry;
 mod stories;
 mod symmetry;

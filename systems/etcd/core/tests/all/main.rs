@@ -2,7 +2,6 @@
 
 mod etcd;
 mod etcd_check;
-mod page_cache;
 mod servers;
 mod simulated;
 

@@ -2,10 +2,8 @@
 
 use std::sync::atomic::AtomicBool;
 
-use exhibit::{Runs, Settings, SimOptions, Watch};
+use lab::{Runs, Settings, SimOptions, Watch, find};
 use simulator::{Campaign, Failure, Options, Violation};
-
-use crate::find;
 
 fn runs(name: &str) -> &'static Runs {
     find(name).and_then(|entry| entry.runs()).expect("The protocol has runs.")
