@@ -5,6 +5,7 @@ use std::path::Path;
 
 use crate::equivalent::{Equivalents, entry_of};
 use crate::mutants::{self, Mutant};
+use crate::operators::Use;
 use crate::{operators, sites, switches, targets};
 
 /// Returns the changes of all functions in some code.
@@ -14,7 +15,7 @@ fn changes(code: &str) -> Vec<String> {
         syn::Item::Fn(function) => Some(function),
         _ => None,
     });
-    let sites = functions.flat_map(|f| sites::in_function(code, sites::Use::Nothing, &f.block));
+    let sites = functions.flat_map(|f| sites::in_function(code, Use::Nothing, &f.block));
     let changes = sites.flat_map(|site| site.changes);
     let describe = |change: operators::Change| {
         format!("{} → {}", &code[change.shown.0.clone()], change.shown.1)
