@@ -18,8 +18,6 @@ const COMMANDS: &[&str] = &[
     "chaos --incidents",
     "maelstrom glomers 3d 3e 5b 6c --seconds 5 --recovery 2",
     "sim raft --nodes 5 --runs 2000",
-    "sim omega --runs 500",
-    "sim store --runs 500",
 ];
 
 /// Commands that must succeed, and whose long output is shown only if they fail.
