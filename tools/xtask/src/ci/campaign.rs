@@ -41,7 +41,7 @@ pub fn run(synod: &Path) -> Result<()> {
         synod(words).read()?;
     }
     synod("maelstrom test broadcast --nodes 5 --seconds 3 --recovery 2 -- python3")
-        .arg(root().join("tests/maelstrom/broadcast.py"))
+        .arg(root().join("cli/tests/maelstrom/broadcast.py"))
         .run()?;
     let mutant = synod("sim raft --mutant unconfirmed-read --runs 200").capture()?;
     let is_caught = mutant.status.code() == Some(VIOLATION);

@@ -155,8 +155,8 @@ fn own_protocol() -> Result<()> {
 
 fn browser(synod: &Path) -> Result<()> {
     install::debian("chromium", "chromium")?;
-    in_root("python3", "tests/browser/diagrams.py").run()?;
+    in_root("python3", "cli/tests/browser/diagrams.py").run()?;
     ["explore", "learn", "console"].iter().try_for_each(|page| {
-        in_root("python3", &format!("tests/browser/{page}.py --synod")).arg(synod).run()
+        in_root("python3", &format!("cli/tests/browser/{page}.py --synod")).arg(synod).run()
     })
 }
