@@ -88,7 +88,8 @@ fn unit_tests_run() {
         let library = format!("{folder}/src/");
         let own = sources.iter().filter(|(file, _)| file.starts_with(&library));
         let is_library = own.clone().any(|(file, _)| file.ends_with("/lib.rs"));
-        for (file, _) in own.filter(|(_, text)| is_library && text.contains("test]")) {
+        let has_tests = |text: &str| text.contains("#[test]") || text.contains("::test]");
+        for (file, _) in own.filter(|(_, text)| is_library && has_tests(text)) {
             violations.push(format!("{file} has tests: remove `test = false` from its manifest"));
         }
     }

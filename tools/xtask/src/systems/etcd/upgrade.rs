@@ -96,6 +96,10 @@ fn read_everything(endpoint: Endpoint) -> Result<Vec<Value>> {
     let read = |(method, request): &(&str, &str)| {
         let mut response = endpoint.call(method, &serde_json::from_str(request)?)?;
         response["header"]["raft_term"].take(); // A restart causes an election.
+        if *method == "cluster/member/list" {
+            // The release sends a revision here, and etcd does not.
+            response["header"]["revision"].take();
+        }
         Ok(response)
     };
     READS.iter().map(read).collect()
