@@ -16,8 +16,11 @@ use crate::{Indication, Part, Request};
 /// Returns the protocols of this family.
 #[inline(never)] // Otherwise every caller compiles them again.
 pub fn entries() -> &'static [Entry] {
-    const { &[exhibit::<ChandyLamport<Bank>>(), exhibit::<LaiYang<Bank>>()] }
+    PROTOCOLS
 }
+
+/// The same list. Programs may name it as `lab::snapshot::PROTOCOLS`.
+pub const PROTOCOLS: &[Entry] = &[exhibit::<ChandyLamport<Bank>>(), exhibit::<LaiYang<Bank>>()];
 
 pub(crate) type BankRequest = Request<Transfer>;
 pub(crate) type BankIndication = Indication<Never, Balance, Credit>;
