@@ -27,6 +27,19 @@ fn read(file: &Path) -> String {
     std::fs::read_to_string(file).unwrap_or_else(|error| panic!("{}: {error}", file.display()))
 }
 
+#[test]
+fn the_picture_in_the_readme_is_current() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let folder = tempfile::tempdir().expect("A folder can be made.");
+    let picture = folder.path().join("paxos.svg");
+    let story = root.join("lab/stories/paxos/one-vote.story").display().to_string();
+    let file = picture.display().to_string();
+    let output = synod(&["trace", "paxos", "--story", &story, "--diagram", &file]);
+    assert!(output.status.success(), "{output:?}");
+    let is_current = read(&picture) == read(&root.join("docs/paxos.svg"));
+    assert!(is_current, "Draw it again: cargo xtask bless pages");
+}
+
 /// Each of three nodes enters and leaves twenty times; each entry costs 2(n-1) messages.
 #[test]
 fn ricart_agrawala_runs_as_processes_over_tcp() {
