@@ -28,16 +28,20 @@ fn read(file: &Path) -> String {
 }
 
 #[test]
-fn the_picture_in_the_readme_is_current() {
+fn the_diagrams_in_the_docs_are_current() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let folder = tempfile::tempdir().expect("A folder can be made.");
-    let picture = folder.path().join("paxos.svg");
-    let story = root.join("lab/stories/paxos/one-vote.story").display().to_string();
-    let file = picture.display().to_string();
-    let output = synod(&["trace", "paxos", "--story", &story, "--diagram", &file]);
-    assert!(output.status.success(), "{output:?}");
-    let is_current = read(&picture) == read(&root.join("docs/paxos.svg"));
-    assert!(is_current, "Draw it again: cargo xtask bless pages");
+    let drawn = folder.path().join("drawn.svg");
+    for (picture, words) in [
+        ("docs/paxos.svg", "paxos --story lab/stories/paxos/one-vote.story"),
+        ("docs/internals/put.svg", "store --story docs/internals/put.story --events 17"),
+    ] {
+        let mut trace = Command::new(env!("CARGO_BIN_EXE_synod"));
+        trace.current_dir(&root).arg("trace").args(words.split(' ')).arg("--diagram").arg(&drawn);
+        assert!(trace.status().expect("The program can be started.").success(), "{words}");
+        let is_current = read(&drawn) == read(&root.join(picture));
+        assert!(is_current, "Draw {picture} again: cargo xtask bless pages");
+    }
 }
 
 /// Each of three nodes enters and leaves twenty times; each entry costs 2(n-1) messages.

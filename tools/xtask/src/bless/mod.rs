@@ -32,7 +32,7 @@ const PARTS: &[Part] = &[
     ("code", "code that is generated from protocol definitions", |_| code()),
     ("pinned", "the numbers in `state_space!` and `shortest!`", |it| pinned::run(&it.only)),
     ("stories", "the effects in the stories that tests replay", |_| stories()),
-    ("pages", "CANON.md, the flags, the list of lessons and the README's picture", pages),
+    ("pages", "CANON.md, the flags, the list of lessons and the diagrams of runs", pages),
 ];
 
 /// Each generated page, with the command of `synod` that prints it.
@@ -42,9 +42,11 @@ const PAGES: &[(&str, &str)] = &[
     ("docs/lessons.md", "lessons --markdown"),
 ];
 
-/// The command of `synod` that draws the README's picture.
-const PICTURE: &str =
-    "trace paxos --story lab/stories/paxos/one-vote.story --diagram docs/paxos.svg";
+/// The commands of `synod` that draw the pictures of the docs.
+const PICTURES: &[&str] = &[
+    "trace paxos --story lab/stories/paxos/one-vote.story --diagram docs/paxos.svg",
+    "trace store --story docs/internals/put.story --events 17 --diagram docs/internals/put.svg",
+];
 
 /// The package and the name of each test that rewrites its stories if `SYNOD_BLESS` is 1.
 const STORY_TESTS: &[(&str, &str)] = &[
@@ -108,6 +110,6 @@ fn stories() -> Result<()> {
 
 fn pages(bless: &Bless) -> Result<()> {
     let synod = dev_program(bless.program.as_deref(), "synod")?;
-    in_root(&synod, PICTURE).run()?;
+    PICTURES.iter().try_for_each(|words| in_root(&synod, words).run())?;
     PAGES.iter().try_for_each(|(page, words)| write(page, &in_root(&synod, words).read()?))
 }
