@@ -15,8 +15,11 @@ unsafe extern "C" {
 
 /// Turns huge pages off for this process. The kernel would otherwise fill the gaps between the
 /// blocks in use, and an idle node would grow. Until the store is loaded, they save page faults.
+/// Only Linux does that.
 pub fn use_small_pages() {
-    _ = rustix::thread::disable_transparent_huge_pages(true); // A failure only costs memory.
+    // A failure only costs memory.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
 }
 
 /// Returns free memory to the system. The allocator does that by itself only while it is busy.

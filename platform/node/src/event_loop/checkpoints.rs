@@ -56,8 +56,10 @@ impl Checkpoints {
         let (tasks, queue) = mpsc::channel::<WriteCheckpoint>();
         let (sender, results) = mpsc::channel();
         let work = move || {
-            // On Linux, this affects only the calling thread. A failure only costs latency.
-            _ = rustix::process::nice(NICENESS);
+            // Elsewhere this would slow down the whole process. A failure only costs latency.
+            if cfg!(target_os = "linux") {
+                _ = rustix::process::nice(NICENESS);
+            }
             // The task also holds the state, so dropping it happens on this thread, too.
             _ = queue.into_iter().try_for_each(|write| sender.send(write()).map_err(drop));
         };

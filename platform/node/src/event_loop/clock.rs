@@ -12,6 +12,17 @@ use rustix::time::{ClockId, clock_gettime};
 
 use crate::gate::Gate;
 
+/// The clock of the time since boot, including the time in which the machine was suspended.
+#[cfg(target_os = "linux")]
+const SINCE_BOOT: ClockId = ClockId::Boottime;
+
+/// On macOS, `CLOCK_MONOTONIC` includes that time, unlike the `CLOCK_UPTIME_RAW` of `Instant`.
+#[cfg(target_os = "macos")]
+const SINCE_BOOT: ClockId = ClockId::Monotonic;
+
+#[cfg(not(any(target_os = "linux", target_os = "macos")))]
+compile_error!("Name the clock of this system that goes on while the machine is suspended.");
+
 /// The time since the start of a node.
 #[derive(Debug)]
 pub struct Clock {
@@ -35,5 +46,5 @@ impl Clock {
 }
 
 fn since_boot() -> Duration {
-    clock_gettime(ClockId::Boottime).try_into().expect("The time since boot is not negative.")
+    clock_gettime(SINCE_BOOT).try_into().expect("The time since boot is not negative.")
 }

@@ -26,8 +26,8 @@ pub(super) const SEGMENT_HEADER: usize = SECTOR;
 pub(super) const FRAME_HEADER: usize = 32;
 
 const MAGIC: [u8; 8] = *b"SYNODWAL";
-/// The version of segments, frames and records. Version 2 added the time of commands.
-pub(super) const VERSION: u32 = 2;
+/// The version of segments, checkpoints, frames and records. Version 2 added the time of commands.
+pub const VERSION: u32 = 2;
 const FRAME_MAGIC: u32 = u32::from_le_bytes(*b"FRAM");
 
 /// The owner of a log.

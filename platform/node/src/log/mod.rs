@@ -38,9 +38,9 @@ pub use folder::{
     LOCK, create_dir, exists, file_of_later_version, has_log, lock, owner, quoted, segment_folder,
 };
 use format::{
-    FRAME_HEADER, FrameCodec, PAGE, SEGMENT_HEADER, SegmentHeader, VERSION, frame_size, new_header,
+    FRAME_HEADER, FrameCodec, PAGE, SEGMENT_HEADER, SegmentHeader, frame_size, new_header,
 };
-pub use format::{Identity, MAX_FRAME};
+pub use format::{Identity, MAX_FRAME, VERSION};
 #[cfg(feature = "fuzzing")]
 pub use fuzz::fuzz;
 use pages::PageWriter;

@@ -8,10 +8,8 @@
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
-
-use rustix::fs::OFlags;
 
 use super::format::PAGE;
 
@@ -40,13 +38,43 @@ impl Pages {
 }
 
 /// Opens a file for writes past the page cache, if the file system allows that, as most do.
+#[cfg(target_os = "linux")]
 pub(super) fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
-    let direct = options.custom_flags(OFlags::DIRECT.bits() as i32).open(path);
+    use std::os::unix::fs::OpenOptionsExt;
+
+    let direct = options.custom_flags(rustix::fs::OFlags::DIRECT.bits() as i32).open(path);
     match direct {
         Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
             options.custom_flags(0).open(path)
         }
         opened => opened,
+    }
+}
+
+/// Opens a file for writes past the page cache. A sync is as necessary as on Linux; the standard
+/// library makes it with `F_FULLFSYNC`, which also flushes the cache of the disk.
+#[cfg(target_os = "macos")]
+pub(super) fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
+    let file = options.open(path)?;
+    _ = rustix::fs::fcntl_nocache(&file, true); // A failure only costs speed.
+    Ok(file)
+}
+
+/// Writes whole pages to a file that [`open`] has opened.
+pub(super) fn write_at(file: &File, pages: &[u8], position: u64) -> io::Result<()> {
+    transfer(file, || file.write_all_at(pages, position))
+}
+
+/// Makes a read or a write, if necessary through the page cache. Some file systems on machines with
+/// pages of 16 or 64 KiB open a file for direct access, and then refuse multiples of [`PAGE`].
+fn transfer<T>(file: &File, mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+    match attempt() {
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
+            // `O_DIRECT` is the only flag of these files that this call can clear.
+            rustix::fs::fcntl_setfl(file, rustix::fs::OFlags::empty())?;
+            attempt()
+        }
+        result => result,
     }
 }
 
@@ -66,7 +94,7 @@ impl PageWriter {
         let mut pages = Pages::new(WRITTEN_AT_ONCE);
         let in_page = end % PAGE as u64;
         if in_page > 0 {
-            file.read_exact_at(pages.first(PAGE), end - in_page)?;
+            transfer(&file, || file.read_exact_at(pages.first(PAGE), end - in_page))?;
         }
         Ok(PageWriter { file, end, pages })
     }
@@ -81,7 +109,7 @@ impl PageWriter {
             let written = self.pages.first(end.next_multiple_of(PAGE));
             written[begin..end].copy_from_slice(part);
             written[end..].fill(0);
-            self.file.write_all_at(written, self.end - begin as u64)?;
+            write_at(&self.file, written, self.end - begin as u64)?;
             written.copy_within(end / PAGE * PAGE.., 0);
             self.end += part.len() as u64;
             bytes = rest;
@@ -124,7 +152,8 @@ impl io::Read for PageReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.unread.is_empty() && self.remaining > 0 {
             let wanted = self.remaining.min(WRITTEN_AT_ONCE as u64) as usize;
-            self.unread = 0..self.file.read(self.pages.first(wanted.next_multiple_of(PAGE)))?;
+            let pages = self.pages.first(wanted.next_multiple_of(PAGE));
+            self.unread = 0..transfer(&self.file, || (&self.file).read(pages))?;
             self.remaining = self.remaining.saturating_sub(self.unread.end as u64);
         }
         let count = (&self.pages.first(self.unread.end)[self.unread.start..]).read(buffer)?;
@@ -136,6 +165,15 @@ impl io::Read for PageReader {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_write_that_is_not_aligned_for_the_file_system_goes_through_the_cache() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("file");
+        let file = open(OpenOptions::new().write(true).create(true), &path).expect("opens");
+        write_at(&file, b"abc", 1).expect("writes");
+        assert_eq!(std::fs::read(&path).expect("reads"), b"\0abc");
+    }
 
     #[test]
     fn appended_bytes_follow_each_other_in_a_file_of_zeros() {

@@ -101,7 +101,7 @@ pub(super) fn write_zeros(file: &File, from: u64, to: u64) -> io::Result<()> {
             file.sync_data()?;
         }
         let count = (to - at).min(BYTES_PER_SYNC as u64);
-        file.write_all_at(zeros.first(count as usize), at)?;
+        pages::write_at(file, zeros.first(count as usize), at)?;
         at += count;
     }
     file.sync_all()
@@ -128,7 +128,7 @@ pub(super) fn activate(dir: &Path, file: &File, header: &SegmentHeader) -> Resul
         let mut first = Pages::new(PAGE);
         let encoded = header.encode();
         first.first(encoded.len()).copy_from_slice(&encoded);
-        file.write_all_at(first.first(PAGE), 0)?;
+        pages::write_at(file, first.first(PAGE), 0)?;
         file.sync_data()?;
         fs::rename(&next, log_path(dir, header.number))
     };

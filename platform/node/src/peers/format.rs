@@ -23,7 +23,8 @@ pub(super) const HEADER: usize = 8;
 pub(super) const NO_MEMBER: NodeId = NodeId(u16::MAX);
 
 const MAGIC: [u8; 8] = *b"SYNODPER";
-const VERSION: u32 = 1;
+/// The version of the protocol between peers. A node refuses a peer with another one.
+pub const VERSION: u32 = 1;
 
 /// The first message on a connection in each direction. It identifies sender and recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

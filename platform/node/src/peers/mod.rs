@@ -41,7 +41,7 @@ use event::EventQueue;
 pub use event::PeerEvent;
 #[cfg(feature = "fuzzing")]
 pub use format::fuzz;
-pub use format::{CloseReason, MAX_FRAME, MAX_QUESTION};
+pub use format::{CloseReason, MAX_FRAME, MAX_QUESTION, VERSION};
 use format::{Hello, NO_MEMBER};
 use host_check::HostCheck;
 use inbound::{InboundConnection, READ_SIZE, ReadResult};

@@ -12,7 +12,6 @@ use bytes::Bytes;
 use h2::client::SendRequest;
 use model::Random;
 use rustix::net::sockopt::set_socket_linger;
-use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 use testkit::DEADLINE;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
@@ -113,7 +112,10 @@ fn malformed_requests_get_a_response_and_the_connection_stays_open() {
 }
 
 #[test]
+#[cfg(target_os = "linux")] // No other system changes the limits of a running process.
 fn a_node_that_runs_out_of_file_descriptors_keeps_serving_its_clients() {
+    use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+
     let mut attack = Attack::new();
     let pid = Pid::from_raw(attack.cluster.pids()[&0] as i32).expect("A process has a number.");
     let address = attack.cluster.endpoint(0);

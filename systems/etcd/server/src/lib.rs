@@ -41,7 +41,7 @@ mod urls;
 mod watches;
 
 pub use api::etcd::Limits;
-pub use backup::{Backup, Download, HashCheck, fetch_backup};
+pub use backup::{Backup, Download, HashCheck, VERSION as BACKUP_VERSION, fetch_backup};
 pub use config::{Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, Listen};
 pub use data_folder::{check_data, check_folder_of_node, follow_moved_segments};
 pub use duration::parse_duration;

@@ -1,6 +1,5 @@
 //! Real nodes obey their settings, and report to systemd.
 
-use std::os::linux::net::SocketAddrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
@@ -67,7 +66,10 @@ fn events_are_appended_to_a_private_file() {
 }
 
 #[test]
+#[cfg(target_os = "linux")] // No other system has abstract sockets.
 fn a_node_is_ready_for_systemd_only_with_a_majority() {
+    use std::os::linux::net::SocketAddrExt;
+
     let (folder, base) = (folder(), free_ports(2));
     let name = format!("synod-test-{}-{base}", std::process::id());
     let systemd = Systemd::listen(&SocketAddr::from_abstract_name(&name).expect("It is short."));

@@ -22,6 +22,7 @@ use store::etcd::{Auth, Command, Compact, Etcd, MAX_TTL};
 pub use export::write;
 pub use fetch::{Download, fetch_backup};
 use import::{Database, MAX_REVISION};
+pub use schema::VERSION;
 use source::{Source, Trailer};
 
 use crate::error::Error;

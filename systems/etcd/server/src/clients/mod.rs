@@ -30,7 +30,6 @@ use tracing::warn;
 use transport::authority::Connection;
 use transport::connections::{self, ClientConnection, Listener};
 use transport::handshake::Acceptor;
-use transport::scheduling::Scheduling;
 
 use crate::error::Error;
 use crate::ports::Ports;
@@ -61,8 +60,13 @@ pub async fn serve(ports: Ports, service: EtcdService) -> Result<(), Error> {
     // Every batch of requests wakes these two. As tasks, they do not poll the others each time.
     let (requests, responses) = (service.queue.clone(), service.queue.clone());
     tokio::spawn(async move { requests.announce_requests().await });
-    let mut scheduling = Scheduling::new();
-    let note_batch = move |size| scheduling.note_batch(size);
+    #[cfg(target_os = "linux")]
+    let note_batch = {
+        let mut scheduling = transport::scheduling::Scheduling::new();
+        move |size| scheduling.note_batch(size)
+    };
+    #[cfg(not(target_os = "linux"))]
+    let note_batch = |_| {};
     tokio::spawn(async move { responses.deliver_responses(note_batch).await });
     tokio::select! {
         () = service.watches.deliver_responses() => Ok(()),

@@ -40,9 +40,10 @@ impl EtcdService {
 
 /// Returns the memory of this process in bytes, if the system tells it.
 pub(crate) fn memory() -> Option<u64> {
-    // The second number is the resident memory in pages, which have 4 KiB on most machines.
-    let numbers = std::fs::read_to_string("/proc/self/statm").ok()?;
-    Some(numbers.split(' ').nth(1)?.parse::<u64>().ok()? * 4096)
+    // This file counts in KiB, whatever size the pages of the machine have.
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    Some(resident.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
 }
 
 /// The source of the metrics for one request.
@@ -186,7 +187,8 @@ impl Families<'_> {
 
 /// Writes the metrics of the process, as far as the system tells them.
 fn write_process(out: &mut Families<'_>) -> fmt::Result {
-    let files = std::fs::read_dir("/proc/self/fd").ok().map(|files| files.count() as u64);
+    let folder = if cfg!(target_os = "linux") { "/proc/self/fd" } else { "/dev/fd" };
+    let files = std::fs::read_dir(folder).ok().map(|files| files.count() as u64);
     for (name, help, value) in [
         ("process_resident_memory_bytes", "The memory of the process.", memory()),
         ("process_open_fds", "The open files and sockets.", files),

@@ -11,4 +11,5 @@ pub mod outgoing;
 pub mod output;
 pub mod request_memory;
 pub mod response_memory;
+#[cfg(target_os = "linux")]
 pub mod scheduling;
