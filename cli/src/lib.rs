@@ -4,6 +4,8 @@
 //! for its own protocols: see `examples/two_phase_commit.rs`.
 
 #[cfg(feature = "program")]
+mod catalog;
+#[cfg(feature = "program")]
 mod compare;
 #[cfg(feature = "program")]
 mod impossible;
@@ -14,7 +16,11 @@ mod maelstrom;
 #[cfg(feature = "program")]
 mod program;
 #[cfg(feature = "program")]
+mod reference;
+#[cfg(feature = "program")]
 mod systems;
+#[cfg(feature = "program")]
+mod texts;
 
 use std::process::ExitCode;
 

@@ -6,11 +6,13 @@ use std::sync::LazyLock;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use commands::failure::{CODES, Failure};
+use commands::lab::built_in::{SAMPLES, STORIES};
 use commands::lab::{LabCommand, verify};
 use commands::program::{asks_for_json, finish, parse_as};
 use synod_etcd::{Chaos, StoreCommand};
 
-use crate::{compare, impossible, learn, maelstrom, systems};
+use crate::catalog::{Catalog, SAMPLES_HELP, STORIES_HELP};
+use crate::{compare, impossible, learn, maelstrom, reference, systems, texts};
 
 /// The commands to try first, for the help text.
 const START: &str = "\
@@ -26,7 +28,7 @@ Start here:
 
 /// Distributed systems, written once: checked, simulated, explained and served.
 #[derive(Parser)]
-#[command(name = "synod", version, arg_required_else_help = true)]
+#[command(name = "synod", version, long_version = synod_etcd::long_version(), arg_required_else_help = true)]
 struct Program {
     #[command(subcommand)]
     command: Command,
@@ -42,6 +44,9 @@ enum Command {
     Learn(learn::Learn),
     #[command(flatten)]
     Lab(LabCommand),
+    /// List the built-in stories, or print one
+    #[command(after_help = STORIES_HELP)]
+    Stories(Catalog),
     /// Compare the protocols of a family under the same clients and faults
     Compare(compare::Compare),
     /// Show what no protocol can do: two generals, FLP, CAP
@@ -52,6 +57,13 @@ enum Command {
     Maelstrom(maelstrom::Maelstrom),
     /// Check a recorded history: linearizability, sessions, transactions
     Verify(verify::Verify),
+    /// List the built-in histories for verify, or print one
+    #[command(after_help = SAMPLES_HELP)]
+    Samples(Catalog),
+    /// Print the script with which a shell completes commands and flags
+    Completions(reference::Completions),
+    /// Write the manual pages to a folder
+    Manual(reference::Manual),
     /// Run a command of the program synod-etcd, which is built in
     #[command(disable_help_flag = true)]
     Etcd {
@@ -63,15 +75,14 @@ enum Command {
 /// Runs the program `synod` with the arguments of this process.
 pub fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().collect();
+    STORIES.register(texts::STORIES);
+    SAMPLES.register(texts::SAMPLES);
     let mut program = Program::command();
     let first = arguments.get(1).and_then(|command| command.to_str()).unwrap_or_default();
     match first {
         "serve" => return synod_etcd::serve(&arguments[2..]),
         "etcd" => return synod_etcd::run("synod etcd", &arguments[2..]),
-        "" | "help" | "-h" | "--help" => {
-            let start = format!("{START}{}", systems::help());
-            program = program.after_long_help(format!("{start}\n{CODES}")).after_help(start);
-        }
+        "" | "help" | "-h" | "--help" => program = with_start(program, &systems::help()),
         name if program.find_subcommand(name).is_none() => {
             if let Err(failure) = systems::forward(name, &arguments[2..]) {
                 return finish(Err(failure), asks_for_json());
@@ -91,8 +102,23 @@ pub fn main() -> ExitCode {
         Command::Chaos(chaos) => chaos.run(),
         Command::Maelstrom(maelstrom) => maelstrom.run(),
         Command::Verify(verify) => verify.run(),
+        Command::Stories(catalog) => catalog.run(&STORIES),
+        Command::Samples(catalog) => catalog.run(&SAMPLES),
+        Command::Completions(completions) => completions.run(command_lines()),
+        Command::Manual(manual) => manual.run(command_lines()),
     };
     finish(result, asks_for_json())
+}
+
+/// Adds the commands to try first, the installed systems and the exit codes to the help.
+fn with_start(program: clap::Command, systems: &str) -> clap::Command {
+    let start = format!("{START}{systems}");
+    program.after_long_help(format!("{start}\n{CODES}")).after_help(start)
+}
+
+/// Returns the command lines of `synod` and of the programs that it contains.
+fn command_lines() -> Vec<clap::Command> {
+    vec![with_start(Program::command(), ""), synod_etcd::command_line()]
 }
 
 /// Runs a command of the lab, in the program of another system if it names one.

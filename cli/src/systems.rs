@@ -20,10 +20,9 @@ pub fn forward(name: &str, arguments: &[OsString]) -> Result<(), Failure> {
     }
     match installed::system(name) {
         Some(program) => Err(installed::execute(&program, arguments)),
-        None if SYSTEMS.contains(&name) => Err(Failure::new(format!(
-            "the program synod-{name} is neither beside this one nor on the PATH. Build it in \
-             Synod's repository: cargo build --release -p synod-{name}"
-        ))),
+        None if SYSTEMS.contains(&name) => {
+            Err(Failure::new(installed::describe_missing(&format!("synod-{name}"))))
+        }
         None => Ok(()),
     }
 }

@@ -9,6 +9,7 @@ mod commands;
 mod crashes;
 mod first_release;
 mod forwarding;
+mod installed;
 mod lab_input;
 mod maelstrom;
 

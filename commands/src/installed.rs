@@ -46,6 +46,15 @@ pub fn execute(program: &Path, arguments: &[OsString]) -> Failure {
     Failure::new(format!("cannot execute {}: {error}", program.display()))
 }
 
+/// Returns the error for a program of this repository that is not installed, with the remedy.
+pub fn describe_missing(program: &str) -> String {
+    format!(
+        "the program `{program}` is neither beside this one nor on the PATH. Install it with \
+         `cargo install --locked --git URL {program}`, where URL is that of Synod's repository, or \
+         build it in a clone with `cargo build --release -p {program}`"
+    )
+}
+
 fn find(name: &str) -> Option<PathBuf> {
     let mut files = folders().into_iter().map(|folder| folder.join(name));
     let found = files.find(|file| file.is_file() && access(file, Access::EXEC_OK).is_ok())?;

@@ -5,6 +5,7 @@
 //! | [`program`], [`failure`], [`print`], [`file`] | | arguments, exit codes, output and files |
 //! | [`name`], [`installed`] | | the name of this program, and the programs of other systems |
 //! | `service` | `serve` | what a node needs as a service: its log, systemd, signals |
+//! | `version` | `serve` | the text of `--version` |
 //! | `cluster` | `serve` | what `up`, `top`, `bench` and `chaos` do for every system |
 //! | `lab` | `lab` | `check`, `sim`, `trace` and the other commands that work on any protocol |
 //! | `system` | `system` | the whole program of any served system |
@@ -26,4 +27,6 @@ pub mod service;
 pub mod strict;
 #[cfg(feature = "system")]
 pub mod system;
+#[cfg(feature = "serve")]
+pub mod version;
 pub mod watch;

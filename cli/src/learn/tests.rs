@@ -7,8 +7,8 @@ use std::path::Path;
 use lab::{Entry, Settings};
 
 use super::lesson::Lesson;
-use super::topics::{self, LESSONS, STORIES};
-use super::{index, pages, server};
+use super::{index, pages, server, topics};
+use crate::texts::{LESSONS, STORIES};
 
 /// Replays a story and returns it with the effects of the current code.
 fn replay(lesson: &Lesson, story: &str) -> String {

@@ -3,8 +3,7 @@
 use std::sync::LazyLock;
 
 use super::lesson::Lesson;
-
-include!(concat!(env!("OUT_DIR"), "/texts.rs"));
+use crate::texts::{LESSONS, STORIES};
 
 /// A topic of the lecture.
 pub struct Topic {

@@ -1,5 +1,6 @@
 //! The commands that work on any protocol of the registry, each in a file of its own.
 
+pub mod built_in;
 mod check;
 pub mod explore;
 pub mod http;

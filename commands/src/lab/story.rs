@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::failure::{Failure, VIOLATION, conclude};
 use crate::file;
+use crate::lab::built_in::STORIES;
 use crate::lab::legacy;
 use crate::lab::variant::Variant;
 use crate::print::{print_document, print_line, print_notice};
@@ -15,7 +16,9 @@ use crate::print::{print_document, print_line, print_notice};
 /// The story to replay.
 #[derive(Args)]
 pub struct Story {
-    /// The story: commands, and after `---` their recorded effects. Use - for standard input
+    /// The story: commands, and after `---` their recorded effects. Use - for standard input.
+    /// In `synod`, it can also be a built-in story, such as paxos/duelling-proposers: see `synod
+    /// stories`
     file: PathBuf,
     #[command(flatten)]
     variant: Variant,
@@ -33,7 +36,13 @@ impl Story {
         if self.write && file::is_standard_input(&self.file) {
             return Err(Failure::new("--write needs a file, not standard input"));
         }
-        let text = file::read(&self.file)?;
+        let text = STORIES.read(&self.file)?;
+        if self.write && !self.file.exists() {
+            let name = self.file.display();
+            return Err(Failure::new(format!(
+                "--write needs a file. Copy the built-in story: synod stories {name} > my.story"
+            )));
+        }
         file::can_write_all([self.write.then_some(&*self.file)])?;
         let fail = |why: String| file::fail(&self.file, why);
         let header = simulator::story::header(&text).map_err(|error| fail(error.to_string()))?;
@@ -74,7 +83,7 @@ impl Story {
 
 /// Reads a story of a protocol.
 pub fn read(file: &Path, entry: &Entry, settings: &Settings) -> Result<String, Failure> {
-    Ok(adapt(file, entry, settings, file::read(file)?))
+    Ok(adapt(file, entry, settings, STORIES.read(file)?))
 }
 
 /// Returns the story with the first command that it needs, if an earlier version wrote it.

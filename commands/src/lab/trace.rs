@@ -28,7 +28,7 @@ pub struct Show {
     /// Inject the faults that the seed draws, as synod sim does
     #[arg(long)]
     faults: bool,
-    /// Show the run of a story
+    /// Show the run of a story: a file, or a name that `synod stories` lists
     #[arg(
         long,
         value_name = "FILE",

@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use crate::failure::{Failure, VIOLATION, conclude};
 use crate::file;
+use crate::lab::built_in::SAMPLES;
 use crate::print::{print_document, print_json, print_line, print_notice};
 
 /// The histories to check, and what to check them against.
@@ -37,7 +38,8 @@ answer is unknown, no operation succeeded, or a file is not a history of the mod
 explains the reports.
 ")]
 pub struct Verify {
-    /// The histories. Use - for standard input
+    /// The histories. Use - for standard input. In `synod`, they can also be built-in samples, such
+    /// as sample/stale-read: see `synod samples`
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     /// What was tested. An object: register, cas-register, multi-register, kv, queue, stack, set,
@@ -137,7 +139,7 @@ impl Verify {
     }
 
     fn verify(&self, path: &Path) -> Result<(), Failure> {
-        let text = file::read(path)?;
+        let text = SAMPLES.read(path)?;
         let has_page = self.diagram.as_deref().is_some_and(|file| !is_svg(file));
         let limits = Limits {
             memory: self.memory.saturating_mul(1 << 20),

@@ -28,4 +28,4 @@ mod up;
 
 #[cfg(feature = "lab")]
 pub use chaos::Chaos;
-pub use program::{StoreCommand, main, run, serve};
+pub use program::{StoreCommand, command_line, long_version, main, run, serve};

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::process::ExitCode;
+use std::sync::OnceLock;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use commands::failure::{CODES, Failure};
@@ -19,7 +20,17 @@ const LAB_COMMANDS: [&str; 10] =
     ["chaos", "check", "sim", "trace", "story", "explore", "run", "theory", "list", "verify"];
 
 /// The commands that only `synod` has.
-const OTHER_COMMANDS: [&str; 5] = ["lessons", "learn", "compare", "impossible", "maelstrom"];
+const OTHER_COMMANDS: [&str; 9] = [
+    "lessons",
+    "learn",
+    "stories",
+    "samples",
+    "compare",
+    "impossible",
+    "maelstrom",
+    "completions",
+    "manual",
+];
 
 /// The commands to try first, for the help text.
 const START: &str = "\
@@ -37,6 +48,7 @@ installed.
 #[command(
     name = "synod-etcd",
     version,
+    long_version = long_version(),
     arg_required_else_help = true,
     after_help = START,
     after_long_help = format!("{START}\n{CODES}")
@@ -118,13 +130,24 @@ pub fn run(name: &'static str, arguments: &[OsString]) -> ExitCode {
     }
 }
 
+/// Returns the commands and flags of `synod-etcd`.
+pub fn command_line() -> clap::Command {
+    Program::command()
+}
+
+/// Returns what `--version` prints after the name of a program that contains the store.
+pub fn long_version() -> &'static str {
+    static TEXT: OnceLock<String> = OnceLock::new();
+    TEXT.get_or_init(|| commands::version::describe(&[("backup format", server::BACKUP_VERSION)]))
+}
+
 /// Executes `synod` with the arguments, or says how to get it.
 fn pass_to_synod(command: &str, arguments: &[OsString]) -> ExitCode {
     let failure = match installed::synod() {
         Some(synod) => installed::execute(&synod, arguments),
         None => Failure::new(format!(
-            "`{command}` needs the program `synod`, which is neither beside this one nor on the \
-             PATH. Build it in Synod's repository: cargo build --release -p synod"
+            "`{command}` needs another program: {}",
+            installed::describe_missing("synod")
         )),
     };
     finish(Err(failure), asks_for_json())

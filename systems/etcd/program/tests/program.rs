@@ -36,6 +36,16 @@ fn hints_name_this_program() {
 }
 
 #[test]
+fn the_long_version_begins_with_the_short_one_and_names_the_commit() {
+    let program = installed();
+    let (short, long) = (program.run(&["-V"]).1, program.run(&["--version"]).1);
+    assert_eq!(short, format!("synod-etcd {}\n", env!("CARGO_PKG_VERSION")));
+    assert!(long.starts_with(&format!("{short}commit: ")), "{long}");
+    let has_git = std::fs::exists(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../.git")).unwrap();
+    assert_eq!(long.contains("unknown"), !has_git, "{long}");
+}
+
+#[test]
 fn other_commands_go_to_synod() {
     let program = installed();
     program.add_script("path/synod", "echo \"$@\"; exit 42");

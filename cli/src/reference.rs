@@ -1,0 +1,126 @@
+//! `synod completions` and `synod manual` turn the command lines into files for shells and `man`.
+
+use std::io;
+use std::path::PathBuf;
+
+use clap::{Args, Command};
+use clap_complete::Shell;
+use clap_mangen::Man;
+use clap_mangen::roff::{Roff, roman};
+use commands::failure::Failure;
+use commands::file;
+use commands::print::print_line;
+use serde_json::json;
+
+/// The shell and the program whose completions to print.
+#[derive(Args)]
+#[command(after_help = "\
+The archive and the Debian package have these files. After `cargo install`, add one line to the
+configuration of your shell:
+
+  source <(synod completions bash)   in ~/.bashrc
+  source <(synod completions zsh)    in ~/.zshrc, after compinit
+  synod completions fish | source    in ~/.config/fish/config.fish
+")]
+pub struct Completions {
+    /// The shell that reads the script
+    shell: Shell,
+    /// The program whose commands and flags are completed: synod or synod-etcd
+    #[arg(long, default_value = "synod")]
+    program: String,
+    /// Print the script as one line of JSON
+    #[arg(long)]
+    json: bool,
+}
+
+impl Completions {
+    /// Prints the script for one of these programs.
+    pub fn run(self, programs: Vec<Command>) -> Result<(), Failure> {
+        let Completions { shell, program, json } = self;
+        let names = Vec::from_iter(programs.iter().map(Command::get_name)).join(" or ");
+        let unknown = || Failure::new(format!("there is no program {program:?}: choose {names}"));
+        let mut command =
+            programs.into_iter().find(|it| it.get_name() == program).ok_or_else(unknown)?;
+        let mut script = Vec::new();
+        clap_complete::generate(shell, &mut command, &program, &mut script);
+        let script = String::from_utf8_lossy(&script);
+        match json {
+            true => print_line(json!({ "program": program, "script": script })),
+            false => print_line(script.trim_end()),
+        }
+        Ok(())
+    }
+}
+
+/// Where to write the manual pages.
+#[derive(Args)]
+#[command(after_help = "\
+The archive and the Debian package have these pages. After `cargo install`, write them yourself:
+
+  synod manual ~/.local/share/man/man1
+  man synod-check
+")]
+pub struct Manual {
+    /// The folder for the pages, which is created
+    folder: PathBuf,
+    /// Print the number of pages as one line of JSON
+    #[arg(long)]
+    json: bool,
+}
+
+impl Manual {
+    /// Writes a page for each of these programs, and for each of their commands.
+    pub fn run(self, programs: Vec<Command>) -> Result<(), Failure> {
+        let fail = |error| file::fail(&self.folder, format_args!("cannot be created: {error}"));
+        std::fs::create_dir_all(&self.folder).map_err(fail)?;
+        let mut names = Vec::new();
+        // The page of the program synod-etcd comes first, and also serves `synod etcd`.
+        for program in programs.into_iter().rev() {
+            let mut program = program.disable_help_subcommand(true);
+            program.build();
+            self.write_pages(&program, &mut names)?;
+        }
+        let (pages, folder) = (names.len(), &self.folder);
+        match self.json {
+            true => print_line(json!({ "pages": pages, "folder": folder.to_string_lossy() })),
+            false => print_line(format_args!("{pages} pages in {}", folder.display())),
+        }
+        Ok(())
+    }
+
+    /// Writes the pages of a command and its subcommands, except for those in `names`.
+    fn write_pages(&self, command: &Command, names: &mut Vec<String>) -> Result<(), Failure> {
+        let name = command.get_display_name().unwrap_or(command.get_name()).to_string();
+        if !names.contains(&name) {
+            let page = render(command, &name).expect("Writing to memory succeeds.");
+            file::write(&self.folder.join(format!("{name}.1")), page)?;
+            names.push(name);
+        }
+        let mut visible = command.get_subcommands().filter(|it| !it.is_hide_set());
+        visible.try_for_each(|it| self.write_pages(it, names))
+    }
+}
+
+fn render(command: &Command, name: &str) -> io::Result<Vec<u8>> {
+    let man = Man::new(command.clone()).title(name.to_uppercase()).manual("Synod Manual");
+    let man = man.source(concat!("Synod ", env!("CARGO_PKG_VERSION")));
+    let mut page = Vec::new();
+    man.render_title(&mut page)?;
+    man.render_name_section(&mut page)?;
+    man.render_synopsis_section(&mut page)?;
+    man.render_description_section(&mut page)?;
+    man.render_options_section(&mut page)?;
+    if command.has_subcommands() {
+        man.render_subcommands_section(&mut page)?;
+    }
+    // The library would join the lines of the examples into one paragraph.
+    if let Some(notes) = command.get_after_long_help().or(command.get_after_help()) {
+        let mut section = Roff::new();
+        section.control("SH", ["NOTES"]).control("nf", []);
+        for line in notes.to_string().lines() {
+            section.text([roman(line)]);
+        }
+        section.control("fi", []).to_writer(&mut page)?;
+    }
+    Ok(page)
+}

@@ -1,0 +1,27 @@
+//! The text of `--version`: the release, the commit, and the versions of the formats.
+
+use std::sync::OnceLock;
+
+static COMMIT: OnceLock<&str> = OnceLock::new();
+
+/// Notes the commit from which this program is built. Only the first call has an effect.
+///
+/// The `main` of a program calls this, so that no library changes with each commit.
+pub fn set_commit(hash: &'static str) {
+    let _ = COMMIT.set(hash);
+}
+
+/// Returns what `--version` prints after the name of the program. The first line is that of `-V`.
+/// The formats of a node come before those of its system.
+pub fn describe(system_formats: &[(&str, u64)]) -> String {
+    let commit = COMMIT.get().unwrap_or(&"unknown");
+    let node_formats = [
+        ("log format", node::log::VERSION.into()),
+        // A checkpoint has the header, and so the version, of a segment of the log.
+        ("checkpoint format", node::log::VERSION.into()),
+        ("peer protocol", node::peers::VERSION.into()),
+    ];
+    let formats = node_formats.iter().chain(system_formats);
+    let lines: String = formats.map(|(name, version)| format!("\n{name}: {version}")).collect();
+    format!("{}\ncommit: {commit}{lines}", env!("CARGO_PKG_VERSION"))
+}
