@@ -1,15 +1,17 @@
 //! The costs of a partition, and the cost of consistency without one.
 
+use budget::quick_or_long;
 use lab::cap::{Row, measure};
 
 #[test]
 fn a_partition_costs_consistency_or_availability() {
-    let report = measure(5, 4);
+    let runs = quick_or_long(1, 4);
+    let report = measure(5, runs);
     assert_eq!(report.rows.len(), 6, "{report}");
     for Row { protocol, partitioned, minority, majority, violations, undecided, .. } in &report.rows
     {
         assert_eq!(*undecided, 0, "{report}");
-        assert!(minority.requests > 1_000 && majority.requests > 1_000, "{report}");
+        assert!(minority.requests > 250 * runs && majority.requests > 250 * runs, "{report}");
         match (protocol.as_str(), partitioned) {
             // A register that replies at once on both sides is inconsistent.
             ("local", true) => {
@@ -32,5 +34,5 @@ fn a_partition_costs_consistency_or_availability() {
     let abd = connected("abd").expect("ABD is measured.");
     let local = connected("local").expect("The baseline is measured.");
     assert!(abd.reads.median > local.reads.median, "{report}");
-    assert_eq!(measure(5, 4), report, "Equal arguments give equal reports.");
+    assert_eq!(measure(5, runs), report, "Equal arguments give equal reports.");
 }

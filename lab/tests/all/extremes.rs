@@ -16,6 +16,9 @@ use simulator::trace::Epoch;
 const RUNS: u64 = 250;
 const STEPS: usize = 400;
 
+/// The number of runs of each protocol in the quick form.
+const QUICK_RUNS: u64 = 25;
+
 /// The number of messages that a run keeps, to send them again with another number.
 const KEPT: usize = 64;
 
@@ -221,7 +224,7 @@ fn run_with_extremes(
     nodes: impl Fn(u64) -> Vec<Box<dyn ProtocolNode>>,
 ) -> Result<Extremes, String> {
     let mut received = Extremes::new();
-    for seed in 1..=RUNS {
+    for seed in 1..=budget::quick_or_long(QUICK_RUNS, RUNS) {
         let mut last = String::new();
         let run = catch_panic(|| {
             let mut cluster = Cluster::new(nodes(seed), seed);

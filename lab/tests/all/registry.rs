@@ -190,12 +190,16 @@ fn the_verdict_is_unknown_if_only_a_bound_prevents_progress() {
     assert_eq!(report.verdict, Verdict::Unknown, "{report}");
 }
 
-/// Every measured cost agrees with its formula.
+/// Every measured cost agrees with its formula. The quick form takes the two smallest sizes, and
+/// none of a thousand nodes.
 #[test]
 fn every_formula_holds_at_every_size() {
     for entry in REGISTRY.iter() {
         let Some(runs) = &entry.runs else { continue };
-        for &nodes in runs.theory_sizes {
+        let is_wanted = |&(index, &nodes): &(usize, &usize)| {
+            budget::is_long() || index == 0 || index == 1 && nodes < 1_000
+        };
+        for (_, &nodes) in runs.theory_sizes.iter().enumerate().filter(is_wanted) {
             for measure in (runs.theory)(nodes) {
                 assert!(measure.holds(), "{}: {measure}", entry.card.name);
             }

@@ -6,7 +6,7 @@ mod membership;
 mod mutants;
 mod seats;
 
-exhibit::pinned_tests!(replica::lab::entries());
+pinned::tests!(replica::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {

@@ -2,7 +2,7 @@
 
 mod phase_king;
 
-exhibit::pinned_tests!(protocols_byzantine::lab::entries());
+pinned::tests!(protocols_byzantine::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {

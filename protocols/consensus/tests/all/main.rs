@@ -5,7 +5,7 @@ mod flp;
 mod paxos;
 mod two_generals;
 
-exhibit::pinned_tests!(protocols_consensus::lab::entries());
+pinned::tests!(protocols_consensus::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {

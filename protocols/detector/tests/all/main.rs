@@ -1,3 +1,3 @@
 //! Tests of this family with the tools of the lab.
 
-exhibit::pinned_tests!(protocols_detector::lab::entries());
+pinned::tests!(protocols_detector::lab::entries());

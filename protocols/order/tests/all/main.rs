@@ -3,7 +3,7 @@
 mod rules;
 mod seeds;
 
-exhibit::pinned_tests!(protocols_order::lab::entries());
+pinned::tests!(protocols_order::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {

@@ -1,3 +1,3 @@
 //! Tests of this family with the tools of the lab.
 
-exhibit::pinned_tests!(protocols_partition::lab::entries());
+pinned::tests!(protocols_partition::lab::entries());

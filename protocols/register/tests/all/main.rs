@@ -2,4 +2,4 @@
 
 mod abd;
 
-exhibit::pinned_tests!(protocols_register::lab::entries());
+pinned::tests!(protocols_register::lab::entries());

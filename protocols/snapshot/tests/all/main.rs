@@ -2,4 +2,4 @@
 
 mod chandy_lamport;
 
-exhibit::pinned_tests!(protocols_snapshot::lab::entries());
+pinned::tests!(protocols_snapshot::lab::entries());

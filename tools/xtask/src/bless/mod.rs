@@ -2,7 +2,7 @@
 
 mod pinned;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 
@@ -31,6 +31,7 @@ type Part = (&'static str, &'static str, fn(&Bless) -> Result<()>);
 const PARTS: &[Part] = &[
     ("code", "code that is generated from protocol definitions", |_| code()),
     ("pinned", "the numbers in `state_space!` and `shortest!`", |it| pinned::run(&it.only)),
+    ("seeds", "the runs that are known to catch mutants, in tests/seeds", |_| seeds()),
     ("stories", "the effects in the stories that tests replay", |_| stories()),
     ("pages", "CANON.md, the flags, the list of lessons and the diagrams of runs", pages),
 ];
@@ -96,6 +97,16 @@ fn contents() -> Result<BTreeMap<String, Vec<u8>>> {
 fn code() -> Result<()> {
     let mut manifests = SYSTEMS.iter().flat_map(|system| system.generators);
     manifests.try_for_each(|path| cargo("run --quiet --manifest-path").arg(path).run())
+}
+
+/// Runs the tests of mutants in each package that has a folder `tests/seeds`.
+fn seeds() -> Result<()> {
+    let files = files()?;
+    let packages = files.iter().filter_map(|file| Some(file.split_once("/tests/seeds/")?.0));
+    BTreeSet::from_iter(packages).into_iter().try_for_each(|package| {
+        let words = format!("test --quiet --manifest-path {package}/Cargo.toml --test all");
+        cargo(&words).arg("every_mutant").env("SYNOD_BLESS", "1").env_remove("SYNOD_ONLY").run()
+    })
 }
 
 fn stories() -> Result<()> {

@@ -69,7 +69,7 @@ fn measure(sources: &Sources, only: &[String]) -> Result<Vec<Value>> {
     let report = tempfile::NamedTempFile::new()?;
     let mut tests = cargo("test --quiet --tests");
     tests.args(packages.iter().flat_map(|package| ["-p", package])).arg(TEST);
-    tests.env("SYNOD_MEASURED", report.path()).env_remove("SYNOD_ONLY");
+    tests.env("SYNOD_MEASURED", report.path()).env(budget::VARIABLE, "1").env_remove("SYNOD_ONLY");
     tests.envs((!only.is_empty()).then(|| ("SYNOD_ONLY", only.join(",")))).run()?;
     // Two packages may test the same protocol.
     let report = read(report.path())?;

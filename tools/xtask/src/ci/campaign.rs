@@ -1,4 +1,4 @@
-//! A short campaign with the lab's commands.
+//! A campaign with the lab's commands.
 
 use std::path::Path;
 
@@ -10,24 +10,29 @@ use crate::workspace::root;
 /// Commands that must succeed.
 const COMMANDS: &[&str] = &[
     "check two-phase-spec --size 5",
-    "check raft --set terms=1 --set proposals=2 --free-flush",
-    "check --all --quick",
-    "sim --all --runs 100",
     "run ricart-agrawala --requests 20",
     "chaos --resize",
     "chaos --incidents",
     "maelstrom glomers 3d 3e 5b 6c --seconds 5 --recovery 2",
-    "sim raft --nodes 5 --runs 2000",
 ];
 
-/// Commands that must succeed, and whose long output is shown only if they fail.
-const QUIET_COMMANDS: &[&str] = &["theory", "impossible flp --events 1000"];
+/// Commands that must succeed, and whose long output is shown only if they fail: the quick form and
+/// the long one. The tests already explore, simulate and measure every protocol, so the quick form
+/// only shows that the command works.
+const QUIET_COMMANDS: &[(&str, &str)] = &[
+    ("check raft --quick --free-flush", "check raft --set terms=1 --set proposals=2 --free-flush"),
+    ("check maekawa --quick", "check --all --quick"),
+    ("sim --all --runs 2", "sim --all --runs 100"),
+    ("sim raft --nodes 5 --runs 100", "sim raft --nodes 5 --runs 2000"),
+    ("theory central-mutex", "theory"),
+    ("impossible flp --events 100", "impossible flp --events 1000"),
+];
 
 /// The exit code of a violation of safety.
 const VIOLATION: i32 = 1;
 
 /// Runs the campaign, in a folder of its own because failures are saved there.
-pub fn run(synod: &Path) -> Result<()> {
+pub fn run(synod: &Path, is_long: bool) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let synod = |words| {
         let mut synod = command(synod, words);
@@ -37,7 +42,9 @@ pub fn run(synod: &Path) -> Result<()> {
     for words in COMMANDS {
         synod(words).run()?;
     }
-    for words in QUIET_COMMANDS {
+    for &(quick, long) in QUIET_COMMANDS {
+        let words = if is_long { long } else { quick };
+        println!("$ synod {words}");
         synod(words).read()?;
     }
     synod("maelstrom test broadcast --nodes 5 --seconds 3 --recovery 2 -- python3")

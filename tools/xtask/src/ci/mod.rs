@@ -1,5 +1,6 @@
 //! `cargo xtask ci`: what every change must pass.
 
+mod background;
 mod campaign;
 mod linters;
 mod outside;
@@ -10,6 +11,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use clap::Args;
 
+use self::background::BackgroundSteps;
 use crate::install;
 use crate::process::Run;
 use crate::steps::{Steps, choose, help_list};
@@ -20,40 +22,45 @@ const EXAMPLES: &str = "\
 Nothing is built for release: the steps that need a program use the one that the tests have built.
 Linters and foreign clients are installed into ~/.cache/synod-ci. Debian's packages are installed
 only if the variable CI is set. .ci/run runs this command in a kept copy of the checkout.
+The steps from clippy to outside run in the background while campaign and browser mostly wait.
 
   cargo xtask ci                        all steps, until one fails
   cargo xtask ci format clippy          two steps
+  cargo xtask ci --long                 before a release, and after a change to a protocol
   cargo xtask ci campaign --program target/release/synod";
 
 /// The crates that must build without the standard library.
 const PURE_CRATES: &[&str] = &["protocols", "replica", "store"];
 
-/// The steps, in their order: quick ones first.
+/// The steps, in their order.
 const STEPS: &[(&str, &str, Action)] = &[
-    ("format", "rustfmt", Action::Sources(|| cargo("fmt --all --check").run())),
-    ("scripts", "ruff, mypy, gofmt, go vet and eslint", Action::Sources(linters::run)),
-    ("clippy", "clippy, with warnings as errors", Action::Sources(clippy)),
-    ("features", "pure crates build without std; each system alone", Action::Sources(features)),
-    ("generated", "the generated code is current", Action::Sources(generated)),
-    ("build", "the tests and the dev programs compile", Action::Sources(build)),
-    ("tests", "cargo test --workspace", Action::Sources(tests)),
-    ("mutate", "the mutation tool, and its lists of equivalent mutants", Action::Sources(mutate)),
-    ("outside", "docs/your-own-protocol.md works in another folder", Action::Sources(own_protocol)),
+    ("format", "rustfmt", Action::Alone(|_| cargo("fmt --all --check").run())),
+    ("scripts", "ruff, mypy, gofmt, go vet and eslint", Action::Alone(|_| linters::run())),
+    ("build", "the tests and the dev programs compile", Action::Alone(|_| build())),
+    ("tests", "cargo test --workspace", Action::Alone(|context| tests(context.is_long))),
+    ("clippy", "clippy, with warnings as errors", Action::Compile(clippy)),
+    ("features", "pure crates build without std; each system alone", Action::Compile(features)),
+    ("generated", "the generated code is current", Action::Compile(generated)),
+    ("mutate", "the mutation tool, and its lists of equivalent mutants", Action::Compile(mutate)),
+    ("outside", "docs/your-own-protocol.md works in another folder", Action::Compile(own_protocol)),
     (
         "campaign",
-        "short runs of check, sim, run, chaos and maelstrom",
-        Action::Synod(campaign::run),
+        "runs of check, sim, run, chaos and maelstrom",
+        Action::Wait(|context| campaign::run(context.synod()?, context.is_long)),
     ),
-    ("browser", "the pages in Chromium", Action::Synod(browser)),
+    ("browser", "the pages in Chromium", Action::Wait(|context| browser(context.synod()?))),
     ("conformance", "the checks of `cargo xtask conformance`", Action::Conformance),
 ];
 
+/// The work of a step, and how it shares the machine.
 enum Action {
-    /// A step that builds what it needs.
-    Sources(fn() -> Result<()>),
-    /// A step that uses the program `synod`.
-    Synod(fn(&Path) -> Result<()>),
-    /// One step for each check of each system.
+    /// A step beside which nothing runs.
+    Alone(fn(&Context) -> Result<()>),
+    /// A step that mostly compiles. It runs in the background if a step that waits is chosen too.
+    Compile(fn() -> Result<()>),
+    /// A step that often waits for the program `synod`, and does not run Cargo.
+    Wait(fn(&Context) -> Result<()>),
+    /// One step for each check of each system. Some need the machine for themselves.
     Conformance,
 }
 
@@ -66,6 +73,9 @@ pub struct Ci {
     /// Run the remaining steps after one has failed
     #[arg(long)]
     keep_going: bool,
+    /// Run the long form of tests and campaigns: every pinned number, and many more seeds
+    #[arg(long)]
+    long: bool,
     /// Use this `synod`, and the programs beside it, for campaign, browser and conformance
     #[arg(long, value_parser = find_program)]
     program: Option<PathBuf>,
@@ -74,38 +84,68 @@ pub struct Ci {
 impl Ci {
     /// Runs the steps, and prints a table of their times.
     pub fn run(self) -> Result<()> {
-        let built = OnceCell::new();
-        let program = |name: &str| -> Result<PathBuf> {
-            let synod = match built.get() {
-                Some(synod) => synod,
-                None => {
-                    let synod = dev_program(self.program.as_deref(), "synod")?;
-                    built.get_or_init(|| synod)
-                }
-            };
-            Ok(if name == "synod" { synod.clone() } else { synod.with_file_name(name) })
-        };
-        let mut steps = Steps::default();
-        let mut run = |name: &str, step: &dyn Fn() -> Result<()>| {
-            if self.keep_going || !steps.has_failed() {
-                steps.run(name, step);
-            }
-        };
-        for (name, _, action) in choose(STEPS, |step| step.0, &self.steps)? {
+        let is_long = self.long || budget::is_long();
+        let context = Context { is_long, given: self.program, synod: OnceCell::new() };
+        let chosen = choose(STEPS, |step| step.0, &self.steps)?;
+        let has_waiting = chosen.iter().any(|step| matches!(step.2, Action::Wait(_)));
+        let (mut steps, mut deferred) = (Steps::default(), Vec::new());
+        let may_run = |steps: &Steps| self.keep_going || !steps.has_failed();
+        for &&(name, _, ref action) in &chosen {
             match action {
-                Action::Sources(step) => run(name, step),
-                Action::Synod(step) => run(name, &|| step(&program("synod")?)),
-                Action::Conformance => {
-                    for system in SYSTEMS {
-                        for check in system.conformance {
-                            let step = || (check.run)(&program(system.tested_program)?);
-                            run(&format!("{} {}", system.name, check.name), &step);
-                        }
-                    }
+                Action::Alone(step) if may_run(&steps) => steps.run(name, || step(&context)),
+                Action::Compile(_) if has_waiting => deferred.push(name),
+                Action::Compile(step) if may_run(&steps) => steps.run(name, step),
+                _ => {}
+            }
+        }
+        // The program is built first, because Cargo locks its folder while it compiles.
+        let background = (may_run(&steps) && !deferred.is_empty())
+            .then(|| context.synod().and_then(|_| BackgroundSteps::start(&deferred)));
+        for (name, _, action) in &chosen {
+            if let Action::Wait(step) = action
+                && may_run(&steps)
+            {
+                steps.run(name, || step(&context));
+            }
+        }
+        if let Some(background) = background {
+            steps.run("rest of the background", || background?.finish());
+        }
+        let has_conformance = chosen.iter().any(|step| matches!(step.2, Action::Conformance));
+        for system in SYSTEMS.iter().filter(|_| has_conformance) {
+            for check in system.conformance {
+                if may_run(&steps) {
+                    let step = || (check.run)(&context.program(system.tested_program)?);
+                    steps.run(&format!("{} {}", system.name, check.name), step);
                 }
             }
         }
         steps.finish()
+    }
+}
+
+/// The choices that all steps share.
+struct Context {
+    is_long: bool,
+    /// The `synod` that the user has named.
+    given: Option<PathBuf>,
+    synod: OnceCell<PathBuf>,
+}
+
+impl Context {
+    /// Returns the program `synod`. The first call builds it, unless the user has named one.
+    fn synod(&self) -> Result<&Path> {
+        if let Some(synod) = self.synod.get() {
+            return Ok(synod);
+        }
+        let synod = dev_program(self.given.as_deref(), "synod")?;
+        Ok(self.synod.get_or_init(|| synod))
+    }
+
+    /// Returns `synod` or a program beside it.
+    fn program(&self, name: &str) -> Result<PathBuf> {
+        let synod = self.synod()?;
+        Ok(if name == "synod" { synod.into() } else { synod.with_file_name(name) })
     }
 }
 
@@ -131,11 +171,13 @@ fn build() -> Result<()> {
     cargo("test --workspace --no-run --quiet").run()
 }
 
-fn tests() -> Result<()> {
+fn tests(is_long: bool) -> Result<()> {
     install::debian("openssl", "openssl")?;
-    // A test that hangs must fail, and not hold up the machine.
-    let mut tests = if is_ci() { in_root("timeout", "30m cargo") } else { cargo("") };
-    tests.args(["test", "--workspace"]).run()
+    // A test that hangs must fail, and not hold up the machine. The limits leave room for a machine
+    // that is several times slower than usual.
+    let (limit, form) = if is_long { ("120m", "1") } else { ("45m", "0") };
+    let mut tests = if is_ci() { in_root("timeout", &format!("{limit} cargo")) } else { cargo("") };
+    tests.args(["test", "--workspace", "--no-fail-fast"]).env(budget::VARIABLE, form).run()
 }
 
 fn mutate() -> Result<()> {

@@ -5,7 +5,7 @@ mod etcd_check;
 mod servers;
 mod simulated;
 
-exhibit::pinned_tests!(store::lab::entries());
+pinned::tests!(store::lab::entries());
 
 /// Returns the entry of this crate with this name.
 fn find(name: &str) -> Result<&'static exhibit::Entry, String> {

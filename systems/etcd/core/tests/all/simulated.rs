@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use exhibit::{Lab, Settings};
 use model::{Named, NodeId, NodeSet, Process, Random};
+use pinned::KnownSeeds;
 use simulator::{
     AnySubject, AnyValue, Campaign, HistoryVerdict, InterfaceEvent, MarkCount, Options, Plan,
     Subject, campaign, draw,
@@ -58,15 +59,21 @@ fn commands_with_idempotency_keys_get_the_replies_of_the_reference() {
 /// Low limits make nodes transfer states often, and leave commands waiting meanwhile.
 #[test]
 fn every_mutant_of_the_replica_is_caught() {
-    let runs = find("store").and_then(|entry| entry.runs()).expect("The store has runs.");
+    const RUNS: u64 = 2000;
+    let entry = find("store").expect("The store is registered.");
+    let runs = entry.runs().expect("The store has runs.");
+    let mut seeds = KnownSeeds::open(env!("CARGO_MANIFEST_DIR"), "replica-mutants");
     let mutants = ReplicaMutant::ALL[1..].iter().map(|it| ("replica_mutant", it.to_string()));
     for (parameter, mutant) in mutants.chain([("lost_replies", "true".into())]) {
         let limits =
             [(parameter, mutant.as_str()), ("kept_weight", "1"), ("commands_at_once", "1")];
         let parameters = limits.map(|(name, value)| (name.into(), value.into())).into();
         let settings = Settings { parameters, ..Settings::default() };
+        if seeds.catch(&format!("{parameter}={mutant}"), entry, &settings, RUNS) {
+            continue;
+        }
         let options = Options { shrink_millis: 0, trace: 0, ..Options::default() };
-        let campaign = Campaign { runs: 2000, options, ..Campaign::default() };
+        let campaign = Campaign { runs: RUNS, options, ..Campaign::default() };
         let watch = exhibit::Watch { stop: &AtomicBool::new(false), progress: &mut |_| {} };
         let report = runs.sim(&exhibit::SimOptions { settings, campaign }, watch).unwrap();
         assert!(report.first_failure.is_some(), "no run catches {parameter}={mutant}: {report}");

@@ -1,0 +1,78 @@
+//! The tests that compare protocols with their [`Pinned`] results, in a quick and a long form.
+//!
+//! The long form checks everything. The quick form leaves out the large explorations, and does not
+//! search for a run that catches a mutant if it [knows one](KnownSeeds).
+
+mod known_seeds;
+
+use exhibit::{Entry, Pinned, Settings};
+
+pub use known_seeds::KnownSeeds;
+
+/// The largest exploration of the quick form, in states. It takes about two seconds in a dev build.
+/// Seven in ten explorations are smaller, but the others have over nine tenths of all states.
+const QUICK_STATES: u64 = 50_000;
+
+/// Defines the tests that compare some entries with their pinned results. `SYNOD_ONLY=paxos,raft`
+/// tests only these entries.
+#[macro_export]
+macro_rules! tests {
+    ($entries:expr) => {
+        #[test]
+        fn explorations_have_their_pinned_sizes() {
+            $crate::explore($entries);
+        }
+
+        #[test]
+        fn sound_protocols_need_exactly_their_system_models() {
+            $crate::simulate($entries);
+        }
+
+        #[test]
+        fn every_mutant_is_caught_by_simulation() {
+            $crate::catch_mutants($entries, env!("CARGO_MANIFEST_DIR"));
+        }
+    };
+}
+
+/// Runs [`Pinned::explore`]. The quick form checks every shortest counterexample, and the sizes of
+/// the small explorations.
+pub fn explore(entries: &[Entry]) {
+    for mut entry in wanted(entries) {
+        if !budget::is_long() {
+            let is_small = |&(_, _, states, _): &(_, _, u64, _)| states <= QUICK_STATES;
+            let small = entry.pinned.states.iter().copied().filter(is_small);
+            entry.pinned.states = Vec::from_iter(small).leak();
+        }
+        Pinned::explore(&entry);
+    }
+}
+
+/// Runs [`Pinned::simulate`].
+pub fn simulate(entries: &[Entry]) {
+    wanted(entries).for_each(|entry| Pinned::simulate(&entry));
+}
+
+/// Runs [`Pinned::catch_mutants`] for the mutants that no known seed catches. `package` is the
+/// folder of the crate.
+pub fn catch_mutants(entries: &[Entry], package: &str) {
+    for mut entry in wanted(entries) {
+        let mut seeds = KnownSeeds::open(package, entry.card.name);
+        let budgets: Vec<(&str, u64)> = match entry.pinned.runs {
+            &[("*", runs)] => (entry.mutants)().into_iter().map(|it| (&*it.leak(), runs)).collect(),
+            budgets => budgets.to_vec(),
+        };
+        let remaining = budgets.into_iter().map(|(mutant, runs)| {
+            let (nodes, name) = (Some(entry.card.nodes), Some(mutant.to_string()));
+            let settings = Settings { nodes, mutant: name, ..Settings::default() };
+            (mutant, if seeds.catch(mutant, &entry, &settings, runs) { 0 } else { runs })
+        });
+        entry.pinned.runs = Vec::from_iter(remaining).leak();
+        Pinned::catch_mutants(&entry);
+    }
+}
+
+/// Returns the entries that the variable `SYNOD_ONLY` names, or all if it is not set.
+fn wanted(entries: &[Entry]) -> impl Iterator<Item = Entry> {
+    Pinned::wanted(entries).copied()
+}
