@@ -1,14 +1,16 @@
 //! A connection to a server, shared by many clients.
 
 use std::fmt::Display;
-use std::future::poll_fn;
 use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::etcd::MESSAGE_HEADER;
 use api::etcd::etcdserverpb::{AuthenticateRequest, AuthenticateResponse};
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use h2::client::SendRequest;
+use h2::{RecvStream, SendStream};
 use http::{HeaderMap, HeaderValue, Request};
 use percent_encoding::percent_decode_str;
 use prost::Message;
@@ -31,9 +33,20 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Clone)]
 pub struct Connection {
     /// The URL of the server, without a path.
-    origin: String,
+    origin: Arc<str>,
     requests: SendRequest<Bytes>,
     token: Option<HeaderValue>,
+}
+
+/// A call whose responses arrive. Dropping it cancels the call.
+pub struct Stream {
+    origin: Arc<str>,
+    requests: SendStream<Bytes>,
+    /// The headers of the response. They have the status of a call that has failed at once.
+    headers: HeaderMap,
+    responses: RecvStream,
+    /// The bytes that have arrived after the last received message.
+    unread: BytesMut,
 }
 
 /// Why a request failed.
@@ -47,7 +60,16 @@ pub enum Failure {
 
 impl Connection {
     /// Connects to `HOST:PORT` or to a URL, and logs in if there is a user.
-    pub async fn open(endpoint: &str, access: &Access) -> Result<Connection, Failure> {
+    /// The box keeps HTTP/2 in this crate; see [`crate::Task`].
+    #[inline(never)]
+    pub fn open<'a>(
+        endpoint: &'a str,
+        access: &'a Access,
+    ) -> Pin<Box<dyn Future<Output = Result<Connection, Failure>> + Send + 'a>> {
+        Box::pin(Connection::establish(endpoint, access))
+    }
+
+    async fn establish(endpoint: &str, access: &Access) -> Result<Connection, Failure> {
         let broken =
             |error: &dyn Display| Failure::Broken(format!("cannot connect to {endpoint}: {error}"));
         let (scheme, place) = endpoint.split_once("://").unwrap_or(("", endpoint));
@@ -74,7 +96,7 @@ impl Connection {
                 _ => broken(&error),
             })?;
         let origin = format!("{}://{address}", if tls.is_some() { "https" } else { "http" });
-        let mut connection = Connection { origin, requests, token: None };
+        let mut connection = Connection { origin: origin.into(), requests, token: None };
         if let Some((name, password)) = access.user.clone() {
             connection.log_in(AuthenticateRequest { name, password }).await?;
         }
@@ -83,50 +105,51 @@ impl Connection {
 
     /// Calls a method of the KV service, and waits until its whole response has arrived.
     pub async fn call(&self, method: &str, message: &[u8]) -> Result<(), Failure> {
-        self.call_service("KV", method, message, |_| {}).await
-    }
-
-    async fn log_in(&mut self, request: AuthenticateRequest) -> Result<(), Failure> {
-        let (request, mut response) = (request.encode_to_vec(), Vec::new());
-        let keep = |piece: &[u8]| response.extend_from_slice(piece);
-        self.call_service("Auth", "Authenticate", &request, keep).await?;
-        let message = response.get(MESSAGE_HEADER..).unwrap_or_default();
-        let token = AuthenticateResponse::decode(message).ok().and_then(|it| it.token.parse().ok());
-        self.token = Some(token.ok_or(Failure::Refused("the response has no token".into()))?);
+        let mut stream = self.begin_call("KV", method, message, true).await?;
+        while stream.read().await?.is_some() {}
         Ok(())
     }
 
-    /// Calls a method, and passes the pieces of its response to `receive`.
-    async fn call_service(
+    /// Calls a method, and returns its response.
+    pub async fn request<R: Message + Default>(
         &self,
         service: &str,
         method: &str,
         message: &[u8],
-        receive: impl FnMut(&[u8]),
-    ) -> Result<(), Failure> {
-        let url = format!("{}/etcdserverpb.{service}/{method}", self.origin);
-        let status = self.exchange(url, message, receive).await.map_err(|error| {
-            Failure::Broken(format!("the connection to {} broke: {error}", self.origin))
-        })?;
-        match status.get("grpc-status").map(|status| status.as_bytes()) {
-            Some(b"0") => Ok(()),
-            _ => {
-                let message = status.get("grpc-message").and_then(|text| text.to_str().ok());
-                let message = percent_decode_str(message.unwrap_or("the response has no status"));
-                Err(Failure::Refused(message.decode_utf8_lossy().into()))
-            }
-        }
+    ) -> Result<R, Failure> {
+        let mut stream = self.begin_call(service, method, message, true).await?;
+        let response = stream.receive().await?;
+        while stream.read().await?.is_some() {}
+        Ok(response)
     }
 
-    /// Returns the headers that hold the status.
-    async fn exchange(
+    /// Opens a stream with its first request, before which a server may send no headers.
+    pub async fn open_stream(
         &self,
-        url: String,
+        service: &str,
+        method: &str,
+        first: &impl Message,
+    ) -> Result<Stream, Failure> {
+        self.begin_call(service, method, &first.encode_to_vec(), false).await
+    }
+
+    async fn log_in(&mut self, request: AuthenticateRequest) -> Result<(), Failure> {
+        let AuthenticateResponse { token, .. } =
+            self.request("Auth", "Authenticate", &request.encode_to_vec()).await?;
+        let invalid = |_| Failure::Refused("the response has no token".into());
+        self.token = Some(token.parse().map_err(invalid)?);
+        Ok(())
+    }
+
+    /// Sends the first message of a call, and waits for the headers of the response.
+    async fn begin_call(
+        &self,
+        service: &str,
+        method: &str,
         message: &[u8],
-        mut receive: impl FnMut(&[u8]),
-    ) -> Result<HeaderMap, h2::Error> {
-        let mut requests = self.requests.clone().ready().await?;
-        let mut request = Request::post(url)
+        is_last: bool,
+    ) -> Result<Stream, Failure> {
+        let mut request = Request::post(format!("{}/etcdserverpb.{service}/{method}", self.origin))
             .header("content-type", "application/grpc")
             .header("te", "trailers")
             .body(())
@@ -134,21 +157,68 @@ impl Connection {
         if let Some(token) = &self.token {
             request.headers_mut().insert("token", token.clone());
         }
-        let (response, mut stream) = requests.send_request(request, false)?;
-        let mut body = BytesMut::with_capacity(MESSAGE_HEADER + message.len());
-        body.put_u8(0); // It is not compressed.
-        body.put_u32(message.len() as u32);
-        body.put_slice(message);
-        stream.send_data(body.freeze(), true)?;
-        let (head, mut body) = response.await?.into_parts();
-        while let Some(piece) = body.data().await {
-            let piece = piece?;
-            receive(&piece);
-            body.flow_control().release_capacity(piece.len())?;
-        }
-        let trailers = poll_fn(|context| body.poll_trailers(context)).await?;
-        Ok(trailers.unwrap_or(head.headers))
+        let begin = async {
+            let mut ready = self.requests.clone().ready().await?;
+            let (response, mut requests) = ready.send_request(request, false)?;
+            requests.send_data(frame(message), is_last)?;
+            let (head, responses) = response.await?.into_parts();
+            let (origin, unread) = (self.origin.clone(), BytesMut::new());
+            Ok(Stream { origin, requests, headers: head.headers, responses, unread })
+        };
+        begin.await.map_err(|error: h2::Error| broken(&self.origin, &error))
     }
+}
+
+impl Stream {
+    /// Sends a further request.
+    pub fn send(&mut self, request: &impl Message) -> Result<(), Failure> {
+        let sent = self.requests.send_data(frame(&request.encode_to_vec()), false);
+        sent.map_err(|error| Failure::Refused(format!("the stream has ended: {error}")))
+    }
+
+    /// Returns the next response. Fails if the call ends before it.
+    pub async fn receive<R: Message + Default>(&mut self) -> Result<R, Failure> {
+        loop {
+            let length = self.unread.get(1..MESSAGE_HEADER).map(|mut header| header.get_u32());
+            let end = length.map(|length| MESSAGE_HEADER + length as usize);
+            if let Some(end) = end.filter(|end| *end <= self.unread.len()) {
+                let message = self.unread.split_to(end).freeze().slice(MESSAGE_HEADER..);
+                return R::decode(message).map_err(|error| broken(&self.origin, &error));
+            }
+            let piece = self.read().await?;
+            self.unread.put(piece.ok_or_else(|| Failure::Refused("the stream has ended".into()))?);
+        }
+    }
+
+    /// Returns the next piece of the responses, or `None` if the call has ended with success.
+    async fn read(&mut self) -> Result<Option<Bytes>, Failure> {
+        let broken = |error: h2::Error| broken(&self.origin, &error);
+        if let Some(piece) = self.responses.data().await.transpose().map_err(broken)? {
+            self.responses.flow_control().release_capacity(piece.len()).map_err(broken)?;
+            return Ok(Some(piece));
+        }
+        let trailers = self.responses.trailers().await.map_err(broken)?;
+        let status = trailers.as_ref().unwrap_or(&self.headers);
+        if status.get("grpc-status").is_some_and(|status| status == "0") {
+            return Ok(None);
+        }
+        let message = status.get("grpc-message").and_then(|text| text.to_str().ok());
+        let message = percent_decode_str(message.unwrap_or("the response has no status"));
+        Err(Failure::Refused(message.decode_utf8_lossy().into()))
+    }
+}
+
+/// Returns a message with the header of gRPC.
+fn frame(message: &[u8]) -> Bytes {
+    let mut frame = BytesMut::with_capacity(MESSAGE_HEADER + message.len());
+    frame.put_u8(0); // It is not compressed.
+    frame.put_u32(message.len() as u32);
+    frame.put_slice(message);
+    frame.freeze()
+}
+
+fn broken(origin: &str, error: &dyn Display) -> Failure {
+    Failure::Broken(format!("the connection to {origin} broke: {error}"))
 }
 
 /// Connects to the first address of a host that accepts the connection.

@@ -1,8 +1,10 @@
 //! Clients that send requests for some time, and what they observe.
 
 use std::cell::Cell;
+use std::pin::Pin;
 use std::rc::Rc;
-use std::time::Duration;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use measure::{Measurement, Round, run_clients};
@@ -11,8 +13,14 @@ use model::Random;
 use crate::connection::{Connection, Failure};
 use crate::{Access, Operation};
 
-/// The number of clients that write all keys before a measurement.
-const WRITERS: usize = 64;
+/// The number of clients that write all keys before a measurement, or revoke leases after it.
+pub(crate) const WRITERS: usize = 64;
+
+/// Work of many clients on the current thread.
+///
+/// The body of an `async fn` is compiled in the crate that polls it, which may not be optimised.
+/// Functions that are never inlined and return a box keep the clients' loops in this crate.
+pub type Task<'a, T> = Pin<Box<dyn Future<Output = Result<T, String>> + 'a>>;
 
 /// The load of a measurement.
 #[derive(Clone, Debug)]
@@ -35,9 +43,28 @@ pub struct Load {
     pub time: Duration,
 }
 
+/// The times of a measurement of watchers or leases.
+#[derive(Clone, Copy, Debug)]
+pub struct Pace {
+    /// How many writes or grants are due every second; see [`Load::rate`].
+    pub rate: Option<u64>,
+    /// The time before the measurement.
+    pub warm_up: Duration,
+    /// The time of the measurement.
+    pub time: Duration,
+}
+
+impl Pace {
+    pub(crate) fn start(self) -> Round {
+        Round::new(self.rate, self.warm_up, self.time)
+    }
+}
+
 /// Connections to a cluster.
 pub struct Cluster {
     connections: Vec<Connection>,
+    /// The leases that were granted and not yet revoked.
+    pub(crate) leases: Mutex<Vec<i64>>,
 }
 
 impl Cluster {
@@ -50,7 +77,7 @@ impl Cluster {
         for address in addresses {
             connections.push(Connection::open(address, access).await.map_err(text)?);
         }
-        Ok(Cluster { connections })
+        Ok(Cluster { connections, leases: Mutex::default() })
     }
 
     /// Writes every key once.
@@ -58,9 +85,14 @@ impl Cluster {
     /// # Errors
     /// Fails if a write does.
     pub async fn fill(&self, keys: u64, value_size: usize) -> Result<(), String> {
+        self.write_all(keys, value_size).await
+    }
+
+    #[inline(never)]
+    fn write_all(&self, keys: u64, value_size: usize) -> Task<'_, ()> {
         let value = Bytes::from(vec![b'x'; value_size]);
         let next = Rc::new(Cell::new(0));
-        let write = |client| {
+        let write = move |client| {
             let (connection, next, value) = (self.connection(client), next.clone(), value.clone());
             async move {
                 while next.get() < keys {
@@ -71,7 +103,7 @@ impl Cluster {
                 Ok(())
             }
         };
-        run_clients((0..WRITERS).map(write)).await
+        Box::pin(run_clients((0..WRITERS).map(write)))
     }
 
     /// Deletes all keys that were written.
@@ -90,18 +122,23 @@ impl Cluster {
     /// # Errors
     /// Fails if a connection breaks.
     pub async fn measure(&self, load: &Load) -> Result<Measurement, String> {
-        let value = Bytes::from(vec![b'x'; load.value_size]);
         let round = Rc::new(Round::new(load.rate, load.warm_up, load.time));
-        let client = |client| {
+        self.send_all(load, &round).await?;
+        Ok(round.finish())
+    }
+
+    #[inline(never)]
+    fn send_all<'a>(&'a self, load: &'a Load, round: &'a Rc<Round>) -> Task<'a, ()> {
+        let value = Bytes::from(vec![b'x'; load.value_size]);
+        let client = move |client| {
             let (connection, round) = (self.connection(client), round.clone());
             let (load, value) = (load.clone(), value.clone());
             async move { send(connection, client, &load, &value, &round).await }
         };
-        run_clients((0..load.clients).map(client)).await?;
-        Ok(round.finish())
+        Box::pin(run_clients((0..load.clients).map(client)))
     }
 
-    fn connection(&self, client: usize) -> Connection {
+    pub(crate) fn connection(&self, client: usize) -> Connection {
         self.connections[client % self.connections.len()].clone()
     }
 }
@@ -117,16 +154,26 @@ async fn send(
     let mut random = Random::new(client as u64);
     while let Some(from) = round.next().await {
         let (method, message) = load.operation.request(random.below(load.keys), value);
-        match connection.call(method, &message).await {
-            Ok(()) => round.record(from, Ok(())),
-            Err(Failure::Refused(reason)) => round.record(from, Err(reason)),
-            Err(Failure::Broken(reason)) => return Err(reason),
-        }
+        record(round, from, connection.call(method, &message).await)?;
     }
     Ok(())
 }
 
-fn text(failure: Failure) -> String {
+/// Counts a request that was answered or refused. Fails if its connection is broken.
+pub(crate) fn record(
+    round: &Round,
+    from: Instant,
+    result: Result<(), Failure>,
+) -> Result<(), String> {
+    match result {
+        Ok(()) => round.record(from, Ok(())),
+        Err(Failure::Refused(reason)) => round.record(from, Err(reason)),
+        Err(Failure::Broken(reason)) => return Err(reason),
+    }
+    Ok(())
+}
+
+pub(crate) fn text(failure: Failure) -> String {
     match failure {
         Failure::Refused(reason) | Failure::Broken(reason) => reason,
     }

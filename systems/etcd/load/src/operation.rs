@@ -105,7 +105,7 @@ impl Operation {
     }
 }
 
-fn key(number: u64) -> Bytes {
+pub(crate) fn key(number: u64) -> Bytes {
     format!("{PREFIX}{number:010}").into()
 }
 

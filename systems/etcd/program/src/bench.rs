@@ -5,11 +5,15 @@ use clap::builder::PossibleValuesParser;
 use commands::cluster::bench::{self, BenchFlags, Target, WARM_UP};
 use commands::failure::Failure;
 use commands::program::runtime;
-use load::{Access, Cluster, Load, Measurement, Operation};
+use load::{Access, Cluster, Load, Measurement, Operation, Pace};
 use serde_json::json;
 use server::Url;
 
 use crate::access::ClientTls;
+
+/// The loads that use streams, and are therefore no [`Operation`].
+const WATCH: &str = "watch";
+const LEASE: &str = "lease";
 
 const EXAMPLES: &str = "\
 Clients repeat one request with random keys. Each waits for a response before it sends its next
@@ -19,20 +23,26 @@ the cluster is too slow, requests wait, and their latency includes that time.
   synod bench                                   puts and gets with 1 and 64 clients
   synod bench put --clients 256 --value-size 4096
   synod bench put --rate 5000 --clients 512 --chart latency.html
+  synod bench watch --clients 100,1000          events at 100 and at 1,000 watchers
   synod bench --endpoints https://db1:2379 --cacert ca.crt --user root:secret
   synod bench --endpoints synod=127.0.0.1:2379,127.0.0.1:2389 --endpoints etcd=10.0.0.1:2379
 
+With watch, the clients watch one key, each in a stream of its own. Another client writes the key,
+at most --rate times a second, and waits until all have the event. Each event at each watcher counts
+as a request, and its latency begins with the write. With lease, the grant of a lease and one
+keep-alive count as a request.
+
 Clusters are measured in turns, round by round, so that a change of the machine affects all of them.
-The keys begin with synod-bench/ and are deleted in the end.";
+The keys begin with synod-bench/ and are deleted in the end, and the leases are revoked.";
 
 /// The arguments of `synod bench`.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Bench {
     /// What clients do: get is linearizable, local-get is not; range reads 100 keys, and
-    /// large-range 10,000; txn compares and writes a key
-    #[arg(default_values = ["put", "get"],
-        value_parser = PossibleValuesParser::new(Operation::ALL.map(Operation::name)))]
+    /// large-range 10,000; txn compares and writes a key; watch receives events; lease is granted
+    /// a lease and keeps it alive
+    #[arg(default_values = ["put", "get"], value_parser = PossibleValuesParser::new(names()))]
     operations: Vec<String>,
     /// The client addresses of a cluster, with an optional name: NAME=ADDRESS,... Repeat it to
     /// compare clusters
@@ -81,13 +91,13 @@ impl Bench {
             cluster.fill(self.keys, self.value_size).await?;
             clusters.push(Named { name, cluster, bench: self });
         }
-        let is_chosen = |it: &&Operation| self.operations.iter().any(|name| name == it.name());
-        let operations =
-            Vec::from_iter(Operation::ALL.iter().filter(is_chosen).map(Operation::to_string));
+        let is_chosen = |name: &String| self.operations.contains(name);
+        let operations = Vec::from_iter(names().map(String::from).filter(is_chosen));
         let fields = [("keys", json!(self.keys)), ("value_size", json!(self.value_size))];
         let results = bench::run(&self.flags, &operations, &clusters, &fields).await?;
         for named in &clusters {
             named.cluster.clean(self.keys).await?;
+            named.cluster.revoke_leases().await?;
         }
         self.flags.write_chart(&results).map_err(|error| error.to_string())
     }
@@ -115,16 +125,21 @@ impl Target for Named<'_> {
         clients: usize,
         flags: &BenchFlags,
     ) -> Result<Measurement, String> {
+        let pace = Pace { rate: flags.rate, warm_up: WARM_UP, time: flags.time() };
+        let (cluster, &Bench { keys, value_size, .. }) = (&self.cluster, self.bench);
+        match operation {
+            WATCH => return cluster.measure_watchers(clients, value_size, pace).await,
+            LEASE => return cluster.measure_leases(clients, pace).await,
+            _ => {}
+        }
         let known = Operation::ALL.into_iter().find(|known| known.to_string() == operation);
-        let load = Load {
-            operation: known.ok_or_else(|| format!("there is no operation {operation}"))?,
-            clients,
-            rate: flags.rate,
-            keys: self.bench.keys,
-            value_size: self.bench.value_size,
-            warm_up: WARM_UP,
-            time: flags.time(),
-        };
-        self.cluster.measure(&load).await
+        let operation = known.ok_or_else(|| format!("there is no operation {operation}"))?;
+        let Pace { rate, warm_up, time } = pace;
+        cluster.measure(&Load { operation, clients, rate, keys, value_size, warm_up, time }).await
     }
+}
+
+/// Returns the names of all loads, in the order in which they are measured.
+fn names() -> impl Iterator<Item = &'static str> {
+    Operation::ALL.map(Operation::name).into_iter().chain([WATCH, LEASE])
 }

@@ -2,6 +2,7 @@
 //! linked once. Those that check histories need the lab, and are in `cli/tests`.
 
 mod backups;
+mod bench;
 mod cluster;
 mod etcd_client;
 mod hostile_clients;

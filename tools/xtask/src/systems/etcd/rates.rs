@@ -29,6 +29,9 @@ const POINTS: &[(&str, &str)] = &[
     ("get, 1 client", "get --clients 1"),
     ("get, 64 clients", "get --clients 64"),
     ("txn, 64 clients", "txn --clients 64"),
+    ("events at 100 watchers", "watch --clients 100"),
+    ("events at 1,000 watchers", "watch --clients 1000"),
+    ("lease grant and keep-alive, 64 clients", "lease --clients 64"),
 ];
 
 /// The name, the nodes and the load of each case. Each changes one number of the first.
