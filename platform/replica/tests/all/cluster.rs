@@ -54,10 +54,14 @@ impl Machine for Sum {
     fn is_long(&self, command: &u64) -> bool {
         *command == LONG
     }
+
+    fn move_hint(urls: &str) -> Option<String> {
+        Some(format!("Move it to {urls}"))
+    }
 }
 
 pub type Summing = Membership<Raft<Command<ReplicatedCommand<u64>>>, Replicated<Sum>>;
-type Message = <Summing as Process>::Message;
+pub type Message = <Summing as Process>::Message;
 type Timer = <Summing as Process>::Timer;
 
 pub struct Cluster {
@@ -280,6 +284,14 @@ impl Cluster {
         true
     }
 
+    /// Runs until a chosen message to a node is in flight, and takes it out of the network.
+    pub fn intercept(&mut self, to: NodeId, is_chosen: fn(&Message) -> bool) -> (NodeId, Message) {
+        let find = |it: &Cluster| it.in_flight.iter().position(|it| it.1 == to && is_chosen(&it.2));
+        assert!(self.run_until(|it| find(it).is_some()), "No such message is sent.");
+        let taken = find(self).and_then(|place| self.in_flight.remove(place));
+        taken.map(|(from, _, message)| (from, message)).expect("The message is in flight.")
+    }
+
     /// Delivers the next message, and returns whether there was one.
     fn deliver(&mut self) -> bool {
         let Some((from, to, message)) = self.in_flight.pop_front() else { return false };
@@ -290,7 +302,7 @@ impl Cluster {
         true
     }
 
-    fn step(&mut self, me: NodeId, event: Event<Summing>) {
+    pub fn step(&mut self, me: NodeId, event: Event<Summing>) {
         let Some(Node { host: Some(host), effects, .. }) = self.nodes.get_mut(&me) else { return };
         let mut out = Out::new(Choices::Seeded(Random::new(effects.random.below(u64::MAX))));
         out.set_now(Moment(self.now.as_nanos() as u64));

@@ -1,11 +1,12 @@
 //! Clusters that use their seats again. Each story of a rule ends differently with its mutant.
 
-use model::NodeId;
 use model::order::Order;
+use model::{Event, NodeId, NodeSet};
+use protocols_order::raft;
 use replica::{MemberChange, MembershipMutant, ReplicatedCommand, ReplicatedReply, seat};
 use served::Served;
 
-use crate::cluster::{Cluster, LONG};
+use crate::cluster::{Cluster, LONG, Message};
 
 /// Checks that a story ends well, and that it does not with the mutant.
 fn catches(mutant: MembershipMutant, ends_well: impl Fn(Cluster) -> bool) {
@@ -143,6 +144,39 @@ fn the_vote_of_an_earlier_holder_does_not_count() {
         cluster.update(ReplicatedCommand::Machine(1));
         needs_more_than_former_holder(cluster)
     });
+}
+
+/// The three votes would be a majority of five seats, but one is that of a removed member.
+#[test]
+fn a_candidate_forgets_its_votes_when_a_state_gives_their_seats_to_others() {
+    let mut cluster = Cluster::new(None);
+    cluster.limits.kept_weight = 20;
+    let mut cluster = cluster.found(5);
+    let [former, candidate, voter] = [0, 1, 2].map(NodeId);
+    cluster.crash(former);
+    cluster.crash(candidate);
+    cluster.change(MemberChange::Remove(former)).unwrap();
+    cluster.use_numbers_up_to(63);
+    assert_eq!(seat(cluster.grow()), former);
+    // An earlier state, in which the new holder has no vote yet, must no longer be on offer.
+    (0..100).for_each(|_| _ = cluster.update(ReplicatedCommand::Machine(1)));
+    cluster.restart(candidate);
+    let is_last_part = |it: &Message| matches!(it, Message::State(part) if part.next.is_none());
+    let (leader, state) = cluster.intercept(candidate, is_last_part);
+    let term = cluster.get(leader).replica().order().term();
+    let vote = || Message::Order(raft::Message::Vote { term: term + 1, granted: true });
+    for (from, message) in [
+        (leader, Message::Order(raft::Message::TimeoutNow { term })),
+        (former, vote()),
+        (leader, state),
+        (voter, vote()),
+    ] {
+        cluster.step(candidate, Event::Message(from, message));
+    }
+    assert_eq!(cluster.get(candidate).replica().order().term(), term + 1);
+    assert_eq!(cluster.directory(candidate).holder(former), Some(NodeId(64)));
+    assert_eq!(cluster.get(candidate).settled_voters(), Some(NodeSet::first(5)));
+    assert!(!cluster.leads(candidate));
 }
 
 /// Lets n1 receive all that it has missed in one message, and no later one.

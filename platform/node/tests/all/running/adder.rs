@@ -1,10 +1,15 @@
 //! A served process without a replica: each node has a sum of its own.
 
 use std::fmt;
+use std::sync::OnceLock;
 
 use model::{Never, NodeId, Out, Process};
+use node::Handle;
 use serde::{Deserialize, Serialize};
 use served::{Connection, Exit, Input, Output, Peers, Report, Served};
+
+/// The node that [`Call::ReplyAtFlush`] stops.
+pub static STOPPED: OnceLock<Handle<Adder>> = OnceLock::new();
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Adder {
@@ -15,6 +20,8 @@ pub struct Adder {
     connected: Vec<NodeId>,
     /// Whether it ignores the request to stop.
     is_stubborn: bool,
+    /// The call that waits for the next flush. An exit drops it, as that of a replica does.
+    unflushed: Option<u64>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -23,6 +30,8 @@ pub enum Call {
     Add(NodeId, u64),
     Meet(Peers),
     IgnoreStop,
+    /// Gets its reply at the next flush. An operator stops the node while it is being processed.
+    ReplyAtFlush,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -33,7 +42,14 @@ pub enum Message {
 
 impl Adder {
     pub fn new(me: NodeId) -> Adder {
-        Adder { me, sum: 0, recovered: 0, connected: Vec::new(), is_stubborn: false }
+        Adder {
+            me,
+            sum: 0,
+            recovered: 0,
+            connected: Vec::new(),
+            is_stubborn: false,
+            unflushed: None,
+        }
     }
 }
 
@@ -75,12 +91,25 @@ impl Process for Adder {
                 self.is_stubborn = true;
                 out.indicate(Output::Reply { id, reply: 0 });
             }
+            Input::Call { id, call: Call::ReplyAtFlush } => {
+                self.unflushed = Some(id);
+                STOPPED.get().expect("The test has named its node.").stop();
+            }
             Input::Connection(Connection::Connected(members)) => self.connected = members,
             Input::Connection(Connection::RemovedBy(_)) => {
                 out.indicate(Output::Exit(Exit::Removed))
             }
-            Input::Stop if !self.is_stubborn => out.indicate(Output::Exit(Exit::Stopped)),
+            Input::Stop if !self.is_stubborn => {
+                self.unflushed = None;
+                out.indicate(Output::Exit(Exit::Stopped));
+            }
             _ => {}
+        }
+    }
+
+    fn flush(&mut self, out: &mut Out<Self>) {
+        if let Some(id) = self.unflushed.take() {
+            out.indicate(Output::Reply { id, reply: self.sum });
         }
     }
 

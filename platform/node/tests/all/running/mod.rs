@@ -138,6 +138,15 @@ async fn a_node_stops_even_if_its_process_does_not() {
 }
 
 #[tokio::test]
+async fn a_node_flushes_its_calls_before_it_stops() {
+    let data = tempdir().unwrap();
+    let node = Running::start(&config(0, data.path())).await;
+    adder::STOPPED.get_or_init(|| node.handle.clone());
+    assert_eq!(node.handle.call(Call::ReplyAtFlush, 0).await, Ok(0));
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn a_node_outlives_more_peers_than_it_can_have_at_a_time() {
     let data = tempdir().unwrap();
     let first = Running::start(&config(0, &data.path().join("0"))).await;
