@@ -1,5 +1,6 @@
 //! The interface of a replicated state machine.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Debug;
 use core::hash::Hash;
@@ -95,6 +96,13 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
     /// reply to one.
     fn changed_member(reply: &Self::Reply) -> Option<Result<NodeId, MemberError>> {
         let _ = reply;
+        None
+    }
+
+    /// Returns a sentence that tells an operator how to move a member to these peer URLs, if the
+    /// system has a way. A node logs it when the directory has it at other URLs.
+    fn move_hint(urls: &str) -> Option<String> {
+        let _ = urls;
         None
     }
 

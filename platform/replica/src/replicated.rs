@@ -1,5 +1,6 @@
 //! A state machine with a directory of members, made from one without.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
@@ -132,6 +133,10 @@ impl<M: Machine> Machine for Replicated<M> {
 
     fn member_change(change: MemberChange) -> Option<Self::Command> {
         Some(ReplicatedCommand::Member(change))
+    }
+
+    fn move_hint(urls: &str) -> Option<String> {
+        M::move_hint(urls)
     }
 
     fn changed_member(reply: &Self::Reply) -> Option<Result<NodeId, MemberError>> {

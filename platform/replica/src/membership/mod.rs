@@ -289,11 +289,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
         self.is_published = true;
         let own = &self.setup.own.peers;
         let (listed, given) = (known.peers.join(","), own.join(","));
-        let text = format!(
-            "the log has this node at {listed}, not at {given}. If it has moved, and `etcdctl \
-             member list` still shows the old URL, run: etcdctl member update ID --peer-urls \
-             {given}"
-        );
+        let hint = M::move_hint(&given).map(|hint| format!(". {hint}")).unwrap_or_default();
+        let text = format!("the log has this node at {listed}, not at {given}{hint}");
         let has_moved = !known.peers.iter().any(|url| own.contains(url));
         has_moved.then(|| Output::Warning { event: "peer-urls".into(), text })
     }

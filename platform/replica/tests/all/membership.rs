@@ -47,6 +47,20 @@ fn a_node_with_a_name_finds_a_founder_that_has_moved_after_a_restart() {
 }
 
 #[test]
+fn a_node_that_is_listed_at_another_url_warns_with_the_hint_of_its_system() {
+    let mut cluster = Cluster::new(None);
+    let (me, founder) = (NodeId(0), Setup::founder(NodeId(0), vec![member("n0")]));
+    cluster.create(Setup { has_current_addresses: false, ..founder });
+    assert!(cluster.run_until(|it| it.get(me).is_ready()));
+    cluster.change(MemberChange::Move(me, vec!["http://new:1".into()])).unwrap();
+    cluster.update(ReplicatedCommand::Machine(1)); // It saves the commit index.
+    cluster.restart(me);
+    let text = "the log has this node at http://new:1, not at http://n0:1. Move it to http://n0:1";
+    let warning = Output::Warning { event: "peer-urls".into(), text: text.into() };
+    assert!(cluster.run_until(|it| it.outputs(me).contains(&warning)));
+}
+
+#[test]
 fn a_leader_that_stops_hands_over_to_a_connected_voter() {
     let mut cluster = Cluster::new(None).found(3);
     let leader = cluster.leader();

@@ -39,6 +39,8 @@ mod version_list;
 mod weight;
 
 use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -382,6 +384,13 @@ impl Machine for Etcd {
 
     fn member_change(change: MemberChange) -> Option<Command> {
         Some(Command::Member(change))
+    }
+
+    fn move_hint(urls: &str) -> Option<String> {
+        Some(format!(
+            "If it has moved, and `etcdctl member list` still shows the old URL, run: etcdctl \
+             member update ID --peer-urls {urls}"
+        ))
     }
 
     fn changed_member(reply: &Reply) -> Option<Result<NodeId, MemberError>> {
