@@ -265,6 +265,27 @@ fn a_campaign_includes_the_companions_of_its_protocol() {
 }
 
 #[test]
+fn the_failure_of_a_companion_is_at_the_top_of_the_json() {
+    let folder = tempfile::tempdir().expect("A folder can be made.");
+    let [saved, file] =
+        ["failure", "report"].map(|it| folder.path().join(it).display().to_string());
+    // No mutant belongs to both entries, so the line is put together from two campaigns.
+    let mutant = ["--mutant", "ready-before-start", "--no-shrink", "--save", &saved];
+    let (failed, _) = json(&[&["sim", "store-members", "--runs", "20"], &mutant[..]].concat());
+    let (mut line, _) = json(&["sim", "store", "--runs", "1"]);
+    line["companions"][0] = failed;
+    // The second round reads what the first has printed.
+    for _ in 0..2 {
+        std::fs::write(&file, line.to_string()).expect("The report can be written.");
+        let code;
+        (line, code) = json(&["sim", "--merge", &file, "--save", &saved]);
+        assert!(code == 1 && line["failures"].as_u64() > Some(0), "{line}");
+        assert!(line["subject"] == "store-members" && line["first_failure"].is_object(), "{line}");
+        assert_eq!(line["companions"][0]["subject"], "store");
+    }
+}
+
+#[test]
 fn the_mutant_of_a_companion_fails_under_the_name_of_the_companion() {
     let folder = tempfile::tempdir().expect("A folder can be made.");
     let saved = folder.path().join("failure.json").display().to_string();
