@@ -25,7 +25,8 @@ const MAX_HEAD: usize = 64 << 10;
 /// How long a browser may take to send its request.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A request of a browser.
+/// A request of a browser. A path comes without its query: no page has parameters, and links that
+/// were shared or that bypass a cache must still work, as they do on a static site.
 pub enum Request<'a> {
     /// Asks for a path.
     Get(&'a str),
