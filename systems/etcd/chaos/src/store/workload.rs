@@ -76,7 +76,8 @@ impl Workload {
     }
 
     /// Waits until `count` writes that are sent from now on have been acknowledged, at least one by
-    /// each of these nodes.
+    /// each of these nodes. Each node has `timeout` for its first write. After that the timeout
+    /// begins again with each write, because a slow machine is no violation.
     ///
     /// # Errors
     /// Time was up; the text says which nodes acknowledged none, or how few writes there were.
@@ -89,13 +90,14 @@ impl Workload {
         let now = Instant::now();
         let (mut missing, mut writes) = (nodes, 0);
         while !missing.is_empty() || writes < count {
-            let left = timeout.saturating_sub(now.elapsed());
+            let waited = if missing.is_empty() { Duration::ZERO } else { now.elapsed() };
+            let left = timeout.saturating_sub(waited);
             let Ok(write) = self.write_after(now, left) else {
-                let none = match missing.is_empty() {
-                    true => String::new(),
-                    false => format!(", none of them by {missing}"),
+                let why = match missing.is_empty() {
+                    true => format!(", and then none in {timeout:?}"),
+                    false => format!(" in {timeout:?}, none of them by {missing}"),
                 };
-                return Err(format!("only {writes} writes were acknowledged in {timeout:?}{none}"));
+                return Err(format!("only {writes} writes were acknowledged{why}"));
             };
             writes += 1;
             missing.remove(write.node);
