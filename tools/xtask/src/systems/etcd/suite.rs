@@ -63,7 +63,7 @@ const LEFT_OUT: &[(&str, &str)] = &[
     // Go uses the first pattern that matches the beginning of a name, so these must come last.
     (
         ".*/PeerAutoTLS|.*/.*/PeerAutoTLS|.*/.*/.*/PeerAutoTLS|.*/.*/.*/.*/PeerAutoTLS",
-        "Synod has no certificates that nobody checks",
+        "these variants have not been tried with Synod's --peer-auto-tls",
     ),
 ];
 
