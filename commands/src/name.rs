@@ -1,8 +1,9 @@
 //! The name of the running program, in errors, hints and help texts.
 //!
-//! Texts are written for `synod`, also in libraries that do not know which program they are in. A
-//! system's program may be installed alone, so it shows its own name wherever a text names one of
-//! its commands: `synod restore` becomes `synod-etcd restore`.
+//! A system's program may be installed alone, so it shows its own name wherever a text names one of
+//! its commands: `synod-etcd restore` instead of `synod restore`. A message takes that from
+//! [`command`] where it is made, because it may also hold a user's path or key. Help texts hold
+//! neither, so they are written for `synod` and renamed as a whole.
 
 use std::sync::OnceLock;
 
@@ -24,6 +25,8 @@ struct Program {
 pub fn set(program: &Command) {
     let commands = program.get_subcommands().map(|command| command.get_name().into()).collect();
     let _ = OWN.set(Program { name: program.get_name().into(), commands });
+    #[cfg(feature = "serve")]
+    node::program::set_name(name());
 }
 
 /// Returns the name of this program.
@@ -31,7 +34,14 @@ pub fn name() -> &'static str {
     OWN.get().map_or(USUAL, |program| &program.name)
 }
 
-/// Returns a text in which this program stands before each of its commands.
+/// Returns a command as a user types it: after the name of this program if that has the command,
+/// and otherwise after `synod`.
+pub fn command(command: &'static str) -> String {
+    in_text(format!("{USUAL} {command}"))
+}
+
+/// Returns a text in which this program stands before each of its commands. The text must hold
+/// nothing that came from a user.
 pub fn in_text(text: String) -> String {
     match OWN.get().filter(|program| program.name != USUAL) {
         Some(program) => program.rename(&text),

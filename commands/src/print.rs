@@ -31,7 +31,7 @@ pub fn print_screen(text: impl Display) {
 
 fn write_output(control: &str, line: impl Display) {
     if !is_output_closed()
-        && let Err(error) = writeln!(stdout(), "{control}{}", name::in_text(visible(line)))
+        && let Err(error) = writeln!(stdout(), "{control}{}", visible(line))
     {
         let _ = OUTPUT_ERROR.set(error);
     }
@@ -54,12 +54,12 @@ pub fn check_output() -> Result<(), Failure> {
 /// Prints a line and ignores errors, for servers, which continue when their output is no longer
 /// read.
 pub fn print_or_continue(line: impl Display) {
-    let _ = writeln!(stdout(), "{}", name::in_text(visible(line)));
+    let _ = writeln!(stdout(), "{}", visible(line));
 }
 
 /// Prints an error or a warning on standard error. If that fails, the exit code remains.
 pub fn print_notice(notice: impl Display) {
-    let _ = writeln!(stderr(), "{}: {}", name::name(), name::in_text(visible(notice)));
+    let _ = writeln!(stderr(), "{}: {}", name::name(), visible(notice));
 }
 
 /// Returns a text in which control characters, other than line feeds and tabs, and changes of the

@@ -103,8 +103,8 @@ impl ChaosFlags {
             let beside = self.history.with_extension(format!("{model}.jsonl"));
             let path = if commands.is_empty() { &self.history } else { &beside };
             written = written.and(file::write(path, history));
-            let command = format!("history: synod verify {} --model {model}", path.display());
-            commands.push(name::in_text(command));
+            let (verify, path) = (name::command("verify"), path.display());
+            commands.push(format!("history: {verify} {path} --model {model}"));
         }
         report.file = Some(self.history.clone());
         print_named_report("chaos", &report, self.json)?;

@@ -32,7 +32,7 @@ pub fn run(up: &UpFlags, cluster: &Cluster) -> Result<(), Failure> {
     });
     let mut running = RunningCluster::new(up, cluster);
     for variable in &cluster.ignored_variables {
-        let text = format!("{variable} is ignored: `synod up` chooses this for each node");
+        let text = format!("{variable} is ignored: `{} up` chooses this for each node", name());
         running.report(json!({ "event": "setting", "level": "warn", "text": text }), &text);
     }
     for node in 0..up.nodes {

@@ -14,6 +14,7 @@ use simulator::explain::Explanation;
 use crate::failure::{Failure, UNKNOWN, VIOLATION, conclude};
 use crate::file;
 use crate::lab::variant::{MAX_THREADS, Variant};
+use crate::name::in_text;
 use crate::print::{is_output_closed, print_document, print_line, print_named_report};
 use crate::watch::{ProgressLine, interrupt};
 
@@ -285,7 +286,7 @@ impl Check {
         };
         let deepened = entry
             .deepen(&options, Watch { stop: interrupt(), progress: &mut progress })
-            .map_err(Failure::new)?;
+            .map_err(|why| refusal(entry, why))?;
         line.clear();
         Ok(deepened)
     }
@@ -306,7 +307,7 @@ impl Check {
         };
         let report = entry
             .check(&self.options(), Watch { stop: interrupt(), progress: &mut progress })
-            .map_err(Failure::new)?;
+            .map_err(|why| refusal(entry, why))?;
         line.clear();
         Ok(report)
     }
@@ -349,4 +350,11 @@ fn timing(name: &str) -> Result<Timing, String> {
         "lockstep" => Timing::Lockstep,
         _ => return Err("must be free, ordered, synchronous or lockstep".into()),
     })
+}
+
+/// Returns the error of a check. An entry that is never explored refuses with a hint, which names
+/// a command and holds nothing of the user's.
+fn refusal(entry: &exhibit::Entry, why: String) -> Failure {
+    let is_hint = why.starts_with(&format!("{} cannot be explored", entry.card.name));
+    Failure::new(if is_hint { in_text(why) } else { why })
 }

@@ -5,6 +5,7 @@ use exhibit::{Entry, Parameter};
 use serde_json::json;
 
 use crate::failure::Failure;
+use crate::name::command;
 use crate::print::{print_document, print_line};
 
 /// What to list, and how.
@@ -97,7 +98,7 @@ fn describe(entry: &Entry) {
         [] => String::new(),
         needs => {
             let (all, first) = (needs.join(", "), needs[0]);
-            format!("{all} (see it break: synod sim {} --without {first})", card.name)
+            format!("{all} (see it break: {} {} --without {first})", command("sim"), card.name)
         }
     };
     let parameters: Vec<String> = entry.parameters().iter().map(Parameter::to_string).collect();

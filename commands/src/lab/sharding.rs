@@ -8,6 +8,7 @@ use simulator::{Report, Shard};
 use crate::failure::Failure;
 use crate::file;
 use crate::lab::reports::Reports;
+use crate::name::command;
 
 /// Parses the flag `--shard`.
 pub fn parse(text: &str) -> Result<Shard, String> {
@@ -89,8 +90,8 @@ fn read(file: &Path) -> Result<Vec<Reports>, Failure> {
     let reports: Result<Vec<Reports>, Failure> = lines
         .map(|(number, line)| {
             Reports::parse(line).map_err(|error| {
-                let why = format!("line {number} is no report of synod sim --json: {error}");
-                file::fail(file, why)
+                let sim = command("sim");
+                file::fail(file, format!("line {number} is no report of {sim} --json: {error}"))
             })
         })
         .collect();

@@ -12,6 +12,7 @@ use crate::failure::{Failure, LIVENESS_VIOLATION, PANIC, UNKNOWN, VIOLATION, con
 use crate::lab::reports::{Reports, is_unknown};
 use crate::lab::sharding;
 use crate::lab::variant::{MAX_THREADS, Saved, Variant};
+use crate::name::command;
 use crate::print::{is_output_closed, print_document, print_line, print_named_report};
 use crate::watch::{ProgressLine, interrupt};
 
@@ -278,10 +279,10 @@ impl Sim {
         }
         if !self.json {
             let (name, file) = (entry.card.name, self.save.display());
-            print_line(format_args!("replay: synod sim {name} --replay {file}"));
+            print_line(format_args!("replay: {} {name} --replay {file}", command("sim")));
             if failure.story.is_some() {
                 let file = story_file.display();
-                print_line(format_args!("story:  synod story {file}"));
+                print_line(format_args!("story:  {} {file}", command("story")));
             }
         }
         let Some(file) = &self.diagram else {
@@ -311,10 +312,11 @@ impl Sim {
                 plan.operations.len(),
                 plan.faults.len()
             ));
-            print_line(format_args!("simulate it:               synod sim {name} --plan {file}"));
-            print_line(format_args!("run it as processes:       synod run {name} --plan {file}"));
+            let [sim, run, chaos] = ["sim", "run", "chaos"].map(command);
+            print_line(format_args!("simulate it:               {sim} {name} --plan {file}"));
+            print_line(format_args!("run it as processes:       {run} {name} --plan {file}"));
             if name == "store" {
-                print_line(format_args!("run it on the real store:  synod chaos --plan {file}"));
+                print_line(format_args!("run it on the real store:  {chaos} --plan {file}"));
             }
         }
         Ok(())

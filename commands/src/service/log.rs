@@ -23,8 +23,8 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
 use crate::failure::Failure;
+use crate::file;
 use crate::service::preflight;
-use crate::{file, name};
 
 /// The format of the time in messages: RFC 3339 in UTC.
 const TIME: StaticFormatDescription =
@@ -191,7 +191,6 @@ impl<S: Subscriber> Layer<S> for LineFormat {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let mut fields = Fields::default();
         event.record(&mut fields);
-        fields.text = name::in_text(fields.text);
         let (time, level, me) = (now(), event.metadata().level(), self.me);
         let line = match self.is_json {
             true => {

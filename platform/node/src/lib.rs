@@ -31,6 +31,7 @@ pub mod long_commands;
 mod peer_table;
 pub mod peers;
 pub mod private;
+pub mod program;
 mod recovery;
 pub mod request_queue;
 mod srv;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use commands::failure::Failure;
+use commands::name;
 use commands::print::print_line;
 use serde_json::{Map, Value, json};
 
@@ -41,7 +42,7 @@ impl Config {
         match self.action {
             Action::Check { file, flags } => return check(file, flags, self.json),
             Action::Flags if self.json => reference::rows().for_each(print_line),
-            Action::Flags => print_line(reference::page()),
+            Action::Flags => print_line(name::in_text(reference::page())),
         }
         Ok(())
     }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use commands::cluster::cluster_file;
 use commands::failure::Failure;
+use commands::name::command;
 use server::{OrderProtocol, log};
 
 /// Checks that a folder is new or has a cluster of this version, before any node starts.
@@ -12,9 +13,10 @@ pub fn check_for_up(data: &Path, nodes: u16, order: OrderProtocol) -> Result<(),
     log::check_folder_with(data, &up_flags(nodes, order)).map_err(fail)?;
     if !data.join("cluster.json").exists() && log::exists(data).unwrap_or(false) {
         return Err(Failure::new(format!(
-            "{} is the folder of one node: start it with `synod serve --data {}` and its other \
+            "{} is the folder of one node: start it with `{} --data {}` and its other \
              flags, or choose another folder with --data",
             data.display(),
+            command("serve"),
             log::quoted(data)
         )));
     }

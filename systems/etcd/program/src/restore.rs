@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use commands::failure::Failure;
+use commands::name::command;
 use commands::print::{print_notice, print_or_continue};
 use model::NodeId;
 use server::log::quoted;
@@ -100,10 +101,10 @@ impl Target {
         }
         let of_serve = std::env::var_os("ETCD_DATA_DIR").filter(|folder| !folder.is_empty());
         if of_serve.is_some_and(|folder| folder != self.data.as_os_str()) {
-            let data = self.data.display();
+            let (data, serve) = (self.data.display(), command("serve"));
             print_notice(format_args!(
                 "WARNING: the backup goes to {data}, but ETCD_DATA_DIR names another folder for \
-                 `synod serve`. --data-dir chooses the folder"
+                 `{serve}`. --data-dir chooses the folder"
             ));
         }
         let urls = &self.initial_advertise_peer_urls;
@@ -201,7 +202,7 @@ impl Target {
         }
         folders.into_iter().try_for_each(NewFolder::finish).map_err(fail)?;
         let (flags, data) = (up_flags(nodes, order), quoted(data));
-        Ok(format!("Start the restored cluster:  synod up {flags} --data {data}"))
+        Ok(format!("Start the restored cluster:  {} {flags} --data {data}", command("up")))
     }
 }
 

@@ -46,6 +46,23 @@ fn the_long_version_begins_with_the_short_one_and_names_the_commit() {
 }
 
 #[test]
+fn the_text_of_a_user_stays_as_it_is_beside_a_hint() {
+    let (program, folder) = (installed(), tempfile::tempdir().unwrap());
+    let data = folder.path().join("my synod up");
+    std::fs::create_dir(&data).unwrap();
+    std::fs::write(data.join("RESTORING"), "").unwrap();
+    let data = data.to_str().unwrap();
+    for (arguments, hint) in [
+        (&["up", "--data", data][..], "`synod-etcd restore` again"),
+        (&["serve", data], "`synod-etcd serve --help`"),
+        (&["serve", data, "--json"], "`synod-etcd serve --help`"),
+    ] {
+        let (_, text) = program.run(arguments);
+        assert!(text.contains(data) && text.contains(hint), "{arguments:?}: {text}");
+    }
+}
+
+#[test]
 fn other_commands_go_to_synod() {
     let program = installed();
     program.add_script("path/synod", "echo \"$@\"; exit 42");

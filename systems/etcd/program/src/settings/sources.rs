@@ -6,6 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use clap::{Arg, ArgAction, Command};
+use commands::name::name;
 use commands::service::flag_file::{self, Syntax};
 
 use super::table::{self, NESTED_KEYS, SECTIONS, Verdict};
@@ -160,7 +161,7 @@ impl Sources<'_> {
                     Some(last) => {
                         format!("{word} is not a flag. Did you mean {}={word}?", last.origin)
                     }
-                    None => format!("{word} is not a flag; `synod serve --help` lists them"),
+                    None => format!("{word} is not a flag; `{} serve --help` lists them", name()),
                 });
             };
             let mut parts = flag.splitn(2, |byte| *byte == b'=');

@@ -1,6 +1,7 @@
 //! The variables of etcd that `synod up` passes on to its nodes, ignores or refuses.
 
 use commands::failure::Failure;
+use commands::name::command;
 
 use crate::serve::Serve;
 use crate::settings::Settings;
@@ -31,9 +32,10 @@ impl Environment {
             let value = value.to_string_lossy().to_lowercase();
             let joins = name == "initial-cluster-state" && value != "new";
             if joins || (REFUSED.contains(&name) && value != "false") {
+                let [up, serve] = ["up", "serve"].map(command);
                 return Err(Failure::new(format!(
-                    "{origin} is refused: it describes a single node, and `synod up` starts a \
-                     cluster. Unset the variable, or use `synod serve`"
+                    "{origin} is refused: it describes a single node, and `{up}` starts a \
+                     cluster. Unset the variable, or use `{serve}`"
                 )));
             }
             // `synod up` follows its nodes through their events of the level info.

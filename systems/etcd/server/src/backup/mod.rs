@@ -169,8 +169,9 @@ fn check_version(found: u64, known: u64) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "a later version of Synod has written it, in format {found}. Run `synod restore` with that \
-         version"
+        "a later version of Synod has written it, in format {found}. Run `{} restore` with that \
+         version",
+        node::program::name()
     ))
 }
 

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use node::log::{file_of_later_version, has_log, quoted, segment_folder};
+use node::program;
 
 use super::error::LogError;
 
@@ -34,10 +35,13 @@ pub fn check_folder(dir: &Path) -> Result<(), LogError> {
 /// # Errors
 /// Returns what the folder is, and what to do with it.
 pub fn check_folder_with(dir: &Path, flags: &str) -> Result<(), LogError> {
+    let program = program::name();
     if dir.join(RESTORING).exists() {
-        let reason = "a restore into it has not finished. If none runs, remove the folder, and \
-                      run `synod restore` again";
-        return Err(LogError::refusal(dir, reason.into()));
+        let reason = format!(
+            "a restore into it has not finished. If none runs, remove the folder, and run \
+             `{program} restore` again"
+        );
+        return Err(LogError::refusal(dir, reason));
     }
     check_versions(dir)?;
     // An invalid note is reported when the node needs it.
@@ -50,18 +54,19 @@ pub fn check_folder_with(dir: &Path, flags: &str) -> Result<(), LogError> {
     let reason = match etcd_database(dir) {
         Some(file) => format!(
             "it is a data folder of etcd, which Synod leaves as it is. Stop etcd, copy its data \
-             with `synod restore {} --skip-hash-check --data-dir {} {flags}`, and start with the \
-             folders of that command. All nodes of a cluster must restore the same file. While \
-             etcd runs, `synod migrate URL` copies its data as well. A node that joins a cluster \
-             needs only an empty folder",
+             with `{program} restore {} --skip-hash-check --data-dir {} {flags}`, and start with \
+             the folders of that command. All nodes of a cluster must restore the same file. While \
+             etcd runs, `{program} migrate URL` copies its data as well. A node that joins a \
+             cluster needs only an empty folder",
             quoted(&file),
             quoted(&dir.join("synod")),
         ),
         // --wal-dir may name the place at which etcd has its own log.
         None if has_etcd_log(&dir.join("member/wal")) || dir.join("member/snap").is_dir() => {
-            "it is a data folder of etcd that lacks member/snap/db. Prepare another folder with \
-             `synod restore BACKUP`, or with `synod migrate URL` while etcd runs"
-                .into()
+            format!(
+                "it is a data folder of etcd that lacks member/snap/db. Prepare another folder \
+                 with `{program} restore BACKUP`, or with `{program} migrate URL` while etcd runs"
+            )
         }
         None => return check_segment_folder(dir),
     };
@@ -73,9 +78,11 @@ pub(crate) fn check_is_one_node(dir: &Path, flags: &str) -> Result<(), LogError>
     if has_log(dir) || !dir.join("cluster.json").exists() {
         return Ok(());
     }
+    let program = program::name();
     let reason = format!(
-        "it has the folders of a whole cluster. Start that with `synod up --data {}`. To prepare \
-         the folder of this node from a backup, add these flags to `synod restore`: {flags}",
+        "it has the folders of a whole cluster. Start that with `{program} up --data {}`. To \
+         prepare the folder of this node from a backup, add these flags to `{program} restore`: \
+         {flags}",
         quoted(dir)
     );
     Err(LogError::refusal(dir, reason))
@@ -87,9 +94,12 @@ pub(super) fn check_segment_folder(dir: &Path) -> Result<(), LogError> {
     if has_log(dir) || !has_etcd_log(dir) {
         return Ok(());
     }
-    let reason = "it has the write-ahead log of etcd, which Synod leaves as it is. Choose another \
-                  folder, and copy the data with `synod restore BACKUP` or `synod migrate URL`";
-    Err(LogError::refusal(dir, reason.into()))
+    let program = program::name();
+    let reason = format!(
+        "it has the write-ahead log of etcd, which Synod leaves as it is. Choose another folder, \
+         and copy the data with `{program} restore BACKUP` or `{program} migrate URL`"
+    );
+    Err(LogError::refusal(dir, reason))
 }
 
 fn has_etcd_log(dir: &Path) -> bool {
@@ -116,8 +126,9 @@ fn check_versions(dir: &Path) -> Result<(), LogError> {
     let reason = format!(
         "a later version of Synod has written it: {} has {found}. Start it with that version. To \
          return to this one, run `etcdctl snapshot save backup.db` against that version, and then \
-         `synod restore backup.db` with another --data-dir",
-        file.display()
+         `{} restore backup.db` with another --data-dir",
+        file.display(),
+        program::name()
     );
     Err(LogError::refusal(dir, reason))
 }
