@@ -52,7 +52,7 @@ fn in_all_sources(
 
 #[test]
 fn the_page_of_flags_is_current() {
-    let page = include_str!("../../../../../docs/flags.md");
+    let page = include_str!("../../../../../docs/systems/etcd/flags.md");
     assert!(
         page == print(&["config", "flags"]).replace("synod-etcd ", "synod "),
         "Run: synod config flags > docs/flags.md"
