@@ -41,9 +41,12 @@ impl Completions {
         let unknown = || Failure::new(format!("there is no program {program:?}: choose {names}"));
         let mut command =
             programs.into_iter().find(|it| it.get_name() == program).ok_or_else(unknown)?;
+        // For a program with `-` in its name, the library's script for bash finds no subcommand.
+        let name = if shell == Shell::Bash { program.replace('-', "_") } else { program.clone() };
         let mut script = Vec::new();
-        clap_complete::generate(shell, &mut command, &program, &mut script);
-        let script = String::from_utf8_lossy(&script);
+        clap_complete::generate(shell, &mut command, &name, &mut script);
+        let script = String::from_utf8_lossy(&script)
+            .replace(&format!("-o default {name}"), &format!("-o default {program}"));
         match json {
             true => print_line(json!({ "program": program, "script": script })),
             false => print_line(script.trim_end()),
@@ -103,7 +106,8 @@ impl Manual {
 
 fn render(command: &Command, name: &str) -> io::Result<Vec<u8>> {
     let man = Man::new(command.clone()).title(name.to_uppercase()).manual("Synod Manual");
-    let man = man.source(concat!("Synod ", env!("CARGO_PKG_VERSION")));
+    // The version takes the place of the date, so that a page is the same on every day.
+    let man = man.source("Synod").date(env!("CARGO_PKG_VERSION"));
     let mut page = Vec::new();
     man.render_title(&mut page)?;
     man.render_name_section(&mut page)?;

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::Command;
 
 use testkit::Installation;
 
@@ -106,6 +107,21 @@ fn completions_and_manual_pages_have_the_flags_of_both_programs() {
     ] {
         let roff = fs::read_to_string(folder.join(format!("man/{page}.1"))).expect(page);
         assert!(roff.contains(text), "{page}: {roff}");
+    }
+}
+
+#[test]
+fn bash_completes_a_flag_of_a_command() {
+    let (synod, folder) = installed();
+    let press_tab = r#"source ./script; read -ra spec < <(complete -p "$0")
+        COMP_WORDS=("$0" up --nod); COMP_CWORD=2
+        "${spec[${#spec[@]}-2]}" "$0" --nod up; echo "${COMPREPLY[@]}""#;
+    for program in ["synod", "synod-etcd"] {
+        let (_, script) = synod.run(&["completions", "bash", "--program", program]);
+        fs::write(folder.join("script"), script).unwrap();
+        let mut bash = Command::new("bash");
+        let output = bash.args(["-c", press_tab, program]).current_dir(&folder).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stdout), "--nodes\n", "{program}: {output:?}");
     }
 }
 

@@ -38,7 +38,7 @@ enum Chore {
     Bless(bless::Bless),
     /// Check the promises to the last release: API, flags, JSON, data, upgrades
     Compat(compat::Compat),
-    /// Build the programs for production, and pack them into an archive
+    /// Build the programs for production, and pack them into an archive and a Debian package
     Dist(dist::Dist),
 }
 

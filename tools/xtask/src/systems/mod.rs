@@ -6,3 +6,8 @@ use crate::system::System;
 
 /// All systems. A new one adds its module and its row here.
 pub const SYSTEMS: &[System] = &[etcd::SYSTEM];
+
+/// Returns the programs that users install, each with the name of its package.
+pub fn programs() -> impl Iterator<Item = &'static str> {
+    ["synod"].into_iter().chain(SYSTEMS.iter().map(|system| system.package))
+}
