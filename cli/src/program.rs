@@ -28,7 +28,8 @@ Start here:
 
 /// Distributed systems, written once: checked, simulated, explained and served.
 #[derive(Parser)]
-#[command(name = "synod", version, long_version = synod_etcd::long_version(), arg_required_else_help = true)]
+#[command(name = "synod", arg_required_else_help = true)]
+#[command(version, long_version = synod_etcd::long_version())]
 struct Program {
     #[command(subcommand)]
     command: Command,

@@ -1,7 +1,7 @@
 //! The commit from which a program is built, for `--version`.
 //!
 //! This is a macro because a build script belongs to a whole package: after each commit, Cargo
-//! would compile the package's library again. The macro makes only its caller depend on Git's files.
+//! would compile the package's library again. With the macro, only its caller depends on Git.
 
 mod head;
 
