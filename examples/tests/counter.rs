@@ -5,6 +5,7 @@ use std::net::{Shutdown, TcpStream};
 use std::path::Path;
 use std::process::Command;
 
+use model::Random;
 use serde_json::{Value, json};
 use testkit::{Cluster, DEADLINE, Event, Running, free_ports};
 
@@ -98,6 +99,47 @@ fn a_bad_line_gets_its_reason_and_changes_nothing() {
     }
     assert_eq!(send(&node, "add 10"), "error: a line must end with a line feed\n");
     assert_eq!(send(&node, "get\n"), "1\n");
+}
+
+/// Returns a line, and the number that it adds if it is a request. A `get` adds 0.
+fn draw_line(random: &mut Random) -> (Vec<u8>, Option<i64>) {
+    let number = random.below(u64::MAX) as i64 >> random.below(64);
+    // Some lines end just before or after one or two times the limit of 256 bytes.
+    let blanks = [1, 1, 230, 490][random.below(4) as usize] + random.below(25) as usize;
+    let blanks = [" ", "\t"][random.below(2) as usize].repeat(blanks);
+    let (line, added) = match random.chance(1, 3) {
+        true => (format!("{blanks}get\n"), 0),
+        false => (format!("add{blanks}{number}\r\n"), number),
+    };
+    let mut line = line.into_bytes();
+    let is_spoilt = random.chance(1, 3);
+    if is_spoilt {
+        let strays = b"\0\x1b.x\xc3\xff";
+        let stray = strays[random.below(strays.len() as u64) as usize];
+        line.insert(random.below(line.len() as u64) as usize, stray);
+    }
+    let is_request = !is_spoilt && line.len() <= 256;
+    (line, is_request.then_some(added))
+}
+
+#[test]
+fn each_random_line_gets_one_response_and_only_requests_change_the_sum() {
+    let (cluster, mut sum) = (Cluster::new(PROGRAM, 1), 0_i64);
+    for seed in 0..20 {
+        let mut random = Random::new(seed);
+        let (lines, meanings): (Vec<_>, Vec<_>) = (0..40).map(|_| draw_line(&mut random)).unzip();
+        let responses = send(&cluster.endpoint(0), lines.concat());
+        assert_eq!(responses.lines().count(), lines.len(), "seed {seed}");
+        for ((line, added), response) in lines.iter().zip(meanings).zip(responses.lines()) {
+            let expected = added.and_then(|added| sum.checked_add(added));
+            let is_right = match expected {
+                Some(expected) => response == expected.to_string(),
+                None => response.starts_with("error: "),
+            };
+            assert!(is_right, "seed {seed}, sum {sum}: {} has {response}", line.escape_ascii());
+            sum = expected.unwrap_or(sum);
+        }
+    }
 }
 
 #[test]
