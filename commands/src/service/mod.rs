@@ -2,6 +2,7 @@
 
 pub mod flag_file;
 pub mod log;
+pub mod membership;
 pub mod memory;
 pub mod preflight;
 pub mod stop;

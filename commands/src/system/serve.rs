@@ -2,9 +2,7 @@
 
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
-use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,6 +21,7 @@ use super::running::Setup;
 use crate::failure::Failure;
 use crate::file;
 use crate::service::log::{Log, LogFlags};
+use crate::service::membership::{parse_cluster, start_again};
 use crate::service::stop::watch_for_stop;
 use crate::service::systemd::Systemd;
 use crate::service::{memory, preflight};
@@ -72,7 +71,7 @@ pub struct Serve<S: System> {
     #[arg(long, requires = "members")]
     node: Option<u16>,
     /// The number of that cluster: up to 16 hexadecimal digits, which no other cluster has
-    #[arg(long, value_parser = cluster, requires = "members")]
+    #[arg(long, value_parser = parse_cluster, requires = "members")]
     cluster: Option<u64>,
     /// Reach the member with this peer address through another one, such as that of a proxy. Can be
     /// repeated
@@ -230,17 +229,6 @@ impl<S: System> Serve<S> {
 fn has_lost_data(error: &Error) -> bool {
     matches!(error, Error::Exit(Exit::LostData { .. }))
         || matches!(error, Error::Log(log) if log.damaged_file().is_some())
-}
-
-/// Starts this program anew with the same arguments. Returns only if that fails.
-fn start_again() -> Failure {
-    let execute = |program| Command::new(program).args(std::env::args_os().skip(1)).exec();
-    let error = std::env::current_exe().map_or_else(|error| error, execute);
-    Failure::new(format!("cannot start again: {error}"))
-}
-
-fn cluster(text: &str) -> Result<u64, &'static str> {
-    u64::from_str_radix(text, 16).map_err(|_| "expected up to 16 hexadecimal digits")
 }
 
 fn route(text: &str) -> Result<(String, SocketAddr), String> {

@@ -1,9 +1,7 @@
 //! `synod serve --rejoin`: a node that has lost its data joins its cluster again by itself.
 
-use std::os::unix::process::CommandExt;
-use std::process::Command;
-
 use commands::failure::Failure;
+use commands::service::membership::start_again;
 use server::{Applicant, Config, Error, Intent, JoinVia, Place};
 
 /// Returns whether the node can only go on as a new member, which gets everything from the others.
@@ -30,15 +28,7 @@ pub fn rejoin(config: &Config, via: &JoinVia) -> Failure {
     let Config { data, listen, tls, .. } = config;
     let joined =
         config.own_addresses().and_then(|own| server::join_again(data, own, listen, via, tls));
-    if let Err(error) = joined {
-        return fail(error);
-    }
-    let program = match std::env::current_exe() {
-        Ok(program) => program,
-        Err(error) => return Failure::new(format!("cannot find this program: {error}")),
-    };
-    let error = Command::new(program).args(std::env::args_os().skip(1)).exec();
-    Failure::new(format!("cannot start again: {error}"))
+    joined.map_or_else(fail, |_| start_again())
 }
 
 fn fail(error: Error) -> Failure {

@@ -6,6 +6,7 @@ use clap::Args;
 use commands::failure::Failure;
 use commands::name::command;
 use commands::print::{print_notice, print_or_continue};
+use commands::service::membership::parse_cluster;
 use model::NodeId;
 use server::log::quoted;
 use server::{Addresses, Backup, Config, Founder, HashCheck, NewFolder, OrderProtocol, Place, Url};
@@ -59,7 +60,7 @@ pub struct Target {
     #[arg(long, requires = "cluster")]
     node: Option<u16>,
     /// The number of the new cluster: up to 16 hexadecimal digits
-    #[arg(long, value_parser = crate::serve::cluster, requires = "node")]
+    #[arg(long, value_parser = parse_cluster, requires = "node")]
     cluster: Option<u64>,
     #[command(flatten, next_help_heading = "To prepare one node, with the flags of its `serve`")]
     founders: Founders,

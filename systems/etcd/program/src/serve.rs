@@ -9,6 +9,7 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use commands::failure::Failure;
 use commands::service::log::{Log, LogFlags};
+use commands::service::membership::parse_cluster;
 use commands::service::memory;
 use commands::service::preflight;
 use commands::service::stop::watch_for_stop;
@@ -32,7 +33,7 @@ pub struct Serve {
     #[arg(long, requires = "members")]
     node: Option<u16>,
     /// The cluster's number: up to 16 hexadecimal digits, the same for all of its nodes
-    #[arg(long, value_parser = cluster, requires = "members")]
+    #[arg(long, value_parser = parse_cluster, requires = "members")]
     cluster: Option<u64>,
     /// The addresses of the nodes that found the cluster, in order, each as CLIENTS/PEERS:
     /// 127.0.0.1:2379/127.0.0.1:2380,...
@@ -292,11 +293,6 @@ impl Serve {
 /// Parses the name of the protocol that orders the commands.
 pub fn order() -> impl TypedValueParser<Value = OrderProtocol> {
     PossibleValuesParser::new(OrderProtocol::NAMES).try_map(|name| name.parse())
-}
-
-/// Parses the number of a cluster.
-pub fn cluster(text: &str) -> Result<u64, String> {
-    u64::from_str_radix(text, 16).map_err(|_| "expected up to 16 hexadecimal digits".to_string())
 }
 
 /// Parses the other address of a member.
