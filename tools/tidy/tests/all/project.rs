@@ -67,7 +67,9 @@ pub fn crates() -> Vec<Crate> {
     let prefix = text(&metadata["workspace_root"]) + "/";
     let read = |package: Value| {
         let used = list(&package["dependencies"]).into_iter().filter(|it| it["kind"].is_null());
-        let is_tested = |target: &Value| target["kind"][0] == "lib" && target["test"] == true;
+        let is_library =
+            |target: &Value| target["kind"][0] == "lib" || target["kind"][0] == "proc-macro";
+        let is_tested = |target: &Value| is_library(target) && target["test"] == true;
         Crate {
             name: text(&package["name"]),
             folder: text(&package["manifest_path"]).replace(&prefix, "").replace("/Cargo.toml", ""),
