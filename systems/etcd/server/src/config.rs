@@ -13,6 +13,7 @@ use node::Gate;
 use store::Member;
 
 use crate::error::Error;
+use crate::maps::map_of;
 use crate::options::Options;
 use crate::order::OrderProtocol;
 use crate::retention::Retention;
@@ -112,7 +113,7 @@ impl Config {
     /// Returns the usual configuration of a node that founds a cluster with these members, `n0` and
     /// so on.
     pub fn founder(me: NodeId, cluster: u64, members: Vec<Addresses>, data: PathBuf) -> Config {
-        let members = NodeId::first(members.len()).zip(members).collect();
+        let members = map_of(NodeId::first(members.len()).zip(members));
         let (quota, routes) = (DEFAULT_QUOTA, BTreeMap::new());
         Config {
             me,

@@ -19,6 +19,7 @@ mod founders_in_log;
 pub mod fuzzing;
 mod join;
 pub mod log;
+mod maps;
 mod member_calls;
 mod options;
 mod order;

@@ -3,9 +3,6 @@
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
-use api::etcd::etcdserverpb::auth_client::AuthClient;
-use api::etcd::etcdserverpb::cluster_client::ClusterClient;
-use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use api::etcd::etcdserverpb::{
     self, AuthenticateRequest, MemberAddRequest, MemberListRequest, MemberPromoteRequest,
     MemberRemoveRequest, ResponseHeader, StatusRequest,
@@ -21,6 +18,7 @@ use tonic::{Code, Request, Status};
 
 use crate::config::{self, member_id};
 use crate::error::Error;
+use crate::maps::map_of;
 use crate::peers::PeersError;
 use crate::tls::Tls;
 
@@ -91,8 +89,8 @@ impl<'a> MemberCalls<'a> {
         let (runtime, session) =
             self.runtime.as_ref().zip(self.session.as_ref()).expect("A call has listed it.");
         let id_at = async |url: &String| {
-            let mut client = MaintenanceClient::new(self.tls.channel(url, PROBE_TIMEOUT).ok()?);
-            let status = client.status(session.request(StatusRequest {})).await.ok()?;
+            let channel = self.tls.channel(url, PROBE_TIMEOUT).ok()?;
+            let status = calls::status(channel, session.request(StatusRequest {})).await.ok()?;
             Some(status.into_inner().header?.member_id)
         };
         // A proxy in front of several members may lead to another one.
@@ -117,8 +115,8 @@ impl Session {
         let channel = channel.map_err(|error| Status::internal(error.to_string()))?;
         let mut session = Session { channel, token: None, cluster: 0 };
         let Some((name, password)) = via.user.clone() else { return Ok(session) };
-        let mut auth = AuthClient::new(session.channel.clone());
-        match auth.authenticate(AuthenticateRequest { name, password }).await {
+        let request = Request::new(AuthenticateRequest { name, password });
+        match calls::authenticate(session.channel.clone(), request).await {
             Err(status) if status.code() == Code::FailedPrecondition => {}
             response => session.token = response?.into_inner().token.parse().ok(),
         }
@@ -126,11 +124,12 @@ impl Session {
     }
 
     async fn call(&mut self, call: &MemberCall) -> Result<Listing, Status> {
-        let mut client = ClusterClient::new(self.channel.clone());
+        let channel = self.channel.clone();
         let listing = match call {
             MemberCall::List => {
                 let request = self.request(MemberListRequest { linearizable: true });
-                let (headers, mut all, _) = client.member_list(request).await?.into_parts();
+                let (headers, mut all, _) =
+                    calls::member_list(channel, request).await?.into_parts();
                 for member in &mut all.members {
                     let mut learners = headers.get_all(LEARNER_HEADER).iter();
                     member.is_learner = learners.any(|id| *id == member.id.to_string());
@@ -139,18 +138,20 @@ impl Session {
             }
             MemberCall::Add(Member { peers, is_learner, .. }) => {
                 let add = MemberAddRequest { peer_ur_ls: peers.clone(), is_learner: *is_learner };
-                let added = client.member_add(self.request(add)).await?.into_inner();
+                let added = calls::member_add(channel, self.request(add)).await?.into_inner();
                 listing(added.header, added.members, added.member.map(|member| member.id))
             }
             MemberCall::Remove(node) => {
                 let id = member_id(self.cluster, *node);
-                let left = client.member_remove(self.request(MemberRemoveRequest { id })).await?;
+                let left =
+                    calls::member_remove(channel, self.request(MemberRemoveRequest { id })).await?;
                 let left = left.into_inner();
                 listing(left.header, left.members, Some(id))
             }
             MemberCall::Promote(node) => {
                 let id = member_id(self.cluster, *node);
-                let all = client.member_promote(self.request(MemberPromoteRequest { id })).await?;
+                let all = calls::member_promote(channel, self.request(MemberPromoteRequest { id }))
+                    .await?;
                 let all = all.into_inner();
                 listing(all.header, all.members, Some(id))
             }
@@ -183,5 +184,5 @@ fn listing(
         Some((config::node(cluster, id)?, member))
     });
     let changed = changed.and_then(|id| config::node(cluster, id));
-    Some(Listing { cluster, members: members.collect::<Option<_>>()?, changed })
+    Some(Listing { cluster, members: map_of(members.collect::<Option<Vec<_>>>()?), changed })
 }

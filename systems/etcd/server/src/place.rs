@@ -15,6 +15,7 @@ use store::Member;
 use crate::config::{Addresses, Config};
 use crate::error::Error;
 use crate::log;
+use crate::maps::map_of;
 
 /// The file with the place of a node that has joined a running cluster.
 const MEMBER_FILE: &str = "member.json";
@@ -106,11 +107,11 @@ impl Place {
         node: NodeId,
         members: impl IntoIterator<Item = (NodeId, Member)>,
     ) -> Place {
-        let members: BTreeMap<_, _> = members.into_iter().map(|(node, it)| (node.0, it)).collect();
+        let members = map_of(members.into_iter().map(|(node, it)| (node.0, it)));
         let peers = members.iter().filter_map(|(node, member)| {
             Some((*node, member.peers.iter().find_map(|url| Address::from_url(url))?))
         });
-        Place { cluster, node: node.0, peers: peers.collect(), members, has_joined: false }
+        Place { cluster, node: node.0, peers: map_of(peers), members, has_joined: false }
     }
 
     /// Returns the place of a founder that begins with a backup that has this digest. Founders with
@@ -172,10 +173,10 @@ impl Place {
         let others = self.peers.iter().map(|(node, peers)| {
             (NodeId(*node), Addresses { clients: peers.clone(), peers: peers.clone() })
         });
-        let members = others.chain([(me, own)]).collect();
+        let members = map_of(others.chain([(me, own)]));
         let founders = self.members.iter().filter(|_| !self.has_joined);
         let names = founders.map(|(node, founder)| (NodeId(*node), founder.name.clone()));
-        let names = names.chain(name.map(|name| (me, name.to_string()))).collect();
+        let names = map_of(names.chain(name.map(|name| (me, name.to_string()))));
         Config { me, cluster: self.cluster, members, names, has_joined: self.has_joined, ..config }
     }
 
@@ -209,7 +210,7 @@ impl From<Place> for joiner::Place {
             let peers = vec![address.to_string()];
             members.entry(node).or_insert(Member { peers, ..Member::default() });
         }
-        let members = members.into_iter().map(|(node, member)| (NodeId(node), member)).collect();
+        let members = map_of(members.into_iter().map(|(node, member)| (NodeId(node), member)));
         joiner::Place { cluster, node: NodeId(node), members, has_joined }
     }
 }

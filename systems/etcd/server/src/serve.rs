@@ -67,7 +67,7 @@ pub fn serve_with(
 }
 
 /// Runs a node. This function must not be generic: the event loop and the connections would then be
-/// compiled in the crate of its caller, which is optimised for size.
+/// compiled in the crate of its caller, which is not optimised.
 #[inline(never)]
 fn serve_until(
     config: Config,

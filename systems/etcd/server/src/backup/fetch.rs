@@ -6,9 +6,6 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use api::etcd::etcdserverpb::auth_client::AuthClient;
-use api::etcd::etcdserverpb::kv_client::KvClient;
-use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use api::etcd::etcdserverpb::{AuthenticateRequest, RangeRequest, SnapshotRequest};
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
@@ -23,10 +20,6 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time limit for each piece. Synod counts the pages of a backup before it sends the first.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(120);
-
-/// The size of the largest piece in bytes. One of format 1 can have a whole value of 10 MiB, and
-/// all users.
-const MAX_PIECE: usize = 64 << 20;
 
 /// A backup in a private temporary file. The file has no name, so it ends with the process.
 #[derive(Debug)]
@@ -61,6 +54,16 @@ impl Download {
         user: Option<&(String, String)>,
         mut progress: impl FnMut(u64, u64),
     ) -> Result<Download, Error> {
+        Download::receive(url, tls, user, &mut progress)
+    }
+
+    /// This function is not generic, so that it is compiled once, and with optimisation.
+    fn receive(
+        url: &str,
+        tls: &Tls,
+        user: Option<&(String, String)>,
+        progress: &mut dyn FnMut(u64, u64),
+    ) -> Result<Download, Error> {
         let refused = |status: Status| Error::Backup(format!("{url}: {}", explain(&status)));
         let folder = std::env::temp_dir();
         let unwritten = |error| {
@@ -73,8 +76,7 @@ impl Download {
             let channel = tls.channel(url, TIMEOUT)?;
             let token = log_in(channel.clone(), user).await.map_err(refused)?;
             let is_current = catch_up(channel.clone(), &token).await;
-            let mut client = MaintenanceClient::new(channel).max_decoding_message_size(MAX_PIECE);
-            let pieces = client.snapshot(signed(SnapshotRequest {}, &token)).await;
+            let pieces = calls::snapshot(channel, signed(SnapshotRequest {}, &token)).await;
             let mut pieces = pieces.map_err(refused)?.into_inner();
             loop {
                 let piece = tokio::time::timeout(PIECE_TIMEOUT, pieces.message()).await;
@@ -112,7 +114,7 @@ async fn log_in(
     user: Option<&(String, String)>,
 ) -> Result<Option<AsciiMetadataValue>, Status> {
     let Some((name, password)) = user.cloned() else { return Ok(None) };
-    match AuthClient::new(channel).authenticate(AuthenticateRequest { name, password }).await {
+    match calls::authenticate(channel, Request::new(AuthenticateRequest { name, password })).await {
         Err(status) if status.code() == Code::FailedPrecondition => Ok(None),
         response => Ok(response?.into_inner().token.parse().ok()),
     }
@@ -121,7 +123,7 @@ async fn log_in(
 /// Returns whether a linearizable read succeeds. A member sends its own state, which may lag.
 async fn catch_up(channel: Channel, token: &Option<AsciiMetadataValue>) -> bool {
     let read = RangeRequest { key: "health".into(), count_only: true, ..RangeRequest::default() };
-    KvClient::new(channel).range(signed(read, token)).await.is_ok()
+    calls::range(channel, signed(read, token)).await.is_ok()
 }
 
 fn signed<T>(message: T, token: &Option<AsciiMetadataValue>) -> Request<T> {

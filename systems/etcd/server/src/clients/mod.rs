@@ -1,7 +1,7 @@
 //! Serves clients: etcd's API over gRPC, and the same as JSON over HTTP/1.1 on the same port.
 //!
 //! The methods of the KV service take a short path: a `Call` goes through the request queue
-//! and sends the response itself, without a task of its own. All other services are tonic's.
+//! and sends the response itself, without a task of its own. All others have a task.
 //!
 //! Each layer uses only those that follow it: `routing`, `monitoring`, `services`, `auth`, `shared`
 //! and `transport`.
@@ -24,6 +24,7 @@ pub use crate::retention::Retention;
 pub use crate::tokens::JwtKeys;
 
 use routing::{connection, http};
+use shared::tasks::spawn;
 use tokio::time::timeout;
 use tokio_util::either::Either;
 use tracing::warn;
@@ -49,17 +50,17 @@ pub async fn serve(ports: Ports, service: EtcdService) -> Result<(), Error> {
         let acceptor = Arc::new(Acceptor::new(accepted, service.config.tls.clients.clone()));
         let (service, open) = (service.clone(), Arc::clone(&open));
         // The task ends with the runtime.
-        tokio::spawn(async move {
+        spawn(async move {
             loop {
                 if let Some(stream) = connections::accept(&listener, &open).await {
-                    tokio::spawn(serve_connection(stream, acceptor.clone(), service.clone()));
+                    spawn(serve_connection(stream, acceptor.clone(), service.clone()));
                 }
             }
         });
     }
     // Every batch of requests wakes these two. As tasks, they do not poll the others each time.
     let (requests, responses) = (service.queue.clone(), service.queue.clone());
-    tokio::spawn(async move { requests.announce_requests().await });
+    spawn(async move { requests.announce_requests().await });
     #[cfg(target_os = "linux")]
     let note_batch = {
         let mut scheduling = transport::scheduling::Scheduling::new();
@@ -67,7 +68,7 @@ pub async fn serve(ports: Ports, service: EtcdService) -> Result<(), Error> {
     };
     #[cfg(not(target_os = "linux"))]
     let note_batch = |_| {};
-    tokio::spawn(async move { responses.deliver_responses(note_batch).await });
+    spawn(async move { responses.deliver_responses(note_batch).await });
     tokio::select! {
         () = service.watches.deliver_responses() => Ok(()),
         () = service.queue.expire_requests() => Ok(()),
@@ -105,8 +106,8 @@ async fn serve_connection(
     let service = Arc::new(service);
     let memory = service.memory.clone();
     let mut served = match is_http2 {
-        true => tokio::spawn(connection::serve(stream, service)),
-        false => tokio::spawn(http::serve(stream, service, false)),
+        true => spawn(connection::serve(stream, service)),
+        false => spawn(http::serve(stream, service, false)),
     };
     tokio::select! {
         _ = &mut served => {}

@@ -19,6 +19,7 @@ use super::grpc_call;
 use super::http;
 use super::incoming::{Incoming, RequestBody};
 use crate::clients::shared::EtcdService;
+use crate::clients::shared::tasks::spawn;
 use crate::clients::transport::authority::Connection;
 use crate::clients::transport::grpc::{CallOptions, is_grpc, until};
 use crate::clients::transport::handshake;
@@ -127,7 +128,7 @@ async fn begin(
     let method = Method::from_path(path);
     let is_http = method.is_none() && !is_grpc(&request) && Route::from_grpc_path(path).is_none();
     if is_http && !service.is_only_for_grpc {
-        tokio::spawn(http::serve_stream(request, response, service.clone()));
+        spawn(http::serve_stream(request, response, service.clone()));
         return;
     }
     let counted = service.handled.calls.start(path);
@@ -141,7 +142,7 @@ async fn begin(
         }
     };
     let Some(method) = method.filter(|_| !options.has_gzip && !service.must_wait(path)) else {
-        tokio::spawn(grpc_call::execute(request, response, options, counted, service.clone()));
+        spawn(grpc_call::execute(request, response, options, counted, service.clone()));
         return;
     };
     let deadline = options.deadline;
@@ -151,7 +152,7 @@ async fn begin(
         Poll::Ready(message) => call.execute(message),
         Poll::Pending => {
             let service = service.clone();
-            tokio::spawn(async move {
+            spawn(async move {
                 let message = poll_fn(|context| incoming.poll_only(context, &service, false));
                 call.execute(until(deadline, message).await);
             });

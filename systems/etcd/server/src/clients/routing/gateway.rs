@@ -19,7 +19,8 @@ use tonic::body::Body;
 use tonic::{Code, Status};
 
 use super::incoming::Incoming;
-use super::other_services::{body_of, call_streaming, call_unary};
+use super::methods::body_of;
+use super::other_services::{call_streaming, call_unary};
 use crate::clients::services::kv::IDEMPOTENCY_KEY;
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::call_metrics::CountedCall;

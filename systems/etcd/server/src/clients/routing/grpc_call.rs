@@ -16,7 +16,8 @@ use tonic::codegen::http::{HeaderMap, HeaderValue, Request};
 use tonic::{Code, Status};
 
 use super::incoming::{Incoming, RequestBody};
-use super::other_services::{REFLECTION, body_of, call_streaming, call_unary, wait_for_node};
+use super::methods::{REFLECTION, body_of};
+use super::other_services::{call_streaming, call_unary, wait_for_node};
 use crate::clients::services::watch;
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::call_metrics::CountedCall;

@@ -7,5 +7,6 @@ mod gateway;
 mod grpc_call;
 pub mod http;
 mod incoming;
+mod methods;
 mod other_services;
 mod websocket;

@@ -3,37 +3,21 @@
 
 use std::sync::Arc;
 
-use api::etcd::etcdserverpb::auth_server::AuthServer;
-use api::etcd::etcdserverpb::cluster_server::ClusterServer;
-use api::etcd::etcdserverpb::lease_server::LeaseServer;
-use api::etcd::etcdserverpb::maintenance_server::MaintenanceServer;
-use api::etcd::health::health_server::HealthServer;
-use api::etcd::v3electionpb::election_server::ElectionServer;
-use api::etcd::v3lockpb::lock_server::LockServer;
-use api::etcd::{DESCRIPTORS, Error, MESSAGE_HEADER, Method};
+use api::etcd::{Error, MESSAGE_HEADER, Method};
 use bytes::Bytes;
-use futures_util::{Stream, TryStreamExt};
-use http_body::Frame;
-use http_body_util::{Full, StreamBody};
 use tokio::sync::oneshot;
 use tonic::body::Body;
-use tonic::codegen::Service;
+use tonic::codegen::http::HeaderMap;
 use tonic::codegen::http::request::Parts;
-use tonic::codegen::http::{HeaderMap, Request, Response};
-use tonic::server::NamedService;
 use tonic::{Code, Status};
 
+use super::methods::{execute_streaming, execute_unary};
 use crate::clients::auth::requires_leader;
 use crate::clients::services::kv::KvRequest;
-use crate::clients::services::range_stream;
 use crate::clients::services::watch;
 use crate::clients::shared::EtcdService;
 use crate::clients::transport::outgoing::Responses;
 use crate::clients::transport::response_memory::{Reserved, SMALL_RESPONSE};
-
-/// The services that describe all others to tools such as grpcurl.
-pub const REFLECTION: [&str; 2] =
-    ["grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"];
 
 /// The methods that change nothing, and whose request or response can be large.
 const READS: [&str; 9] = [
@@ -91,13 +75,7 @@ async fn call_within_limits(
     if !is_read && message.len() > MESSAGE_HEADER + service.config.limits.request_bytes {
         return Err(Error::RequestTooLarge.into());
     }
-    let execute = async || {
-        let request = Request::from_parts(head.clone(), Body::new(Full::new(message.clone())));
-        let response = dispatch(request, service.clone()).await;
-        let metadata = response.headers().clone();
-        let response = Responses::new(response)?.next().await?;
-        Ok::<_, Status>((response.ok_or(Error::UnexpectedReply)?, metadata))
-    };
+    let execute = || execute_unary(head, message.clone(), service);
     let (response, metadata) = execute().await?;
     let bytes = response.len();
     if bytes <= SMALL_RESPONSE {
@@ -136,49 +114,11 @@ pub async fn call_streaming(
 ) -> Result<Responses, Status> {
     wait_for_node(&head, service).await?;
     let (requires_leader, service) = (requires_leader(&head.headers), service.clone());
-    let responses =
-        Responses::new(dispatch(Request::from_parts(head, messages), service.clone()).await)?;
+    let responses = Box::pin(execute_streaming(head, messages, service.clone())).await?;
     if !requires_leader {
         return Ok(responses);
     }
     Ok(responses.until(async move {
         watch::lose_leader(&service, || true).await.unwrap_or_else(|| Error::NoLeader.into())
     }))
-}
-
-/// Returns a stream of bytes as the content of a request or a response.
-pub fn body_of(pieces: impl Stream<Item = Result<Bytes, Status>> + Send + 'static) -> Body {
-    Body::new(StreamBody::new(pieces.map_ok(Frame::data)))
-}
-
-/// Passes a request to its service.
-async fn dispatch(request: Request<Body>, service: Arc<EtcdService>) -> Response<Body> {
-    match request.uri().path() {
-        watch::PATH => return watch::respond(service, request),
-        range_stream::PATH => return Box::pin(range_stream::serve(service, request)).await,
-        _ => {}
-    }
-    let name = request.uri().path().split('/').nth(1).unwrap_or_default();
-    macro_rules! generated {
-        ($($server:ident),+) => {$(
-            if name == <$server<EtcdService> as NamedService>::NAME {
-                // The size of each message was checked when it arrived.
-                let mut server = $server::from_arc(service).max_decoding_message_size(usize::MAX);
-                let Ok(response) = server.call(request).await;
-                return response;
-            }
-        )+};
-    }
-    generated!(LeaseServer, LockServer, ElectionServer, AuthServer, ClusterServer);
-    generated!(MaintenanceServer, HealthServer);
-    let reflection = tonic_reflection::server::Builder::configure()
-        .register_encoded_file_descriptor_set(DESCRIPTORS);
-    let response = match name == REFLECTION[0] {
-        true => reflection.build_v1().map(|mut server| server.call(request)),
-        false => reflection.build_v1alpha().map(|mut server| server.call(request)),
-    };
-    match response {
-        Ok(response) => response.await.unwrap_or_else(|error| match error {}),
-        Err(error) => Status::internal(error.to_string()).into_http(),
-    }
 }

@@ -29,8 +29,9 @@ use tonic::body::Body;
 use tonic::codegen::tokio_stream::wrappers::ReceiverStream;
 
 use super::gateway;
-use super::other_services::body_of;
+use super::methods::body_of;
 use crate::clients::shared::EtcdService;
+use crate::clients::shared::tasks::spawn;
 use crate::clients::transport::http_response::plain;
 use crate::clients::transport::request_memory::Arrival;
 
@@ -68,7 +69,7 @@ pub fn accept(mut request: Request<Body>, service: Arc<EtcdService>) -> Response
     let authorization = authorization(request.headers());
     request.headers_mut().extend(authorization.map(|value| (AUTHORIZATION, value)));
     *request.method_mut() = Method::POST;
-    tokio::spawn(async move {
+    spawn(async move {
         tokio::select! {
             () = serve(upgrade, request, &service) => {}
             () = service.memory.wait_for_stall() => {}

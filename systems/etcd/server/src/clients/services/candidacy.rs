@@ -25,6 +25,7 @@ use tonic::{Code, Status};
 use super::leases::next_lease_id;
 use crate::clients::auth::Caller;
 use crate::clients::shared::EtcdService;
+use crate::clients::shared::tasks::spawn;
 use crate::clients::transport::outgoing::cancelled;
 use crate::watches::Delivery;
 
@@ -55,7 +56,7 @@ impl Candidacy {
     pub async fn win(self, value: Bytes) -> Result<(KeyValue, i64), Status> {
         let (mut client, result) = oneshot::channel();
         // The task outlives this call, because a write that was begun must be undone.
-        tokio::spawn(async move {
+        spawn(async move {
             let own = match self.enter(value).await {
                 Ok(own) => own,
                 Err(status) => return drop(client.send(Err(status))),

@@ -147,8 +147,8 @@ impl EtcdService {
             return Ok(Some(applied));
         }
         // An earlier version answers only on its port for clients.
-        let Ok(mut maintenance) = self.maintenance_of(member) else { return Ok(None) };
-        let status = maintenance.status(self.as_root(StatusRequest {})?).await.ok();
+        let Ok(channel) = self.channel_to(member) else { return Ok(None) };
+        let status = calls::status(channel, self.as_root(StatusRequest {})?).await.ok();
         Ok(status.map(Response::into_inner).and_then(|status| {
             // A URL such as localhost may lead elsewhere.
             let is_asked = status.header?.member_id == self.config.member_id(node);

@@ -17,6 +17,7 @@ use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
 
 use crate::clients::auth::{Caller, depends_on_users};
 use crate::clients::shared::EtcdService;
+use crate::clients::shared::tasks::spawn;
 use crate::clients::transport::grpc::{deadline_exceeded, until};
 use crate::clients::transport::request_memory::SMALL_REQUEST;
 use crate::clients::transport::response_memory::{Reservation, Reserved, SMALL_RESPONSE};
@@ -66,7 +67,7 @@ impl KvRequest {
             Ok(operation) => self.submit(operation, auth, message, respond),
             // The user or the permission may have been added a moment ago, through another node.
             Err(status) if depends_on_users(&status) => {
-                tokio::spawn(async move {
+                spawn(async move {
                     _ = timeout(CATCH_UP_TIMEOUT, self.service.revision()).await;
                     match self.operation(&message) {
                         Ok(operation) => self.submit(operation, auth, message, respond),
@@ -113,7 +114,7 @@ impl KvRequest {
                 Some(reserved) if bytes < LARGE => respond(self.encode(reply, Some(reserved))),
                 reserved => {
                     let reply = (is_update || reserved.is_some()).then_some(reply);
-                    tokio::spawn(async move {
+                    spawn(async move {
                         let deadline = self.deadline;
                         let response = self.finish_large(&message, bytes, reply, reserved);
                         respond(until(deadline, response).await);

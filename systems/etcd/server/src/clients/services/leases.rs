@@ -21,6 +21,7 @@ use tonic::{Request, Response, Status, Streaming};
 use crate::clients::auth::Caller;
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::random::random;
+use crate::clients::shared::tasks::spawn;
 
 /// The number of keep-alives of one stream that are pending or whose responses are unread. At a
 /// round trip of 10 ms, it allows 100,000 a second.
@@ -70,7 +71,7 @@ impl Lease for EtcdService {
         let requests = request.into_inner();
         let (responses, stream) = mpsc::channel(MAX_KEEP_ALIVES);
         let service = Arc::new(self.clone());
-        tokio::spawn(async move {
+        spawn(async move {
             tokio::select! {
                 result = service.keep_alive(&caller, requests, &responses) => {
                     if let Err(status) = result {

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use api::etcd::Error;
-use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use model::NodeId;
 use node::Address;
 use store::Member;
@@ -11,6 +10,7 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 use crate::clients::shared::EtcdService;
+use crate::clients::shared::tasks::spawn_blocking;
 use crate::roster;
 
 /// The time limit of a request to another member, which may read a few gigabytes.
@@ -21,19 +21,14 @@ impl EtcdService {
     pub(crate) async fn applied_slot_of(&self, node: NodeId) -> Option<u64> {
         let (member, config) = (self.status.directory().get(node)?.clone(), self.config.clone());
         let ask = move || roster::of_member(node, &member, &config);
-        Some(tokio::task::spawn_blocking(ask).await.ok()??.applied)
+        Some(spawn_blocking(ask).await??.applied)
     }
 
-    /// Returns a client for the Maintenance service of another member.
-    pub(crate) fn maintenance_of(
-        &self,
-        member: &Member,
-    ) -> Result<MaintenanceClient<Channel>, Status> {
+    /// Returns a channel to the client port of another member.
+    pub(crate) fn channel_to(&self, member: &Member) -> Result<Channel, Status> {
         // A Unix socket would lead to this machine.
         let url = member.clients.iter().find(|url| Address::from_url(url).is_some());
         let url = url.ok_or(Error::Unhealthy)?;
-        let channel = self.config.tls.channel(url, TIMEOUT);
-        let channel = channel.map_err(|error| Status::internal(error.to_string()))?;
-        Ok(MaintenanceClient::new(channel))
+        self.config.tls.channel(url, TIMEOUT).map_err(|error| Status::internal(error.to_string()))
     }
 }

@@ -6,19 +6,14 @@
 
 use std::collections::VecDeque;
 use std::pin::Pin;
-use std::sync::Arc;
 
 use api::etcd::etcdserverpb::{RangeRequest, RangeResponse, RangeStreamResponse};
 use api::etcd::{Error, key_value, mvccpb};
 use futures_util::Stream;
-use http_body::Body;
 use prost::Message;
 use store::Machine;
 use store::etcd::{Etcd, Keys, Query, Range, Reply, SortOrder, SortTarget};
-use tonic::codegen::{StdError, http};
-use tonic::server::{Grpc, ServerStreamingService};
-use tonic::{Request, Response, Status};
-use tonic_prost::ProstCodec;
+use tonic::{Request, Status};
 
 use crate::clients::shared::EtcdService;
 
@@ -32,38 +27,15 @@ const MESSAGE_BYTES: usize = 3 << 19;
 /// The number of pairs in the first message, as in etcd.
 const FIRST_PAIRS: usize = 10;
 
-/// Executes a request.
-pub async fn serve<B>(
-    service: Arc<EtcdService>,
-    request: http::Request<B>,
-) -> http::Response<tonic::body::Body>
-where
-    B: Body + Send + 'static,
-    B::Error: Into<StdError> + Send,
-{
-    // The size of the request was checked when it arrived.
-    let mut server = Grpc::new(ProstCodec::default()).max_decoding_message_size(usize::MAX);
-    server.server_streaming(RangeStream(service), request).await
-}
-
-struct RangeStream(Arc<EtcdService>);
-
 /// The messages of a response.
 type Responses = Pin<Box<dyn Stream<Item = Result<RangeStreamResponse, Status>> + Send>>;
 
-impl ServerStreamingService<RangeRequest> for RangeStream {
-    type Response = RangeStreamResponse;
-    type ResponseStream = Responses;
-    type Future = Pin<Box<dyn Future<Output = Result<Response<Responses>, Status>> + Send>>;
-
-    fn call(&mut self, request: Request<RangeRequest>) -> Self::Future {
-        let service = self.0.clone();
-        Box::pin(async move { service.range_stream(request).await.map(Response::new) })
-    }
-}
-
 impl EtcdService {
-    async fn range_stream(&self, request: Request<RangeRequest>) -> Result<Responses, Status> {
+    /// Executes a request.
+    pub(crate) async fn range_stream(
+        &self,
+        request: Request<RangeRequest>,
+    ) -> Result<Responses, Status> {
         let caller = self.caller(request.metadata().as_ref())?;
         let Query::Range(range) = api::etcd::range(request.into_inner())? else {
             return Err(Status::internal("a range is no transaction"));

@@ -26,6 +26,7 @@ use tonic_prost::ProstDecoder;
 use crate::clients::auth::{Caller, requires_leader};
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::call_metrics::CountedCall;
+use crate::clients::shared::tasks::spawn;
 use crate::clients::transport::grpc::grpc_head;
 use crate::request_queue::lock;
 use crate::watches::{Delivery, Stream};
@@ -62,7 +63,7 @@ pub fn serve(
     let Ok(body) = send.send_response(grpc_head(), false) else { return };
     let body = Arc::new(Mutex::new(body));
     let events = body.clone();
-    tokio::spawn(async move {
+    spawn(async move {
         tokio::select! {
             trailers = session.run(move |chunk| _ = lock(&events).send_data(chunk, false)) => {
                 counted.finish_with(&trailers);
@@ -81,7 +82,7 @@ pub fn respond(service: Arc<EtcdService>, request: Request<Body>) -> Response<Bo
     };
     let (frames, body) = mpsc::unbounded_channel::<Result<_, Status>>();
     let events = frames.clone();
-    tokio::spawn(async move {
+    spawn(async move {
         tokio::select! {
             trailers = session.run(move |chunk| _ = events.send(Ok(Frame::data(chunk)))) => {
                 _ = frames.send(Ok(Frame::trailers(trailers)));

@@ -11,6 +11,8 @@ use tonic::codegen::http::HeaderMap;
 
 use node::histogram::Histogram;
 
+use crate::maps::map_of;
+
 /// The number of codes that a method of gRPC can return.
 const CODES: usize = 17;
 
@@ -40,9 +42,9 @@ pub struct CountedCall {
 impl Default for CallMetrics {
     fn default() -> CallMetrics {
         let metrics = |labels| Arc::new(MethodMetrics { labels, ..MethodMetrics::default() });
-        CallMetrics(
-            Route::all().map(|route| (route.grpc_path(), metrics(route.label_pairs()))).collect(),
-        )
+        CallMetrics(map_of(
+            Route::all().map(|route| (route.grpc_path(), metrics(route.label_pairs()))),
+        ))
     }
 }
 

@@ -5,6 +5,7 @@ mod pacing;
 pub mod random;
 mod request_counts;
 pub mod service;
+pub mod tasks;
 mod workers;
 
 pub use service::EtcdService;

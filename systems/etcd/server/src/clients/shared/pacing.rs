@@ -8,6 +8,7 @@ use tokio::runtime::Handle;
 use tonic::Status;
 
 use super::service::EtcdService;
+use super::tasks::spawn;
 use super::workers::Workers;
 use crate::clients::transport::response_memory::{Reservation, ResponseMemory};
 
@@ -54,9 +55,9 @@ impl<I: Iterator<Item: Send> + Send + 'static> Source<I> {
 impl<I: Send + 'static> Drop for Source<I> {
     /// Drops the messages on another thread: they may be the last owner of an old state.
     fn drop(&mut self) {
-        if let (Some(messages), Ok(runtime)) = (self.messages.take(), Handle::try_current()) {
+        if let (Some(messages), Ok(_)) = (self.messages.take(), Handle::try_current()) {
             let workers = self.workers.clone();
-            runtime.spawn(async move { workers.run(move || drop(messages)).await });
+            spawn(async move { _ = workers.run(move || drop(messages)).await });
         }
     }
 }

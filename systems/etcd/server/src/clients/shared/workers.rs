@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use api::etcd::Error;
 use tokio::sync::Semaphore;
-use tokio::task::spawn_blocking;
+
+use super::tasks::spawn_blocking;
 
 /// The number of threads for one response each. Four encode faster than 10 Gbit/s carry.
 const THREADS: usize = 4;
@@ -63,5 +64,5 @@ async fn run_on<T: Send + 'static>(
 ) -> Result<T, Error> {
     let thread = threads.clone().acquire_owned().await;
     // The work goes on if its caller gives up, so it owns the permit.
-    spawn_blocking(move || (work(), drop(thread)).0).await.map_err(|_| Error::Stopped)
+    spawn_blocking(move || (work(), drop(thread)).0).await.ok_or(Error::Stopped)
 }

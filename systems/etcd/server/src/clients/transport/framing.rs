@@ -48,7 +48,7 @@ pub fn deflate(message: &[u8]) -> Bytes {
 }
 
 /// Writes the length of a message into its header.
-fn with_length(mut message: Vec<u8>) -> Bytes {
+pub fn with_length(mut message: Vec<u8>) -> Bytes {
     let length = (message.len() - MESSAGE_HEADER) as u32;
     message[1..MESSAGE_HEADER].copy_from_slice(&length.to_be_bytes());
     message.into()

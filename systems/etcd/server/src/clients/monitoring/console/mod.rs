@@ -6,7 +6,6 @@
 
 use std::time::Duration;
 
-use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use api::etcd::etcdserverpb::maintenance_server::Maintenance;
 use api::etcd::etcdserverpb::{StatusRequest, StatusResponse};
 use api::etcd::gateway::Route;
@@ -152,14 +151,14 @@ impl EtcdService {
             let status = Maintenance::status(self, self.as_root(StatusRequest {}).ok()?).await;
             return Some(status.map(tonic::Response::into_inner));
         }
-        let mut calls = JoinSet::new();
+        let mut pending = JoinSet::new();
         // The URL of a Unix socket would lead to this machine.
         for url in member.clients.iter().filter(|url| Address::from_url(url).is_some()) {
             let Ok(channel) = self.config.tls.channel(url, TIMEOUT) else { continue };
             let request = self.as_root(StatusRequest {}).ok()?;
-            calls.spawn(async move { MaintenanceClient::new(channel).status(request).await });
+            pending.spawn(calls::status(channel, request));
         }
-        while let Some(result) = calls.join_next().await {
+        while let Some(result) = pending.join_next().await {
             match result {
                 Ok(Ok(status)) => return Some(Ok(status.into_inner())),
                 Ok(Err(error)) if is_refusal(&error) => return Some(Err(error)),
