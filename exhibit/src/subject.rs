@@ -38,7 +38,7 @@ impl<P: Exhibit> Subject for Lab<P> {
 
     const RULES: &'static [Rule<P>] = P::RULES;
 
-    /// A hand-written mutant exists to show what harm a broken rule does, so its runs continue.
+    /// A declared mutant exists to show what harm a broken rule does, so its runs continue.
     fn checks_rules(&self) -> bool {
         self.checked.are_all() && self.mutant.is_none()
     }

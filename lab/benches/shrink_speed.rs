@@ -4,7 +4,7 @@
 //! For each mutant, the benchmark takes the first failing run in which at least [`EVENTS`] events
 //! lead to the violation, or the longest failing run of [`SEEDS`] seeds. It shrinks the run, and
 //! compares the story with the shortest known one: that of the checker if it finds one, otherwise
-//! one written by hand. Events are requests, deliveries, timers that fire, and faults.
+//! a story in the repository. Events are requests, deliveries, timers that fire, and faults.
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant};

@@ -83,7 +83,7 @@ pub trait Workload<Request, Indication>: Send + Sync {
         draw: DrawRequest<'a, Request>,
     ) -> Box<dyn Clients<Request, Indication> + 'a>;
 
-    /// Checks the events of a run that is driven by hand, as [Clients::check_history] does at the
+    /// Checks the events of a run that a story drives, as [Clients::check_history] does at the
     /// end of a simulated run. Only workloads whose clients check their history need it.
     fn check_history(
         &self,

@@ -174,7 +174,7 @@ fn one_byzantine_node_of_four_is_tolerated_and_one_of_three_is_not() {
     assert!(report.bounds.iter().any(|bound| bound == "Byzantine nodes: {n3}"));
     for unsafe_variant in [SmallEcho::new(4, 2), SmallEcho::new(3, 2)] {
         let report = explore(&unsafe_variant, None);
-        // By hand: two Sends, and at each of the two receivers a forged Echo in addition to its
+        // Expected: two Sends, and at each of the two receivers a forged Echo in addition to its
         // own.
         assert_eq!((report.verdict, report.steps), (Verdict::Violated, 4), "{report}");
         story::check(&unsafe_variant.clone().into(), &report.story)

@@ -32,7 +32,7 @@ fn a_response_before_the_sync_is_caught_by_a_crash() {
     assert_eq!(explore(&subject, crashes(0)).verdict, Verdict::Holds, "it takes a crash");
     let report = explore(&subject, crashes(1));
     assert_eq!(report.verdict, Verdict::Violated);
-    // By hand: request, deliver Add, deliver Added, crash; or the crash before the response.
+    // Expected: request, deliver Add, deliver Added, crash; or the crash before the response.
     assert_eq!(report.steps, 4, "{report}");
     let violation = report.violation.expect("a violated report has one");
     assert_eq!(violation.property, "acknowledged sums are kept");
@@ -62,7 +62,7 @@ fn one_addition_has_as_many_states_as_counted_by_hand() {
 fn only_a_network_that_duplicates_adds_twice() {
     let subject = counting(Flaw::None);
     let report = explore(&subject, Bounds { network: Network::Duplicating, ..crashes(0) });
-    // By hand: a request for 2, and Add arrives twice.
+    // Expected: a request for 2, and Add arrives twice.
     assert_eq!((report.verdict, report.steps), (Verdict::Violated, 3), "{report}");
     story::check(&subject.into(), &report.story).expect("the story can be replayed");
     assert!(report.story.contains("\nduplicate n0 n1 Add(2)\ndeliver"), "{}", report.story);
@@ -72,7 +72,7 @@ fn only_a_network_that_duplicates_adds_twice() {
 fn choices_are_enumerated_and_shown() {
     let subject = Noting { has_flaw: true };
     let report = explore(&subject, crashes(0));
-    // By hand: the request at n0 is noted as 11, and flushed.
+    // Expected: the request at n0 is noted as 11, and flushed.
     assert_eq!((report.verdict, report.steps), (Verdict::Violated, 2), "{report}");
     assert!(report.story.contains("\nchoose 1\nrequest n0 10\n"), "{}", report.story);
     story::check(&subject.into(), &report.story).expect("the story can be replayed");

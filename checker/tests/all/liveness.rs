@@ -387,7 +387,7 @@ fn check_delivery(flaw: Flaw, bounds: Bounds) -> Report {
 #[test]
 fn a_livelock_is_a_lasso_and_a_deadlock_ends() {
     let report = check_delivery(Flaw::Livelock, reliable());
-    // By hand: the request, and then two deliveries forever.
+    // Expected: the request, and then two deliveries forever.
     assert_eq!((report.verdict, report.steps), (Verdict::Violated, 3), "{report}");
     let violation = report.violation.expect("a violated report has one");
     let text = "The parcel was not delivered. The run may go on like this forever.";

@@ -42,7 +42,7 @@ fn renamings(nodes: usize, groups: &[NodeSet]) -> Vec<Renaming> {
 }
 
 /// Returns the number of states, of orbits, and of generated states if one state of each orbit is
-/// expanded. Whole states are renamed by hand.
+/// expanded. Whole states are renamed field by field.
 fn orbits(subject: &Voters, bounds: &Bounds) -> (u64, u64, u64) {
     let naive = Naive::new(subject, bounds);
     let states = naive.states();

@@ -1,4 +1,4 @@
-//! Runs to draw: a small one written by hand, and long ones of a simplified Raft.
+//! Runs to draw: a small one that lists its events, and long ones of a simplified Raft.
 
 use std::collections::BTreeMap;
 

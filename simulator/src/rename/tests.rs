@@ -1,4 +1,4 @@
-//! Compares renaming by tree with renaming by hand.
+//! Compares renaming by tree with renaming field by field.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Stories: runs driven by hand, as text. Golden tests, counterexamples, shrunk failures and
+//! Stories: runs as text, step by step. Golden tests, counterexamples, shrunk failures and
 //! documentation share this format.
 //!
 //! ```text

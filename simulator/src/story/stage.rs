@@ -1,4 +1,4 @@
-//! Runs a protocol by hand, one step at a time.
+//! Runs a protocol one chosen step at a time.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt::{self, Display};

@@ -167,7 +167,7 @@ fn steps_become_a_story_that_can_be_replayed() {
         auto_flush: false,
         variant: Vec::new(),
     };
-    let text = story::text(&header, "Found by hand.", &steps);
+    let text = story::text(&header, "A comment.", &steps);
     let replayed = story::replay(&Toy::new(2, Mutant::None).into(), &text).unwrap();
     assert!(replayed.starts_with(&text), "{replayed}");
     assert!(replayed.ends_with("n0 outputs Acked 1 by n1\n"), "{replayed}");

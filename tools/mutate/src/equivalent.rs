@@ -1,4 +1,4 @@
-//! Mutants that behave like the original, listed by hand with the reason.
+//! Mutants that behave like the original, each with its reason. The lists are model-labelled.
 //!
 //! A file `equivalent/PROTOCOL.txt` holds groups of entries like this one. An entry is what the
 //! report prints for a survivor, after its number; the indented lines give the reason.
@@ -10,6 +10,8 @@
 //!
 //! A reason that begins with `Speed:` marks mutants that behave differently but keep every
 //! guarantee: they send more messages, or act earlier or later. Reports count them separately.
+//! One that begins with `Outside the system model:` marks mutants that remove a check against a
+//! fault that no run has. Reports count them as equivalent.
 
 use std::fs;
 use std::path::Path;

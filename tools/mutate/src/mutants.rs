@@ -152,7 +152,7 @@ fn reachable(
     reached
 }
 
-/// Returns the words of some code, without comments and the match arms of hand-written mutants.
+/// Returns the words of some code, without comments and the match arms of declared mutants.
 fn words(code: &str) -> impl Iterator<Item = String> {
     let is_for_mutant = |line: &&str| line.split_once("=>").is_some_and(|(p, _)| mentions(p));
     let lines = code.lines().filter(move |line| !is_for_mutant(line));
@@ -171,7 +171,7 @@ fn functions(file: &syn::File) -> Vec<Function> {
 const DESCRIPTIONS: &[&str] =
     &["Display", "Debug", "Protocol", "PartialEq", "Hash", "Serialize", "Deserialize"];
 
-/// Functions that only hand-written mutants or checks need.
+/// Functions that only declared mutants or checks need.
 const FOR_TESTS: &[&str] = &["sends_early", "check_disk", "has_effect"];
 
 struct Collector {

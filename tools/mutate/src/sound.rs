@@ -1,4 +1,4 @@
-//! What is constant in the sound protocol: the hand-written mutants are all turned off, so code
+//! What is constant in the sound protocol: the declared mutants are all turned off, so code
 //! that only they run is never reached, and a change there would change nothing.
 
 use std::collections::BTreeMap;
@@ -10,12 +10,12 @@ use syn::{BinOp, Expr, Pat, UnOp};
 #[derive(Default)]
 pub struct Variables(BTreeMap<String, bool>);
 
-/// Returns whether code mentions a hand-written mutant.
+/// Returns whether code mentions a declared mutant.
 pub fn mentions(text: &str) -> bool {
     text.contains("mutant") || text.contains("Mutant")
 }
 
-/// Returns whether an expression depends on nothing but a hand-written mutant, such as
+/// Returns whether an expression depends on nothing but a declared mutant, such as
 /// `usize::from(self.is_mutant(Mutant::FewerVotes))`.
 pub fn is_mutant_call(text: &str) -> bool {
     let subject = text.trim_start_matches("usize::from(").trim_start_matches("u64::from(");

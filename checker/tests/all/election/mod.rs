@@ -275,7 +275,7 @@ fn renamed_node(node: &Node<Voter>, to: &Renaming) -> Node<Voter> {
     }
 }
 
-/// Returns a state whose nodes are renamed by hand.
+/// Returns a state whose nodes are renamed field by field.
 pub fn renamed_state(state: &State<Voters>, to: &Renaming) -> State<Voters> {
     let back = to.inverse();
     let nodes = NodeId::first(state.nodes.len());

@@ -1,4 +1,4 @@
-//! Protocols that are small enough to count their runs by hand.
+//! Protocols that are so small that the tests can list their runs.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};

@@ -1,5 +1,5 @@
-//! Compares messages with the bytes that etcd's clients send and expect. The bytes are written by
-//! hand from the public field numbers, because a round trip would not detect a wrong number in
+//! Compares messages with the bytes that etcd's clients send and expect. The bytes are derived
+//! from the public field numbers, because a round trip would not detect a wrong number in
 //! `proto/`.
 
 use std::fmt::Debug;

@@ -124,7 +124,7 @@ fn every_reply_equals_that_of_the_reference() {
     assert!(undone > 100);
 }
 
-/// A history that is written by hand. Its replies are those of a machine that the test controls.
+/// A history that a test writes out. Its replies are those of a machine that it controls.
 #[derive(Default)]
 struct Script {
     events: Vec<(u64, InterfaceEvent<AnyValue, AnyValue>)>,
