@@ -1,6 +1,6 @@
 # A cluster of three nodes: kubectl apply -f deploy/kubernetes.yaml
 # Clients reach it at http://synod:2379. A node that has lost its volume joins again by itself: see
-# "Replace a node that has lost its data" in docs/operations.md.
+# "Replace a node that has lost its data" in docs/systems/etcd/operations.md.
 apiVersion: v1
 kind: Service
 metadata:

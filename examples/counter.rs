@@ -4,7 +4,7 @@
 //!     echo add 5 | nc -N 127.0.0.1 7400
 //!
 //! A request is the line `add NUMBER` or `get`. Its response is a line with the sum, or with
-//! `error:` and the reason. docs/adding-a-system.md explains each part of this file.
+//! `error:` and the reason. docs/internals/adding-a-system.md explains each part of this file.
 
 use std::fmt::{self, Display};
 use std::io;

@@ -1,7 +1,6 @@
 //! The program `synod`.
 
 /// A put needs several allocations on every node, and simulations allocate all the time.
-/// docs/performance.md compares allocators.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

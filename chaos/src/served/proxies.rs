@@ -2,7 +2,8 @@
 //! block and break its connections.
 //!
 //! A node sends on the connections that it opened and receives on those that it accepted
-//! (docs/peers.md). So a connection carries one direction, and each proxy has faults of its own.
+//! (docs/internals/peers.md). So a connection carries one direction, and each proxy has faults of
+//! its own.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};

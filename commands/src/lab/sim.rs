@@ -44,7 +44,7 @@ pub struct Sim {
     without: Option<String>,
     /// Make only the runs of one shard, so that several machines share a campaign: 0/4 to 3/4 are
     /// its quarters. With auto, a Slurm job array or an indexed job of Kubernetes says which;
-    /// docs/lab.md shows both
+    /// docs/lab/tour.md shows both
     #[arg(
         long,
         value_name = "I/N",

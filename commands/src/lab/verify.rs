@@ -34,8 +34,8 @@ Choose the model by what was tested:
   synod verify store/*/history.edn --model register --level sequential,causal
 
 The exit code is 0 if every history satisfies every level, 1 if one is violated, and otherwise 2: an
-answer is unknown, no operation succeeded, or a file is not a history of the model. docs/verify.md
-explains the reports.
+answer is unknown, no operation succeeded, or a file is not a history of the model.
+docs/lab/verify.md explains the reports.
 ")]
 pub struct Verify {
     /// The histories. Use - for standard input. In `synod`, they can also be built-in samples, such

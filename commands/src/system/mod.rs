@@ -7,7 +7,7 @@
 //! | a [`Client`] of that protocol | `bench` and `chaos` |
 //! | [`System::exhibit`] | `sim`, `trace` and the other commands of the lab |
 //!
-//! docs/adding-a-system.md walks through an example.
+//! docs/internals/adding-a-system.md walks through an example.
 
 mod addresses;
 mod bench;

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands in docs/tour.md on a new cluster, and compares what they print.
+"""Runs the commands in docs/systems/etcd/tour.md on a new cluster, and compares what they print.
 
     tests/etcd/tour.py [--synod PROGRAM]
 
@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../docs/tour.md")
+PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../docs/systems/etcd/tour.md")
 END = "end of the output"
 
 
@@ -60,7 +60,7 @@ def main():
             shell.kill()
             cluster.terminate()
             cluster.wait()
-    print(f"{wrong} commands print something else than docs/tour.md says")
+    print(f"{wrong} commands print something else than docs/systems/etcd/tour.md says")
     sys.exit(wrong > 0)
 
 

@@ -13,8 +13,8 @@ use std::time::{Duration, Instant};
 use crate::log::{Log, LogError};
 use crate::status::Status;
 
-/// The mean duration of a sync from which a disk counts as slow. docs/performance.md compares both
-/// ways.
+/// The mean duration of a sync from which a disk counts as slow. On a faster one, waking a
+/// thread costs more than the wait.
 const SLOW_SYNC: Duration = Duration::from_millis(1);
 
 /// The duration of a sync after which the event loop waits for it: two heartbeats. This bounds the

@@ -1,4 +1,4 @@
-//! The byte layout of the log: segment headers and frames. docs/wal.md has diagrams.
+//! The byte layout of the log: segment headers and frames. docs/internals/wal.md has diagrams.
 
 use std::fmt;
 use std::hash::{BuildHasher, Hasher, RandomState};

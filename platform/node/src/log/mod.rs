@@ -3,8 +3,8 @@
 //! damaged.
 //!
 //! The log is a folder of segments of a fixed size, which are filled with zeros before use, so that
-//! a sync writes data but no metadata. The log does not interpret its frames. docs/wal.md describes
-//! the layout, the faults that it tolerates and the rules of recovery.
+//! a sync writes data but no metadata. The log does not interpret its frames. docs/internals/wal.md
+//! describes the layout, the faults that it tolerates and the rules of recovery.
 //!
 //! [`Log::append`] fills a buffer, [`Log::write`] passes the buffer to the operating system, and
 //! [`Log::sync`] makes it durable. After a failed write or sync the content of the disk is unknown.

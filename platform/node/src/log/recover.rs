@@ -1,5 +1,6 @@
 //! Recovery: reads and checks every frame, discards the remains of an unfinished write, and refuses
-//! a log whose state no crash can explain. docs/wal.md explains the rules and proves them.
+//! a log whose state no crash can explain. docs/internals/wal.md explains the rules and proves
+//! them.
 
 use std::fmt;
 use std::fs::{self, OpenOptions};

@@ -1,4 +1,5 @@
-//! Replaces a damaged log by a checkpoint. docs/wal.md explains why every step survives a crash.
+//! Replaces a damaged log by a checkpoint. docs/internals/wal.md explains why every step survives a
+//! crash.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};

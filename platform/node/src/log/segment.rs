@@ -92,7 +92,7 @@ pub(super) fn remove_gradually(path: &Path) -> Result<(), LogError> {
 
 /// Overwrites `from..to` with zeros. Reserving the space would not be enough: the file system would
 /// mark it as unwritten, and the first write to each block would change metadata, which the next
-/// sync would have to commit. docs/wal.md has measurements of files that grow.
+/// sync would have to commit.
 pub(super) fn write_zeros(file: &File, from: u64, to: u64) -> io::Result<()> {
     let mut zeros = Pages::new(BYTES_PER_SYNC);
     let mut at = from;

@@ -1,4 +1,5 @@
-//! The byte layout of the connections between peers: hellos and frames. docs/peers.md has diagrams.
+//! The byte layout of the connections between peers: hellos and frames. docs/internals/peers.md has
+//! diagrams.
 
 use std::fmt;
 

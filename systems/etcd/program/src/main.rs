@@ -1,6 +1,6 @@
 //! The program `synod-etcd`.
 
-/// A put needs several allocations on every node. docs/performance.md compares allocators.
+/// A put needs several allocations on every node. glibc is slower for their sizes.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

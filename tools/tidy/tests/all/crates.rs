@@ -67,7 +67,7 @@ fn some_crates_stay_apart() {
 
 #[test]
 fn every_library_has_a_reason_and_every_reason_a_library() {
-    let (crates, page) = (crates(), read("docs/dependencies.md"));
+    let (crates, page) = (crates(), read("docs/internals/dependencies.md"));
     let is_own = |name: &str| crates.iter().any(|own| own.name == name);
     let users = crates.iter().filter(|user| user.name != "features");
     let used = users.flat_map(|user| &user.dependencies).map(String::as_str);
@@ -77,7 +77,9 @@ fn every_library_has_a_reason_and_every_reason_a_library() {
     let listed: BTreeSet<&str> = rows.collect();
     let missing = used.difference(&listed).map(|name| format!("no reason for {name}"));
     let unused = listed.difference(&used).map(|name| format!("nobody uses {name}"));
-    report(&Vec::from_iter(missing.chain(unused).map(|it| format!("docs/dependencies.md: {it}"))));
+    report(&Vec::from_iter(
+        missing.chain(unused).map(|it| format!("docs/internals/dependencies.md: {it}")),
+    ));
 }
 
 /// A library without tests says `test = false`, so that it is not compiled twice.

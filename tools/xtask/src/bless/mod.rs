@@ -39,7 +39,7 @@ const PARTS: &[Part] = &[
 /// Each generated page, with the command of `synod` that prints it.
 const PAGES: &[(&str, &str)] = &[
     ("CANON.md", "list --markdown"),
-    ("docs/flags.md", "config flags"),
+    ("docs/systems/etcd/flags.md", "config flags"),
     ("docs/lessons.md", "lessons --markdown"),
 ];
 

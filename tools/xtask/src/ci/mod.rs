@@ -42,7 +42,11 @@ const STEPS: &[(&str, &str, Action)] = &[
     ("features", "pure crates build without std; each system alone", Action::Compile(features)),
     ("generated", "the generated code is current", Action::Compile(generated)),
     ("mutate", "the mutation tool, and its lists of equivalent mutants", Action::Compile(mutate)),
-    ("outside", "docs/your-own-protocol.md works in another folder", Action::Compile(own_protocol)),
+    (
+        "outside",
+        "docs/lab/your-own-protocol.md works in another folder",
+        Action::Compile(own_protocol),
+    ),
     (
         "campaign",
         "runs of check, sim, run, chaos and maelstrom",

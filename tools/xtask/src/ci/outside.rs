@@ -1,11 +1,11 @@
-//! Follows docs/your-own-protocol.md in a folder outside the repository.
+//! Follows docs/lab/your-own-protocol.md in a folder outside the repository.
 
 use anyhow::{Context, Result};
 
 use crate::process::{Run, command};
 use crate::workspace::{kept_folder, read, root, target, write};
 
-const PAGE: &str = "docs/your-own-protocol.md";
+const PAGE: &str = "docs/lab/your-own-protocol.md";
 const EXAMPLE: &str = "examples/two_phase_commit.rs";
 
 /// What `cargo new` writes.

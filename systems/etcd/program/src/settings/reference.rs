@@ -8,7 +8,7 @@ use super::table::{self, FEATURE_GATES, TOPICS, Verdict};
 
 const INTRODUCTION: &str = include_str!("introduction.md");
 
-/// Returns the page `docs/flags.md`.
+/// Returns the page `docs/systems/etcd/flags.md`.
 pub fn page() -> String {
     let mut page = INTRODUCTION.to_string();
     for (topic, flags) in TOPICS {

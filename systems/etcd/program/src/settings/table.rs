@@ -1,7 +1,7 @@
 //! Every flag of etcd 3.4 to 3.7, and what Synod does with it.
 //!
 //! A flag is ignored only if no client can miss its effect, and if the node is as secure and as
-//! durable without it. `docs/flags.md` is generated from this table.
+//! durable without it. `docs/systems/etcd/flags.md` is generated from this table.
 
 use Verdict::{Gates, Ignored, Refused, Renamed, Supported};
 

@@ -1,4 +1,5 @@
-//! Follows the recipes of docs/operations.md, and makes the mistakes that operators make.
+//! Follows the recipes of docs/systems/etcd/operations.md, and makes the mistakes that operators
+//! make.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};

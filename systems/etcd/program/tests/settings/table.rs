@@ -55,7 +55,7 @@ fn the_page_of_flags_is_current() {
     let page = include_str!("../../../../../docs/systems/etcd/flags.md");
     assert!(
         page == print(&["config", "flags"]).replace("synod-etcd ", "synod "),
-        "Run: synod config flags > docs/flags.md"
+        "Run: synod config flags > docs/systems/etcd/flags.md"
     );
 }
 

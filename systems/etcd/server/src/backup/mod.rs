@@ -1,7 +1,8 @@
 //! Backups: the whole store in a file, from which a new cluster can begin.
 //!
 //! A backup is made while the cluster runs, from a clone of the state. It has etcd's format, so
-//! data moves both ways with all its revisions, leases and users. docs/backups.md has the layout.
+//! data moves both ways with all its revisions, leases and users. docs/systems/etcd/backups.md has
+//! the layout.
 
 mod bolt;
 mod export;

@@ -25,7 +25,11 @@ pub const CHECKS: &[Check] = &[
         run: etcdctl,
     },
     Check { name: "go-client", about: "etcd's Go client and its packages", run: go_client },
-    Check { name: "tour", about: "docs/tour.md, with Debian's and the newest etcdctl", run: tour },
+    Check {
+        name: "tour",
+        about: "docs/systems/etcd/tour.md, with Debian's and the newest etcdctl",
+        run: tour,
+    },
     Check {
         name: "flags",
         about: "every flag in the help of the newest etcd is known",
