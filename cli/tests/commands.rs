@@ -1,8 +1,9 @@
 //! The lab's commands as a user runs them: protocols as real processes, Maelstrom's workloads,
 //! stories and diagrams.
 
+use std::io;
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 
 use serde_json::Value;
 
@@ -172,18 +173,29 @@ fn our_protocols_serve_maelstroms_workloads() {
             .args(more)
             .stdout(Stdio::piped())
             .spawn();
-        (protocol, workload, child.expect("The program can be started."))
+        child.expect("The program can be started.")
     };
     let children: Vec<_> = tests.iter().map(start).collect();
-    for (protocol, workload, child) in children {
-        let output = child.wait_with_output().expect("The program exits.");
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        let report: Value = serde_json::from_str(&text).unwrap_or_default();
-        assert_eq!(output.status.code(), Some(0), "{workload} of {protocol}: {text}");
-        // After a late election, most reads and comparisons fail because their keys do not exist.
-        let [ok, failed] = ["ok", "failed"].map(|kind| report[kind].as_u64().unwrap_or(0));
-        assert!(ok > 0 && ok + failed > 20, "{workload} of {protocol}: {text}");
+    let outputs: Vec<_> = children.into_iter().map(Child::wait_with_output).collect();
+    for (test, output) in tests.iter().zip(outputs) {
+        // On a busy machine, the others may starve a workload. It then runs again, alone.
+        let name = format!("{} of {}", test.1, test.0);
+        let checked = check_workload(&name, output)
+            .or_else(|_| check_workload(&name, start(test).wait_with_output()));
+        checked.unwrap_or_else(|report| panic!("{name} has too few replies: {report}"));
     }
+}
+
+/// Checks that a test of a workload has passed. Returns its report as an error if it has too few
+/// replies to mean much.
+fn check_workload(name: &str, output: io::Result<Output>) -> Result<(), Value> {
+    let output = output.expect("The program exits.");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{name}: {text}");
+    let report: Value = serde_json::from_str(&text).unwrap_or_default();
+    // After a late election, most reads and comparisons fail because their keys do not exist.
+    let [ok, failed] = ["ok", "failed"].map(|kind| report[kind].as_u64().unwrap_or(0));
+    if ok > 0 && ok + failed > 20 { Ok(()) } else { Err(report) }
 }
 
 /// Transactions on registers that a broadcast replicates are not serializable. The harness reports
