@@ -101,12 +101,22 @@ fn unit_tests_run() {
 /// Otherwise each command compiles its own copy of our crates; see `tools/features`.
 #[test]
 fn the_tests_of_every_crate_use_the_same_features() {
-    let all = features(&["--workspace"]);
+    compare_features("--edges=normal,dev,build");
+}
+
+/// A library that derives or build scripts use as well has two sets of features, and one of them
+/// can hide a difference in the other.
+#[test]
+fn the_tests_of_every_crate_link_the_same_features() {
+    compare_features("--edges=normal,dev,no-proc-macro");
+}
+
+fn compare_features(edges: &str) {
+    let all = features(&[edges, "--workspace"]);
     let mut violations = Vec::new();
     for Crate { name: package, .. } in crates().iter().filter(|it| !it.folder.starts_with("tools/"))
     {
-        for (library, own) in features(&["--package", package]) {
-            // A library that derives or build scripts use as well has two sets.
+        for (library, own) in features(&[edges, "--package", package]) {
             if own.is_disjoint(&all[&library]) {
                 violations.push(format!(
                     "the tests of {package} use {library} with {own:?}, those of the workspace \
@@ -120,8 +130,8 @@ fn the_tests_of_every_crate_use_the_same_features() {
 }
 
 /// Returns the sets of features with which the tests of some crates use each library.
-fn features(crates: &[&str]) -> BTreeMap<String, BTreeSet<String>> {
-    let tree = cargo(&[&["tree", "--prefix=none", "--format={p}|{f}"], crates].concat());
+fn features(arguments: &[&str]) -> BTreeMap<String, BTreeSet<String>> {
+    let tree = cargo(&[&["tree", "--prefix=none", "--format={p}|{f}"], arguments].concat());
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for line in tree.replace(" (*)", "").lines() {
         // Our own crates are printed with their paths.
