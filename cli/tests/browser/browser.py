@@ -155,7 +155,7 @@ def expect(actual, expected, what):
 
 def wait_for(browser, script, expected):
     """Waits until a script on the page returns the expected value."""
-    deadline = time.monotonic() + 10
+    deadline = time.monotonic() + 60
     while (actual := browser.evaluate(script)) != expected:
         if time.monotonic() > deadline:
             expect(actual, expected, script)

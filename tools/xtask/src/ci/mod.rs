@@ -6,6 +6,7 @@ mod linters;
 mod outside;
 
 use std::cell::OnceCell;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
@@ -16,13 +17,13 @@ use crate::install;
 use crate::process::Run;
 use crate::steps::{Steps, choose, help_list};
 use crate::systems::SYSTEMS;
-use crate::workspace::{cargo, dev_program, find_program, in_root, is_ci, target};
+use crate::workspace::{cargo, dev_program, find_program, in_root, is_ci, kept_folder, target};
 
 const EXAMPLES: &str = "\
 Nothing is built for release: the steps that need a program use the one that the tests have built.
 Linters and foreign clients are installed into ~/.cache/synod-ci. Debian's packages are installed
 only if the variable CI is set. .ci/run runs this command in a kept copy of the checkout.
-The steps from clippy to outside run in the background while campaign and browser mostly wait.
+The steps from clippy to diagrams run in the background while campaign and browser mostly wait.
 
   cargo xtask ci                        all steps, until one fails
   cargo xtask ci format clippy          two steps
@@ -38,21 +39,26 @@ const STEPS: &[(&str, &str, Action)] = &[
     ("scripts", "ruff, mypy, gofmt, go vet and eslint", Action::Alone(|_| linters::run())),
     ("build", "the tests and the dev programs compile", Action::Alone(|_| build())),
     ("tests", "cargo test --workspace", Action::Alone(|context| tests(context.is_long))),
-    ("clippy", "clippy, with warnings as errors", Action::Compile(clippy)),
-    ("features", "pure crates build without std; each system alone", Action::Compile(features)),
-    ("generated", "the generated code is current", Action::Compile(generated)),
-    ("mutate", "the mutation tool, and its lists of equivalent mutants", Action::Compile(mutate)),
+    ("clippy", "clippy, with warnings as errors", Action::Background(clippy)),
+    ("features", "pure crates build without std; each system alone", Action::Background(features)),
+    ("generated", "the generated code is current", Action::Background(generated)),
+    (
+        "mutate",
+        "the mutation tool, and its lists of equivalent mutants",
+        Action::Background(mutate),
+    ),
     (
         "outside",
         "docs/lab/your-own-protocol.md works in another folder",
-        Action::Compile(own_protocol),
+        Action::Background(own_protocol),
     ),
+    ("diagrams", "the diagrams in Chromium", Action::Background(diagrams)),
     (
         "campaign",
         "runs of check, sim, run, chaos and maelstrom",
         Action::Wait(|context| campaign::run(context.synod()?, context.is_long)),
     ),
-    ("browser", "the pages in Chromium", Action::Wait(|context| browser(context.synod()?))),
+    ("browser", "the served pages in Chromium", Action::Wait(|context| browser(context.synod()?))),
     ("conformance", "the checks of `cargo xtask conformance`", Action::Conformance),
 ];
 
@@ -60,8 +66,8 @@ const STEPS: &[(&str, &str, Action)] = &[
 enum Action {
     /// A step beside which nothing runs.
     Alone(fn(&Context) -> Result<()>),
-    /// A step that mostly compiles. It runs in the background if a step that waits is chosen too.
-    Compile(fn() -> Result<()>),
+    /// A step without deadlines. It runs in the background if a step that waits is chosen too.
+    Background(fn() -> Result<()>),
     /// A step that often waits for the program `synod`, and does not run Cargo.
     Wait(fn(&Context) -> Result<()>),
     /// One step for each check of each system. Some need the machine for themselves.
@@ -97,8 +103,8 @@ impl Ci {
         for &&(name, _, ref action) in &chosen {
             match action {
                 Action::Alone(step) if may_run(&steps) => steps.run(name, || step(&context)),
-                Action::Compile(_) if has_waiting => deferred.push(name),
-                Action::Compile(step) if may_run(&steps) => steps.run(name, step),
+                Action::Background(_) if has_waiting => deferred.push(name),
+                Action::Background(step) if may_run(&steps) => steps.run(name, step),
                 _ => {}
             }
         }
@@ -199,10 +205,21 @@ fn own_protocol() -> Result<()> {
     Ok(())
 }
 
+fn diagrams() -> Result<()> {
+    chromium()?;
+    in_root("python3", "cli/tests/browser/diagrams.py").run()
+}
+
 fn browser(synod: &Path) -> Result<()> {
-    install::debian("chromium", "chromium")?;
-    in_root("python3", "cli/tests/browser/diagrams.py").run()?;
+    chromium()?;
     ["explore", "learn", "console"].iter().try_for_each(|page| {
         in_root("python3", &format!("cli/tests/browser/{page}.py --synod")).arg(synod).run()
     })
+}
+
+/// Installs Chromium. The lock keeps two steps from running the package manager at once.
+fn chromium() -> Result<()> {
+    let lock = File::create(kept_folder("locks")?.join("chromium"))?;
+    lock.lock()?;
+    install::debian("chromium", "chromium").map(drop)
 }
