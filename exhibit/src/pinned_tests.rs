@@ -11,37 +11,7 @@ use crate::entry::Entry;
 use crate::pinned::Pinned;
 use crate::settings::{CheckOptions, Settings, SimOptions, Watch};
 
-/// Defines the tests that compare some entries with their pinned results. `SYNOD_ONLY=paxos,raft`
-/// tests only these entries.
-#[macro_export]
-macro_rules! pinned_tests {
-    ($entries:expr) => {
-        #[test]
-        fn explorations_have_their_pinned_sizes() {
-            $crate::Pinned::wanted($entries).for_each($crate::Pinned::explore);
-        }
-
-        #[test]
-        fn sound_protocols_need_exactly_their_system_models() {
-            $crate::Pinned::wanted($entries).for_each($crate::Pinned::simulate);
-        }
-
-        #[test]
-        fn every_mutant_is_caught_by_simulation() {
-            $crate::Pinned::wanted($entries).for_each($crate::Pinned::catch_mutants);
-        }
-    };
-}
-
 impl Pinned {
-    /// Returns the entries that the variable `SYNOD_ONLY` names, or all if it is not set.
-    pub fn wanted(entries: &[Entry]) -> impl Iterator<Item = &Entry> {
-        let only = std::env::var("SYNOD_ONLY").ok();
-        entries.iter().filter(move |entry| {
-            only.as_ref().is_none_or(|only| only.split(',').any(|name| name == entry.card.name))
-        })
-    }
-
     /// Checks that explorations have the pinned numbers of states, and that mutants have shortest
     /// counterexamples of the pinned length.
     ///

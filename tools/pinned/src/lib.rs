@@ -9,8 +9,8 @@ use exhibit::{Entry, Pinned, Settings};
 
 pub use known_seeds::KnownSeeds;
 
-/// The largest exploration of the quick form, in states. It takes about two seconds in a dev build.
-/// Seven in ten explorations are smaller, but the others have over nine tenths of all states.
+/// The largest exploration of the quick form, in states. About three in ten pinned explorations are
+/// larger, and they have nine tenths of all pinned states.
 const QUICK_STATES: u64 = 50_000;
 
 /// Defines the tests that compare some entries with their pinned results. `SYNOD_ONLY=paxos,raft`
@@ -74,5 +74,8 @@ pub fn catch_mutants(entries: &[Entry], package: &str) {
 
 /// Returns the entries that the variable `SYNOD_ONLY` names, or all if it is not set.
 fn wanted(entries: &[Entry]) -> impl Iterator<Item = Entry> {
-    Pinned::wanted(entries).copied()
+    let only = std::env::var("SYNOD_ONLY").ok();
+    entries.iter().copied().filter(move |entry| {
+        only.as_ref().is_none_or(|only| only.split(',').any(|name| name == entry.card.name))
+    })
 }

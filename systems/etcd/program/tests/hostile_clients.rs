@@ -368,7 +368,7 @@ async fn abandon_requests(address: &str) {
 
 async fn open(address: &str) -> SendRequest<Bytes> {
     let stream = tokio::net::TcpStream::connect(address).await.expect("The port is open.");
-    // Otherwise the body of each request waits 40 ms for the acknowledgement of its headers.
+    // Otherwise the body of a request may wait for the acknowledgement of its headers.
     stream.set_nodelay(true).expect("A socket can send at once.");
     let (client, connection) =
         h2::client::handshake(stream).await.expect("The node speaks HTTP/2.");
