@@ -380,12 +380,13 @@ fn texts(trace: &Trace, layout: &Layout) -> Vec<(String, String)> {
     let mut texts = Vec::with_capacity(layout.window.len());
     for (index, event) in trace.events[..layout.window.end].iter().enumerate() {
         let lane = event.node.and_then(|node| layout.lane(node));
-        // The term in which a node begins is not an effect of an event.
+        // The term in which a node begins is not an effect of an event. After omitted events, a
+        // node may also begin as a leader.
         let new_term = match (lane, event.epoch) {
             (Some(lane), Some(term)) => {
                 let before = terms[lane].replace(term);
-                (before.is_some() && before != Some(term) || term.leads && before.is_none())
-                    .then_some(term)
+                let is_elected = term.leads && trace.omitted == 0;
+                before.map_or(is_elected, |before| before != term).then_some(term)
             }
             _ => None,
         };

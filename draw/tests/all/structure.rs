@@ -223,6 +223,17 @@ fn the_golden_diagram_is_current() {
 }
 
 #[test]
+fn an_omitted_election_is_not_the_effect_of_a_later_event() {
+    let mut trace = runs::small();
+    let is_elected = |trace: &Trace| draw::svg(trace, &Options::default()).contains("leads term 1");
+    assert!(is_elected(&trace));
+    let request = trace.events.iter().position(|event| event.kind == EventKind::Request).unwrap();
+    trace.events.truncate(request + 1);
+    trace.keep_last(1);
+    assert!(!is_elected(&trace));
+}
+
+#[test]
 fn a_long_run_is_drawn_around_its_violation() {
     let mut trace = runs::long(4, 3, 6_000);
     let count = trace.events.len();
