@@ -52,7 +52,8 @@ fn a_wrong_name_gets_near_ones() {
         (&["story", "two-at-once"], "sequencer-broadcast/two-at-once, timestamped-broadcast/"),
         (&["stories", "zzz"], "`synod stories` lists all"),
         (&["verify", "sample/stale", "--model=register"], "did you mean sample/stale-read"),
-        (&["verify", "stale-read", "--model=register"], "cannot be read: No such file"),
+        (&["verify", "stale-read", "--model=register"], "the built-in sample/stale-read?"),
+        (&["verify", "absent", "--model=register"], "cannot be read: No such file"),
     ] {
         let (code, error) = synod.run(arguments);
         assert!(code == Some(2) && error.contains(hint), "{arguments:?}: {error}");

@@ -321,6 +321,8 @@ impl<'a> RunningCluster<'a> {
         }
         let others: Vec<String> = self.restarted().map(|node| format!("n{node}")).collect();
         let text = match others.is_empty() {
+            // Another cluster may run, and be the reason.
+            true if !self.has_printed_nodes => "The cluster has not started.".to_string(),
             true => "All nodes have stopped.".to_string(),
             false => format!(
                 "All nodes that this program started have stopped. Restarted elsewhere, and still \

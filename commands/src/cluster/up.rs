@@ -1,6 +1,7 @@
 //! The flags of `up`, which runs a whole cluster on this machine, and what a system adds to it.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::io::ErrorKind::AddrInUse;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 use std::path::PathBuf;
 
 use children::PORTS_PER_NODE;
@@ -57,6 +58,19 @@ impl UpFlags {
             )));
         }
         Ok(())
+    }
+
+    /// Returns an error if another program listens on a port of a node. Call it before a cluster is
+    /// founded, so that a refused start leaves no folder behind.
+    pub fn check_ports_are_free(&self) -> Result<(), Failure> {
+        let mut ports = (0..self.nodes).flat_map(|node| [self.clients(node), self.peers(node)]);
+        match ports.find(|port| TcpListener::bind(port).is_err_and(|it| it.kind() == AddrInUse)) {
+            Some(port) => Err(Failure::new(format!(
+                "the port {port} is in use: stop the program that listens there, or choose other \
+                 ports with --base-port. A second cluster also needs another folder, with --data"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Returns the arguments that start one node.

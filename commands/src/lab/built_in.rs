@@ -83,7 +83,13 @@ impl Collection {
                 .any(|(known, _)| self.to_name.is_some() || group(known) == group(name))
         };
         let Some(name) = path.to_str().filter(|_| is_missing).filter(may_be_name) else {
-            return file::read(path);
+            let is_meant =
+                |(known, _): &&Text| is_missing && path == Path::new(without_group(known));
+            let Some((known, _)) = self.all().iter().find(is_meant) else {
+                return file::read(path);
+            };
+            let why = format!("cannot be read: no such file. Did you mean the built-in {known}?");
+            return Err(file::fail(path, why));
         };
         match self.find(name) {
             Ok((_, text)) => Ok(text.to_string()),

@@ -11,6 +11,7 @@ use table::{Column, Table};
 use crate::failure::{Failure, VIOLATION, conclude};
 use crate::file;
 use crate::print::print_line;
+use crate::watch::ProgressLine;
 
 /// The protocols to measure.
 #[derive(Args)]
@@ -34,13 +35,17 @@ impl Theory {
             Some(name) => std::slice::from_ref(exhibit::find(name).map_err(Failure::new)?),
             None => exhibit::registry(),
         };
-        for entry in entries {
+        let mut line = ProgressLine::new();
+        for (number, entry) in (1..).zip(entries) {
             let Some(runs) = &entry.runs else { continue };
             for &nodes in runs.theory_sizes {
+                let (name, all) = (entry.card.name, entries.len());
+                line.show(format_args!("{number} of {all}: measuring {name} with {nodes} nodes"));
                 let measures = (runs.theory)(nodes);
                 rows.extend(measures.into_iter().map(|measure| (entry.card.name, measure)));
             }
         }
+        line.clear();
         if rows.is_empty() {
             return Err(Failure::new("this protocol has no formulas to compare with"));
         }

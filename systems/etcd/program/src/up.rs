@@ -34,6 +34,7 @@ impl Up {
         let environment = Environment::read()?;
         flags.check_ports()?;
         data_folder::check_for_up(&flags.data, flags.nodes, order)?;
+        flags.check_ports_are_free()?;
         let number = data_folder::open_cluster_file(&flags.data, flags.nodes, order)?;
         let has_tls = self.tls.is_some() || environment.has_tls;
         let tls = self.tls.map(|kind| format!("--tls={kind}"));

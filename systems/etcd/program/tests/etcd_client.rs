@@ -452,6 +452,7 @@ fn a_port_in_use_is_reported_and_no_process_is_left_running() {
                 format!("--data={}", folder.path().join("data").display()),
             ]);
             assert!(!runs_in(folder.path()), "the other nodes must have exited, too");
+            assert!(!folder.path().join("data").exists(), "no cluster was founded: {exit}");
             break (taken, exit);
         };
         assert_eq!(exit.code, Some(2), "{exit}");

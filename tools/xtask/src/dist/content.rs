@@ -24,8 +24,16 @@ pub const LOCAL: Layout = Layout { prefix: "/usr/local", zsh: "site-functions" }
 pub const DEBIAN: Layout = Layout { prefix: "/usr", zsh: "vendor-completions" };
 
 /// The beginnings of the paths that go to `share/doc/synod`.
-const DOCUMENTS: [&str; 6] =
-    ["README.md", "ARCHITECTURE.md", "CANON.md", "LICENSE-", "docs/", "deploy/"];
+const DOCUMENTS: [&str; 8] = [
+    "README.md",
+    "ARCHITECTURE.md",
+    "CANON.md",
+    "STYLE.md",
+    "LICENSE-",
+    "docs/",
+    "deploy/",
+    "lab/stories/",
+];
 
 /// Programs that are built, and what is packed with them.
 pub struct Content {
