@@ -1,13 +1,13 @@
 //! The flags of `up`, which runs a whole cluster on this machine, and what a system adds to it.
 
-use std::io::ErrorKind::AddrInUse;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
 use children::PORTS_PER_NODE;
 use clap::Args;
 
 use crate::failure::Failure;
+use crate::service::preflight::check_port_is_free;
 
 /// The maximum number of nodes, with the type that clap expects.
 const MAX_NODES: i64 = children::MAX_NODES as i64;
@@ -64,7 +64,7 @@ impl UpFlags {
     /// founded, so that a refused start leaves no folder behind.
     pub fn check_ports_are_free(&self) -> Result<(), Failure> {
         let mut ports = (0..self.nodes).flat_map(|node| [self.clients(node), self.peers(node)]);
-        match ports.find(|port| TcpListener::bind(port).is_err_and(|it| it.kind() == AddrInUse)) {
+        match ports.find(|port| check_port_is_free(*port).is_err()) {
             Some(port) => Err(Failure::new(format!(
                 "the port {port} is in use: stop the program that listens there, or choose other \
                  ports with --base-port. A second cluster also needs another folder, with --data"
