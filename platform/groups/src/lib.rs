@@ -1,0 +1,1 @@
+//! Many consensus groups in one process, with one log and shared heartbeats.

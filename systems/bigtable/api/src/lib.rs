@@ -1,0 +1,1 @@
+//! Google's API of Bigtable: its messages, a server and a client.

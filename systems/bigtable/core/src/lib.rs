@@ -1,0 +1,1 @@
+//! Bigtable's master, tablet server and client, as a deterministic node.

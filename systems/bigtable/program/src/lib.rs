@@ -1,0 +1,1 @@
+//! A table store on GFS, behind Google's API of Bigtable.

@@ -1,0 +1,3 @@
+//! A table store on GFS, behind Google's API of Bigtable.
+
+fn main() {}

@@ -1,0 +1,1 @@
+//! Bigtable's data model: cells, mutations, filters and rules of garbage collection.

@@ -1,0 +1,1 @@
+//! Percolator's transactions, timestamp oracle and observers, as deterministic clients.

@@ -1,0 +1,3 @@
+//! Transactions and observers on Bigtable.
+
+fn main() {}

@@ -1,0 +1,1 @@
+//! Spanner's ranges, locks and commits, as a deterministic node.

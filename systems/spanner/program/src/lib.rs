@@ -1,0 +1,1 @@
+//! A sharded SQL database with externally consistent transactions, behind PostgreSQL's protocol.

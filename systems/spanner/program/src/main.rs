@@ -1,0 +1,3 @@
+//! A sharded SQL database with externally consistent transactions, behind PostgreSQL's protocol.
+
+fn main() {}

@@ -1,0 +1,1 @@
+//! TrueTime: a clock that returns an interval, and commit wait.
