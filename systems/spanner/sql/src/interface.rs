@@ -1,0 +1,108 @@
+//! The two sides of a session: the map below it, and the client above it.
+
+use std::pin::Pin;
+use std::time::Duration;
+
+use bytes::Bytes;
+use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber};
+use spanner_values::{Report, Result};
+
+/// A boxed future.
+pub type Task<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
+/// The transactional map, and the rest of a node's environment.
+pub trait Map: Send + Sync {
+    /// Makes a call. A session that is cancelled drops the task of a read, but never of a commit.
+    fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>>;
+    /// Sends [`Request::Abort`], and does not wait for the response.
+    fn abort(&self, number: TransactionNumber);
+    /// Returns the node's own clock, for `now()` and the ages of transactions.
+    fn now(&self) -> Timestamp;
+    /// Returns random bits.
+    fn random(&self) -> u64;
+    /// Waits.
+    fn sleep(&self, time: Duration) -> Task<'_, ()>;
+}
+
+/// The connection of a session.
+pub trait Client: Send {
+    /// Appends a message to the connection's buffer.
+    fn send(&mut self, message: Message<'_>);
+    /// Writes the buffer. A session calls it after about 64 KiB, and before it waits for COPY.
+    fn flush(&mut self) -> Task<'_, Result<()>>;
+    /// Returns the next CopyData, or `None` at CopyDone. CopyFail is an error.
+    fn receive(&mut self) -> Task<'_, Result<Option<Bytes>>>;
+}
+
+/// A message of PostgreSQL's protocol that a statement causes.
+#[derive(Clone, Copy, Debug)]
+pub enum Message<'a> {
+    /// RowDescription. Only a simple query sends it.
+    Columns(&'a [Column]),
+    /// The body of a DataRow: the number of fields, and each with its length.
+    Row(&'a [u8]),
+    /// CommandComplete, with its tag.
+    Complete(&'a str),
+    /// EmptyQueryResponse.
+    Empty,
+    /// PortalSuspended.
+    Suspended,
+    /// NoticeResponse, with the severity `NOTICE` or `WARNING`.
+    Notice(&'static str, &'a Report),
+    /// CopyInResponse for this number of columns, in a text format.
+    CopyIn(u16),
+    /// CopyOutResponse for this number of columns, in a text format.
+    CopyOut(u16),
+    /// CopyData.
+    CopyData(&'a [u8]),
+    /// CopyDone.
+    CopyDone,
+}
+
+/// A field of a RowDescription.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Column {
+    /// Its name.
+    pub name: String,
+    /// The OID of the table that it comes from, or 0.
+    pub table: u32,
+    /// Its number in that table, or 0.
+    pub number: i16,
+    /// The OID of its type.
+    pub type_oid: u32,
+    /// The size of its type, or -1.
+    pub type_size: i16,
+    /// The modifier of its type, or -1.
+    pub type_modifier: i32,
+    /// 0 for text, 1 for binary.
+    pub format: i16,
+}
+
+/// The status in ReadyForQuery.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Status {
+    /// `I`: outside a transaction block.
+    Idle,
+    /// `T`: inside one.
+    InTransaction,
+    /// `E`: inside one that has failed.
+    Failed,
+}
+
+/// The limits of memory, in bytes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Limits {
+    /// The rows that one statement holds for sorts, joins, groups and results.
+    pub statement_bytes: usize,
+    /// The writes that one transaction buffers.
+    pub transaction_bytes: usize,
+    /// Both, over all sessions of the node.
+    pub node_bytes: usize,
+}
+
+impl Default for Limits {
+    /// A million rows of pgbench count about 200 MB as writes, and twice that in a sort.
+    fn default() -> Self {
+        Self { statement_bytes: 1 << 30, transaction_bytes: 1 << 30, node_bytes: 4 << 30 }
+    }
+}
