@@ -28,6 +28,7 @@ const PURE: &[&str] = &[
     "systems/dynamo/core/",
     "systems/bayou/core/",
     "systems/mapreduce/core/",
+    "systems/spanner/time/",
 ];
 
 /// The one pure file with floating-point numbers. Redis defines scores as such numbers. The file
