@@ -1,1 +1,37 @@
 //! Bigtable's data model: cells, mutations, filters and rules of garbage collection.
+//!
+//! A table maps a row key, a column and a timestamp to a value (Chang et al. 2006, §2). This crate
+//! says what each [`Request`] of Google's API means, and knows nothing of tablets or files.
+//!
+//! A store needs three functions. [`Schema::resolve`] turns mutations into [`Change`]s, which it
+//! can log without a read. [`Schema::assemble`] turns the cells that it holds into a [`Row`].
+//! [`Scan`] filters rows and collects them in a [`Page`]. [`Tables`] is the simplest such store,
+//! and the reference for all others.
+#![no_std]
+extern crate alloc;
+
+mod error;
+mod filter;
+mod gc;
+pub mod limits;
+mod matcher;
+mod mutation;
+mod pattern;
+mod range;
+mod read;
+mod request;
+mod row;
+mod schema;
+mod tables;
+
+pub use error::{Code, Error};
+pub use filter::Filter;
+pub use gc::GcRule;
+pub use matcher::Matcher;
+pub use mutation::{Change, Mutation, RowMutation, Rule, WriteTime};
+pub use range::{ByteRange, RowSet, TimeRange, successor};
+pub use read::{Page, Read, Scan};
+pub use request::{Request, Response, Sample};
+pub use row::{Cell, Name, Row, StoredCell};
+pub use schema::{Aggregator, Family, FamilyChange, FamilyId, Granularity, Schema};
+pub use tables::Tables;

@@ -29,6 +29,7 @@ const PURE: &[&str] = &[
     "systems/bayou/core/",
     "systems/mapreduce/core/",
     "systems/spanner/time/",
+    "systems/bigtable/rows/",
 ];
 
 /// The one pure file with floating-point numbers. Redis defines scores as such numbers. The file

@@ -1,0 +1,117 @@
+//! Errors, with the codes of gRPC.
+
+use alloc::format;
+use alloc::string::String;
+use core::fmt::{self, Display};
+
+use serde::{Deserialize, Serialize};
+
+/// A status code of gRPC other than `OK`. `code as u8` is its number.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "gRPC defines the codes")]
+pub enum Code {
+    Cancelled = 1,
+    Unknown,
+    InvalidArgument,
+    /// The request may or may not take effect.
+    DeadlineExceeded,
+    NotFound,
+    AlreadyExists,
+    PermissionDenied,
+    ResourceExhausted,
+    FailedPrecondition,
+    Aborted,
+    OutOfRange,
+    Unimplemented,
+    Internal,
+    /// From a store of Synod: the request has had no effect and never will, so a retry is safe.
+    Unavailable,
+    DataLoss,
+    Unauthenticated,
+}
+
+impl Code {
+    /// Returns the code with a number. A number that gRPC does not define is `Unknown`.
+    pub fn from_number(number: u64) -> Code {
+        use Code::*;
+        let all = [
+            Cancelled,
+            Unknown,
+            InvalidArgument,
+            DeadlineExceeded,
+            NotFound,
+            AlreadyExists,
+            PermissionDenied,
+            ResourceExhausted,
+            FailedPrecondition,
+            Aborted,
+            OutOfRange,
+            Unimplemented,
+            Internal,
+            Unavailable,
+            DataLoss,
+            Unauthenticated,
+        ];
+        all.into_iter().find(|code| *code as u64 == number).unwrap_or(Unknown)
+    }
+}
+
+/// The reason why a request has failed.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Error {
+    /// The kind of the failure.
+    pub code: Code,
+    /// A sentence that says what was wrong, and what to do.
+    pub message: String,
+}
+
+impl Error {
+    /// Returns an error with any code.
+    pub fn new(code: Code, message: impl Into<String>) -> Error {
+        Error { code, message: message.into() }
+    }
+
+    /// Returns the refusal of a request that is wrong in every state.
+    pub fn invalid(message: impl Into<String>) -> Error {
+        Error::new(Code::InvalidArgument, message)
+    }
+
+    /// Returns the refusal of a feature that only Google's service has.
+    pub fn unimplemented(message: impl Into<String>) -> Error {
+        Error::new(Code::Unimplemented, message)
+    }
+
+    /// Returns the error of a request that has had no effect and never will. Clients retry it.
+    pub fn not_executed(message: impl Into<String>) -> Error {
+        Error::new(Code::Unavailable, message)
+    }
+
+    /// Returns the error of a request that may or may not take effect.
+    pub fn unknown_outcome(message: impl Into<String>) -> Error {
+        Error::new(Code::DeadlineExceeded, message)
+    }
+
+    /// Returns the refusal of a request for a table that does not exist.
+    pub fn no_table(table: &str) -> Error {
+        Error::new(Code::NotFound, format!("The table {table} does not exist."))
+    }
+
+    /// Returns the refusal to create a table twice.
+    pub fn table_exists(table: &str) -> Error {
+        Error::new(Code::AlreadyExists, format!("The table {table} already exists."))
+    }
+
+    /// Returns whether a write that failed with this error may still take effect.
+    pub fn is_unknown_outcome(&self) -> bool {
+        use Code::*;
+        matches!(self.code, Cancelled | Unknown | DeadlineExceeded | Internal | DataLoss)
+    }
+}
+
+impl Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message)
+    }
+}
+
+impl core::error::Error for Error {}
