@@ -1,5 +1,7 @@
 //! The settings, inputs, outputs, messages and records of TrueTime.
 
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::time::Duration;
@@ -8,6 +10,9 @@ use model::{Moment, NodeId, named};
 use protocols_time::discipline::clock::MAX_SLEW_PPM;
 use protocols_time::{Drift, marzullo};
 use serde::{Deserialize, Serialize};
+
+/// The largest drift. Three times as much is within the largest slew.
+const MAX_DRIFT: Drift = Drift(150_000);
 
 /// An interval that contains the true time, in microseconds since 1970.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -74,6 +79,23 @@ impl Settings {
         period: Duration::from_millis(50),
         lease: Duration::from_secs(1),
     };
+
+    /// Checks that a node can work with these settings.
+    ///
+    /// # Errors
+    /// Returns a sentence that begins with the name of the wrong setting.
+    pub fn check(&self) -> Result<(), String> {
+        let longest = Duration::from_secs(3_600);
+        if self.drift.0 > MAX_DRIFT.0 {
+            Err(format!("drift takes at most {} parts per million", MAX_DRIFT.0))
+        } else if self.lease > longest {
+            Err("lease takes at most an hour".into())
+        } else if self.period.is_zero() || self.period > self.lease / 4 {
+            Err("period takes a time above 0, and at most a quarter of the lease".into())
+        } else {
+            Ok(())
+        }
+    }
 
     /// Returns the rate at which a clock slews, in parts per million. Two oscillators differ by
     /// twice the drift, so three times the drift brings their clocks together.

@@ -37,6 +37,8 @@
 extern crate alloc;
 
 mod interface;
+#[cfg(feature = "lab")]
+pub mod lab;
 mod measurement;
 mod node;
 mod reading;

@@ -30,7 +30,7 @@ pub struct TrueTime {
     pub(crate) record: Record,
     pub(crate) durable: Durable,
     /// The epoch in which this run has begun.
-    started: u64,
+    pub(crate) started: u64,
     pub(crate) clock: Clock,
     pub(crate) peers: BTreeMap<NodeId, Peer>,
     /// The machine's time service, for [`Source::Machine`].

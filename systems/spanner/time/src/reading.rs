@@ -47,8 +47,7 @@ impl TrueTime {
         }
     }
 
-    /// Returns whether the node shows a clock. A new node should have one before it becomes a
-    /// voter.
+    /// Returns whether the node shows a clock.
     pub fn has_clock(&self, now: Moment) -> bool {
         self.shown(now).is_some()
     }

@@ -45,12 +45,14 @@ impl TrueTime {
         };
         let is_first = self.record.ceiling == Moment::ZERO;
         // Every `earliest` so far is before the true time. One that has counted this node is also
-        // within its ceiling. A node that joins must pass them all, because later majorities may
-        // consist of such nodes.
+        // within its ceiling. A node that joins starts after the clocks that it knows.
         let floor = match self.interval(now) {
             Some(interval) if is_first => interval.latest,
             Some(interval) => interval.latest.min(ceiling),
-            None if is_first && !self.is_founder => return,
+            None if is_first && !self.is_founder => {
+                let Some(latest) = clocks.iter().map(|it| it.latest).max() else { return };
+                latest
+            }
             None => ceiling,
         };
         let median = bounds_of(clocks.len().div_ceil(2), &mut clocks).map(Interval::middle);

@@ -55,6 +55,7 @@ const STORY_TESTS: &[(&str, &str)] = &[
     ("simulator", "story::the_hasty_mutant_loses_acknowledged_values"),
     ("protocols-consensus", "flp::the_run_is_saved_as_a_story"),
     ("lab", "stories::every_story_has_its_written_effects"),
+    ("truetime", "stories::every_story_has_its_written_effects"),
 ];
 
 /// The arguments of `cargo xtask bless`.
