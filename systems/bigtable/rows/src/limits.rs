@@ -16,6 +16,8 @@ pub const ROW_BYTES: usize = 256 << 20;
 pub const MUTATIONS: usize = 100_000;
 /// The families of a table.
 pub const FAMILIES: usize = 100;
+/// The changes to families in one request: ten for each family.
+pub const MODIFICATIONS: usize = 1_000;
 /// The characters of a family's name.
 pub const FAMILY_NAME_BYTES: usize = 64;
 /// The characters of a table's ID, which is the last part of its name.

@@ -139,7 +139,7 @@ impl Request {
                 Err(Error::invalid("The request needs at least one modification."))
             }
             Request::ModifyFamilies { changes, .. } => {
-                limits::check(changes.len(), 10 * limits::FAMILIES, "modifications")
+                limits::check(changes.len(), limits::MODIFICATIONS, "modifications")
             }
             Request::DropRowRange { prefix, .. } => {
                 limits::check(prefix.len(), limits::KEY_BYTES, "bytes in a prefix")

@@ -1,0 +1,141 @@
+//! A connection to one server.
+
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bigtable_rows::{Code, Error};
+use bytes::Bytes;
+use h2::client::{ResponseFuture, SendRequest};
+use http::header::{AUTHORIZATION, CONTENT_TYPE, SERVER, TE};
+use http::uri::{Authority, Scheme};
+use http::{HeaderMap, HeaderValue, Method, Request, Uri};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout, timeout_at};
+use tokio_rustls::TlsConnector;
+use tokio_rustls::rustls::pki_types::ServerName;
+
+use super::{ClientOptions, Received, distrust, unreadable};
+use crate::grpc::{CONTENT, FEATURES, Messages, SYNOD, TIMEOUT, broken, read_status};
+use crate::socket::{Socket, Stream};
+
+/// The time in which a server must answer a new connection, before the next server is tried.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The largest response: a row of 256 MiB in one message, with its framing.
+const RESPONSE_BYTES: usize = 512 << 20;
+/// The `FeatureFlags` `reverse_scans` and `last_scanned_row_responses`.
+const FEATURE_FLAGS: HeaderValue = HeaderValue::from_static("CAEgAQ==");
+
+#[derive(Clone)]
+pub struct Connection {
+    sender: SendRequest<Bytes>,
+    scheme: Scheme,
+    authority: Authority,
+    headers: Arc<HeaderMap>,
+}
+
+impl Connection {
+    pub async fn open(endpoint: &str, options: &ClientOptions) -> Result<Connection, Error> {
+        let authority = endpoint.parse::<Authority>().ok().filter(|it| it.port().is_some());
+        let wrong = || Error::invalid(format!("The endpoint {endpoint:?} must be HOST:PORT."));
+        let authority = authority.ok_or_else(wrong)?;
+        let mut headers = HeaderMap::new();
+        headers.extend([(CONTENT_TYPE, CONTENT), (TE, HeaderValue::from_static("trailers"))]);
+        headers.insert(&FEATURES, FEATURE_FLAGS);
+        if let Some(token) = &options.token {
+            let refuse = |_| Error::invalid("The token must be one line of text.");
+            headers.insert(AUTHORIZATION, format!("Bearer {token}").try_into().map_err(refuse)?);
+        }
+        let greeted = timeout(CONNECT_TIMEOUT, greet(&authority, options)).await;
+        let sender = greeted.unwrap_or_else(|_| Err("it does not answer".into()));
+        let sender =
+            sender.map_err(|it| Error::not_executed(format!("Cannot reach {endpoint}: {it}.")))?;
+        let scheme = if options.tls.is_some() { Scheme::HTTPS } else { Scheme::HTTP };
+        Ok(Connection { sender, scheme, authority, headers: Arc::new(headers) })
+    }
+
+    /// Makes one call. Returns whether the server is Synod.
+    pub async fn call(
+        self,
+        path: &str,
+        message: Bytes,
+        deadline: Instant,
+        received: &mut Received,
+    ) -> Result<bool, Error> {
+        let Connection { sender, scheme, authority, headers } = self;
+        let uri = Uri::builder().scheme(scheme).authority(authority).path_and_query(path).build();
+        let mut request = Request::new(());
+        *request.uri_mut() = uri.map_err(|error| Error::invalid(error.to_string()))?;
+        (*request.method_mut(), *request.headers_mut()) = (Method::POST, (*headers).clone());
+        let millis = (deadline - Instant::now()).as_millis().clamp(1, 99_999_999);
+        if let Ok(value) = format!("{millis}m").try_into() {
+            request.headers_mut().insert(&TIMEOUT, value);
+        }
+        let closed = || Error::not_executed("The connection has closed.");
+        let ready = timeout_at(deadline, sender.ready()).await.ok().and_then(Result::ok);
+        let sent = ready.ok_or_else(closed)?.send_request(request, false);
+        let (response, mut body) = sent.map_err(|_| closed())?;
+        // The server may have refused the call already, and the response says why.
+        _ = body.send_data(message, true);
+        let silent = |_| Err(Error::unknown_outcome("The server has not answered in time."));
+        timeout_at(deadline, receive(response, received)).await.unwrap_or_else(silent)
+    }
+}
+
+type Failure = Box<dyn std::error::Error + Send + Sync>;
+
+/// Connects, and waits for the answer to a ping, so that no write goes to a frozen server.
+async fn greet(address: &Authority, options: &ClientOptions) -> Result<SendRequest<Bytes>, Failure> {
+    let tcp = TcpStream::connect(address.as_str()).await?;
+    tcp.set_nodelay(true)?;
+    let stream: Box<dyn Stream> = match &options.tls {
+        None => Box::new(tcp),
+        Some(config) => {
+            let mut config = (**config).clone();
+            config.alpn_protocols = vec![b"h2".into()];
+            let name = ServerName::try_from(address.host().trim_matches(['[', ']']).to_owned())?;
+            Box::new(TlsConnector::from(Arc::new(config)).connect(name, tcp).await?)
+        }
+    };
+    let socket = Socket::new(stream);
+    let (sender, mut connection) = h2::client::Builder::new()
+        .initial_window_size(2 << 20)
+        .initial_connection_window_size(32 << 20)
+        .max_frame_size(1 << 20)
+        .enable_push(false)
+        .handshake(socket.clone())
+        .await?;
+    let mut pings = connection.ping_pong().ok_or("the connection has no pings")?;
+    tokio::spawn(poll_fn(move |cx| socket.flush_if_idle(Pin::new(&mut connection).poll(cx), cx)));
+    pings.ping(h2::Ping::opaque()).await?;
+    Ok(sender)
+}
+
+async fn receive(response: ResponseFuture, received: &mut Received) -> Result<bool, Error> {
+    let (head, body) = response.await.map_err(broken)?.into_parts();
+    let is_synod = head.headers.get(SERVER) == Some(&SYNOD);
+    let mut messages = Messages::new(body, None);
+    let cut = |error: Error| Error::new(Code::Unknown, error.message);
+    while let Some((message, _)) = messages.next(RESPONSE_BYTES).await.map_err(cut)? {
+        match received {
+            Received::Messages(all) => all.push(message),
+            // A page ends only when more arrives, so that a short read needs one call.
+            Received::Rows { reader, page_bytes, .. } if reader.size >= *page_bytes => {
+                return Ok(is_synod);
+            }
+            Received::Rows { reader, .. } => reader.push(&message).map_err(unreadable)?,
+        }
+    }
+    let trailers = messages.body.trailers().await.map_err(broken).map_err(cut)?;
+    let Some(status) = read_status(trailers.as_ref().unwrap_or(&head.headers)) else {
+        let message = format!("The server has answered {} without a status of gRPC.", head.status);
+        return Err(Error::new(Code::Unknown, message));
+    };
+    status.map_err(|error| distrust(error, is_synod))?;
+    if let Received::Rows { reader, is_complete, .. } = received {
+        reader.finish()?;
+        *is_complete = true;
+    }
+    Ok(is_synod)
+}

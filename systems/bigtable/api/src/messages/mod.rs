@@ -1,0 +1,41 @@
+//! The messages of `google.bigtable.v2` and `google.bigtable.admin.v2`, by their field numbers.
+//!
+//! A field of a request is obeyed or refused. An unknown field of a response is skipped.
+
+pub mod admin;
+pub mod calls;
+pub mod chunks;
+pub mod filters;
+pub mod mutations;
+pub mod responses;
+pub mod schemas;
+
+use bytes::Bytes;
+
+use crate::wire::Reader;
+
+/// The path of the methods of the data API.
+pub const DATA: &str = "/google.bigtable.v2.Bigtable/";
+/// The path of the methods of table administration.
+pub const ADMIN: &str = "/google.bigtable.admin.v2.BigtableTableAdmin/";
+/// The instance that stands for all of them in `ListTables`.
+pub const ALL_INSTANCES: &str = "projects/-/instances/-";
+
+/// Passes bytes to every decoder, and executes the requests among them on a small table.
+#[doc(hidden)]
+pub fn fuzz(bytes: &[u8]) {
+    use bigtable_rows::{Mutation, Request, RowMutation, Schema, Tables};
+    let (bytes, mut tables) = (Bytes::copy_from_slice(bytes), Tables::default());
+    let table = || "projects/p/instances/i/tables/t".into();
+    let schema = Schema::with_families(&["f"]).unwrap_or_default();
+    let row = RowMutation { key: "a".into(), mutations: vec![Mutation::set("f", "q", 0, "v")] };
+    _ = tables.execute(&Request::CreateTable { table: table(), schema, splits: vec![] }, 0);
+    _ = tables.execute(&Request::MutateRows { table: table(), entries: vec![row] }, 0);
+    for (_, _, decode) in calls::METHODS {
+        if let Ok(calls::Call { request: Some(request), shape }) = decode(Reader::new(&bytes)) {
+            _ = tables.execute(&request, 0).and_then(|it| shape.encode(request.table(), it));
+            _ = responses::decode(&request, std::slice::from_ref(&bytes));
+        }
+    }
+    _ = chunks::RowReader::default().push(&bytes);
+}

@@ -1,0 +1,215 @@
+//! The responses of all methods but `ReadRows`.
+
+use bigtable_rows::{Code, Error, Name, Request, Response, Sample, Schema};
+use bytes::Bytes;
+
+use super::chunks::{bytes_at, read_row, write_row};
+use super::schemas::{View, read_table, write_table};
+use crate::wire::{Field, Reader, Writer, encode, malformed};
+
+/// The results in one `MutateRowsResponse`. With errors of 200 bytes they take less than 1 MiB.
+const RESULTS_IN_MESSAGE: usize = 4_096;
+const TYPES: &str = "type.googleapis.com/google.bigtable.admin.v2";
+
+/// Says how the response of the store becomes the response of a method.
+pub enum Shape {
+    /// Pages of rows, and at the end statistics if the client wants them.
+    Rows { has_stats: bool },
+    /// The message that has the same content.
+    Plain,
+    /// A message without fields. The failure of an entry is that of the call.
+    Empty,
+    /// The samples between two keys, and then `end`.
+    Samples { start: Bytes, end: Bytes },
+    Table(View),
+    /// At most `size` tables whose names follow `after`.
+    Tables { view: View, after: Name, size: usize },
+    /// A long-running operation that has finished.
+    Operation,
+    Token,
+    Consistent { is_valid: bool },
+}
+
+impl Shape {
+    /// Returns the messages for the response to a request for `table`.
+    pub fn encode(&self, table: &str, response: Response) -> Result<Vec<Vec<u8>>, Error> {
+        let message = match (self, response) {
+            (Shape::Empty, Response::Mutated(results)) => {
+                results.into_iter().collect::<Result<(), Error>>().map(|()| encode(|_| {}))?
+            }
+            (Shape::Empty, _) => encode(|_| {}),
+            (_, Response::Mutated(results)) => return Ok(write_results(&results)),
+            (_, Response::Matched(is_matched)) => encode(|out| out.int(1, is_matched.into())),
+            (_, Response::Row(row)) => encode(|out| out.message(1, |out| write_row(out, &row))),
+            (Shape::Samples { start, end }, Response::Samples(samples)) => {
+                return Ok(write_samples(&samples, start, end));
+            }
+            (Shape::Table(view), Response::Table(schema)) => {
+                encode(|out| write_named(out, table, &schema, *view))
+            }
+            (Shape::Tables { view, after, size }, Response::Tables(names)) => encode(|out| {
+                let rest = &names[names.partition_point(|name| name <= after)..];
+                for name in rest.iter().take(*size) {
+                    out.message(1, |out| write_named(out, name, &Schema::default(), *view));
+                }
+                if rest.len() > *size {
+                    out.text(2, &rest[size - 1]);
+                }
+            }),
+            (Shape::Operation, Response::Table(schema)) => write_operation(table, &schema),
+            (Shape::Token, _) => encode(|out| out.text(1, &consistency_token(table))),
+            (Shape::Consistent { is_valid: true }, _) => encode(|out| out.int(1, 1)),
+            (Shape::Consistent { .. }, _) => {
+                return Err(Error::invalid("The consistency token is not one of this table."));
+            }
+            _ => return Err(mismatch()),
+        };
+        Ok(vec![message])
+    }
+}
+
+/// Returns the error for a response of another kind than its request.
+pub fn mismatch() -> Error {
+    Error::new(Code::Internal, "The response does not fit the request.")
+}
+
+pub fn consistency_token(table: &str) -> String {
+    format!("consistent:{table}")
+}
+
+fn write_named(out: &mut Writer, name: &str, schema: &Schema, view: View) {
+    out.text(1, name);
+    write_table(out, schema, view);
+}
+
+fn write_operation(table: &str, schema: &Schema) -> Vec<u8> {
+    encode(|out| {
+        out.text(1, &format!("operations/{table}/update"));
+        out.message(2, |out| {
+            out.text(1, &format!("{TYPES}.UpdateTableMetadata"));
+            out.message(2, |out| out.text(1, table));
+        });
+        out.int(3, 1);
+        out.message(5, |out| {
+            out.text(1, &format!("{TYPES}.Table"));
+            out.message(2, |out| write_named(out, table, schema, View::SCHEMA));
+        });
+    })
+}
+
+fn write_results(results: &[Result<(), Error>]) -> Vec<Vec<u8>> {
+    let write = |out: &mut Writer, index: usize, result: &Result<(), Error>| {
+        out.int(1, index as i64);
+        out.message(2, |out| {
+            if let Err(error) = result {
+                out.int(1, error.code as i64);
+                out.text(2, &error.message);
+            }
+        });
+    };
+    let parts = results.chunks(RESULTS_IN_MESSAGE).zip((0..).step_by(RESULTS_IN_MESSAGE));
+    Vec::from_iter(parts.map(|(part, first)| {
+        encode(|out| {
+            for (index, result) in (first..).zip(part) {
+                out.message(1, |out| write(out, index, result));
+            }
+        })
+    }))
+}
+
+/// Offsets count from the last sample before the range. `end` is empty for the end of the table.
+fn write_samples(samples: &[Sample], start: &Bytes, end: &Bytes) -> Vec<Vec<u8>> {
+    let first = samples.partition_point(|it| !it.key.is_empty() && it.key <= *start);
+    let base = samples[..first].last().map_or(0, |sample| sample.offset_bytes);
+    let mut messages = Vec::new();
+    for Sample { key, offset_bytes } in &samples[first..] {
+        let is_last = key.is_empty() || (!end.is_empty() && key >= end);
+        messages.push(encode(|out| {
+            out.bytes(1, if is_last { end } else { key });
+            out.int(2, offset_bytes.saturating_sub(base) as i64);
+        }));
+        if is_last {
+            break;
+        }
+    }
+    messages
+}
+
+/// Reads the messages that answer a request other than `ReadRows`.
+pub fn decode(request: &Request, messages: &[Bytes]) -> Result<Response, Error> {
+    let only = || messages.first().map(Reader::new).ok_or_else(mismatch);
+    Ok(match request {
+        Request::ReadRows(_) => return Err(mismatch()),
+        Request::MutateRows { entries, .. } => read_results(messages, entries.len())?,
+        Request::CheckAndMutateRow { .. } => Response::Matched(int_at(only()?, 1)? != 0),
+        Request::ReadModifyWriteRow { .. } => Response::Row(read_row(message_at(only()?, 1)?)?),
+        Request::SampleRowKeys { .. } => {
+            let samples = messages.iter().map(Reader::new).map(|it| {
+                Ok(Sample { key: bytes_at(it, 1)?, offset_bytes: int_at(it, 2)? as u64 })
+            });
+            let mut samples = samples.collect::<Result<Vec<Sample>, Error>>()?;
+            // Google's emulator leaves the end of the table out.
+            if samples.last().is_none_or(|last| !last.key.is_empty()) {
+                let offset_bytes = samples.last().map_or(0, |last| last.offset_bytes);
+                samples.push(Sample { key: Bytes::new(), offset_bytes });
+            }
+            Response::Samples(samples)
+        }
+        Request::CreateTable { .. } | Request::GetTable { .. } | Request::ModifyFamilies { .. } => {
+            Response::Table(read_table(only()?, false)?)
+        }
+        Request::ProtectTable { .. } => {
+            Response::Table(read_table(message_at(message_at(only()?, 5)?, 2)?, false)?)
+        }
+        Request::ListTables { .. } => read_names(only()?)?,
+        Request::DeleteTable { .. } | Request::DropRowRange { .. } => Response::Done,
+    })
+}
+
+fn read_results(messages: &[Bytes], count: usize) -> Result<Response, Error> {
+    let mut results = vec![None; count];
+    for mut message in messages.iter().map(Reader::new) {
+        while let Some(field) = message.next()? {
+            if field.number != 1 {
+                continue;
+            }
+            let entry = field.message()?;
+            let result = results.get_mut(int_at(entry, 1)? as usize).ok_or_else(mismatch)?;
+            *result = Some(entry.find(2)?.map_or(Ok(Ok(())), |it| read_status(it.message()?))?);
+        }
+    }
+    let missing = || Err(Error::unknown_outcome("The server has not answered this entry."));
+    Ok(Response::Mutated(results.into_iter().map(|it| it.unwrap_or_else(missing)).collect()))
+}
+
+/// Reads a `google.rpc.Status`.
+fn read_status(status: Reader) -> Result<Result<(), Error>, Error> {
+    let text = status.find(2)?.map_or(Ok(""), Field::text)?;
+    Ok(match int_at(status, 1)? {
+        0 => Ok(()),
+        number => Err(Error::new(Code::from_number(number as u64), text)),
+    })
+}
+
+fn read_names(mut message: Reader) -> Result<Response, Error> {
+    let mut names = Vec::new();
+    while let Some(field) = message.next()? {
+        match field.number {
+            1 => names.push(field.message()?.find(1)?.ok_or_else(malformed)?.text()?.into()),
+            2 if !field.slice()?.is_empty() => {
+                return Err(Error::unimplemented("The server lists its tables in several pages."));
+            }
+            _ => {}
+        }
+    }
+    names.sort();
+    Ok(Response::Tables(names))
+}
+
+fn int_at(message: Reader, number: u64) -> Result<i64, Error> {
+    message.find(number)?.map_or(Ok(0), Field::int)
+}
+
+fn message_at(message: Reader, number: u64) -> Result<Reader, Error> {
+    message.find(number)?.ok_or_else(mismatch)?.message()
+}

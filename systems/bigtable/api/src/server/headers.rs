@@ -1,0 +1,75 @@
+//! The headers of a call.
+
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use bigtable_rows::{Code, Error};
+use bytes::Bytes;
+use http::header::{AUTHORIZATION, CONTENT_TYPE};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue, Method};
+use subtle::ConstantTimeEq;
+
+use crate::grpc::{FEATURES, TIMEOUT};
+use crate::wire::{Field, Reader};
+
+/// Returns whether a request is a call of gRPC with protobuf.
+pub fn is_grpc(head: &Parts) -> bool {
+    let content = head.headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes).unwrap_or_default();
+    let content = content.split(|byte| *byte == b';').next().unwrap_or_default();
+    head.method == Method::POST && matches!(content, b"application/grpc" | b"application/grpc+proto")
+}
+
+/// Refuses a call without the token, if the server has one.
+pub fn authenticate(headers: &HeaderMap, token: Option<&str>) -> Result<(), Error> {
+    let Some(token) = token else { return Ok(()) };
+    let given = headers.get(AUTHORIZATION).and_then(|it| it.as_bytes().split_at_checked(7));
+    let refuse = |message| Err(Error::new(Code::Unauthenticated, message));
+    match given.filter(|(scheme, _)| scheme.eq_ignore_ascii_case(b"Bearer ")) {
+        Some((_, given)) if given.ct_eq(token.as_bytes()).into() => Ok(()),
+        Some(_) => refuse("The token is wrong."),
+        None => refuse("This server needs a token. Send it as `authorization: Bearer TOKEN`."),
+    }
+}
+
+/// Returns the time for which the client waits.
+pub fn timeout(headers: &HeaderMap) -> Result<Option<Duration>, Error> {
+    let Some(value) = headers.get(&TIMEOUT) else { return Ok(None) };
+    let units = [("n", 1), ("u", 1_000), ("m", 1_000_000), ("S", 1_000_000_000)];
+    let mut units = units.into_iter().chain([("M", 60_000_000_000), ("H", 3_600_000_000_000)]);
+    let parsed = units.find_map(|(unit, nanos)| {
+        let digits = value.to_str().ok()?.strip_suffix(unit).filter(|it| it.len() <= 8)?;
+        Duration::from_nanos(nanos).checked_mul(digits.parse().ok()?)
+    });
+    let refuse = || Error::invalid("grpc-timeout must be up to 8 digits and a unit, such as 500m.");
+    parsed.map(Some).ok_or_else(refuse)
+}
+
+/// Returns whether the request may be compressed with gzip.
+pub fn has_gzip(headers: &HeaderMap) -> Result<bool, Error> {
+    match headers.get("grpc-encoding").map(HeaderValue::as_bytes) {
+        None | Some(b"" | b"identity") => Ok(false),
+        Some(b"gzip") => Ok(true),
+        Some(_) => Err(Error::unimplemented("The only supported compression is gzip.")),
+    }
+}
+
+/// The features of a client that change how a read is answered. The others permit what Synod never
+/// sends.
+#[derive(Clone, Copy, Default)]
+pub struct Features {
+    pub has_reverse_scans: bool,
+    pub has_last_scanned_row: bool,
+}
+
+impl Features {
+    pub fn of(headers: &HeaderMap) -> Result<Features, Error> {
+        let Some(value) = headers.get(&FEATURES) else { return Ok(Features::default()) };
+        let text = value.as_bytes().split(|byte| *byte == b'=').next().unwrap_or_default();
+        let refuse = |_| Error::invalid("bigtable-features must be in Base64 for URLs.");
+        let flags = Bytes::from(URL_SAFE_NO_PAD.decode(text).map_err(refuse)?);
+        let flag = |number| Reader::new(&flags).find(number)?.map_or(Ok(false), Field::flag);
+        Ok(Features { has_reverse_scans: flag(1)?, has_last_scanned_row: flag(4)? })
+    }
+}
