@@ -86,7 +86,10 @@ impl Connection {
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
 /// Connects, and waits for the answer to a ping, so that no write goes to a frozen server.
-async fn greet(address: &Authority, options: &ClientOptions) -> Result<SendRequest<Bytes>, Failure> {
+async fn greet(
+    address: &Authority,
+    options: &ClientOptions,
+) -> Result<SendRequest<Bytes>, Failure> {
     let tcp = TcpStream::connect(address.as_str()).await?;
     tcp.set_nodelay(true)?;
     let stream: Box<dyn Stream> = match &options.tls {

@@ -66,7 +66,11 @@ struct Current {
 enum Received {
     Messages(Vec<Bytes>),
     /// Rows, the bytes after which the call ends early, and whether the server has sent all.
-    Rows { reader: Box<RowReader>, page_bytes: usize, is_complete: bool },
+    Rows {
+        reader: Box<RowReader>,
+        page_bytes: usize,
+        is_complete: bool,
+    },
 }
 
 impl Client {
@@ -204,10 +208,12 @@ impl Client {
         received: &mut Received,
     ) -> Result<bool, Error> {
         let unsent = |_| Error::not_executed("No server has accepted a connection in time.");
-        let (connection, failures) = timeout_at(deadline, self.connect()).await.map_err(unsent)??;
+        let (connection, failures) =
+            timeout_at(deadline, self.connect()).await.map_err(unsent)??;
         let result = connection.call(path, message.clone(), deadline, received).await;
-        if let Err(Error { code: Code::Unavailable | Code::Unknown | Code::DeadlineExceeded, .. }) =
-            result
+        if let Err(Error {
+            code: Code::Unavailable | Code::Unknown | Code::DeadlineExceeded, ..
+        }) = result
         {
             let mut current = self.current();
             if current.failures == failures {

@@ -219,7 +219,11 @@ pub fn write_call(out: &mut Writer, request: &Request) -> &'static str {
         }
         Request::DropRowRange { prefix, .. } => {
             out.text(1, name);
-            if prefix.is_empty() { out.int(3, 1) } else { out.bytes(2, prefix) }
+            if prefix.is_empty() {
+                out.int(3, 1)
+            } else {
+                out.bytes(2, prefix)
+            }
             "DropRowRange"
         }
         _ => {

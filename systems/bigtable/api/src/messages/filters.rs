@@ -151,7 +151,9 @@ pub fn write_filter(out: &mut Writer, filter: &Filter) {
     let count = |count: &u32| i64::from(*count).min(i32::MAX.into());
     match filter {
         // Google's emulator refuses lists of fewer than two filters.
-        Filter::Chain(all) | Filter::Interleave(all) if all.len() == 1 => write_filter(out, &all[0]),
+        Filter::Chain(all) | Filter::Interleave(all) if all.len() == 1 => {
+            write_filter(out, &all[0])
+        }
         Filter::Chain(all) if !all.is_empty() => out.message(1, |out| list(out, all)),
         Filter::Interleave(all) if !all.is_empty() => out.message(2, |out| list(out, all)),
         Filter::PassAll | Filter::Chain(_) => out.int(17, 1),

@@ -20,7 +20,11 @@ impl MutationReader {
         self.count += 1;
         // Each branch of a conditional write may have the most. `Request::validate` is exact.
         if self.count > 2 * limits::MUTATIONS {
-            return limits::check(self.count, limits::MUTATIONS, "or more mutations in the request");
+            return limits::check(
+                self.count,
+                limits::MUTATIONS,
+                "or more mutations in the request",
+            );
         }
         let (mut message, mut mutation, mut origin) = (field.message()?, None, 0);
         while let Some(field) = message.next()? {
@@ -102,7 +106,8 @@ fn read_aggregation(
         return Err(Error::invalid(message));
     };
     let (qualifier, timestamp) = (qualifier.bytes()?, timestamp.int()?);
-    let wrong = || Error::invalid("An aggregate takes an int_value, or 8 bytes in big-endian order.");
+    let wrong =
+        || Error::invalid("An aggregate takes an int_value, or 8 bytes in big-endian order.");
     let state = match input? {
         None => None,
         Some(field @ Field { number: 6, .. }) => Some(field.int()?),
@@ -113,7 +118,9 @@ fn read_aggregation(
     };
     Ok(match is_merge {
         true => Mutation::MergeToCell { family, qualifier, timestamp, state },
-        false => Mutation::AddToCell { family, qualifier, timestamp, input: state.ok_or_else(wrong)? },
+        false => {
+            Mutation::AddToCell { family, qualifier, timestamp, input: state.ok_or_else(wrong)? }
+        }
     })
 }
 

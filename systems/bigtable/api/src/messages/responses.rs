@@ -14,20 +14,31 @@ const TYPES: &str = "type.googleapis.com/google.bigtable.admin.v2";
 /// Says how the response of the store becomes the response of a method.
 pub enum Shape {
     /// Pages of rows, and at the end statistics if the client wants them.
-    Rows { has_stats: bool },
+    Rows {
+        has_stats: bool,
+    },
     /// The message that has the same content.
     Plain,
     /// A message without fields. The failure of an entry is that of the call.
     Empty,
     /// The samples between two keys, and then `end`.
-    Samples { start: Bytes, end: Bytes },
+    Samples {
+        start: Bytes,
+        end: Bytes,
+    },
     Table(View),
     /// At most `size` tables whose names follow `after`.
-    Tables { view: View, after: Name, size: usize },
+    Tables {
+        view: View,
+        after: Name,
+        size: usize,
+    },
     /// A long-running operation that has finished.
     Operation,
     Token,
-    Consistent { is_valid: bool },
+    Consistent {
+        is_valid: bool,
+    },
 }
 
 impl Shape {

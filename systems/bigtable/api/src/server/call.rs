@@ -115,7 +115,8 @@ async fn read_rows(
     out: &mut Responder,
 ) -> Result<(), Error> {
     if read.is_reversed && !features.has_reverse_scans {
-        let message = "A reverse scan needs the flag reverse_scans in the header bigtable-features.";
+        let message =
+            "A reverse scan needs the flag reverse_scans in the header bigtable-features.";
         return Err(Error::unimplemented(message));
     }
     let (started, mut stats) = (has_stats.then(Instant::now), [0; 4]);

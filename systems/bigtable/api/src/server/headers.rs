@@ -18,7 +18,8 @@ use crate::wire::{Field, Reader};
 pub fn is_grpc(head: &Parts) -> bool {
     let content = head.headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes).unwrap_or_default();
     let content = content.split(|byte| *byte == b';').next().unwrap_or_default();
-    head.method == Method::POST && matches!(content, b"application/grpc" | b"application/grpc+proto")
+    head.method == Method::POST
+        && matches!(content, b"application/grpc" | b"application/grpc+proto")
 }
 
 /// Refuses a call without the token, if the server has one.
