@@ -20,6 +20,9 @@ const SHORT_RANGE_BYTES: u64 = 64 << 10;
 /// The bytes that a reader of records takes at once.
 const RECORDS_BUFFER_BYTES: usize = 128 << 10;
 
+/// The memory that is reserved for a response before its bytes arrive: a chunk of the usual size.
+const MAX_RESERVED_BYTES: u64 = 64 << 20;
+
 impl Client {
     /// Opens a range of a file, or with `..` all of it. The range ends at the length that the file
     /// has now.
@@ -46,6 +49,21 @@ impl Client {
     pub fn read(&self, path: &str) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
         self.open(path, ..)?.read_to_end(&mut bytes).map(|_| bytes)
+    }
+
+    /// Returns a range of a file, or the part of it that the file has, with one request to any
+    /// node. That suits short ranges of files that never change: unlike [`Client::open`], it does
+    /// not notice if another file takes the path meanwhile.
+    pub fn read_at(&self, path: &str, range: Range<u64>) -> Result<Vec<u8>, Error> {
+        let request = open(path, &range);
+        let read = |node: &str| {
+            let mut body = self.send(node, &request, ())?;
+            let length = body.content_length().unwrap_or(0).min(MAX_RESERVED_BYTES);
+            let mut bytes = Vec::with_capacity(length as usize);
+            let read = body.as_reader().read_to_end(&mut bytes);
+            read.map(|_| bytes).map_err(|why| Error::Unknown(format!("{node}: {why}")))
+        };
+        self.retry(true, read).map_err(Error::without_effect)
     }
 
     /// Returns the records of a file, without padding, fragments and duplicates.

@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use gfs_beside::{GfsAccount, GfsFlags};
 use gfs_client::{Client, CreateOptions, Error};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
@@ -128,6 +129,12 @@ impl Display for Location {
 }
 
 impl Storage {
+    /// Returns the local folders, and the GFS that the flags or else `usual` name.
+    pub fn from_flags(flags: &GfsFlags, usual: GfsAccount) -> Result<Storage, String> {
+        let gfs = flags.config(usual)?.map(Client::new).transpose();
+        Ok(Storage { gfs: gfs.map_err(|error| error.to_string())? })
+    }
+
     /// Calls the function for the file system of a location.
     fn at<T>(
         &self,

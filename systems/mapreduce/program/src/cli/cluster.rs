@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use commands::failure::Failure;
+use gfs_beside::address;
 use node::tls::Credentials;
 
-use crate::job::gfs::address;
 use crate::net::connection::Dialer;
 use crate::net::remote::Remote;
 use crate::net::token::{TOKEN_VARIABLE, Token, USUAL_TOKEN_FILE};

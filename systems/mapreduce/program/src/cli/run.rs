@@ -5,6 +5,7 @@ use std::path::Path;
 use clap::{Args, value_parser};
 use commands::failure::Failure;
 use commands::print::{print_json, print_line};
+use gfs_beside::GfsFlags;
 use mapreduce::interface::Reply;
 use mapreduce::status::{JobState, Verdict};
 
@@ -12,12 +13,11 @@ use super::cluster::ClusterFlags;
 use super::follow::{self, Target, is_interrupted, unexpected};
 use super::local::Local;
 use crate::driver::{MAX_SLOTS, usual_slots};
-use crate::job::gfs::GfsFlags;
 use crate::job::options::Options;
 use crate::job::{self, Prepared};
 use crate::net::wire::{GfsAccount, Request};
 use crate::plan::Plan;
-use crate::storage::Location;
+use crate::storage::{Location, Storage};
 use crate::task::tracker::TAIL_HEADING;
 
 const HELP: &str = "\
@@ -71,14 +71,16 @@ impl Run {
         let (mut target, storage, token) = if is_local {
             super::signals::watch()
                 .map_err(|error| Failure::new(format!("cannot handle signals: {error}")))?;
-            let storage = self.gfs.storage(GfsAccount::default()).map_err(Failure::new)?;
+            let storage =
+                Storage::from_flags(&self.gfs, GfsAccount::default()).map_err(Failure::new)?;
             let slots = self.slots.unwrap_or_else(usual_slots);
             let local = Local::start(storage.clone(), slots, self.verbose)?;
             let token = local.token.clone();
             (Target::Local(local), storage, token)
         } else {
             let remote = self.cluster.connect()?;
-            let storage = self.gfs.storage(remote.gfs.clone()).map_err(Failure::new)?;
+            let storage =
+                Storage::from_flags(&self.gfs, remote.gfs.clone()).map_err(Failure::new)?;
             let token = remote.dialer.token.clone();
             (Target::Cluster(remote), storage, token)
         };

@@ -1,6 +1,5 @@
 //! From the options of a job to its submission.
 
-pub mod gfs;
 pub mod inputs;
 pub mod options;
 pub mod properties;

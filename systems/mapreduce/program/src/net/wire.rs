@@ -6,6 +6,7 @@
 use std::io::{self, ErrorKind, Read};
 use std::sync::Arc;
 
+pub use gfs_beside::GfsAccount;
 use mapreduce::interface::{Command, Query, Reply, Submission};
 use mapreduce::names::{AttemptId, JobId};
 use replica::Operation;
@@ -30,13 +31,6 @@ pub enum Greeting {
     Challenge(Tag),
     /// The node's proof, and the GFS that its worker uses.
     Welcome(Tag, GfsAccount),
-}
-
-/// The nodes of a GFS, and a user there.
-#[derive(Clone, Default, Serialize, Deserialize)]
-pub struct GfsAccount {
-    pub nodes: Vec<String>,
-    pub user: Option<String>,
 }
 
 /// A request. The response to all but the last is a `Result<Reply, String>`.

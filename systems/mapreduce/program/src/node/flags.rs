@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use clap::value_parser;
+use gfs_beside::GfsFlags;
 use node::tls::{Credentials, TlsFiles};
 
 use crate::driver::{MAX_SLOTS, usual_slots};
-use crate::job::gfs::GfsFlags;
 use crate::net::connection::Dialer;
 use crate::net::token::Token;
 use crate::net::wire::GfsAccount;
@@ -77,7 +77,7 @@ impl MapReduce {
         _ = self.loaded.set(Settings {
             token: self.token_file.as_deref().map(Token::read).transpose()?,
             tls: tls.map(Arc::new),
-            storage: self.gfs.storage(GfsAccount::default())?,
+            storage: Storage::from_flags(&self.gfs, GfsAccount::default())?,
             gfs: self.gfs.account(GfsAccount::default()),
             slots: self.slots.unwrap_or_else(usual_slots),
             timeout: self.worker_timeout.unwrap_or(USUAL_TIMEOUT),

@@ -2,15 +2,12 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf, absolute};
-use std::sync::{OnceLock, mpsc};
-use std::time::Duration;
+use std::sync::OnceLock;
 
-use children::{Output, PORTS_PER_NODE, Process};
 use commands::failure::Failure;
 use commands::print::print_notice;
 use commands::system::Surroundings;
 use commands::{file, installed};
-use serde_json::Value;
 
 use super::flags::MapReduce;
 use crate::net::token::{Token, USUAL_TOKEN_FILE};
@@ -23,11 +20,6 @@ const GFS_PORT: u16 = 9870;
 
 /// The distance to the first port of GFS from any other base port. Each node leaves that one free.
 const GFS_OFFSET: u16 = 5;
-
-const GFS_NODES: u16 = 3;
-
-/// The time that GFS has to start.
-const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The timeout of workers in `chaos`, so that its short faults lose some.
 const CHAOS_TIMEOUT: u64 = 1000;
@@ -65,10 +57,11 @@ pub fn create(flags: &MapReduce, data: &Path, port: Option<u16>) -> Result<Surro
         )),
         (Some(port), Some(program)) => {
             let first = if port == PORT { GFS_PORT } else { port + GFS_OFFSET };
-            around.guard = Some(Box::new(start_gfs(&program, &data.join("gfs"), first)?));
-            let address = |node| format!("127.0.0.1:{}", first + PORTS_PER_NODE * node);
-            around.flags.extend((0..GFS_NODES).map(|node| format!("--gfs={}", address(node))));
-            gfs = Some(address(0));
+            let started = gfs_beside::start("GFS", &program, &data.join("gfs"), first);
+            around.guard = Some(Box::new(started.map_err(explain)?));
+            let addresses = gfs_beside::addresses(first);
+            around.flags.extend(addresses.iter().map(|address| format!("--gfs={address}")));
+            gfs = addresses.into_iter().next();
         }
     }
     let (trusted_ca_file, data) = (flags.trusted_ca_file.clone(), data.into());
@@ -76,34 +69,10 @@ pub fn create(flags: &MapReduce, data: &Path, port: Option<u16>) -> Result<Surro
     Ok(around)
 }
 
-/// Starts GFS, and waits until it serves. It stops when the result is dropped.
-fn start_gfs(program: &Path, data: &Path, port: u16) -> Result<Process, Failure> {
-    let fail = |why: String| {
-        Failure::new(format!(
-            "cannot start GFS: {why}\nName a running one with --gfs, or do without with --no-gfs"
-        ))
-    };
-    let own = [format!("--nodes={GFS_NODES}"), format!("--base-port={port}")];
-    let mut arguments = Vec::from(["up", "--json", "--with-parent"].map(String::from));
-    arguments.extend(own.into_iter().chain([format!("--data={}", data.display())]));
-    let (sender, outcome) = mpsc::channel();
-    let process = Process::spawn(program, &arguments, move |output| match output {
-        Output::Line(line) => {
-            let event: Value = serde_json::from_str(&line).unwrap_or_default();
-            match (event["event"].as_str(), event["reason"].as_str()) {
-                (Some("ready"), _) => _ = sender.send(Ok(())),
-                (Some("ended"), Some(why)) => {
-                    print_notice(format!("a node of GFS has ended: {why}"))
-                }
-                _ => {}
-            }
-        }
-        Output::Exited(exit) => _ = sender.send(Err(exit.to_string())),
-    });
-    let process = process.map_err(|error| fail(error.to_string()))?;
-    let silent = || Err(format!("it does not serve after {START_TIMEOUT:?}"));
-    outcome.recv_timeout(START_TIMEOUT).unwrap_or_else(|_| silent()).map_err(fail)?;
-    Ok(process)
+fn explain(why: String) -> Failure {
+    Failure::new(format!(
+        "cannot start GFS: {why}\nName a running one with --gfs, or do without with --no-gfs"
+    ))
 }
 
 pub fn hints(node: SocketAddr) -> Vec<String> {

@@ -1,18 +1,17 @@
-//! The flags with which a client or a worker reaches GFS.
+//! The flags with which a program reaches GFS.
 
 use std::path::PathBuf;
 
-use gfs_client::{Client, Config};
+use gfs_client::Config;
 use node::Address;
 use node::tls::Credentials;
+use serde::{Deserialize, Serialize};
 
-use crate::net::wire::GfsAccount;
-use crate::storage::Storage;
-
-/// The flags.
+// The flags.
 #[derive(clap::Args, Clone, Default)]
+#[allow(missing_docs)]
 pub struct GfsFlags {
-    /// The WebHDFS ports of some nodes of GFS, for paths such as gfs:///logs
+    /// The WebHDFS ports of some nodes of GFS
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = address)]
     pub gfs: Vec<String>,
     /// The user in GFS, where it trusts names. Without it, HADOOP_USER_NAME or your own name
@@ -26,6 +25,15 @@ pub struct GfsFlags {
     gfs_trusted_ca_file: Option<PathBuf>,
 }
 
+/// The nodes of a GFS, and a user there.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct GfsAccount {
+    /// The WebHDFS ports.
+    pub nodes: Vec<String>,
+    /// The name of the user.
+    pub user: Option<String>,
+}
+
 impl GfsFlags {
     /// Returns the nodes and the user. Those that no flag names come from `usual`.
     pub fn account(&self, usual: GfsAccount) -> GfsAccount {
@@ -37,10 +45,14 @@ impl GfsFlags {
         GfsAccount { nodes, user: user.or_else(gfs_client::own_user) }
     }
 
-    pub fn storage(&self, usual: GfsAccount) -> Result<Storage, String> {
+    /// Returns the settings of a client, or `None` if neither the flags nor `usual` name a node.
+    ///
+    /// # Errors
+    /// Fails if a file that the flags name cannot be used.
+    pub fn config(&self, usual: GfsAccount) -> Result<Option<Config>, String> {
         let GfsAccount { nodes, user } = self.account(usual);
         if nodes.is_empty() {
-            return Ok(Storage::default());
+            return Ok(None);
         }
         let read = |file: &PathBuf| commands::file::read(file).map_err(|it| it.to_string());
         let token = self.gfs_token_file.as_ref().map(read).transpose()?.map(|it| it.trim().into());
@@ -49,12 +61,19 @@ impl GfsFlags {
         let tls = tls.map_err(|error| error.to_string())?.map(|it| it.client());
         // A token names its user.
         let user = user.filter(|_| token.is_none());
-        let client = Client::new(Config { user, token, tls, ..Config::new(nodes) });
-        Ok(Storage { gfs: Some(client.map_err(|error| error.to_string())?) })
+        Ok(Some(Config { user, token, tls, ..Config::new(nodes) }))
+    }
+
+    /// Returns whether the flags name a token or TLS, which a GFS that `up` starts does not have.
+    pub fn has_credentials(&self) -> bool {
+        self.gfs_token_file.is_some() || self.gfs_trusted_ca_file.is_some()
     }
 }
 
 /// Checks that a text is `HOST:PORT`.
+///
+/// # Errors
+/// Says that it is not.
 pub fn address(text: &str) -> Result<String, String> {
     text.parse::<Address>().map(|_| text.into()).map_err(|_| format!("{text} is not HOST:PORT"))
 }

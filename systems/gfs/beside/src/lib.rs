@@ -1,0 +1,8 @@
+//! What the programs that stand on GFS share: the flags with which they reach it, and the way in
+//! which `up` starts it beside their own nodes.
+
+mod flags;
+mod start;
+
+pub use flags::{GfsAccount, GfsFlags, address};
+pub use start::{NODES, addresses, start};

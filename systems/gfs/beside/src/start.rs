@@ -1,0 +1,54 @@
+//! Starts the cluster of another system on this machine.
+
+use std::path::Path;
+use std::sync::mpsc;
+use std::time::Duration;
+
+use children::{Output, PORTS_PER_NODE, Process};
+use commands::print::print_notice;
+use serde_json::Value;
+
+/// The number of its nodes.
+pub const NODES: u16 = 3;
+
+/// The time that it has to start.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Runs `up` of a program, and waits until its cluster serves. The cluster stops when the result is
+/// dropped. `title` names it in notices.
+///
+/// # Errors
+/// Returns why the cluster does not serve.
+pub fn start(
+    title: &'static str,
+    program: &Path,
+    data: &Path,
+    base_port: u16,
+) -> Result<Process, String> {
+    let own = [format!("--nodes={NODES}"), format!("--base-port={base_port}")];
+    let mut arguments = Vec::from(["up", "--json", "--with-parent"].map(String::from));
+    arguments.extend(own.into_iter().chain([format!("--data={}", data.display())]));
+    let (sender, outcome) = mpsc::channel();
+    let process = Process::spawn(program, &arguments, move |output| match output {
+        Output::Line(line) => {
+            let event: Value = serde_json::from_str(&line).unwrap_or_default();
+            match (event["event"].as_str(), event["reason"].as_str()) {
+                (Some("ready"), _) => _ = sender.send(Ok(())),
+                (Some("ended"), Some(why)) => {
+                    print_notice(format!("a node of {title} has ended: {why}"))
+                }
+                _ => {}
+            }
+        }
+        Output::Exited(exit) => _ = sender.send(Err(exit.to_string())),
+    });
+    let process = process.map_err(|error| error.to_string())?;
+    let silent = || Err(format!("it does not serve after {START_TIMEOUT:?}"));
+    outcome.recv_timeout(START_TIMEOUT).unwrap_or_else(|_| silent())?;
+    Ok(process)
+}
+
+/// Returns the addresses at which the nodes of that cluster serve clients.
+pub fn addresses(base_port: u16) -> Vec<String> {
+    (0..NODES).map(|node| format!("127.0.0.1:{}", base_port + PORTS_PER_NODE * node)).collect()
+}
