@@ -1,18 +1,61 @@
-//! Bigtable's master, tablet server and client, as a deterministic node.
+//! Bigtable (Chang et al. 2006): sorted tables in tablets, on top of GFS and a lock service.
+//!
+//! A [`Node`] has the three roles of the paper, and leaves all I/O to its program as [`Job`]s:
+//!
+//! | role | module | it knows |
+//! |---|---|---|
+//! | tablet server | `server` | its tablets' memtables, its commit log, and the block cache |
+//! | master | `master`, at the holder of its lock | METADATA: tables, tablets, and their files |
+//! | client | `router` | the requests in flight, and where tablets were last seen |
+//!
+//! **A tablet is its runs of SSTables, and then its writes in one log from a redo point on.**
+//! Four rules keep that true:
+//!
+//! 1. A write is acknowledged after GFS has stored it and the server's lock has then still existed.
+//!    A successor reads the log after that lock is gone.
+//! 2. A compaction, a split, a move and a recovery each take effect by one change of METADATA, on
+//!    the condition that the tablet has not changed since.
+//! 3. A recovery commits what it has replayed as a run before it serves.
+//! 4. A file is deleted only when no later change can name it.
+//!
+//! Only reads rest on clocks: a server stops reading before its lease can have ended.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
+mod compaction;
+mod context;
+mod descriptor;
+pub mod format;
 mod interface;
 mod job;
+#[cfg(feature = "lab")]
+pub mod lab;
+mod links;
+mod locks;
+mod log;
+mod master;
+mod memtable;
+mod merger;
+mod message;
+mod mutant;
+mod node;
 mod overview;
+mod roles;
+mod router;
+mod server;
 mod settings;
+mod work;
 
 pub use interface::{Call, MAX_ROW_BYTES, Reply};
 pub use job::{Done, Fault, Job, JobId, Key, LeaseId};
+pub use links::Packet;
+pub use mutant::Mutant;
+pub use node::{Node, Timer};
 pub use overview::{
     Compacted, CompactionKind, Counters, FileStatus, Member, Overview, ServerStatus, TabletStatus,
 };
 pub use settings::{Description, Settings};
+pub use work::Work;
 
 /// The version of the messages between nodes.
 pub const FORMAT: u64 = 1;

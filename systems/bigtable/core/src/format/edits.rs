@@ -1,0 +1,244 @@
+//! The edits of one row. The log, memtables and SSTables all hold a row as a string of edits, so
+//! the row itself is the result of all its strings, from the oldest to the newest.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+
+use bigtable_rows::{Aggregator, Change, FamilyId, Schema, StoredCell};
+use bytes::Bytes;
+
+use super::{Cursor, Damaged, put_bytes, put_number};
+
+const AGGREGATORS: [Aggregator; 3] = [Aggregator::Sum, Aggregator::Min, Aggregator::Max];
+
+type Column<'a> = (FamilyId, &'a [u8]);
+
+#[derive(Clone, Copy)]
+enum Value<'a> {
+    Plain(&'a [u8]),
+    /// An input of an aggregate family, which has no plain values.
+    Input(Aggregator, i64),
+}
+
+#[derive(Clone, Copy)]
+enum Edit<'a> {
+    Write(Column<'a>, i64, Value<'a>),
+    /// Deletes the timestamps from the first to the last.
+    DeleteColumn(Column<'a>, i64, i64),
+    DeleteFamily(FamilyId),
+    DeleteRow,
+}
+
+struct Version<'a> {
+    column: Column<'a>,
+    timestamp: i64,
+    value: Value<'a>,
+    /// The string that the qualifier and the value are part of.
+    source: &'a Bytes,
+}
+
+/// The result of some consecutive strings: the cells that they leave, and the deletions that apply
+/// to older strings.
+#[derive(Default)]
+pub struct Folded<'a> {
+    deletes_row: bool,
+    families: BTreeSet<FamilyId>,
+    /// The last timestamp of each deleted range, by its first. Ranges do not overlap.
+    ranges: BTreeMap<(Column<'a>, i64), i64>,
+    versions: Vec<Version<'a>>,
+}
+
+/// Returns the string of these changes.
+pub fn encode(changes: &[Change]) -> Bytes {
+    let size = |change: &Change| match change {
+        Change::Put(cell) => cell.qualifier.len() + cell.value.len() + 20,
+        _ => 32,
+    };
+    let mut out = Vec::with_capacity(changes.iter().map(size).sum());
+    for change in changes {
+        let edit = match change {
+            Change::Put(StoredCell { family, qualifier, timestamp, value }) => {
+                Edit::Write((*family, qualifier), *timestamp, Value::Plain(value))
+            }
+            Change::Accumulate { family, qualifier, timestamp, with, input } => {
+                Edit::Write((*family, qualifier), *timestamp, Value::Input(*with, *input))
+            }
+            Change::DeleteColumn { family, qualifier, time } => {
+                let last = time.end.map_or(i64::MAX, |end| end.saturating_sub(1));
+                Edit::DeleteColumn((*family, qualifier), time.start, last)
+            }
+            Change::DeleteFamily(family) => Edit::DeleteFamily(*family),
+            Change::DeleteRow => Edit::DeleteRow,
+        };
+        edit.put(&mut out);
+    }
+    out.into()
+}
+
+impl<'a> Folded<'a> {
+    /// Folds strings, the newest first. It leaves out the columns that are not wanted.
+    pub fn new(
+        strings: impl IntoIterator<Item = &'a Bytes>,
+        mut is_wanted: impl FnMut(FamilyId, &[u8]) -> bool,
+    ) -> Result<Folded<'a>, Damaged> {
+        let (mut folded, mut edits) = (Folded::default(), Vec::new());
+        let mut verdict: Option<(Column<'a>, bool)> = None;
+        for source in strings {
+            let mut cursor = Cursor(source);
+            while !cursor.0.is_empty() {
+                let edit = Edit::take(&mut cursor)?;
+                if let Edit::Write(column, ..) | Edit::DeleteColumn(column, ..) = edit {
+                    let known = verdict.filter(|(last, _)| *last == column);
+                    verdict = known.or_else(|| Some((column, is_wanted(column.0, column.1))));
+                    if verdict.is_some_and(|(_, is_wanted)| !is_wanted) {
+                        continue;
+                    }
+                }
+                edits.push(edit);
+            }
+            edits.drain(..).rev().for_each(|edit| folded.add_older(edit, source));
+            if folded.deletes_row {
+                break;
+            }
+        }
+        // The sort is stable, so the newest write of a cell stays first.
+        folded.versions.sort_by_key(|it| (it.column, Reverse(it.timestamp)));
+        folded.versions.dedup_by(|older, newer| {
+            let is_same = older.timestamp == newer.timestamp && older.column == newer.column;
+            if let (true, Value::Input(with, sum), Value::Input(_, input)) =
+                (is_same, &mut newer.value, older.value)
+            {
+                *sum = with.combine(*sum, input);
+            }
+            is_same
+        });
+        Ok(folded)
+    }
+
+    /// Returns the cells, by family and qualifier, and the newest first. They share their bytes.
+    pub fn into_cells(self) -> impl Iterator<Item = StoredCell> + 'a {
+        self.versions.into_iter().map(|Version { column, timestamp, value, source }| {
+            let value = match value {
+                Value::Plain(bytes) => source.slice_ref(bytes),
+                Value::Input(with, input) => with.accumulate(None, input),
+            };
+            StoredCell { family: column.0, qualifier: source.slice_ref(column.1), timestamp, value }
+        })
+    }
+
+    /// Drops the versions that are garbage at `now`. A rule that collects a version collects all
+    /// older ones, and newer strings only add versions, so a deletion can stand for them all.
+    pub fn collect_garbage(&mut self, schema: &Schema, now: i64) {
+        let (mut column, mut rule, mut newer) = (None, None, 0);
+        let mut collected: Vec<(Column<'a>, i64)> = Vec::new();
+        self.versions.retain(|version| {
+            if column != Some(version.column) {
+                (column, newer) = (Some(version.column), 0);
+                rule = schema.family_by_id(version.column.0).map(|(_, family)| &family.gc);
+            }
+            let is_kept = rule.is_none_or(|rule| !rule.collects(newer, version.timestamp, now));
+            newer += usize::from(is_kept);
+            if !is_kept && collected.last().is_none_or(|last| last.0 != version.column) {
+                collected.push((version.column, version.timestamp));
+            }
+            is_kept
+        });
+        collected.into_iter().for_each(|(column, last)| self.delete_range(column, 0, last));
+    }
+
+    /// Appends one string with the same effect. Deletions are needless if nothing is older.
+    pub fn encode(&self, keeps_deletions: bool, out: &mut Vec<u8>) {
+        if keeps_deletions && self.deletes_row {
+            Edit::DeleteRow.put(out);
+        } else if keeps_deletions {
+            self.families.iter().for_each(|family| Edit::DeleteFamily(*family).put(out));
+            for ((column, first), last) in &self.ranges {
+                Edit::DeleteColumn(*column, *first, *last).put(out);
+            }
+        }
+        self.versions.iter().for_each(|it| Edit::Write(it.column, it.timestamp, it.value).put(out));
+    }
+
+    fn add_older(&mut self, edit: Edit<'a>, source: &'a Bytes) {
+        match edit {
+            _ if self.deletes_row => {}
+            Edit::Write(column, timestamp, value) => {
+                let is_deleted = self.families.contains(&column.0)
+                    || self.range_before(column, timestamp).is_some_and(|it| timestamp <= it.1);
+                if !is_deleted {
+                    self.versions.push(Version { column, timestamp, value, source });
+                }
+            }
+            Edit::DeleteColumn(column, first, last) => self.delete_range(column, first, last),
+            Edit::DeleteFamily(family) => _ = self.families.insert(family),
+            Edit::DeleteRow => self.deletes_row = true,
+        }
+    }
+
+    /// Returns the last deleted range of a column that starts at or before a timestamp.
+    fn range_before(&self, column: Column<'a>, timestamp: i64) -> Option<(i64, i64)> {
+        let ((found, first), last) = self.ranges.range(..=(column, timestamp)).next_back()?;
+        (*found == column).then_some((*first, *last))
+    }
+
+    fn delete_range(&mut self, column: Column<'a>, mut first: i64, mut last: i64) {
+        while let Some(other) = self.range_before(column, last).filter(|it| it.1 >= first) {
+            self.ranges.remove(&(column, other.0));
+            (first, last) = (first.min(other.0), last.max(other.1));
+        }
+        self.ranges.insert((column, first), last);
+    }
+}
+
+impl<'a> Edit<'a> {
+    fn put(self, out: &mut Vec<u8>) {
+        let mut head = |tag: u8, (family, qualifier): Column<'_>, timestamp: i64| {
+            out.push(tag);
+            put_number(out, family.into());
+            put_bytes(out, qualifier);
+            put_number(out, timestamp as u64);
+        };
+        match self {
+            Edit::DeleteRow => out.push(0),
+            Edit::DeleteFamily(family) => {
+                out.push(1);
+                put_number(out, family.into());
+            }
+            Edit::DeleteColumn(column, first, last) => {
+                head(2, column, first);
+                put_number(out, last as u64);
+            }
+            Edit::Write(column, timestamp, Value::Plain(value)) => {
+                head(3, column, timestamp);
+                put_bytes(out, value);
+            }
+            Edit::Write(column, timestamp, Value::Input(with, input)) => {
+                let index = AGGREGATORS.iter().take_while(|it| **it != with).count();
+                head(4 + index as u8, column, timestamp);
+                put_number(out, input as u64);
+            }
+        }
+    }
+
+    fn take(cursor: &mut Cursor<'a>) -> Result<Edit<'a>, Damaged> {
+        let tag = cursor.number()?;
+        if tag == 0 {
+            return Ok(Edit::DeleteRow);
+        }
+        let family = FamilyId::try_from(cursor.number()?).map_err(|_| Damaged)?;
+        if tag == 1 {
+            return Ok(Edit::DeleteFamily(family));
+        }
+        let (column, timestamp) = ((family, cursor.bytes()?), cursor.number()? as i64);
+        Ok(match tag {
+            2 => Edit::DeleteColumn(column, timestamp, cursor.number()? as i64),
+            3 => Edit::Write(column, timestamp, Value::Plain(cursor.bytes()?)),
+            4..7 => {
+                let value = Value::Input(AGGREGATORS[tag as usize - 4], cursor.number()? as i64);
+                Edit::Write(column, timestamp, value)
+            }
+            _ => return Err(Damaged),
+        })
+    }
+}

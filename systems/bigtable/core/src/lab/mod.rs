@@ -1,0 +1,6 @@
+//! Bigtable in the lab.
+
+/// Returns the exhibits of Bigtable.
+pub fn entries() -> &'static [exhibit::Entry] {
+    &[]
+}

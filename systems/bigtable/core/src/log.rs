@@ -1,0 +1,252 @@
+//! The commit log of one session, with group commit (§5.3, §6), and its replay.
+//!
+//! **The fence.** An entry is *durable* when GFS has stored the log up to its end, and a later read
+//! of the lock service has still shown the writer's lock. A successor reads the log only after it
+//! has seen that lock gone, so it finds every durable entry. No clock takes part in that.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+
+use crate::context::{Context, Outcome, Purpose, explain};
+use crate::descriptor::{FileId, Folder, LogPosition, Session};
+use crate::format::entries::{self, Item};
+use crate::format::seal;
+use crate::job::{Done, Fault, Job};
+use crate::locks::server_key;
+use crate::mutant::Mutant;
+
+/// The most appends in flight. Only large groups go beside another, since each append costs GFS a
+/// round of consensus.
+const MAX_APPENDS: usize = 4;
+
+/// A job of a log.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Step {
+    Create,
+    /// It appends the group at this offset.
+    Append(u64),
+    /// It reads the lock, after the log was stored up to this offset.
+    Confirm(u64),
+}
+
+/// A log that is being written. `durable <= stored <= cut`.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Log {
+    folder: Folder,
+    session: Session,
+    segment_bytes: u64,
+    /// The bytes after `cut`.
+    buffer: Vec<u8>,
+    /// The end of the last group.
+    cut: u64,
+    /// The groups after `stored`, by offset.
+    groups: BTreeMap<u64, Group>,
+    stored: u64,
+    /// The highest offset for which a read of the lock has begun.
+    confirming: u64,
+    durable: u64,
+    /// The number of segments that exist. The log creates each before it needs it.
+    segments: u64,
+    is_creating: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Group {
+    end: u64,
+    /// Its record, until it is stored.
+    record: Option<Bytes>,
+    has_failed: bool,
+}
+
+impl Log {
+    pub fn new(folder: Folder, session: Session, cx: &mut Context<'_>) -> Log {
+        let mut log = Log {
+            folder,
+            session,
+            segment_bytes: cx.settings.segment_bytes.max(1),
+            buffer: Vec::new(),
+            cut: 0,
+            groups: BTreeMap::new(),
+            stored: 0,
+            confirming: 0,
+            durable: 0,
+            segments: 0,
+            is_creating: false,
+        };
+        log.create(cx);
+        log
+    }
+
+    pub fn end(&self) -> u64 {
+        self.cut + self.buffer.len() as u64
+    }
+
+    pub fn durable(&self) -> u64 {
+        self.durable
+    }
+
+    pub fn position(&self, offset: u64) -> LogPosition {
+        LogPosition { session: self.session, segment_bytes: self.segment_bytes, offset }
+    }
+
+    /// Returns whether an offset may become a redo point. Its segment then exists, so a replay can
+    /// tell a lost file from the end of the log.
+    pub fn has_reached(&self, offset: u64) -> bool {
+        offset <= self.durable && offset / self.segment_bytes < self.segments
+    }
+
+    /// Adds an entry. One without items is durable only if the session outlasts this call.
+    pub fn append(&mut self, items: &[Item<'_>]) {
+        entries::put(items, &mut self.buffer);
+    }
+
+    /// Sends the groups that are due.
+    pub fn flush(&mut self, cx: &mut Context<'_>) {
+        let (mut taken, limit) = (0, cx.settings.group_bytes.max(1));
+        loop {
+            let (left, segment) =
+                ((self.buffer.len() - taken) as u64, self.cut / self.segment_bytes);
+            let is_due = self.groups.is_empty() || left >= limit / 8;
+            if left == 0 || !is_due || self.groups.len() >= MAX_APPENDS || segment >= self.segments
+            {
+                break;
+            }
+            let length = left.min(limit).min((segment + 1) * self.segment_bytes - self.cut);
+            let mut record = Vec::new();
+            seal(self.cut, &self.buffer[taken..][..length as usize], &mut record);
+            let group =
+                Group { end: self.cut + length, record: Some(record.into()), has_failed: false };
+            self.send(self.cut, &group, cx);
+            self.groups.insert(self.cut, group);
+            (self.cut, taken) = (self.cut + length, taken + length as usize);
+        }
+        if taken > 0 {
+            self.buffer.drain(..taken);
+            self.buffer.shrink_to(2 * self.buffer.len().max(limit as usize));
+            self.create(cx);
+        }
+    }
+
+    /// Repeats what has failed. A record may be stored twice, since it carries its offset.
+    pub fn tick(&mut self, cx: &mut Context<'_>) {
+        self.create(cx);
+        for (offset, group) in self.groups.iter().filter(|(_, group)| group.has_failed) {
+            self.send(*offset, group, cx);
+        }
+        self.groups.values_mut().for_each(|group| group.has_failed = false);
+        self.confirm(cx);
+    }
+
+    pub fn finish(&mut self, step: Step, outcome: Outcome, cx: &mut Context<'_>) {
+        match (step, outcome) {
+            (Step::Create, Ok(_)) => {
+                (self.segments, self.is_creating) = (self.segments + 1, false);
+                self.create(cx);
+            }
+            (Step::Append(offset), Ok(_)) => {
+                self.groups.entry(offset).and_modify(|group| group.record = None);
+                while let Some(first) =
+                    self.groups.first_entry().filter(|it| it.get().record.is_none())
+                {
+                    self.stored = first.remove().end;
+                }
+                if cx.is(Mutant::NoFence) {
+                    self.durable = self.stored;
+                }
+            }
+            (Step::Confirm(offset), Ok(Done::Keys(_, keys))) => {
+                if keys.iter().any(|key| key.revision == self.session) {
+                    self.durable = self.durable.max(offset);
+                }
+            }
+            (Step::Confirm(_), _) => {}
+            (step, outcome) => {
+                match step {
+                    Step::Append(at) => {
+                        _ = self.groups.entry(at).and_modify(|it| it.has_failed = true)
+                    }
+                    _ => self.is_creating = false,
+                }
+                let text = format!("Writes wait, because GFS fails: {}.", explain(outcome));
+                cx.warn("commit_log_fails", text);
+            }
+        }
+        if self.confirming <= self.durable {
+            self.confirm(cx);
+        }
+    }
+
+    fn confirm(&mut self, cx: &mut Context<'_>) {
+        if self.durable < self.stored {
+            self.confirming = self.stored;
+            let purpose = Purpose::Log(self.folder, Step::Confirm(self.stored));
+            cx.run(purpose, Job::Range(server_key(cx.me)));
+        }
+    }
+
+    fn create(&mut self, cx: &mut Context<'_>) {
+        if !self.is_creating && self.segments <= self.end() / self.segment_bytes + 1 {
+            self.is_creating = true;
+            let path = self.folder.path(FileId(self.session, self.segments));
+            cx.run(Purpose::Log(self.folder, Step::Create), Job::Create(path));
+        }
+    }
+
+    fn send(&self, offset: u64, group: &Group, cx: &mut Context<'_>) {
+        let Some(record) = group.record.clone() else { return };
+        cx.effects.counters.logged_bytes += record.len() as u64;
+        cx.effects.counters.log_appends += 1;
+        let path = self.folder.path(FileId(self.session, offset / self.segment_bytes));
+        cx.run(Purpose::Log(self.folder, Step::Append(offset)), Job::Append(path, record));
+    }
+}
+
+/// Reads the log of a session that has ended, from a redo point on.
+///
+/// Two replays can differ in entries that were never durable. So whoever replays writes the result
+/// as a run, and commits that before it serves.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Replay {
+    pub number: u64,
+    pub from: LogPosition,
+    folder: Folder,
+    segment: u64,
+    records: Vec<Bytes>,
+}
+
+impl Replay {
+    pub fn begin(folder: Folder, from: LogPosition, cx: &mut Context<'_>) -> Replay {
+        let (number, segment) = (cx.number(), from.segment());
+        let replay = Replay { number, from, folder, segment, records: Vec::new() };
+        cx.run(Purpose::Replay(folder, number), Job::ReadRecords(replay.path()));
+        replay
+    }
+
+    /// Takes the outcome of a job. Returns all records once it has them.
+    pub fn finish(
+        &mut self,
+        outcome: Outcome,
+        cx: &mut Context<'_>,
+    ) -> Result<Option<Vec<Bytes>>, String> {
+        match outcome {
+            Ok(Done::Records(records)) => {
+                self.records.extend(records);
+                self.segment += 1;
+                cx.run(Purpose::Replay(self.folder, self.number), Job::ReadRecords(self.path()));
+                Ok(None)
+            }
+            Err(Fault::NotFound) if self.segment > self.from.segment() => {
+                Ok(Some(core::mem::take(&mut self.records)))
+            }
+            outcome => Err(format!("{}: {}", self.path(), explain(outcome))),
+        }
+    }
+
+    fn path(&self) -> String {
+        self.folder.path(FileId(self.from.session, self.segment))
+    }
+}

@@ -1,0 +1,139 @@
+//! Merges memtables and runs into SSTables, one file at a time and on another thread.
+
+use alloc::collections::VecDeque;
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::ops::{Bound, Range};
+
+use bigtable_rows::{ByteRange, Schema};
+use bytes::Bytes;
+
+use crate::descriptor::{File, Run};
+use crate::format::Damaged;
+use crate::format::edits::Folded;
+use crate::format::sstable::{self, Block, Builder, Built};
+use crate::memtable::Memtable;
+
+/// The rows that a source takes from its memtable at once.
+const BATCH: usize = 256;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Merger {
+    /// The newest source is first.
+    pub sources: Vec<Source>,
+    pub schema: Schema,
+    pub micros: i64,
+    pub keeps_deletions: bool,
+    pub block_bytes: u64,
+    pub file_bytes: u64,
+    pub builder: Builder,
+    /// The file that the last step has finished.
+    pub output: Option<Built>,
+    pub state: State,
+}
+
+/// Why the last step has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum State {
+    Ready,
+    /// The source with this index needs its next file.
+    Needs(usize),
+    Finished,
+    Damaged,
+}
+
+/// An input of a compaction.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Source {
+    pub dropped: Vec<ByteRange>,
+    /// The files that it has not opened.
+    pub files: VecDeque<File>,
+    /// The bytes of the first of them, once they are read.
+    pub arrived: Option<Bytes>,
+    /// The open file: its bytes, its index, its remaining blocks, and the rows that count.
+    open: (Bytes, Block, Range<usize>, ByteRange),
+    /// A memtable, and the last row that was taken from it.
+    memtable: Option<(Arc<Memtable>, Bytes)>,
+    /// The next rows, each with its strings from the oldest on.
+    rows: VecDeque<(Bytes, Vec<Bytes>)>,
+}
+
+impl Source {
+    pub fn of_memtable(memtable: Arc<Memtable>) -> Source {
+        let dropped = memtable.dropped.clone();
+        Source { dropped, memtable: Some((memtable, Bytes::new())), ..Source::default() }
+    }
+
+    pub fn of_run(run: &Run) -> Source {
+        Source {
+            dropped: run.dropped.clone(),
+            files: run.files.clone().into(),
+            ..Source::default()
+        }
+    }
+
+    /// Finds the next rows. Returns false if that needs another file.
+    fn refill(&mut self) -> Result<bool, Damaged> {
+        if let Some((memtable, last)) = self.memtable.as_mut().filter(|_| self.rows.is_empty()) {
+            let rest = memtable.rows.range::<[u8], _>((Bound::Excluded(&**last), Bound::Unbounded));
+            self.rows.extend(rest.take(BATCH).map(|(key, it)| (key.clone(), it.strings.clone())));
+            self.rows.back().into_iter().for_each(|(key, _)| *last = key.clone());
+        }
+        while self.rows.is_empty() {
+            let (bytes, index, blocks, range) = &mut self.open;
+            if let Some(number) = blocks.next() {
+                let block = Block::within(bytes, index.place(number)?)?;
+                let rows = block.rows(range).map(|number| block.shared(number));
+                self.rows.extend(rows.map(|(key, edits)| (key, vec![edits])));
+                continue;
+            }
+            self.open = Default::default();
+            let Some(bytes) = self.arrived.take() else { return Ok(self.files.is_empty()) };
+            let (file, index) =
+                (self.files.pop_front().ok_or(Damaged)?, sstable::index_of(&bytes)?);
+            self.open = (bytes, index.clone(), index.blocks(&file.rows), file.rows);
+        }
+        Ok(true)
+    }
+}
+
+impl Merger {
+    /// Merges until a file is full, a source needs its next file, or all rows are merged.
+    pub fn run(&mut self) {
+        self.state = self.merge().unwrap_or(State::Damaged);
+    }
+
+    fn merge(&mut self) -> Result<State, Damaged> {
+        let (mut strings, mut edits) = (Vec::new(), Vec::new());
+        while self.builder.size() < self.file_bytes {
+            for (index, source) in self.sources.iter_mut().enumerate() {
+                if !source.refill()? {
+                    return Ok(State::Needs(index));
+                }
+            }
+            let heads = self.sources.iter().filter_map(|source| source.rows.front());
+            let Some(key) = heads.map(|(key, _)| key).min().cloned() else {
+                self.output = self.builder.finish();
+                return Ok(State::Finished);
+            };
+            let mut is_dropped = false;
+            for source in &mut self.sources {
+                let row = source.rows.pop_front_if(|(found, _)| *found == key);
+                strings.extend(row.filter(|_| !is_dropped).into_iter().flat_map(|it| it.1).rev());
+                is_dropped |= source.dropped.iter().any(|range| range.contains(&key));
+            }
+            let schema = &self.schema;
+            let mut folded = Folded::new(&strings, |id, _| schema.family_by_id(id).is_some())?;
+            folded.collect_garbage(schema, self.micros);
+            folded.encode(self.keeps_deletions, &mut edits);
+            if !edits.is_empty() {
+                self.builder.add(&key, &edits, self.block_bytes);
+            }
+            strings.clear();
+            edits.clear();
+        }
+        self.output = self.builder.finish();
+        Ok(State::Ready)
+    }
+}

@@ -1,0 +1,149 @@
+//! The messages between nodes. Any of them may be lost or late, and none arrives twice.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use bigtable_rows::{ByteRange, Mutation, Name, Request, Response, Row, RowMutation, Rule};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::descriptor::{Descriptor, LogPosition, Place, Session, Table, TableId, TabletId};
+use crate::interface::{Call, Reply};
+use crate::overview::{Compacted, CompactionKind, Counters};
+
+/// The number that matches an answer to its question.
+pub type Ticket = u64;
+
+/// A message between the roles of two nodes, or of one.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Message {
+    /// A client asks the holder of a session.
+    Ask(Ticket, Session, Question),
+    /// The answer. `Unavailable` means that the client should look for the tablet again.
+    Answer(Ticket, Reply),
+    /// The answer to [`Question::Locate`]: tablets near the place, with their servers.
+    Located(Ticket, TableId, Vec<(ByteRange, Session)>),
+    Heartbeat(Box<Heartbeat>),
+    /// A server asks the master to replace this version of its tablet.
+    Change(Session, TabletId, u64, Vec<Descriptor>),
+    /// The master tells the holder of a session something that is durable in METADATA.
+    Order(Session, Order),
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Question {
+    /// A request for a tablet server. `DropRowRange` goes on at this row.
+    Tablet(TableId, Request, Bytes),
+    Locate(Name, Place),
+    /// A call for the master.
+    Master(Call),
+}
+
+/// An order of the master. Each is harmless if it is late.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Order {
+    /// A version of all schemas: the tables that exist, each with its schema unless the server has
+    /// reported that one.
+    Schemas(u64, Vec<(TableId, Option<Table>)>),
+    Load(Vec<Descriptor>),
+    /// Says whether a change of this version has taken effect. If not, the tablet is gone.
+    Changed(TabletId, u64, bool),
+    Release(TabletId),
+    Split(TabletId, Bytes),
+    Compact(TableId),
+    Drain,
+}
+
+/// What a server reports to the master.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Heartbeat {
+    /// The log before this position has no write that is not also in an SSTable.
+    pub log_start: LogPosition,
+    /// No later change names a new file with a lower number.
+    pub first_open_file: u64,
+    pub schemas_version: u64,
+    pub is_draining: bool,
+    pub tablets: Vec<(TabletId, Usage)>,
+    pub counters: Counters,
+    pub compactions: Vec<Compacted>,
+}
+
+/// What only a tablet's server knows.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Usage {
+    pub memtable_bytes: u64,
+    /// The requests a second, once they have been counted for a whole interval.
+    pub load: Option<u64>,
+    pub compaction: Option<CompactionKind>,
+}
+
+impl Message {
+    /// Returns about as many bytes as the message takes.
+    pub fn size(&self) -> usize {
+        let files = |list: &[Descriptor]| list.iter().map(|it| it.files().count() + 1).sum();
+        match self {
+            Message::Ask(_, _, Question::Tablet(_, request, _)) => request_size(request),
+            Message::Answer(_, Reply::Response(Ok(Response::Page(page)))) => {
+                page.rows.iter().map(Row::size).sum()
+            }
+            Message::Answer(_, Reply::Response(Ok(Response::Row(row)))) => row.size(),
+            Message::Located(_, _, tablets) => 64 * tablets.len(),
+            Message::Change(.., list) | Message::Order(_, Order::Load(list)) => {
+                usize::saturating_mul(files(list), 64)
+            }
+            _ => 0,
+        }
+    }
+}
+
+/// Returns about as many bytes as the entry takes in a message.
+pub fn entry_size(entry: &RowMutation) -> usize {
+    entry.key.len() + entry.mutations.iter().map(Mutation::size).sum::<usize>()
+}
+
+/// Returns about as many bytes as a request for a tablet server takes in a message.
+pub fn request_size(request: &Request) -> usize {
+    let rule_size = |rule: &Rule| match rule {
+        Rule::Append { family, qualifier, suffix } => family.len() + qualifier.len() + suffix.len(),
+        Rule::Increment { family, qualifier, .. } => family.len() + qualifier.len(),
+    };
+    let range_size = |it: &ByteRange| 4 + it.start.len() + it.end.as_ref().map_or(0, Bytes::len);
+    match request {
+        Request::ReadRows(read) => read.rows.ranges().iter().map(range_size).sum(),
+        Request::MutateRows { entries, .. } => entries.iter().map(entry_size).sum(),
+        Request::CheckAndMutateRow { if_matched, otherwise, .. } => {
+            if_matched.iter().chain(otherwise).map(Mutation::size).sum()
+        }
+        Request::ReadModifyWriteRow { rules, .. } => rules.iter().map(rule_size).sum(),
+        _ => 0,
+    }
+}
+
+impl Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = |(table, start): &TabletId| alloc::format!("{table}/{}", start.escape_ascii());
+        match self {
+            Message::Ask(_, _, Question::Tablet(_, request, _)) => request.fmt(f),
+            Message::Ask(_, _, Question::Locate(table, _)) => write!(f, "Locate {table}"),
+            Message::Ask(_, _, Question::Master(call)) => call.fmt(f),
+            Message::Answer(_, reply) => reply.fmt(f),
+            Message::Located(_, _, tablets) => write!(f, "Located {} tablets", tablets.len()),
+            Message::Heartbeat(_) => f.write_str("Heartbeat"),
+            Message::Change(_, id, version, _) => write!(f, "Change {} v{version}", name(id)),
+            Message::Order(_, order) => match order {
+                Order::Schemas(version, _) => write!(f, "Schemas v{version}"),
+                Order::Load(tablets) => {
+                    f.write_str("Load")?;
+                    tablets.iter().try_for_each(|it| write!(f, " {}", name(&it.id())))
+                }
+                Order::Changed(id, version, true) => write!(f, "Changed {} v{version}", name(id)),
+                Order::Changed(id, version, false) => write!(f, "Refused {} v{version}", name(id)),
+                Order::Release(id) => write!(f, "Release {}", name(id)),
+                Order::Split(id, row) => write!(f, "Split {} at {}", name(id), row.escape_ascii()),
+                Order::Compact(table) => write!(f, "Compact {table}"),
+                Order::Drain => f.write_str("Drain"),
+            },
+        }
+    }
+}

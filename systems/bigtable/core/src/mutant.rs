@@ -1,0 +1,33 @@
+//! The deliberate bugs of a node.
+
+use model::named;
+
+named! {
+    /// The deliberate bugs of a node.
+    pub enum Mutant {
+        /// A server acknowledges a logged write without checking that it still holds its lock.
+        NoFence,
+        /// A server reads after its lease has run out.
+        NoLease,
+        /// A read returns a write that is not durable yet.
+        DirtyReads,
+        /// A client repeats a write whose outcome is unknown.
+        RepeatsWrites,
+        /// The master accepts a change of a tablet that has changed since.
+        AcceptsLateChanges,
+        /// A server gives up its log when a minor compaction begins, not when it ends.
+        TruncatesEarly,
+        /// The halves of a split tablet forget where their writes begin in the log.
+        SplitForgetsLog,
+        /// The halves of a split tablet keep all rows of the files that they share.
+        UnclippedFiles,
+        /// The master deletes the inputs of a compaction although another tablet shares them.
+        DeletesSharedFiles,
+        /// The master collects the outputs of a compaction that is still running.
+        CollectsNewFiles,
+        /// Minor and merging compactions drop deletions, as only a major one may.
+        DropsDeletions,
+        /// The master never looks for files that nothing names.
+        KeepsOrphans,
+    }
+}

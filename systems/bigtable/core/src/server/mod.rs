@@ -1,0 +1,164 @@
+//! The tablet server of one session. A node that loses its lock drops it and starts another.
+
+mod cache;
+mod loading;
+mod maintenance;
+mod operations;
+mod reader;
+mod requests;
+pub mod tablet;
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::vec::Vec;
+use core::mem;
+
+use model::NodeId;
+
+use crate::context::{Context, RETRY_TICKS};
+use crate::descriptor::{Folder, Session, Table, TableId, TabletId};
+use crate::interface::Reply;
+use crate::log::{Log, Replay};
+use crate::message::{Heartbeat, Message, Order, Ticket};
+use cache::{BlockId, Cache};
+use requests::Pending;
+use tablet::{State, Tablet};
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Server {
+    pub session: Session,
+    pub log: Log,
+    pub tablets: BTreeMap<TabletId, Tablet>,
+    pub cache: Cache,
+    pub is_draining: bool,
+    tables: BTreeMap<TableId, Table>,
+    schemas_version: u64,
+    /// The replay in progress, and the tablets that it is for, each with its version.
+    replay: Option<(Replay, Vec<(TabletId, u64)>)>,
+    /// The larger of the bytes in memtables and the bytes of the log that they need.
+    pub used_bytes: u64,
+    /// The value of that at which the server looks for compactions again.
+    next_maintenance: u64,
+    /// The offset before which no tablet needs the log.
+    log_start: u64,
+    /// The requests that wait for each block that is being read.
+    reading: BTreeMap<BlockId, Vec<Pending>>,
+    /// The writes that wait for room in the memtables.
+    stalled: VecDeque<Pending>,
+    /// The requests that wait for the next tick.
+    paused: Vec<Pending>,
+    /// The responses that wait until the log is durable up to an offset.
+    held: BTreeMap<(u64, NodeId, Ticket), Reply>,
+}
+
+impl Server {
+    pub fn new(session: Session, cx: &mut Context<'_>) -> Server {
+        Server {
+            session,
+            log: Log::new(Folder::Logs, session, cx),
+            tablets: BTreeMap::new(),
+            cache: Cache::default(),
+            is_draining: false,
+            tables: BTreeMap::new(),
+            schemas_version: 0,
+            replay: None,
+            used_bytes: 0,
+            next_maintenance: 0,
+            log_start: 0,
+            reading: BTreeMap::new(),
+            stalled: VecDeque::new(),
+            paused: Vec::new(),
+            held: BTreeMap::new(),
+        }
+    }
+
+    /// Returns whether it was asked to leave, and has nothing left.
+    pub fn is_drained(&self) -> bool {
+        self.is_draining && self.tablets.is_empty() && self.held.is_empty()
+    }
+
+    pub fn tick(&mut self, cx: &mut Context<'_>) {
+        self.log.tick(cx);
+        for tablet in self.tablets.values_mut().filter(|it| it.state == State::Serving) {
+            let row = tablet.load.tick(cx).filter(|_| cx.view.servers.len() > 1);
+            tablet.split = tablet.split.take().or(row.map(|row| (row, false)));
+        }
+        self.maintain(cx);
+        self.retry(cx);
+        if cx.ticks.is_multiple_of(RETRY_TICKS) {
+            self.heartbeat(cx);
+        }
+    }
+
+    /// Sends the log's next group, and the responses that are durable.
+    pub fn flush(&mut self, cx: &mut Context<'_>) {
+        if self.used_bytes > self.next_maintenance {
+            self.maintain(cx);
+        }
+        self.log.flush(cx);
+        while let Some(first) =
+            self.held.first_entry().filter(|it| it.key().0 <= self.log.durable())
+        {
+            let ((_, to, ticket), reply) = first.remove_entry();
+            cx.answer((to, ticket), reply);
+        }
+    }
+
+    pub fn heartbeat(&self, cx: &mut Context<'_>) {
+        let open = self.tablets.values().flat_map(Tablet::compactions).map(|it| it.number).min();
+        let heartbeat = Heartbeat {
+            log_start: self.log.position(self.log_start),
+            first_open_file: open.unwrap_or(cx.effects.last_number + 1),
+            schemas_version: self.schemas_version,
+            is_draining: self.is_draining,
+            tablets: self.tablets.iter().map(|(id, it)| (id.clone(), it.usage())).collect(),
+            counters: cx.effects.counters,
+            compactions: cx.effects.compactions.iter().cloned().collect(),
+        };
+        cx.tell_master(Message::Heartbeat(Box::new(heartbeat)));
+    }
+
+    pub fn obey(&mut self, order: Order, cx: &mut Context<'_>) {
+        match order {
+            Order::Schemas(version, tables) => self.learn_schemas(version, tables, cx),
+            Order::Load(descriptors) => self.load(descriptors, cx),
+            Order::Changed(id, version, is_accepted) => self.changed(id, version, is_accepted, cx),
+            Order::Release(id) => {
+                if let Some(tablet) =
+                    self.tablets.get_mut(&id).filter(|it| it.state == State::Serving)
+                {
+                    (tablet.state, tablet.wants_minor) = (State::Preparing, true);
+                }
+            }
+            Order::Split(id, row) => {
+                self.tablets.entry(id).and_modify(|tablet| tablet.split = Some((row, true)));
+            }
+            Order::Compact(table) => {
+                for (_, tablet) in self.tablets.iter_mut().filter(|(id, _)| id.0 == table) {
+                    (tablet.wants_minor, tablet.wants_major) = (true, true);
+                }
+            }
+            Order::Drain => self.is_draining = true,
+        }
+        self.maintain(cx);
+    }
+
+    fn learn_schemas(
+        &mut self,
+        version: u64,
+        tables: Vec<(TableId, Option<Table>)>,
+        cx: &mut Context<'_>,
+    ) {
+        if version <= self.schemas_version {
+            return;
+        }
+        let mut old = mem::take(&mut self.tables);
+        let known = tables.into_iter().filter_map(|(id, it)| Some((id, it.or(old.remove(&id))?)));
+        (self.tables, self.schemas_version) = (known.collect(), version);
+        let deleted =
+            self.tablets.values().filter(|it| !self.tables.contains_key(&it.descriptor.table));
+        self.cache.forget(deleted.flat_map(|it| it.descriptor.files()).map(|file| file.id));
+        self.tablets.retain(|id, _| self.tables.contains_key(&id.0));
+        self.heartbeat(cx);
+    }
+}

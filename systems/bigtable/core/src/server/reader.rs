@@ -1,0 +1,255 @@
+//! Reads the merged view of a tablet's memtables and runs (§5.3).
+//!
+//! A read never waits. If the cache lacks a block, the read names it and stops, and the server
+//! tries again when the block has arrived. So each row is read at one moment.
+
+use alloc::collections::btree_map;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::ops::Range;
+use core::slice;
+
+use bigtable_rows::{ByteRange, Error, Matcher, Row, Schema};
+use bytes::Bytes;
+
+use super::cache::{BlockId, Cache};
+use super::tablet::Tablet;
+use crate::descriptor::{File, FileId};
+use crate::format::Damaged;
+use crate::format::edits::Folded;
+use crate::format::sstable::{Block, FOOTER_BYTES};
+use crate::memtable::Entry;
+use crate::overview::Counters;
+
+/// The reason why an operation has not ended.
+pub enum Stop {
+    /// It needs the blocks in [`Reader::missing`].
+    Missing,
+    Failed(Error),
+}
+
+impl From<Error> for Stop {
+    fn from(error: Error) -> Stop {
+        Stop::Failed(error)
+    }
+}
+
+impl From<Damaged> for Stop {
+    fn from(_: Damaged) -> Stop {
+        let text = alloc::format!("An SSTable of the table cannot be read: {Damaged}.");
+        Stop::Failed(Error::new(bigtable_rows::Code::DataLoss, text))
+    }
+}
+
+/// One attempt's access to blocks.
+pub struct Reader<'a> {
+    pub cache: &'a mut Cache,
+    /// The blocks that earlier attempts have waited for. The cache may have evicted them.
+    pub pinned: &'a [(BlockId, Block)],
+    pub counters: &'a mut Counters,
+    pub is_reversed: bool,
+    /// The bytes to read beyond a block that is missing.
+    pub read_ahead: u64,
+    /// Lists of adjacent blocks to read. The attempt needs the first block of each.
+    pub missing: Vec<(FileId, Vec<Range<u64>>)>,
+    /// The end in the log of the newest write that it has seen.
+    pub seen: u64,
+}
+
+/// The rows of a range, from all layers of a tablet.
+pub struct Rows<'a> {
+    /// The newest layer is first.
+    layers: Vec<Layer<'a>>,
+    range: &'a ByteRange,
+    strings: Vec<Bytes>,
+}
+
+struct Layer<'a> {
+    source: Source<'a>,
+    dropped: &'a [ByteRange],
+    head: Head<'a>,
+}
+
+enum Head<'a> {
+    Unknown,
+    InMemory(&'a Bytes, &'a Entry),
+    InBlock(Bytes, Bytes),
+    End,
+}
+
+enum Source<'a> {
+    Memtable(btree_map::Range<'a, Bytes, Entry>),
+    Run(RunCursor<'a>),
+}
+
+/// What is left of a run, of its open file, and of that file's open block.
+struct RunCursor<'a> {
+    files: slice::Iter<'a, File>,
+    file: Option<(FileId, ByteRange, Block, Range<usize>)>,
+    block: (Block, Range<usize>),
+}
+
+impl<'a> Rows<'a> {
+    pub fn new(tablet: &'a Tablet, range: &'a ByteRange, reader: &mut Reader<'_>) -> Rows<'a> {
+        let memtables = tablet.memtables().map(|memtable| {
+            reader.seen = reader.seen.max(memtable.dropped_at);
+            (Source::Memtable(memtable.rows.range::<[u8], _>(range.bounds())), &memtable.dropped)
+        });
+        let runs = tablet.descriptor.runs.iter().rev().map(|run| {
+            let ends_before =
+                |it: &File| it.rows.end.as_ref().is_some_and(|end| *end <= range.start);
+            let rest = &run.files[run.files.partition_point(ends_before)..];
+            let count =
+                rest.partition_point(|it| range.end.as_ref().is_none_or(|end| it.rows.start < end));
+            let cursor =
+                RunCursor { files: rest[..count].iter(), file: None, block: Default::default() };
+            (Source::Run(cursor), &run.dropped)
+        });
+        let mut layers = Vec::with_capacity(tablet.descriptor.runs.len() + 2);
+        for (source, dropped) in memtables.chain(runs) {
+            layers.push(Layer { source, dropped, head: Head::Unknown });
+            if dropped.iter().any(|it| it.intersection(range) == *range) {
+                break;
+            }
+        }
+        Rows { layers, range, strings: Vec::new() }
+    }
+
+    /// Returns the next row, which may have no cells. It has only the columns that a filter needs.
+    pub fn next(
+        &mut self,
+        reader: &mut Reader<'_>,
+        (schema, now): (&Schema, i64),
+        matcher: Option<&Matcher>,
+    ) -> Result<Option<Row>, Stop> {
+        // Every layer is asked, so that all missing blocks are read at once.
+        let mut result = Ok(());
+        for layer in self.layers.iter_mut().filter(|it| matches!(it.head, Head::Unknown)) {
+            result = result.and(layer.advance(self.range, reader));
+        }
+        result?;
+        let keys = self.layers.iter().filter_map(Layer::key);
+        let Some(key) = if reader.is_reversed { keys.max() } else { keys.min() }.cloned() else {
+            return Ok(None);
+        };
+        let mut is_dropped = false;
+        self.strings.clear();
+        for layer in &mut self.layers {
+            if layer.key() == Some(&key) {
+                match core::mem::replace(&mut layer.head, Head::Unknown) {
+                    Head::InMemory(_, entry) if !is_dropped => {
+                        reader.seen = reader.seen.max(entry.logged_at);
+                        self.strings.extend(entry.strings.iter().rev().cloned());
+                    }
+                    Head::InBlock(_, edits) if !is_dropped => self.strings.push(edits),
+                    _ => {}
+                }
+            }
+            is_dropped |= layer.dropped.iter().any(|range| range.contains(&key));
+        }
+        let folded = Folded::new(&self.strings, |family, qualifier| {
+            let needs = |it: &Matcher| {
+                schema.family_by_id(family).is_some_and(|(name, _)| it.needs(name, qualifier))
+            };
+            matcher.is_none_or(needs)
+        })?;
+        Ok(Some(schema.assemble(key, folded.into_cells(), now)))
+    }
+}
+
+impl Layer<'_> {
+    fn key(&self) -> Option<&Bytes> {
+        match &self.head {
+            Head::InMemory(key, _) => Some(key),
+            Head::InBlock(key, _) => Some(key),
+            Head::Unknown | Head::End => None,
+        }
+    }
+
+    fn advance(&mut self, range: &ByteRange, reader: &mut Reader<'_>) -> Result<(), Stop> {
+        self.head = match &mut self.source {
+            Source::Memtable(rows) => {
+                reader.step(rows).map_or(Head::End, |(key, entry)| Head::InMemory(key, entry))
+            }
+            Source::Run(cursor) => {
+                cursor.next(range, reader)?.map_or(Head::End, |it| Head::InBlock(it.0, it.1))
+            }
+        };
+        Ok(())
+    }
+}
+
+impl RunCursor<'_> {
+    fn next(
+        &mut self,
+        range: &ByteRange,
+        reader: &mut Reader<'_>,
+    ) -> Result<Option<(Bytes, Bytes)>, Stop> {
+        loop {
+            if let Some(number) = reader.step(&mut self.block.1) {
+                return Ok(Some(self.block.0.shared(number)));
+            }
+            if let Some((id, rows, index, blocks)) = &mut self.file
+                && let Some(number) = reader.step(blocks)
+            {
+                let block = reader.block(*id, index, number, blocks.clone())?;
+                self.block = (block.clone(), block.rows(rows));
+                continue;
+            }
+            let Some(file) = reader.step(&mut self.files) else { return Ok(None) };
+            let (index, rows) = (reader.index(file)?, range.intersection(&file.rows));
+            if rows.single_key().is_some_and(|key| !index.may_contain(key)) {
+                reader.counters.bloom_skips += 1;
+                continue;
+            }
+            let blocks = index.blocks(&rows);
+            self.file = Some((file.id, rows, index, blocks));
+        }
+    }
+}
+
+impl Reader<'_> {
+    fn step<I: DoubleEndedIterator>(&self, items: &mut I) -> Option<I::Item> {
+        if self.is_reversed { items.next_back() } else { items.next() }
+    }
+
+    fn find(&mut self, id: BlockId) -> Option<Block> {
+        if let Some((_, block)) = self.pinned.iter().find(|(pinned, _)| *pinned == id) {
+            return Some(block.clone());
+        }
+        self.cache.get(id).inspect(|_| self.counters.cache_hits += 1)
+    }
+
+    fn index(&mut self, file: &File) -> Result<Block, Stop> {
+        self.find((file.id, file.index)).ok_or_else(|| {
+            let place = file.index..file.length.saturating_sub(FOOTER_BYTES).max(file.index);
+            self.missing.push((file.id, vec![place]));
+            Stop::Missing
+        })
+    }
+
+    /// Returns a block of a file. If it is missing, some of the `later` ones are read with it.
+    fn block(
+        &mut self,
+        file: FileId,
+        index: &Block,
+        number: usize,
+        mut later: Range<usize>,
+    ) -> Result<Block, Stop> {
+        let place = index.place(number)?;
+        if let Some(block) = self.find((file, place.start)) {
+            return Ok(block);
+        }
+        let (mut places, mut spare) = (vec![place], self.read_ahead);
+        while let Some(number) = self.step(&mut later) {
+            let place = index.place(number)?;
+            if place.end - place.start > spare || self.cache.contains((file, place.start)) {
+                break;
+            }
+            spare -= place.end - place.start;
+            places.push(place);
+        }
+        self.missing.push((file, places));
+        Err(Stop::Missing)
+    }
+}
