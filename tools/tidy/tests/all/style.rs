@@ -30,6 +30,7 @@ const PURE: &[&str] = &[
     "systems/mapreduce/core/",
     "systems/spanner/time/",
     "systems/bigtable/rows/",
+    "systems/bigtable/core/",
 ];
 
 /// The one pure file with floating-point numbers. Redis defines scores as such numbers. The file

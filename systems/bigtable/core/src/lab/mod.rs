@@ -1,6 +1,167 @@
-//! Bigtable in the lab.
+//! Bigtable in the lab: served nodes with simulated files and locks, and a model of the fence.
+//!
+//! A memtable holds a few writes, a block a row or two, and a log record a part of an entry. So
+//! crashes fall inside compactions, splits, merges and moves.
+
+mod checks;
+mod computer;
+mod fence;
+mod gateway;
+mod history;
+mod interface;
+mod services;
+
+use std::time::Duration;
+
+use exhibit::linearizability::NoMonitor;
+use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
+use model::{NodeId, Random};
+use simulator::timed::SECONDS;
+use simulator::{Clocks, Probes, Scale, SystemModel};
+
+use crate::{Description, Node, Settings};
+pub use computer::Computer;
+use computer::SERVICES;
+use history::RowClients;
+use interface::ROWS;
+pub use interface::{Action, Operation, Outcome, Request, Response};
+pub use services::Services;
 
 /// Returns the exhibits of Bigtable.
-pub fn entries() -> &'static [exhibit::Entry] {
-    &[]
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<Computer>(), exhibit::<fence::FenceNode>()] }
+}
+
+/// The family of stores whose rows are linearizable.
+pub struct TableStores;
+
+impl Family<Computer> for TableStores {
+    const NAME: &'static str = "table store";
+
+    type Parameters = ();
+    type Monitor = NoMonitor;
+    type Workload = RowClients;
+
+    fn monitor(_: &Lab<Computer>) -> NoMonitor {
+        NoMonitor
+    }
+
+    fn requests(_: &Lab<Computer>, node: NodeId) -> Vec<Request> {
+        let on_a_row = [Operation::Put(node.0 as u8), Operation::Increment, Operation::Read];
+        let actions = on_a_row.map(|operation| Action::Row(0, operation)).into_iter();
+        let actions = actions.chain([Action::Scan(false), Action::Split(6), Action::Compact]);
+        let requests = (u64::from(node.0) * 100..).zip(actions).filter(|_| node != SERVICES);
+        requests.map(|(id, action)| Request { id, action }).collect()
+    }
+
+    fn request(lab: &Lab<Computer>, node: NodeId, id: u64, random: &mut Random) -> Option<Request> {
+        // Half of the requests go to two rows, so that they meet.
+        let row = if random.chance(1, 2) { random.below(2) * 7 } else { random.below(ROWS.into()) };
+        let (row, value) = (row as u8, random.below(100) as u8);
+        let server = NodeId(1 + random.below(lab.nodes as u64 - 1) as u16);
+        let action = match random.below(if id >= Probes::FIRST { 40 } else { 100 }) {
+            0..20 => Action::Row(row, Operation::Read),
+            20..28 => Action::Scan(random.chance(1, 2)),
+            28..48 => Action::Row(row, Operation::Put(value)),
+            48..58 => Action::Row(row, Operation::Increment),
+            58..68 => Action::Batch(row, value),
+            68..74 => Action::Row(row, Operation::Delete(value)),
+            74..80 => Action::Row(row, Operation::Clear),
+            80..84 => Action::Row(row, Operation::Add),
+            84..90 => Action::Row(row, Operation::Toggle(value)),
+            90..93 => Action::Drop(row),
+            93..96 => Action::Move(row, server),
+            96..98 => Action::Compact,
+            98 => Action::Split(ROWS / 2),
+            _ => Action::Churn,
+        };
+        (node != SERVICES).then_some(Request { id, action })
+    }
+}
+
+parameters! {
+    /// The settings of the nodes.
+    pub struct Tuning {
+        /// The limit of the memtables. A write counts about 220 bytes.
+        memtable_bytes: u64 = 1_500 => [500, 5_000],
+        /// The size of the block cache. A block counts about 170 bytes.
+        cache_bytes: u64 = 700 => [0, 100_000],
+        /// The size at which a tablet splits.
+        split_bytes: u64 = 2_000 => [400, 100_000],
+        /// The requests a second at which a tablet splits.
+        split_load: u64 = 8 => [1_000],
+        /// The most bytes of the log in one append.
+        group_bytes: u64 = 64 => [16, 1_000],
+    }
+}
+
+impl Exhibit for Computer {
+    type Family = TableStores;
+    type Parameters = Tuning;
+
+    const CARD: Card = Card {
+        name: "bigtable",
+        what: "the served Bigtable; n0 stands for GFS and the lock service",
+        file: "systems/bigtable/core/src/lib.rs",
+        source: "Chang et al. 2006",
+        nodes: 4,
+        sizes: (2, 9),
+        ..Card::USUAL
+    };
+    /// A node has too many states. `synod check bigtable-fence` explores its locks and its log.
+    const EXPLORED: bool = false;
+    const PINNED: Pinned =
+        Pinned { runs: &[("*", 400)], sizes: &[2, 4], sound: 20, marks_from: 4, ..Pinned::USUAL };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        let Tuning { memtable_bytes, cache_bytes, split_bytes, split_load, group_bytes } = lab.own;
+        let settings = Settings {
+            lease_seconds: 1,
+            tick: Duration::from_millis(70),
+            patience: Duration::from_secs(2),
+            file_timeout: Duration::from_millis(500),
+            collection_interval: Duration::from_millis(400),
+            load_interval: Duration::from_millis(500),
+            memtable_bytes,
+            cache_bytes,
+            block_bytes: 30,
+            file_bytes: 100,
+            segment_bytes: 4 * group_bytes.max(64),
+            group_bytes,
+            page_bytes: 100,
+            split_bytes,
+            split_load,
+            merge_width: 2,
+            ..Settings::default()
+        };
+        let description = Description { name: node.to_string(), ..Description::default() };
+        let served = (node != SERVICES).then(|| Node::new(node, description, settings, lab.mutant));
+        Computer::new(served, lab.nodes)
+    }
+
+    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        let Tuning { memtable_bytes, split_bytes, split_load, group_bytes, .. } = lab.own;
+        let names = ["memtable_bytes", "split_bytes", "split_load", "group_bytes"];
+        let values = [memtable_bytes, split_bytes, split_load, group_bytes];
+        match names.into_iter().zip(values).find(|(_, value)| !(1..1 << 40).contains(value)) {
+            Some((name, _)) => Err(format!("{name} takes a number above 0 and below 2^40")),
+            None => Ok(()),
+        }
+    }
+
+    /// Reads rest on leases, so clocks must not jump. n0 must return in the end, because it stands
+    /// for a majority of each service.
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel { core: lab.nodes, clocks: Clocks::Steady, ..SystemModel::consensus(lab.nodes) }
+    }
+
+    fn node_name(_: &Lab<Self>, node: NodeId) -> Option<String> {
+        Some(if node == SERVICES { "GFS and locks" } else { "tablet server" }.into())
+    }
+
+    /// Gives the master time to merge and to balance the tablets.
+    fn scale() -> Scale {
+        Scale { faults: 12 * SECONDS, settle: 15 * SECONDS, operations: 600, max_faults: 30 }
+    }
 }

@@ -1,0 +1,123 @@
+//! The port for clients: it turns actions into calls, and follows the pages of a read.
+
+use std::collections::BTreeMap;
+
+use bigtable_rows::{
+    Code, Error, Read, Request as TableRequest, Response as TableResponse, Row, RowSet,
+};
+
+use super::interface::{Action, Operation, Outcome, Request, Response, TABLE, creation, key};
+use crate::interface::{Call, Reply};
+
+/// The table that [`Action::Churn`] creates and deletes.
+const SCRATCH: &str = "scratch";
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Gateway {
+    pub calls: Vec<(u64, Call)>,
+    pub responses: Vec<Response>,
+    pending: BTreeMap<u64, Pending>,
+    last_call: u64,
+    has_table: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+enum Pending {
+    Creation,
+    Write(Request),
+    /// A read, with what is left of it and the rows so far.
+    Read(Request, Read, Vec<Row>),
+    /// The requests that follow, the next one last.
+    Series(Vec<TableRequest>),
+}
+
+impl Gateway {
+    pub fn create_table(&mut self) {
+        self.call(Call::Request(creation(TABLE)), Pending::Creation);
+    }
+
+    pub fn request(&mut self, request: Request) {
+        let table = TABLE.into();
+        let call = match request.action {
+            _ if !self.has_table => return self.respond(&request, |_, _| Outcome::Failed),
+            Action::Row(row, operation) => Call::Request(operation.request(TABLE, row)),
+            Action::Batch(..) => {
+                let entries =
+                    request.action.operations().into_iter().map(|(row, it)| it.entry(row));
+                Call::Request(TableRequest::MutateRows { table, entries: entries.collect() })
+            }
+            Action::Scan(is_reversed) => {
+                let read = Read { is_reversed, ..Read::new(table, RowSet::all()) };
+                Call::Request(TableRequest::ReadRows(read))
+            }
+            Action::Drop(row) => {
+                Call::Request(TableRequest::DropRowRange { table, prefix: key(row).slice(..1) })
+            }
+            Action::Split(row) => Call::Split { table, row: key(row) },
+            Action::Move(row, to) => Call::Move { table, row: key(row), to },
+            Action::Compact => Call::Compact { table },
+            Action::Churn => {
+                let mut series = vec![TableRequest::DeleteTable { table: SCRATCH.into() }];
+                series.extend((0..8).map(|row| Operation::Put(row).request(SCRATCH, row)));
+                return self.call(Call::Request(creation(SCRATCH)), Pending::Series(series));
+            }
+        };
+        let pending = match &call {
+            Call::Request(TableRequest::ReadRows(read)) => {
+                Pending::Read(request, read.clone(), Vec::new())
+            }
+            _ => Pending::Write(request),
+        };
+        self.call(call, pending);
+    }
+
+    pub fn reply(&mut self, id: u64, reply: Reply) {
+        let Some(pending) = self.pending.remove(&id) else { return };
+        let result =
+            if let Reply::Response(result) = reply { result } else { Ok(TableResponse::Done) };
+        match (pending, result) {
+            (Pending::Creation, Ok(_) | Err(Error { code: Code::AlreadyExists, .. })) => {
+                self.has_table = true;
+            }
+            (Pending::Creation, Err(_)) => self.create_table(),
+            (Pending::Series(mut series), _) => {
+                series.pop().into_iter().for_each(|next| {
+                    self.call(Call::Request(next), Pending::Series(series.clone()));
+                });
+            }
+            (Pending::Read(request, mut read, mut rows), Ok(TableResponse::Page(page))) => {
+                let has_more = read.advance(&page);
+                rows.extend(page.rows);
+                assert!(
+                    rows.is_sorted_by(|a, b| a.key != b.key && (a.key > b.key) == read.is_reversed)
+                );
+                if has_more {
+                    let call = Call::Request(TableRequest::ReadRows(read.clone()));
+                    return self.call(call, Pending::Read(request, read, rows));
+                }
+                self.respond(&request, |_, row| {
+                    Outcome::of_row(rows.iter().find(|it| it.key == key(row)))
+                });
+            }
+            (Pending::Write(request), Ok(TableResponse::Mutated(results))) => {
+                let result = |index: usize| results[index].clone().map(|()| TableResponse::Done);
+                self.respond(&request, |index, _| Outcome::of(result(index)));
+            }
+            (Pending::Write(request) | Pending::Read(request, ..), result) => {
+                self.respond(&request, |_, _| Outcome::of(result.clone()));
+            }
+        }
+    }
+
+    fn call(&mut self, call: Call, pending: Pending) {
+        self.last_call += 1;
+        self.pending.insert(self.last_call, pending);
+        self.calls.push((self.last_call, call));
+    }
+
+    fn respond(&mut self, request: &Request, outcome: impl Fn(usize, u8) -> Outcome) {
+        let operations = request.action.operations().into_iter().enumerate();
+        let outcomes = operations.map(|(index, (row, _))| outcome(index, row)).collect();
+        self.responses.push(Response { id: request.id, outcomes });
+    }
+}

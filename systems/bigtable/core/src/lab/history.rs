@@ -1,0 +1,154 @@
+//! Records what clients see, and checks each row against the reference model.
+
+use std::collections::BTreeMap;
+
+use bigtable_rows::Tables;
+use exhibit::linearizability::check_history;
+use histories::{Model, Recorder};
+use model::{NodeId, NodeSet};
+use simulator::{
+    Clients, DrawRequest, HistoryVerdict, InterfaceEvent, OpenLoop, Plan, Probes, Workload,
+};
+
+use super::interface::{Operation, Outcome, ROWS, Request, Response, TABLE, creation, key};
+
+/// The limit of the search for one history. Its states are whole tables, so they are costly.
+const MAX_WORK: u64 = 2_000_000;
+
+/// The requests in a row that may fail at a server after faults have healed.
+const MAX_FAILURES: u32 = 3;
+
+/// Clients that send requests at random times, and check that each row is linearizable.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RowClients;
+
+type Event = InterfaceEvent<Request, Response>;
+
+struct Recording<'a> {
+    clients: Box<dyn Clients<Request, Response> + 'a>,
+    recorder: Recorder<(u8, Operation), String>,
+    position: u64,
+    /// The number of each server's last requests that have failed, once faults have healed.
+    failures: BTreeMap<NodeId, u32>,
+}
+
+impl Workload<Request, Response> for RowClients {
+    fn clients<'a>(
+        &self,
+        plan: &Plan,
+        draw: DrawRequest<'a, Request>,
+    ) -> Box<dyn Clients<Request, Response> + 'a> {
+        let clients = OpenLoop.clients(plan, draw);
+        Box::new(Recording {
+            clients,
+            recorder: Recorder::new(),
+            position: 0,
+            failures: BTreeMap::new(),
+        })
+    }
+}
+
+impl Clients<Request, Response> for Recording<'_> {
+    fn next(&self) -> Option<u64> {
+        self.clients.next()
+    }
+
+    fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Request)> {
+        let (node, request) = self.clients.act(now, up)?;
+        for (index, operation) in (0..).zip(request.action.operations()) {
+            self.position += 1;
+            let process = request.id * u64::from(ROWS) + index;
+            self.recorder.invoke(self.position, process, operation).expect("Each id is new.");
+        }
+        Some((node, request))
+    }
+
+    fn listens(&self) -> bool {
+        true
+    }
+
+    fn observe(&mut self, _: u64, event: Event) {
+        let Event::Indication(node, Response { id, outcomes }) = event else { return };
+        for (index, outcome) in (0..).zip(outcomes) {
+            self.position += 1;
+            if index == 0 && id >= Probes::FIRST {
+                let count = self.failures.entry(node).or_default();
+                *count = if matches!(outcome, Outcome::Returned(_)) { 0 } else { *count + 1 };
+            }
+            let (at, process) = (self.position, id * u64::from(ROWS) + index);
+            let recorded = match outcome {
+                Outcome::Returned(output) => self.recorder.ok(at, process, output),
+                Outcome::Failed => self.recorder.fail(at, process),
+                Outcome::Unknown => self.recorder.info(at, process),
+            };
+            recorded.expect("A request has one response.");
+        }
+    }
+
+    fn healed(&mut self, now: u64, core: NodeSet) {
+        self.clients.healed(now, core);
+    }
+
+    fn check_history(&self) -> HistoryVerdict {
+        check_history(&Reference, &self.recorder, MAX_WORK)
+    }
+
+    fn settled(&self) -> Result<(), String> {
+        match self.failures.iter().find(|(_, count)| **count > MAX_FAILURES) {
+            Some((node, count)) => Err(format!("The last {count} requests at {node} have failed.")),
+            None => Ok(()),
+        }
+    }
+}
+
+/// The reference model of the crate `bigtable-rows`. Its rows are independent.
+struct Reference;
+
+impl Reference {
+    fn run(state: &Tables, (row, operation): (u8, Operation)) -> (Tables, Option<String>) {
+        let mut next = state.clone();
+        match Outcome::of(next.execute(&operation.request(TABLE, row), 0)) {
+            Outcome::Returned(output) => (next, Some(output)),
+            Outcome::Failed | Outcome::Unknown => (next, None),
+        }
+    }
+}
+
+impl Model for Reference {
+    type State = Tables;
+    type Input = (u8, Operation);
+    type Output = String;
+    type Key = u8;
+
+    fn initial(&self) -> Tables {
+        let mut tables = Tables::default();
+        tables.execute(&creation(TABLE), 0).expect("The table is new.");
+        tables
+    }
+
+    fn step(&self, state: &Tables, input: &Self::Input, output: Option<&String>) -> Option<Tables> {
+        let (next, expected) = Reference::run(state, *input);
+        let is_legal = output.map_or_else(|| next != *state, |it| Some(it) == expected.as_ref());
+        is_legal.then_some(next)
+    }
+
+    fn key(&self, input: &Self::Input) -> Option<u8> {
+        Some(input.0)
+    }
+
+    fn is_read_only(&self, input: &Self::Input, _: Option<&String>) -> bool {
+        input.1 == Operation::Read
+    }
+
+    fn describe_input(&self, (row, operation): &Self::Input) -> String {
+        format!("{}: {operation}", key(*row).escape_ascii())
+    }
+
+    fn describe_output(&self, _: &Self::Input, output: &String) -> String {
+        format!("returned {output}")
+    }
+
+    fn output_in(&self, state: &Tables, input: &Self::Input) -> Option<String> {
+        Reference::run(state, *input).1
+    }
+}

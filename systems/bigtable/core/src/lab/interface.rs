@@ -1,0 +1,228 @@
+//! What simulated clients ask for, and the requests of Bigtable that stand for it.
+
+use std::fmt::{self, Display};
+
+use bigtable_rows::{
+    Aggregator, Error, Filter, GcRule, Mutation, Read, Request as TableRequest,
+    Response as TableResponse, Row, RowMutation, Rule, Schema, TimeRange,
+};
+use bytes::Bytes;
+use model::NodeId;
+use serde::{Deserialize, Serialize};
+
+/// The table of all operations.
+pub const TABLE: &str = "t";
+
+/// The number of rows. Every three have a common prefix.
+pub const ROWS: u8 = 12;
+
+/// A request of a simulated client.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Request {
+    /// The number that its response carries.
+    pub id: u64,
+    /// What it asks for.
+    pub action: Action,
+}
+
+/// What a client or an operator does. A number is that of a row.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Action {
+    /// Operates on one row.
+    Row(u8, Operation),
+    /// Puts a value into three rows with one request: this one, and the fourth and eighth after it.
+    Batch(u8, u8),
+    /// Reads all rows, in descending order if this is true.
+    Scan(bool),
+    /// Drops the three rows with the prefix of this one.
+    Drop(u8),
+    /// Splits a tablet at this row.
+    Split(u8),
+    /// Moves the tablet of this row.
+    Move(u8, NodeId),
+    /// Compacts the table.
+    Compact,
+    /// Creates another table, writes to it, and deletes it.
+    Churn,
+}
+
+/// An operation on one row.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Operation {
+    /// Reads all cells.
+    Read,
+    /// Writes a value, as one of three versions of a column.
+    Put(u8),
+    /// Deletes the version that this value would be.
+    Delete(u8),
+    /// Deletes the row.
+    Clear,
+    /// Increments a counter that keeps one version.
+    Increment,
+    /// Adds 1 to a cell of an aggregate family.
+    Add,
+    /// Deletes the family of `Put` if it has a cell, and otherwise puts this value.
+    Toggle(u8),
+}
+
+/// The outcome of each operation of a request.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Response {
+    /// The number of the request.
+    pub id: u64,
+    /// The outcomes, in the order of [`Action::operations`].
+    pub outcomes: Vec<Outcome>,
+}
+
+/// The outcome of an operation.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Outcome {
+    /// It has returned this.
+    Returned(String),
+    /// It has had no effect.
+    Failed,
+    /// It may or may not take effect.
+    Unknown,
+}
+
+/// Returns the key of a row.
+pub fn key(row: u8) -> Bytes {
+    vec![b'a' + row / 3, b'0' + row % 3].into()
+}
+
+/// Returns the request that creates a table.
+pub fn creation(table: &str) -> TableRequest {
+    let mut schema = Schema::default();
+    let families = [
+        ("v", GcRule::Never, None),
+        ("n", GcRule::MaxVersions(1), None),
+        ("s", GcRule::Never, Some(Aggregator::Sum)),
+    ];
+    for (name, gc, aggregator) in families {
+        schema.add_family(name.into(), gc, aggregator).expect("The family is valid.");
+    }
+    TableRequest::CreateTable { table: table.into(), schema, splits: Vec::new() }
+}
+
+impl Action {
+    /// Returns the operations on single rows that it consists of.
+    pub fn operations(&self) -> Vec<(u8, Operation)> {
+        match *self {
+            Action::Row(row, operation) => vec![(row, operation)],
+            Action::Batch(row, value) => {
+                (0..3).map(|step| ((row + 4 * step) % ROWS, Operation::Put(value))).collect()
+            }
+            Action::Scan(_) => (0..ROWS).map(|row| (row, Operation::Read)).collect(),
+            Action::Drop(row) => {
+                (0..3).map(|step| (row / 3 * 3 + step, Operation::Clear)).collect()
+            }
+            Action::Split(_) | Action::Move(..) | Action::Compact | Action::Churn => Vec::new(),
+        }
+    }
+}
+
+impl Operation {
+    /// Returns the request for this operation on a row.
+    pub fn request(self, table: &str, row: u8) -> TableRequest {
+        let (table, key) = (table.into(), key(row));
+        match self {
+            Operation::Read => TableRequest::ReadRows(Read::row(table, &key, Filter::PassAll)),
+            Operation::Increment => {
+                let rule =
+                    Rule::Increment { family: "n".into(), qualifier: Bytes::new(), amount: 1 };
+                TableRequest::ReadModifyWriteRow { table, key, rules: vec![rule] }
+            }
+            Operation::Toggle(_) => TableRequest::CheckAndMutateRow {
+                table,
+                key,
+                predicate: Filter::family("v"),
+                if_matched: vec![Mutation::DeleteFromFamily { family: "v".into() }],
+                otherwise: self.entry(row).mutations,
+            },
+            _ => TableRequest::MutateRows { table, entries: vec![self.entry(row)] },
+        }
+    }
+
+    /// Returns the entry of a blind write.
+    pub fn entry(self, row: u8) -> RowMutation {
+        let time = |value: u8| i64::from(value % 3) * 1_000;
+        let mutation = match self {
+            Operation::Put(value) | Operation::Toggle(value) => {
+                Mutation::set("v", "", time(value), u64::from(value).to_be_bytes().to_vec())
+            }
+            Operation::Delete(value) => {
+                Mutation::delete("v", "", TimeRange::new(time(value), time(value) + 1_000))
+            }
+            Operation::Add => Mutation::AddToCell {
+                family: "s".into(),
+                qualifier: Bytes::new(),
+                timestamp: 0,
+                input: 1,
+            },
+            _ => Mutation::DeleteFromRow,
+        };
+        RowMutation { key: key(row), mutations: vec![mutation] }
+    }
+}
+
+impl Outcome {
+    /// Returns the outcome of a response for one row.
+    pub fn of(result: Result<TableResponse, Error>) -> Outcome {
+        match result {
+            Ok(TableResponse::Mutated(mut results)) => {
+                Outcome::of(results.remove(0).map(|()| TableResponse::Done))
+            }
+            Ok(TableResponse::Page(page)) => Outcome::of_row(page.rows.first()),
+            Ok(TableResponse::Row(row)) => Outcome::of_row(Some(&row)),
+            Ok(response) => Outcome::Returned(response.to_string()),
+            Err(error) if error.code == bigtable_rows::Code::Unavailable => Outcome::Failed,
+            Err(error) if error.code == bigtable_rows::Code::DeadlineExceeded => Outcome::Unknown,
+            Err(error) => Outcome::Returned(error.message),
+        }
+    }
+
+    /// Returns the values of a row. The counter's timestamps depend on clocks, so none is shown.
+    pub fn of_row(row: Option<&Row>) -> Outcome {
+        let cells = row.iter().flat_map(|row| &row.cells).map(|cell| {
+            let number = cell.value.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
+            format!("{}={number}", cell.family)
+        });
+        Outcome::Returned(format!("[{}]", Vec::from_iter(cells).join(" ")))
+    }
+}
+
+impl Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&format!("{self:?}").to_lowercase().replace('(', " ").replace(')', ""))
+    }
+}
+
+impl Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = |row: &u8| key(*row).escape_ascii().to_string();
+        write!(f, "#{} ", self.id)?;
+        match &self.action {
+            Action::Row(row, operation) => write!(f, "{}: {operation}", name(row)),
+            Action::Batch(row, value) => write!(f, "batch from {}: put {value}", name(row)),
+            Action::Scan(is_reversed) => {
+                f.write_str(if *is_reversed { "scan back" } else { "scan" })
+            }
+            Action::Drop(row) => write!(f, "drop {}*", &name(row)[..1]),
+            Action::Split(row) => write!(f, "split at {}", name(row)),
+            Action::Move(row, to) => write!(f, "move {} to {to}", name(row)),
+            Action::Compact => f.write_str("compact"),
+            Action::Churn => f.write_str("churn"),
+        }
+    }
+}
+
+impl Display for Response {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "#{}", self.id)?;
+        self.outcomes.iter().try_for_each(|outcome| match outcome {
+            Outcome::Returned(text) => write!(f, " {text}"),
+            Outcome::Failed => f.write_str(" failed"),
+            Outcome::Unknown => f.write_str(" unknown"),
+        })
+    }
+}
