@@ -1,3 +1,10 @@
-//! A table store on GFS, behind Google's API of Bigtable.
+//! The program `synod-bigtable`.
 
-fn main() {}
+/// Rows are allocated on one thread and freed on another, for which glibc is slower.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+fn main() -> std::process::ExitCode {
+    commands::version::set_commit(git_commit::hash!());
+    synod_bigtable::main()
+}

@@ -1,0 +1,208 @@
+//! `restore`.
+
+use std::fs::File;
+use std::io::{self, BufReader};
+use std::mem;
+use std::path::PathBuf;
+
+use bigtable_api::Client;
+use bigtable_rows::{
+    Cell, Code, Error, Mutation, Name, Request, Response, Row, RowMutation, Schema, TimeRange,
+};
+use commands::failure::Failure;
+use commands::file::fail;
+use commands::print::print_line;
+use commands::program::runtime;
+use commands::watch::ProgressLine;
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use gfs_beside::address;
+
+use super::file::{Entry, Reader};
+use super::{PATIENCE, USUAL_ADDRESS};
+use crate::login::Login;
+
+/// The bytes after which a request ends. A mutation counts at least 16, so a request has fewer than
+/// the 100,000 that are allowed.
+const BATCH_BYTES: usize = 1 << 20;
+
+/// The requests in flight.
+const WINDOW: usize = 8;
+
+/// How often a request is sent. Each can be repeated, whatever became of the last attempt.
+const ATTEMPTS: usize = 5;
+
+/// The arguments of `restore`.
+#[derive(clap::Args)]
+#[command(after_help = "\
+The whole file is checked first. Clients must not use its tables before this command has ended.
+Repeat an interrupted restore with --replace.")]
+pub struct Restore {
+    /// The file that `backup` has written
+    file: PathBuf,
+    /// Delete the tables that have the names of those in the file. Without this, they are an error
+    #[arg(long)]
+    replace: bool,
+    /// The client addresses of some servers
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = address,
+        default_value = USUAL_ADDRESS)]
+    into: Vec<String>,
+    #[command(flatten)]
+    login: Login,
+}
+
+/// What a file holds.
+#[derive(Default)]
+struct Contents {
+    tables: Vec<(Name, Schema)>,
+    rows: usize,
+}
+
+impl Restore {
+    pub fn run(self) -> Result<(), Failure> {
+        let mut progress = ProgressLine::new();
+        let contents = self.check(&mut progress).map_err(|why| fail(&self.file, why))?;
+        let restored = runtime()?.block_on(async {
+            let client = self.login.client(self.into.clone(), PATIENCE)?;
+            let restored = async {
+                self.make_room(&client, &contents).await?;
+                self.load(&client, &contents, &mut progress).await
+            };
+            let into = self.into.join(",");
+            restored.await.map_err(|why| Failure::new(format!("cannot restore into {into}: {why}")))
+        });
+        progress.clear();
+        let (tables, rows) = restored.map(|()| (contents.tables.len(), contents.rows))?;
+        print_line(format_args!("The backup is restored. Tables: {tables}. Rows: {rows}."));
+        Ok(())
+    }
+
+    fn open(&self) -> io::Result<Reader<BufReader<File>>> {
+        Reader::new(BufReader::new(File::open(&self.file)?))
+    }
+
+    fn check(&self, progress: &mut ProgressLine) -> io::Result<Contents> {
+        let (mut reader, mut contents) = (self.open()?, Contents::default());
+        loop {
+            match reader.next()? {
+                Entry::Table { name, schema, .. } => contents.tables.push((name, schema)),
+                Entry::Rows(rows) => contents.rows += rows.len(),
+                Entry::End => return Ok(contents),
+            }
+            progress.show(format_args!("{} rows checked", contents.rows));
+        }
+    }
+
+    /// Makes sure that no table of the file exists. It deletes none unless it may delete all.
+    async fn make_room(&self, client: &Client, contents: &Contents) -> Result<(), Error> {
+        let mut existing = Vec::new();
+        for (table, _) in &contents.tables {
+            match client.execute(Request::GetTable { table: table.clone() }).await {
+                Err(error) if error.code == Code::NotFound => continue,
+                Ok(Response::Table(schema)) if self.replace => schema.check_unprotected()?,
+                Ok(_) => {
+                    return Err(Error::invalid(format!("{table} exists. --replace deletes it")));
+                }
+                Err(error) => return Err(error),
+            }
+            existing.push(table.clone());
+        }
+        for table in existing {
+            client.execute(Request::DeleteTable { table }).await?;
+        }
+        Ok(())
+    }
+
+    async fn load(
+        &self,
+        client: &Client,
+        contents: &Contents,
+        progress: &mut ProgressLine,
+    ) -> Result<(), Error> {
+        let unreadable = |why| Error::invalid(format!("{}: {why}", self.file.display()));
+        let (mut reader, mut count) = (self.open().map_err(unreadable)?, 0);
+        let (mut table, mut schema) = (Name::from(""), Schema::default());
+        let mut in_flight = FuturesUnordered::new();
+        loop {
+            match reader.next().map_err(unreadable)? {
+                Entry::Table { name, schema: saved, splits } => {
+                    (table, schema) = (name, saved);
+                    // An interrupted restore leaves no table that `--replace` may not delete.
+                    schema.is_protected = false;
+                    let (table, schema) = (table.clone(), schema.clone());
+                    client.execute(Request::CreateTable { table, schema, splits }).await?;
+                }
+                Entry::Rows(rows) => {
+                    count += rows.len();
+                    for entries in batches(&schema, rows)? {
+                        if in_flight.len() == WINDOW {
+                            in_flight.next().await.transpose()?;
+                        }
+                        in_flight.push(write(client, table.clone(), entries));
+                    }
+                    progress.show(format_args!("{count} of {} rows restored", contents.rows));
+                }
+                Entry::End => break,
+            }
+        }
+        while in_flight.next().await.transpose()?.is_some() {}
+        for (table, _) in contents.tables.iter().filter(|(_, schema)| schema.is_protected) {
+            client
+                .execute(Request::ProtectTable { table: table.clone(), is_protected: true })
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+/// Cuts rows into requests. A large row takes several.
+fn batches(schema: &Schema, rows: Vec<Row>) -> Result<Vec<Vec<RowMutation>>, Error> {
+    let (mut all, mut last, mut size) = (Vec::new(), Vec::<RowMutation>::new(), 0);
+    for Row { key, cells } in rows {
+        for cell in cells {
+            let mutations = recreate(schema, cell)?;
+            let added = mutations.iter().map(Mutation::size).sum::<usize>();
+            if size > 0 && size + added > BATCH_BYTES {
+                all.push(mem::take(&mut last));
+                size = 0;
+            }
+            size += added;
+            match last.last_mut().filter(|entry| entry.key == key) {
+                Some(entry) => entry.mutations.extend(mutations),
+                None => {
+                    size += key.len();
+                    last.push(RowMutation { key: key.clone(), mutations });
+                }
+            }
+        }
+    }
+    all.extend((!last.is_empty()).then_some(last));
+    Ok(all)
+}
+
+/// Returns the mutations that write a cell, and that write the same cell if they are repeated.
+fn recreate(schema: &Schema, cell: Cell) -> Result<Vec<Mutation>, Error> {
+    let Cell { family, qualifier, timestamp, value, .. } = cell;
+    if schema.family(&family)?.aggregator.is_none() {
+        return Ok(vec![Mutation::set(&family, qualifier, timestamp, value)]);
+    }
+    let state = (*value).try_into().map(i64::from_be_bytes);
+    let input = state.map_err(|_| Error::invalid("an aggregate in the file is not a number"))?;
+    let time =
+        TimeRange { start: timestamp, end: timestamp.checked_add(schema.granularity.step()) };
+    let deletion = Mutation::delete(&family, qualifier.clone(), time);
+    Ok(vec![deletion, Mutation::AddToCell { family, qualifier, timestamp, input }])
+}
+
+async fn write(client: &Client, table: Name, entries: Vec<RowMutation>) -> Result<(), Error> {
+    let (request, mut attempts) = (Request::MutateRows { table, entries }, 1..ATTEMPTS);
+    loop {
+        let written = client.execute(request.clone()).await.and_then(|response| match response {
+            Response::Mutated(results) => results.into_iter().collect(),
+            other => Err(Error::invalid(format!("the response to a write is {other}"))),
+        });
+        let is_passing = |it: &Error| it.is_unknown_outcome() || it.code == Code::Unavailable;
+        if !written.as_ref().is_err_and(is_passing) || attempts.next().is_none() {
+            return written;
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The GFS and the lock service of `chaos`, whose nodes are killed and paused too.
+
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::time::Duration;
+
+use children::{NodeOutput, NodeProcesses, Output, free_ports};
+use commands::cluster::up::{Cluster, UpFlags};
+use commands::failure::Failure;
+use commands::print::print_notice;
+use commands::system::Surroundings;
+use gfs_beside::NODES;
+use model::{NodeId, Random};
+use node::request_queue::lock;
+
+use super::Service;
+
+/// The chances at each of the two calls a second: one in this many. Each service has a fault about
+/// every 6 s, which lasts about 2 s. One fault in five kills all its nodes.
+const BEGIN_ODDS: u64 = 4;
+const END_ODDS: u64 = 2;
+const OUTAGE_ODDS: u64 = 5;
+
+/// The services of this process. The platform calls [`disturb`] without a value.
+static RUNNING: Mutex<Vec<Nodes>> = Mutex::new(Vec::new());
+
+/// The processes of one service.
+struct Nodes {
+    service: &'static Service,
+    program: PathBuf,
+    /// The arguments of each node.
+    arguments: Vec<Vec<String>>,
+    processes: NodeProcesses,
+    is_disturbed: bool,
+}
+
+/// Stops the services when it is dropped.
+struct Guard;
+
+/// Starts the nodes of services on free ports. The tablet servers wait for them.
+pub(super) fn start(
+    services: Vec<(&'static Service, PathBuf)>,
+    data: &Path,
+) -> Result<Surroundings, Failure> {
+    let (guard, mut flags) = (Guard, vec!["--tiny".to_string()]);
+    for (service, program) in services {
+        let (base_port, data) = (free_ports(NODES), data.join(service.flag));
+        let up = UpFlags { nodes: NODES, data, base_port, json: true, with_parent: true };
+        let node_flags = ["--json", "--with-parent"].iter().chain(service.node_flags);
+        let cluster = Cluster {
+            has_leader: true,
+            quorum: None,
+            title: service.title.into(),
+            number: base_port.into(),
+            node_flags: node_flags.map(ToString::to_string).collect(),
+            ignored_variables: Vec::new(),
+            hints: Box::new(|_| Vec::new()),
+        };
+        let arguments = (0..NODES).map(|node| up.serve_arguments(node, &cluster)).collect();
+        let processes = NodeProcesses::new(NODES.into());
+        let mut nodes = Nodes { service, program, arguments, processes, is_disturbed: false };
+        nodes.heal().map_err(|why| service.fail(&why))?;
+        lock(&RUNNING).push(nodes);
+        flags.push(service.argument(base_port));
+    }
+    Ok(Surroundings { flags, guard: Some(Box::new(guard)) })
+}
+
+/// Begins or ends a fault of one service, and describes it.
+pub fn disturb(random: &mut Random) -> Option<String> {
+    let mut running = lock(&RUNNING);
+    let chosen = random.below(running.len().max(1) as u64) as usize;
+    let nodes = running.get_mut(chosen)?;
+    let title = nodes.service.title;
+    if !random.chance(1, if nodes.is_disturbed { END_ODDS } else { BEGIN_ODDS }) {
+        return None;
+    }
+    if nodes.is_disturbed {
+        return Some(nodes.heal().map_or_else(|why| why, |()| format!("all nodes of {title} run")));
+    }
+    nodes.is_disturbed = true;
+    let node = NodeId(random.below(NODES.into()) as u16);
+    if random.chance(1, OUTAGE_ODDS) {
+        nodes.processes.nodes().for_each(|node| _ = nodes.processes.kill(node));
+        Some(format!("all nodes of {title} are killed"))
+    } else if random.chance(1, 2) {
+        nodes.processes.kill(node);
+        Some(format!("{node} of {title} is killed"))
+    } else {
+        nodes.processes.pause(node, true);
+        Some(format!("{node} of {title} is paused"))
+    }
+}
+
+/// Ends all faults.
+pub fn heal() {
+    lock(&RUNNING).iter_mut().filter_map(|nodes| nodes.heal().err()).for_each(print_notice);
+}
+
+impl Nodes {
+    /// Starts the nodes that do not run, and resumes the others.
+    fn heal(&mut self) -> Result<(), String> {
+        while let Some(NodeOutput { node, output, .. }) = self.processes.receive(Duration::ZERO) {
+            if let Output::Exited(exit) = output {
+                print_notice(format!("{node} of {} has exited: {exit}", self.service.title));
+            }
+        }
+        self.is_disturbed = false;
+        for (node, arguments) in self.processes.nodes().zip(&self.arguments) {
+            match self.processes.is_running(node) {
+                true => self.processes.pause(node, false),
+                false => self.processes.start(node, &self.program, arguments)?,
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Guard {
+    fn drop(&mut self) {
+        lock(&RUNNING).clear();
+    }
+}

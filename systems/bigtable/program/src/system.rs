@@ -1,0 +1,166 @@
+//! Bigtable as a system of the platform.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use bigtable::{Description, Node};
+use commands::failure::Failure;
+use commands::system::{Replication, Surroundings, System};
+use exhibit::Entry;
+use model::Random;
+use node::admin::Page;
+use node::peers::Question;
+use node::{Config, Handle, Protocol};
+use replica::Member;
+use replica::joiner::Place;
+use tokio::net::TcpStream;
+
+use crate::client::Connection;
+use crate::flags::{Bigtable, Loaded};
+use crate::front::{self, Front};
+use crate::jobs::{Jobs, identity};
+use crate::operator::answers::Contact;
+use crate::surroundings::{self, faults};
+use crate::{backup, console};
+
+/// Tablet servers, which share their state through GFS and the lock service.
+pub struct OverGfs(Loaded);
+
+/// A running tablet server.
+pub struct Running {
+    front: Front,
+    contact: Contact,
+}
+
+impl System for Bigtable {
+    const NAME: &str = "bigtable";
+    const ABOUT: &str = "A store of sorted tables on GFS, for Google's clients of Bigtable";
+    const NUMBER: u8 = 6;
+    const PORT: u16 = 8086;
+    const FORMATS: &[(&str, u64)] = &[
+        ("tablet format", bigtable::FORMAT),
+        ("identity format", identity::FORMAT),
+        ("backup format", backup::FORMAT),
+    ];
+
+    type Replication = OverGfs;
+    type Client = Connection;
+
+    fn prepare(&self) -> Result<(), Failure> {
+        self.load()
+    }
+
+    fn surround(&self, data: &Path, base_port: Option<u16>) -> Result<Surroundings, Failure> {
+        if base_port.is_none() && self.access.is_restricted() {
+            return Err(Failure::new("the clients of `chaos` have neither a token nor TLS"));
+        }
+        surroundings::create(self, data, base_port)
+    }
+
+    fn disturb(_: &[PathBuf], random: &mut Random) -> Option<String> {
+        faults::disturb(random)
+    }
+
+    fn heal(_: &[PathBuf]) {
+        faults::heal();
+    }
+
+    fn replication(&self) -> OverGfs {
+        OverGfs(self.loaded().clone())
+    }
+
+    async fn serve(&self, stream: TcpStream, running: &Running) -> io::Result<()> {
+        running.front.serve(stream).await
+    }
+
+    /// The page shows row keys, and the admin port has no login.
+    fn page(&self, node: &Handle<Node>, _: &Running) -> Option<Page> {
+        Some(console::page(node.clone(), !self.access.is_restricted()))
+    }
+
+    fn refusal(reason: &str) -> Vec<u8> {
+        front::refusal(reason)
+    }
+
+    fn hints(&self, node: SocketAddr) -> Vec<String> {
+        if self.access.is_restricted() {
+            let peers = SocketAddr::new(node.ip(), node.port() + 1);
+            return vec![format!("synod-bigtable tablets --contact {peers}")];
+        }
+        let cbt = "cbt -project synod -instance local -creds /dev/null";
+        vec![
+            format!("export BIGTABLE_EMULATOR_HOST={node}"),
+            format!("{cbt} createtable pages families=contents"),
+            format!("{cbt} set pages com.example contents:html=hello"),
+            format!("{cbt} read pages"),
+        ]
+    }
+
+    fn exhibit() -> Entry {
+        bigtable::lab::entries()[0]
+    }
+
+    fn further_exhibits() -> &'static [Entry] {
+        &bigtable::lab::entries()[1..]
+    }
+}
+
+impl Replication for OverGfs {
+    const PROTOCOL: Protocol = Protocol::Own;
+    const NEEDS_LEADER: bool = false;
+
+    type Process = Node;
+    type State = Running;
+
+    fn process(&self, place: &Place, own: &Member, config: &Config) -> Node {
+        let (peers, clients) = (own.peers.concat(), own.clients.concat());
+        let mut settings = self.0.settings.clone();
+        if let Some(timing) = config.timing {
+            settings.tick = timing.heartbeat_interval();
+        }
+        Node::new(
+            place.node,
+            Description { name: own.name.clone(), peers, clients },
+            settings,
+            None,
+        )
+    }
+
+    fn state(&self, node: Handle<Node>, own: &Member, config: &Config) -> Running {
+        let Loaded { services, token, tls, .. } = self.0.clone();
+        let mut services = services.expect("`serve` has refused to start without them.");
+        prefer_near(&mut services.gfs.nodes, &own.clients.concat(), config.me.0.into());
+        let jobs = Jobs::start(node.clone(), services, config).expect("Threads can be started.");
+        let contact = Contact { cluster: config.cluster, me: config.me, node: node.clone(), jobs };
+        Running { front: Front::new(node, token, tls), contact }
+    }
+
+    /// Takes every question, because the number of a new member comes from the lock service.
+    fn adopt(question: Question, running: &Running) -> Option<Question> {
+        let contact = running.contact.clone();
+        tokio::spawn(async move {
+            let answer = contact.answer(&question.bytes).await;
+            question.answer(&answer);
+        });
+        None
+    }
+
+    async fn answer(_: &[u8], _: &Config, _: &Handle<Node>) -> Vec<u8> {
+        unreachable!("`adopt` takes every question.")
+    }
+}
+
+/// The platform drops it after the event loop has ended.
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.contact.jobs.release();
+    }
+}
+
+/// Puts a node of GFS on the server's own host first. Servers spread over those that are as near.
+fn prefer_near(nodes: &mut [String], own: &str, number: usize) {
+    let host = |address: &str| address.rsplit_once(':').map(|(host, _)| host.to_string());
+    nodes.rotate_left(number % nodes.len());
+    nodes.sort_by_key(|node| host(node) != host(own));
+}
