@@ -1,0 +1,112 @@
+//! Backups, and the kept sample of their format.
+
+use std::fs;
+
+use bigtable_rows::{Aggregator, GcRule, Mutation, Request, Response, Row, RowMutation, Schema};
+use model::Random;
+use synod_bigtable::fuzzing::decode;
+
+use crate::support::{Caller, Services, TABLE, run, values};
+
+const SAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/v1.backup");
+
+/// The table of the sample.
+pub const SAMPLE_TABLE: &str = "projects/p/instances/other/tables/sample";
+
+/// Creates a protected table with versions, an aggregate and a rule of garbage collection.
+pub fn create_sample(caller: &Caller) {
+    let create = Request::CreateTable {
+        table: SAMPLE_TABLE.into(),
+        schema: schema(),
+        splits: vec!["b".into()],
+    };
+    caller.execute(create).unwrap();
+    let add = |input| Mutation::AddToCell {
+        family: "sum".into(),
+        qualifier: "n".into(),
+        timestamp: 0,
+        input,
+    };
+    let versions = (1..=3).map(|it| Mutation::set("f", "q", it * 1000, format!("v{it}")));
+    let entries = vec![
+        RowMutation { key: "a".into(), mutations: versions.collect() },
+        RowMutation { key: b"b\xff"[..].into(), mutations: vec![add(40), add(2)] },
+    ];
+    caller.execute(Request::MutateRows { table: SAMPLE_TABLE.into(), entries }).unwrap();
+}
+
+pub fn expect_sample(caller: &Caller) {
+    let rows = Vec::from_iter(caller.rows(SAMPLE_TABLE).iter().map(Row::to_string));
+    assert_eq!(rows, ["a f:q@3000=v3 f:q@2000=v2", r"b\xff sum:n@0=\x00\x00\x00\x00\x00\x00\x00*"]);
+    let found = caller.execute(Request::GetTable { table: SAMPLE_TABLE.into() });
+    assert_eq!(found, Ok(Response::Table(schema())));
+}
+
+fn schema() -> Schema {
+    let mut schema = Schema::default();
+    schema.add_family("f".into(), GcRule::MaxVersions(2), None).unwrap();
+    schema.add_family("sum".into(), GcRule::Never, Some(Aggregator::Sum)).unwrap();
+    schema.is_protected = true;
+    schema
+}
+
+#[test]
+fn a_backup_recreates_its_tables_in_another_database() {
+    let (services, folder) = (Services::start(), tempfile::tempdir().unwrap());
+    let [from, into] = ["--root=/a", "--root=/b"].map(|root| services.cluster(1, &[root]));
+    let (source, target) = (Caller::new(&from.endpoint(0)), Caller::new(&into.endpoint(0)));
+    let (from, into) =
+        (format!("--from={}", from.endpoint(0)), format!("--into={}", into.endpoint(0)));
+    source.create(&["row020"]);
+    source.write(&values(40, 1));
+    create_sample(&source);
+    let [one, other] = ["one", "other"].map(|it| folder.path().join(it).display().to_string());
+    assert!(run(&["backup", &one, &from, "--tables=t"]).unwrap().contains("Tables: 1. Rows: 40."));
+    assert!(run(&["backup", &one, &from]).unwrap_err().contains("it exists"));
+    run(&["backup", &other, &from, "--tables=sample"]).unwrap();
+    if std::env::var_os("SYNOD_WRITE_SAMPLES").is_some() {
+        fs::copy(&other, SAMPLE).unwrap();
+    }
+
+    target.create(&[]);
+    target.write(&values(50, 2));
+    assert!(run(&["restore", &one, &into]).unwrap_err().contains("--replace"));
+    let whole = fs::read(&one).unwrap();
+    fs::write(&other, &whole[..whole.len() - 1]).unwrap();
+    assert!(run(&["restore", &other, &into, "--replace"]).unwrap_err().contains("incomplete"));
+    target.expect(&values(50, 2));
+    run(&["restore", &one, &into, "--replace"]).unwrap();
+    target.expect(&values(40, 1));
+    let samples = target.execute(Request::SampleRowKeys { table: TABLE.into() });
+    assert!(matches!(samples, Ok(Response::Samples(it)) if it[0].key == "row020"));
+
+    run(&["restore", SAMPLE, &into]).unwrap();
+    expect_sample(&target);
+}
+
+#[test]
+fn every_changed_bit_and_every_cut_of_a_backup_is_refused() {
+    let sample = fs::read(SAMPLE).unwrap();
+    assert!(decode(&sample));
+    assert!(!decode(&[&sample[..], b"\0"].concat()));
+    for index in 0..sample.len() {
+        assert!(!decode(&sample[..index]), "{index}");
+        for bit in 0..8 {
+            let mut changed = sample.clone();
+            changed[index] ^= 1 << bit;
+            assert!(!decode(&changed), "{index} {bit}");
+        }
+    }
+}
+
+#[test]
+fn random_keys_and_identities_are_parsed_or_refused() {
+    let words =
+        ["bigtable", " ", "1", "2", "00000000000000ff", "\\", "x", "n", "'", "é", "\0", "+"];
+    let mut random = Random::new(1);
+    for _ in 0..5_000 {
+        let length = random.below(10);
+        let text = String::from_iter((0..length).map(|_| words[random.below(12) as usize]));
+        assert!(!decode(text.as_bytes()));
+    }
+}

@@ -1,0 +1,122 @@
+//! Servers that die, pause, join and leave.
+
+use std::process::Command;
+use std::thread;
+
+use bigtable_rows::Response;
+use testkit::{Cluster, wait_for};
+
+use crate::support::{Caller, PROGRAM, Services, run, serve, tablets, values, write_request};
+
+#[test]
+fn up_starts_what_it_stands_on_and_keeps_its_rows() {
+    // It takes the ports of three nodes in any case.
+    let mut cluster = Cluster::new(PROGRAM, 3);
+    let caller = Caller::new(&cluster.endpoint(0));
+    caller.create(&["row010"]);
+    caller.write(&values(20, 1));
+    cluster.stop();
+    cluster.start().unwrap();
+    Caller::new(&cluster.endpoint(2)).expect(&values(20, 1));
+}
+
+#[test]
+fn rows_survive_the_death_of_all_but_one_server_and_then_of_every_process() {
+    let mut services = Services::start();
+    let mut cluster = services.cluster(3, &["--tiny"]);
+    let caller = Caller::new(&cluster.endpoint(2));
+    caller.create(&[]);
+    caller.write(&values(300, 1));
+    tablets(&cluster.peer_endpoint(2), "tablets that have split and moved", |all| {
+        all.iter().any(|it| it["server"] != 2) && all.iter().any(|it| it["files"] != 0)
+    });
+    // These rows are only in commit logs.
+    let mut expected = values(300, 1);
+    let changed = values(300, 2).into_iter().step_by(20).collect();
+    caller.write(&changed);
+    expected.extend(changed);
+    cluster.kill(0);
+    cluster.kill(1);
+    caller.expect(&expected);
+
+    caller.write(&values(10, 3));
+    expected.extend(values(10, 3));
+    cluster.kill_all();
+    for service in [&mut services.gfs, &mut services.locks] {
+        service.kill_all();
+        service.restart(0).unwrap();
+    }
+    // A server needs nothing from its folder.
+    std::fs::remove_dir_all(cluster.node_data(1)).unwrap();
+    cluster.restart(1).unwrap();
+    Caller::new(&cluster.endpoint(1)).expect(&expected);
+}
+
+#[test]
+fn a_paused_server_neither_reads_nor_writes_for_the_tablet_that_it_has_lost() {
+    let services = Services::start();
+    let cluster = services.cluster(2, &[]);
+    Caller::new(&cluster.endpoint(0)).create(&[]);
+    let owner = tablets(&cluster.peer_endpoint(0), "a tablet", |_| true)[0]["server"].as_u64();
+    let (paused, other) = if owner == Some(0) { (0, 1) } else { (1, 0) };
+    let [reader, writer, survivor] =
+        [paused, paused, other].map(|it| Caller::new(&cluster.endpoint(it)));
+    writer.write(&values(1, 1));
+    reader.expect(&values(1, 1));
+    let signal = |name: &str| {
+        let script = format!("kill -{name} {}", cluster.pids()[&paused]);
+        assert!(Command::new("sh").args(["-c", &script]).status().unwrap().success());
+    };
+    signal("STOP");
+    survivor.write(&values(1, 2));
+    let late = values(2, 3).split_off("row001");
+    let written = thread::scope(|scope| {
+        let read = scope.spawn(|| reader.read());
+        let written = scope.spawn(|| writer.execute(write_request(&late)));
+        // The requests reach the sockets of the paused server during this round trip.
+        survivor.expect(&values(1, 2));
+        signal("CONT");
+        assert_eq!(read.join().unwrap()["row000"], values(1, 2)["row000"]);
+        written.join().unwrap()
+    });
+    // It may pass the write on to the new server. It must not acknowledge it from its old log.
+    if written == Ok(Response::Mutated(vec![Ok(())])) {
+        assert_eq!(survivor.read().get("row001"), late.get("row001"));
+    }
+    writer.write(&values(2, 4));
+    survivor.expect(&values(2, 4));
+}
+
+#[test]
+fn a_server_joins_and_replaces_the_founder_while_a_client_writes() {
+    let (services, folder) = (Services::start(), tempfile::tempdir().unwrap());
+    let (mut founder, [first, first_peers]) = serve(&folder.path().join("a"), &services.flags());
+    founder.wait_for("\"serving\"");
+    let caller = Caller::new(&first);
+    caller.create(&[]);
+    caller.write(&values(30, 0));
+    let members = |more: &[&str]| run(&[&["members", &first_peers], more].concat());
+    assert!(members(&["--remove", "n0"]).is_err(), "The last server must stay.");
+
+    let joining = [&services.flags()[..], &[format!("--join={first_peers}")]].concat();
+    let (mut joiner, [second, peers]) = serve(&folder.path().join("b"), &joining);
+    joiner.wait_for("\"serving\"");
+    wait_for("the new member", || members(&[]).ok().filter(|it| it.contains("n1001")));
+    let order = |words: &[&str]| run(&[words, &["--contact", &peers]].concat());
+    assert!(order(&["compact", "u"]).unwrap_err().contains("there is no table \"u\""));
+    order(&["split", "t", r"row01\x00"]).unwrap();
+    tablets(&peers, "a split", |all| all.len() == 2 && all[1]["start"] == r"row01\x00");
+    order(&["compact", "t"]).unwrap();
+    tablets(&peers, "a compaction", |all| all.iter().all(|it| it["files"] == 1));
+
+    let caller = Caller::new(&second);
+    let last = thread::scope(|scope| {
+        members(&["--remove", "n0"]).unwrap();
+        let exit = scope.spawn(|| founder.wait_for_exit());
+        let last = (1..).inspect(|it| caller.write(&values(30, *it))).find(|_| exit.is_finished());
+        assert_eq!(exit.join().unwrap().code, Some(0));
+        last.unwrap()
+    });
+    caller.expect(&values(30, last));
+    tablets(&peers, "one server", |all| all.iter().all(|it| it["server"] == 1001));
+}

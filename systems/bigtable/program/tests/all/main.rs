@@ -1,0 +1,9 @@
+//! Tests of real processes. They need `synod-gfs` and `synod-etcd` beside the program, where a build
+//! of the workspace puts them, or on the `PATH`.
+
+mod access;
+mod backups;
+mod failures;
+mod services;
+mod stored;
+mod support;

@@ -1,0 +1,85 @@
+//! Serves a kept sample of a database: its files in GFS, and its keys in the lock service.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use api::etcd::etcdserverpb::kv_client::KvClient;
+use api::etcd::etcdserverpb::{PutRequest, RangeRequest};
+use bytes::Bytes;
+use gfs_client::{Client, Config, CreateOptions};
+use testkit::DEADLINE;
+use tonic::transport::Channel;
+
+use crate::backups::{create_sample, expect_sample};
+use crate::support::{Caller, Services, Values, run, tablets, values};
+
+const SAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/v1.database");
+
+/// The files by path, and the keys with their values. The sample has them in postcard.
+type Sample = (BTreeMap<String, Bytes>, Vec<(Bytes, Bytes)>);
+
+#[test]
+fn the_files_and_keys_of_format_1_are_served() {
+    if std::env::var_os("SYNOD_WRITE_SAMPLES").is_some() {
+        fs::write(SAMPLE, postcard::to_allocvec(&record()).unwrap()).unwrap();
+    }
+    let (files, keys): Sample = postcard::from_bytes(&fs::read(SAMPLE).unwrap()).unwrap();
+    let services = Services::start();
+    for (path, bytes) in files {
+        gfs(&services).write(&path, &bytes, CreateOptions::default()).unwrap();
+    }
+    commands::program::runtime().unwrap().block_on(async {
+        for (key, value) in keys {
+            locks(&services).put(PutRequest { key, value, ..Default::default() }).await.unwrap();
+        }
+    });
+    let cluster = services.cluster(1, &[]);
+    let caller = Caller::new(&cluster.endpoint(0));
+    caller.expect(&rows());
+    expect_sample(&caller);
+}
+
+/// Returns the rows. The sample has two of them in its log, and the others in SSTables.
+fn rows() -> Values {
+    values(6, 1).into_iter().chain(values(2, 2)).collect()
+}
+
+/// Returns what a server leaves behind that is killed.
+fn record() -> Sample {
+    let services = Services::start();
+    let mut cluster = services.cluster(1, &[]);
+    let (caller, peers) = (Caller::new(&cluster.endpoint(0)), cluster.peer_endpoint(0));
+    caller.create(&["row003"]);
+    caller.write(&values(6, 1));
+    run(&["compact", "t", "--contact", &peers]).unwrap();
+    tablets(&peers, "SSTables", |all| all.iter().all(|it| it["files"] == 1));
+    caller.write(&values(2, 2));
+    create_sample(&caller);
+    cluster.kill_all();
+
+    let (gfs, mut files, mut folders) =
+        (gfs(&services), BTreeMap::new(), vec!["/bigtable".to_string()]);
+    while let Some(folder) = folders.pop() {
+        for entry in gfs.list(&folder).unwrap() {
+            let path = format!("{folder}/{}", entry.name);
+            match entry.is_directory() {
+                true => folders.push(path),
+                false => _ = files.insert(path.clone(), gfs.read(&path).unwrap().into()),
+            }
+        }
+    }
+    let all = RangeRequest { key: "/".into(), range_end: "0".into(), ..Default::default() };
+    let found = caller.runtime.block_on(async { locks(&services).range(all).await }).unwrap();
+    let durable = found.into_inner().kvs.into_iter().filter(|key| key.lease == 0);
+    (files, durable.map(|key| (key.key, key.value)).collect())
+}
+
+fn gfs(services: &Services) -> Client {
+    let user = gfs_client::own_user();
+    Client::new(Config { user, ..Config::new([services.gfs.endpoint(0)]) }).unwrap()
+}
+
+fn locks(services: &Services) -> KvClient<Channel> {
+    let url = services.locks.endpoint(0).parse().unwrap();
+    KvClient::new(calls::channel(Default::default(), url, DEADLINE).unwrap())
+}

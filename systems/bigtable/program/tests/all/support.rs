@@ -1,0 +1,150 @@
+//! A cluster on a GFS and a lock service of one node each, and a client that blocks.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use bigtable_api::{Client, ClientOptions};
+use bigtable_rows::{Error, Mutation, Read, Request, Response, Row, RowMutation, RowSet, Schema};
+use serde_json::Value;
+use testkit::{Cluster, DEADLINE, Running, free_ports, wait_for};
+use tokio::runtime::Runtime;
+
+pub const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-bigtable");
+
+pub const TABLE: &str = "projects/p/instances/i/tables/t";
+
+/// The value of the only cell of each row.
+pub type Values = BTreeMap<String, String>;
+
+pub struct Services {
+    pub gfs: Cluster,
+    pub locks: Cluster,
+}
+
+/// A client whose calls block.
+pub struct Caller {
+    pub client: Client,
+    pub runtime: Runtime,
+}
+
+pub fn start_gfs() -> Cluster {
+    Cluster::prepared(installed("synod-gfs"), 1, &["--trust-user-name"], |_| {})
+}
+
+pub fn start_locks() -> Cluster {
+    Cluster::new(installed("synod-etcd"), 1)
+}
+
+fn installed(name: &str) -> PathBuf {
+    Some(Path::new(PROGRAM).with_file_name(name)).filter(|it| it.exists()).unwrap_or(name.into())
+}
+
+impl Services {
+    pub fn start() -> Services {
+        Services { gfs: start_gfs(), locks: start_locks() }
+    }
+
+    pub fn flags(&self) -> [String; 2] {
+        [format!("--gfs={}", self.gfs.endpoint(0)), format!("--locks={}", self.locks.endpoint(0))]
+    }
+
+    pub fn cluster(&self, nodes: u16, more: &[&str]) -> Cluster {
+        let [gfs, locks] = self.flags();
+        Cluster::prepared(PROGRAM, nodes, &[&[&*gfs, &*locks], more].concat(), |_| {})
+    }
+}
+
+/// Starts a server by itself. Returns it with its addresses for clients and for peers.
+pub fn serve(data: &Path, flags: &[String]) -> (Running, [String; 2]) {
+    let port = free_ports(1);
+    let addresses = [port, port + 1].map(|port| format!("127.0.0.1:{port}"));
+    let own = [format!("--data={}", data.display()), format!("--listen={}", addresses.join("/"))];
+    let first = ["serve", "--json", "--with-parent"].map(String::from);
+    (Running::spawn(PROGRAM, &[&first, &own[..], flags].concat()), addresses)
+}
+
+/// Runs a command. Returns what it prints, or its error.
+pub fn run(arguments: &[&str]) -> Result<String, String> {
+    let output = Command::new(PROGRAM).args(arguments).output().unwrap();
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    match output.status.success() {
+        true => Ok(text(&output.stdout)),
+        false => Err(text(&output.stderr) + &text(&output.stdout)),
+    }
+}
+
+/// Waits until all tablets of the table are served and meet a condition, and returns them.
+pub fn tablets(peers: &str, what: &str, holds: impl Fn(&[Value]) -> bool) -> Vec<Value> {
+    wait_for(what, || {
+        let text = run(&["tablets", "t", "--json", "--contact", peers]).ok()?;
+        let all = serde_json::from_str::<Value>(&text).unwrap()["tablets"].as_array()?.clone();
+        (all.iter().all(|it| it["state"] == "serving") && holds(&all)).then_some(all)
+    })
+}
+
+/// Returns `count` rows with values of about 1 KB that name their `round`, and barely compress.
+pub fn values(count: u64, round: u64) -> Values {
+    let mut random = model::Random::new(round);
+    let mut noise = || String::from_iter((0..64).map(|_| format!("{:x}", random.below(u64::MAX))));
+    (0..count).map(|row| (format!("row{row:03}"), format!("{round} {}", noise()))).collect()
+}
+
+pub fn write_request(values: &Values) -> Request {
+    let entry = |(key, value): (&String, &String)| RowMutation {
+        key: key.clone().into(),
+        mutations: vec![Mutation::set("f", "q", 0, value.clone())],
+    };
+    Request::MutateRows { table: TABLE.into(), entries: values.iter().map(entry).collect() }
+}
+
+impl Caller {
+    pub fn new(endpoint: &str) -> Caller {
+        Caller::with(ClientOptions { endpoints: vec![endpoint.into()], ..Default::default() })
+    }
+
+    pub fn with(options: ClientOptions) -> Caller {
+        let runtime = commands::program::runtime().unwrap();
+
+        Caller { client: Client::new(ClientOptions { timeout: DEADLINE, ..options }), runtime }
+    }
+
+    pub fn execute(&self, request: Request) -> Result<Response, Error> {
+        self.runtime.block_on(self.client.execute(request))
+    }
+
+    pub fn create(&self, splits: &[&'static str]) {
+        let schema = Schema::with_families(&["f"]).unwrap();
+        let splits = splits.iter().map(|row| (*row).into()).collect();
+        self.execute(Request::CreateTable { table: TABLE.into(), schema, splits }).unwrap();
+    }
+
+    /// Writes until every row is acknowledged.
+    pub fn write(&self, values: &Values) {
+        wait_for("an acknowledged write", || {
+            let failure = match self.execute(write_request(values)) {
+                Ok(Response::Mutated(results)) => results.into_iter().find_map(Result::err),
+                other => Some(other.unwrap_err()),
+            };
+            assert!(failure.as_ref().is_none_or(Error::is_unknown_outcome), "{failure:?}");
+            failure.is_none().then_some(())
+        });
+    }
+
+    pub fn rows(&self, table: &str) -> Vec<Row> {
+        self.runtime.block_on(self.client.read_rows(Read::new(table, RowSet::all()))).unwrap()
+    }
+
+    pub fn read(&self) -> Values {
+        let text = |bytes: &[u8]| String::from_utf8(bytes.into()).unwrap();
+        self.rows(TABLE).iter().map(|row| (text(&row.key), text(&row.cells[0].value))).collect()
+    }
+
+    /// Checks that the table has exactly these rows, and names the first that differs.
+    #[track_caller]
+    pub fn expect(&self, expected: &Values) {
+        let found = self.read();
+        let wrong = expected.iter().find(|(key, value)| found.get(*key) != Some(value));
+        assert_eq!((found.len(), wrong.map(|(key, _)| key)), (expected.len(), None));
+    }
+}
