@@ -98,11 +98,11 @@ impl System for Bigtable {
     }
 
     fn exhibit() -> Entry {
-        bigtable::lab::entries()[0]
+        replica::lab::entries()[0]
     }
 
     fn further_exhibits() -> &'static [Entry] {
-        &bigtable::lab::entries()[1..]
+        &replica::lab::entries()[1..]
     }
 }
 
