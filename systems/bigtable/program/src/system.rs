@@ -98,11 +98,11 @@ impl System for Bigtable {
     }
 
     fn exhibit() -> Entry {
-        replica::lab::entries()[0]
+        bigtable::lab::entries()[0]
     }
 
     fn further_exhibits() -> &'static [Entry] {
-        &replica::lab::entries()[1..]
+        &bigtable::lab::entries()[1..]
     }
 }
 

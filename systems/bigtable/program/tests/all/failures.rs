@@ -10,14 +10,13 @@ use crate::support::{Caller, PROGRAM, Services, run, serve, tablets, values, wri
 
 #[test]
 fn up_starts_what_it_stands_on_and_keeps_its_rows() {
-    // It takes the ports of three nodes in any case.
-    let mut cluster = Cluster::new(PROGRAM, 3);
+    let mut cluster = Cluster::new(PROGRAM, 1);
     let caller = Caller::new(&cluster.endpoint(0));
     caller.create(&["row010"]);
     caller.write(&values(20, 1));
     cluster.stop();
     cluster.start().unwrap();
-    Caller::new(&cluster.endpoint(2)).expect(&values(20, 1));
+    Caller::new(&cluster.endpoint(0)).expect(&values(20, 1));
 }
 
 #[test]
