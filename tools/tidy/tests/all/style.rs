@@ -29,6 +29,9 @@ const PURE: &[&str] = &[
     "systems/bayou/core/",
     "systems/mapreduce/core/",
     "systems/spanner/time/",
+    "systems/spanner/keys/",
+    "systems/spanner/core/",
+    "platform/groups/",
     "systems/bigtable/rows/",
     "systems/bigtable/core/",
 ];

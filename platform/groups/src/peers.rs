@@ -1,0 +1,171 @@
+//! What a node knows about another: whether it is live, what it leads, and how much is in flight.
+//!
+//! A *roster* lists the groups that one node leads and another is a member of, with their terms. It
+//! stands for a heartbeat in each of them as long as beats arrive. It only delays elections, so a
+//! wrong one cannot harm safety.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use model::order::Order;
+use model::{NodeId, Out};
+
+use crate::interface::{Beat, GroupId, Message, Ticks};
+use crate::machine::{Machine, Parent};
+use crate::{Groups, ticks};
+
+/// The number of probes in a full window.
+const PROBES_PER_WINDOW: u64 = 8;
+
+/// The share of the window up to which a message passes even if the window is full. That is 5 KiB,
+/// so a bulk load does not delay small commands.
+const SMALL_SHARE: u64 = 1024;
+
+/// Another member.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) struct Peer {
+    /// The tick of its last message, or that at which it became a peer.
+    heard: Ticks,
+    pub is_live: bool,
+    /// The greatest number of a start in its beats.
+    boot: u32,
+    pub roster: BTreeMap<GroupId, u64>,
+    version: (u32, u64),
+    /// The version of this node's roster that it has.
+    known: (u32, u64),
+    /// The bytes that were sent to it, those in the last probe, and those in the last echo.
+    sent: u64,
+    probed: u64,
+    echoed: u64,
+}
+
+impl Peer {
+    pub fn echo(&mut self, bytes: u64) {
+        self.echoed = self.echoed.max(bytes.min(self.sent));
+    }
+}
+
+impl<M: Machine> Groups<M> {
+    /// Replaces the other members.
+    pub fn set_peers(&mut self, members: &[NodeId]) {
+        let count = self.peers.len();
+        self.peers.retain(|member, _| members.contains(member));
+        if self.peers.len() < count {
+            self.review_all();
+        }
+        for member in members {
+            self.peers.entry(*member).or_insert(Peer { heard: self.now, ..Peer::default() });
+        }
+    }
+
+    /// Returns the other members.
+    pub fn peers(&self) -> impl Iterator<Item = NodeId> {
+        self.peers.keys().copied()
+    }
+
+    /// Returns whether this is the node itself, or a peer that was heard within the election
+    /// timeout.
+    pub fn is_live(&self, member: NodeId) -> bool {
+        member == self.me || self.peers.get(&member).is_some_and(|peer| peer.is_live)
+    }
+
+    /// Returns for how long a peer has been silent, or `None` if it is no peer.
+    pub fn silence(&self, member: NodeId) -> Option<Ticks> {
+        self.peers.get(&member).map(|peer| self.now - peer.heard)
+    }
+
+    /// Returns a live peer that claims to lead a group with this node as a member, and its term.
+    pub fn claimant(&self, id: GroupId) -> Option<(NodeId, u64)> {
+        let live = self.peers.iter().filter(|(_, peer)| peer.is_live);
+        let claims = live.filter_map(|(member, peer)| Some((*member, *peer.roster.get(&id)?)));
+        claims.max_by_key(|(_, term)| *term)
+    }
+
+    /// Counts a message of this size against the window of a peer. Returns whether it may leave.
+    /// Otherwise the caller drops it, as a congested network would.
+    pub fn admit<P: Parent<M>>(&mut self, to: NodeId, bytes: usize, out: &mut Out<P>) -> bool {
+        let (window, bytes) = (self.settings.window_bytes, bytes as u64);
+        let Some(peer) = self.peers.get_mut(&to).filter(|_| bytes > window / SMALL_SHARE) else {
+            return true;
+        };
+        if peer.sent - peer.echoed >= window {
+            return false;
+        }
+        if peer.sent - peer.probed >= window / PROBES_PER_WINDOW {
+            peer.probed = peer.sent;
+            // Harmless to forget: a late echo at most opens the window early.
+            out.send(to, Message::Probe(peer.sent).into());
+        }
+        peer.sent += bytes;
+        true
+    }
+
+    pub(crate) fn note_contact(&mut self, from: NodeId) {
+        let Some(peer) = self.peers.get_mut(&from) else { return };
+        peer.heard = self.now;
+        if !core::mem::replace(&mut peer.is_live, true) {
+            self.review_all();
+        }
+    }
+
+    pub(crate) fn receive_beat<P: Parent<M>>(
+        &mut self,
+        from: NodeId,
+        beat: Beat,
+        out: &mut Out<P>,
+    ) {
+        let Some(peer) = self.peers.get_mut(&from).filter(|it| it.boot <= beat.version.0) else {
+            return;
+        };
+        let has_restarted = core::mem::replace(&mut peer.boot, beat.version.0) < peer.boot;
+        peer.known = beat.known;
+        if beat.version > peer.version {
+            let before = core::mem::take(&mut peer.roster);
+            if let Some(roster) = beat.roster {
+                (peer.roster, peer.version) = (roster.into_iter().collect(), beat.version);
+            }
+            let ended = before.iter().filter(|(id, term)| peer.roster.get(id) != Some(term));
+            self.watched.extend(ended.map(|(id, _)| *id));
+            for id in peer.roster.keys().filter(|id| !self.groups.contains_key(id)) {
+                // Harmless to forget: it promises nothing.
+                out.send(from, Message::Missing(*id).into());
+            }
+        }
+        if has_restarted {
+            self.review_all();
+        }
+    }
+
+    /// Sends the beats of a tick, and notices the peers that have fallen silent.
+    pub(crate) fn beat<P: Parent<M>>(&mut self, out: &mut Out<P>) {
+        let mut has_lost_peer = false;
+        for (member, peer) in &mut self.peers {
+            if peer.is_live && self.now - peer.heard > self.settings.election {
+                (peer.is_live, has_lost_peer) = (false, true);
+            }
+            let roster = (peer.is_live && peer.known != self.roster).then(|| {
+                let led =
+                    self.groups.iter().filter(|(_, it)| it.is_leader && it.has_member(*member));
+                led.map(|(id, group)| (*id, group.raft.term())).collect()
+            });
+            // Harmless to forget: both messages only delay or allow others.
+            let beat = Beat { version: self.roster, known: peer.version, roster };
+            out.send(*member, Message::Beat(beat).into());
+            if peer.is_live && peer.echoed < peer.sent {
+                peer.probed = peer.sent;
+                out.send(*member, Message::Probe(peer.sent).into());
+            }
+        }
+        if has_lost_peer {
+            self.review_all();
+        }
+    }
+
+    /// Starts the timers of all groups, because a peer has come or gone.
+    fn review_all(&mut self) {
+        for id in Vec::from_iter(self.groups.keys().copied()) {
+            self.watched.insert(id);
+            self.activate(id, ticks::QUIET_TICKS);
+        }
+    }
+}

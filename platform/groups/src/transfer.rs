@@ -1,0 +1,238 @@
+//! The transfer of a group's state to a node that lacks it, one acknowledged part at a time.
+//!
+//! A state is committed, so any replica may send it. That matters after a split: a node that has
+//! skipped the split cannot vote in the new group until it has that group's state.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use model::order::Order;
+use model::{NodeId, Out, Process};
+use protocols_order::raft;
+
+use crate::Groups;
+use crate::group::{FIRST_SLOT, seat};
+use crate::interface::{GroupId, Message, Record, StatePart, Ticks};
+use crate::machine::{Machine, Parent};
+
+/// The number of states that a node sends at a time.
+const MAX_OUTGOING: usize = 4;
+
+/// The number of election timeouts without progress after which a transfer is given up.
+const MAX_SILENT_TIMEOUTS: Ticks = 4;
+
+/// The transfers from and to one node.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) struct Transfers<M: Machine> {
+    /// The states that wait for their turn, and whether each replaces a replica.
+    wanted: BTreeMap<(GroupId, NodeId), bool>,
+    outgoing: BTreeMap<(GroupId, NodeId), Outgoing<M>>,
+    pub incoming: BTreeMap<GroupId, Incoming<M>>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Outgoing<M: Machine> {
+    machine: M,
+    /// The part in flight, and the place of the next one.
+    part: StatePart<M::Part>,
+    next: Option<Bytes>,
+    since: Ticks,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Incoming<M: Machine> {
+    /// The sender and the slot.
+    source: (NodeId, u64),
+    heard: Ticks,
+    pub machine: M,
+    /// A checkpoint must contain these, because the log continues with the next part.
+    pub parts: Vec<M::Part>,
+}
+
+impl<M: Machine> Default for Incoming<M> {
+    fn default() -> Self {
+        Incoming { source: Default::default(), heard: 0, machine: M::default(), parts: Vec::new() }
+    }
+}
+
+impl<M: Machine> Transfers<M> {
+    /// Returns the slot of the oldest state of a group that is being sent.
+    pub fn oldest_slot(&self, id: GroupId) -> Option<u64> {
+        let own = self.outgoing.iter().filter(|((group, _), _)| *group == id);
+        own.map(|(_, it)| it.part.base.position.index).min()
+    }
+}
+
+impl<M: Machine> Groups<M> {
+    /// Notes that a member needs a state. It is sent at the next tick, by which the member may have
+    /// applied the split that creates the group.
+    pub(crate) fn offer_state(&mut self, id: GroupId, to: NodeId, is_replacement: bool) {
+        if !self.transfers.outgoing.contains_key(&(id, to)) {
+            *self.transfers.wanted.entry((id, to)).or_default() |= is_replacement;
+        }
+    }
+
+    pub(crate) fn tick_transfers<P: Parent<M>>(&mut self, out: &mut Out<P>) {
+        let (now, timeout) = (self.now, self.settings.election);
+        let limit = MAX_SILENT_TIMEOUTS * timeout;
+        self.transfers.incoming.retain(|_, it| now - it.heard < limit);
+        self.transfers.outgoing.retain(|_, it| now - it.since < limit);
+        let late = self.transfers.outgoing.iter();
+        let late = late.filter(|(_, it)| (now - it.since).is_multiple_of(timeout.div_ceil(2)));
+        for key in Vec::from_iter(late.map(|(key, _)| *key)) {
+            self.send_part(key, out);
+        }
+        self.begin_transfers(out);
+    }
+
+    /// Handles the answer to a part.
+    pub(crate) fn continue_transfer<P: Parent<M>>(
+        &mut self,
+        id: GroupId,
+        to: NodeId,
+        slot: u64,
+        parts: Option<usize>,
+        out: &mut Out<P>,
+    ) {
+        let transfer = self.transfers.outgoing.get_mut(&(id, to));
+        let Some(it) = transfer.filter(|it| it.part.base.position.index == slot) else { return };
+        match (parts, &it.next) {
+            (Some(parts), Some(place)) if parts == it.part.index + 1 => {
+                (it.part.part, it.next) = it.machine.part(place, self.settings.part_bytes);
+                (it.part.index, it.part.is_last, it.since) = (parts, it.next.is_none(), self.now);
+                self.send_part((id, to), out);
+            }
+            (Some(_), _) => {}
+            (None, _) => {
+                self.transfers.outgoing.remove(&(id, to));
+                self.begin_transfers(out);
+            }
+        }
+    }
+
+    pub(crate) fn receive_part<P: Parent<M>>(
+        &mut self,
+        from: NodeId,
+        part: StatePart<M::Part>,
+        out: &mut Out<P>,
+    ) {
+        let (group, slot) = (part.group, part.base.position.index);
+        let parts = if self.needs(&part) {
+            self.store(from, part, out)
+        } else {
+            self.acknowledge(from, &part, out);
+            None
+        };
+        // Harmless to forget: after a crash, the next part ends the transfer.
+        out.send(from, Message::Stored { group, slot, parts }.into());
+    }
+
+    fn needs(&self, part: &StatePart<M::Part>) -> bool {
+        let position = part.base.position;
+        match self.groups.get(&part.group) {
+            Some(it) => part.is_replacement && !it.is_leader && it.applied < position.index,
+            // An older state could lack entries that this node has acknowledged.
+            None => {
+                self.left.get(&part.group).is_none_or(|it| position.is_up_to_date_with(it.last))
+            }
+        }
+    }
+
+    /// Saves a part, and returns the number of parts so far if it needs more.
+    fn store<P: Parent<M>>(
+        &mut self,
+        from: NodeId,
+        part: StatePart<M::Part>,
+        out: &mut Out<P>,
+    ) -> Option<usize> {
+        let (id, source, now) = (part.group, (from, part.base.position.index), self.now);
+        match self.transfers.incoming.get(&id) {
+            Some(it) if it.source == source && part.index < it.parts.len() => {
+                return Some(it.parts.len());
+            }
+            Some(it) if it.source == source && part.index == it.parts.len() => {}
+            // Two senders must not take turns in interrupting each other.
+            Some(it) if it.source.0 != from && now - it.heard < self.settings.election => {
+                return None;
+            }
+            _ if part.index == 0 => {}
+            _ => return None,
+        }
+        let record = Record::Part(id, part.index, part.part.clone());
+        out.save(record.clone().into());
+        self.recover(record);
+        if !part.is_last {
+            let incoming = self.transfers.incoming.get_mut(&id)?;
+            (incoming.source, incoming.heard) = (source, now);
+            return Some(incoming.parts.len());
+        }
+        let is_new = !self.groups.contains_key(&id);
+        let record = Record::Install(id, part.base, part.origin.clone());
+        out.save(record.clone().into());
+        self.recover(record);
+        if is_new {
+            self.step(id, self.me, out, Process::start);
+        }
+        self.acknowledge(from, &part, out);
+        None
+    }
+
+    /// Enters the term of a state, and tells a leader that has sent it how far this node has come.
+    fn acknowledge<P: Parent<M>>(
+        &mut self,
+        from: NodeId,
+        part: &StatePart<M::Part>,
+        out: &mut Out<P>,
+    ) {
+        let Some(base) = self.groups.get(&part.group).map(|group| group.base()) else { return };
+        let message = match part.term {
+            Some(term) => raft::Message::Heartbeat { term, round: 0 },
+            None => raft::Message::HeartbeatReply { term: base.position.term, round: 0 },
+        };
+        self.step(part.group, from, out, |raft, out| {
+            raft.message(seat(from), message, out);
+            raft.restore(base, out);
+        });
+    }
+
+    fn begin_transfers<P: Parent<M>>(&mut self, out: &mut Out<P>) {
+        while self.transfers.outgoing.len() < MAX_OUTGOING
+            && let Some(((id, to), is_replacement)) = self.transfers.wanted.pop_first()
+        {
+            let group = self.groups.get(&id).filter(|it| it.has_member(to) && self.is_live(to));
+            // The state after a split lets its receiver skip the split. So it waits until a quorum
+            // has the new group, or that group could be left with a single copy.
+            let is_young =
+                |it: &crate::Group<M>| it.origin.parent == Some(id) && it.applied == FIRST_SLOT;
+            let Some(group) = group.filter(|_| !self.groups.values().any(is_young)) else {
+                continue;
+            };
+            let (part, next) = group.machine.part(&Bytes::new(), self.settings.part_bytes);
+            let part = StatePart {
+                group: id,
+                base: group.base(),
+                origin: group.origin.clone(),
+                term: group.is_leader.then(|| group.raft.term()),
+                is_replacement,
+                index: 0,
+                is_last: next.is_none(),
+                part,
+            };
+            let transfer = Outgoing { machine: group.machine.clone(), part, next, since: self.now };
+            self.transfers.outgoing.insert((id, to), transfer);
+            self.send_part((id, to), out);
+        }
+    }
+
+    fn send_part<P: Parent<M>>(&mut self, key: (GroupId, NodeId), out: &mut Out<P>) {
+        let Some(transfer) = self.transfers.outgoing.get(&key) else { return };
+        let bytes = self.settings.part_bytes.min(transfer.machine.size() as usize);
+        let part = Box::new(transfer.part.clone());
+        if self.admit(key.1, bytes, out) {
+            // Harmless to forget: the state consists of committed commands.
+            out.send(key.1, Message::Part(part).into());
+        }
+    }
+}

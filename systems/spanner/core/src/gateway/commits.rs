@@ -1,0 +1,260 @@
+//! The first phase of a commit.
+//!
+//! The gateway cuts the writes and claims into pieces. One of them has the *anchor*, a key that
+//! names the coordinator. All others are prepared first. The last piece then commits at the
+//! coordinator in one entry, so a small transaction in one range has only that step.
+
+use alloc::format;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use spanner_keys::{Refusal, Response, Span, Timestamp, Transaction};
+
+use super::operation::Portion;
+use super::{Context, Ending, Flight, Gateway, Operation, Requests};
+use crate::message::{Answer, Claim, CommitId, Contender, Piece, RangeId, RangeRequest, Step};
+use crate::mutant::Mutant;
+use crate::range::{Settled, Writes};
+use crate::routes::Route;
+use crate::spans::Keys;
+
+/// The pieces of a commit that are in flight at a time, and the number of full ones among them.
+const MAX_FLIGHTS: usize = 64;
+const MAX_FULL_PIECES: usize = 4;
+
+/// The bytes that a transaction with removals may set on a full node, such as a table's new schema.
+const SMALL_BYTES: u64 = 64 << 10;
+
+/// A call that commits.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Commit {
+    pub id: CommitId,
+    owner: Contender,
+    known: Timestamp,
+    now: Timestamp,
+    /// The key that names the coordinator, unless the transaction has no writes.
+    anchor: Option<Bytes>,
+    todo: Vec<Portion>,
+    /// The piece with the anchor, while it waits for the others.
+    last: Option<(Span, Writes, Vec<Claim>)>,
+    participants: Vec<(RangeId, Span)>,
+    /// The earliest timestamp that all participants allow.
+    least: Timestamp,
+    /// Whether the coordinator was asked to commit. From then on only it knows the outcome.
+    pub has_asked: bool,
+    /// Why the commit should abort, and the time that this reveals.
+    failure: Option<(Refusal, Timestamp)>,
+}
+
+impl Commit {
+    /// Aborts the commit, at once if that is certain, and otherwise through the coordinator.
+    pub fn fail(
+        &mut self,
+        refusal: Refusal,
+        newest: Timestamp,
+        requests: &mut Requests,
+    ) -> Option<Ending> {
+        if !self.has_asked {
+            return Some((Err(refusal), newest));
+        }
+        if self.failure.is_none() {
+            self.failure = Some((refusal, newest));
+            requests.flights.clear();
+        }
+        None
+    }
+
+    pub fn take_answer(
+        &mut self,
+        flight: &Flight,
+        answer: Answer,
+        requests: &mut Requests,
+    ) -> Option<Ending> {
+        let piece =
+            if let RangeRequest::Piece(piece) = &flight.request { Some(piece) } else { None };
+        match (answer, piece) {
+            (Answer::Outcome(Some(at)), _) => Some((Ok(Response::Committed(at)), at)),
+            (Answer::Outcome(None), _) => {
+                let (refusal, newest) = self.failure.take().unwrap_or_else(|| {
+                    (
+                        Refusal::Aborted("The coordinator has aborted the commit.".into()),
+                        Timestamp(0),
+                    )
+                });
+                Some((Err(refusal), newest))
+            }
+            (Answer::Refused(refusal, newest), Some(piece)) => match piece.step {
+                Step::Commit(..) => Some((Err(refusal), newest)),
+                _ => self.fail(refusal, newest, requests),
+            },
+            (Answer::Prepared(at), Some(piece)) => {
+                self.least = self.least.max(at);
+                match self.participants.iter_mut().rfind(|(range, _)| *range == flight.range) {
+                    Some((_, span)) => span.widen(&piece.span),
+                    None => self.participants.push((flight.range, piece.span.clone())),
+                }
+                None
+            }
+            // No correct leader answers so.
+            _ => self.fail(super::transactions::wounded(), Timestamp(0), requests),
+        }
+    }
+
+    /// Lets a piece be cut and sent again, because its route has changed.
+    pub fn take_back(&mut self, flight: &Flight, cx: &Context<'_>) -> Option<Ending> {
+        let RangeRequest::Piece(piece) = &flight.request else { return None };
+        self.todo.push(Portion::new(Writes::clone(&piece.writes), piece.claims.clone()));
+        let gives_up = self.has_asked && cx.is_mutant(Mutant::UnknownAsAborted);
+        gives_up.then(|| (Err(Refusal::Aborted("The leader has changed.".into())), Timestamp(0)))
+    }
+}
+
+impl Gateway {
+    pub(super) fn begin_commit(
+        &mut self,
+        transaction: Transaction,
+        known: Timestamp,
+        operation: &mut Operation,
+        now: Timestamp,
+        cx: &Context<'_>,
+    ) -> Result<Commit, Refusal> {
+        check_size(operation, cx)?;
+        let open = self.transactions.get_mut(&transaction.number);
+        let claims = open.map(|open| core::mem::take(&mut open.claims)).unwrap_or_default();
+        // A coordinator releases its locks first, and the last lock is often the most wanted one.
+        let latest = claims.last().map(|claim| claim.span.start.clone());
+        let has_writes = !operation.writes.is_empty();
+        let portion = Portion::new(core::mem::take(&mut operation.writes), claims);
+        self.last_sequence += 1;
+        self.commits.insert(self.last_sequence, cx.local.now);
+        Ok(Commit {
+            id: CommitId {
+                gateway: cx.local.me,
+                boot: cx.local.boot,
+                sequence: self.last_sequence,
+            },
+            owner: Contender { age: transaction.age, id: cx.name(transaction.number) },
+            known,
+            now,
+            anchor: latest.or_else(|| portion.start().cloned()).filter(|_| has_writes),
+            todo: Vec::from([portion]),
+            last: None,
+            participants: Vec::new(),
+            // §4.1.2, Start.
+            least: now,
+            has_asked: false,
+            failure: None,
+        })
+    }
+
+    /// Sends the pieces that can be sent, and returns the result of a commit without writes.
+    pub(super) fn send_pieces(
+        &mut self,
+        commit: &mut Commit,
+        requests: &mut Requests,
+        cx: &mut Context<'_>,
+    ) -> Option<Ending> {
+        let (local, limit) = (cx.local, cx.local.settings.groups.part_bytes);
+        if let Some(anchor) = commit.anchor.as_ref().filter(|_| commit.failure.is_some()) {
+            let route =
+                self.route(local.routes.find(anchor)).filter(|_| requests.flights.is_empty())?;
+            requests.send(
+                route,
+                RangeRequest::Inquire(commit.id, anchor.clone(), None),
+                Vec::new(),
+                cx,
+            );
+            return None;
+        }
+        while has_room(requests, limit)
+            && let Some(portion) = commit.todo.last_mut()
+        {
+            let Some(start) = portion.start() else {
+                commit.todo.pop();
+                continue;
+            };
+            let route = self.route(local.routes.find(start))?;
+            let piece = portion.cut(&route.span, limit)?;
+            match &commit.anchor {
+                Some(anchor) if piece.0.contains(anchor) => commit.last = Some(piece),
+                anchor => {
+                    let step = anchor.clone().map_or(Step::Validate, Step::Prepare);
+                    self.send_piece(commit, (route, step), piece, requests, cx);
+                }
+            }
+        }
+        if !requests.flights.is_empty() {
+            return None;
+        }
+        let Some((span, ..)) = &commit.last else {
+            assert!(commit.anchor.is_none(), "The piece with the anchor waits or is in flight.");
+            return Some((Ok(Response::Committed(commit.now)), commit.now));
+        };
+        let route = self.route(local.routes.find(&span.start))?;
+        let (span, writes, claims) = commit.last.take()?;
+        if !route.span.covers(&span) {
+            commit.todo.push(Portion::new(writes, claims));
+            return self.send_pieces(commit, requests, cx);
+        }
+        commit.has_asked = true;
+        let participants = commit.participants.iter().map(|(_, span)| span.clone()).collect();
+        let step = Step::Commit(commit.least, participants);
+        self.send_piece(commit, (route, step), (span, writes, claims), requests, cx);
+        None
+    }
+
+    fn send_piece(
+        &mut self,
+        commit: &Commit,
+        (route, step): (&Route, Step),
+        (span, writes, claims): (Span, Writes, Vec<Claim>),
+        requests: &mut Requests,
+        cx: &mut Context<'_>,
+    ) {
+        let Commit { id, owner, known, now, .. } = *commit;
+        self.transactions.get_mut(&owner.id.number).into_iter().for_each(|open| open.visit(route));
+        let (settled, writes) = (self.settled(cx), Arc::new(writes));
+        let piece = Piece { commit: id, settled, owner, now, known, step, span, claims, writes };
+        requests.send(route, RangeRequest::Piece(Arc::new(piece)), Vec::new(), cx);
+    }
+
+    /// Returns the commits that this gateway will never ask about again. A slow one is an
+    /// exception, so that the ranges need not keep the outcomes of all later ones.
+    fn settled(&self, cx: &Context<'_>) -> Settled {
+        let is_slow = |since: u64| cx.local.now - since > cx.local.settings.retry;
+        let slow = self.commits.iter().take_while(|(_, since)| is_slow(**since));
+        let except = Vec::from_iter(slow.map(|(sequence, _)| *sequence));
+        let below =
+            self.commits.keys().nth(except.len()).copied().unwrap_or(self.last_sequence + 1);
+        Settled { below: (cx.local.boot, below), except }
+    }
+}
+
+fn has_room(requests: &Requests, limit: usize) -> bool {
+    let weights = requests.flights.iter().map(|flight| match &flight.request {
+        RangeRequest::Piece(piece) => piece.writes.weight(),
+        _ => 0,
+    });
+    requests.flights.len() < MAX_FLIGHTS && weights.sum::<usize>() < MAX_FULL_PIECES * limit.max(1)
+}
+
+fn check_size(operation: &Operation, cx: &Context<'_>) -> Result<(), Refusal> {
+    let (bytes, writes, settings) = (operation.bytes, &operation.writes, &cx.local.settings);
+    let (whole, limit) = (writes.weight() as u64, settings.max_transaction_bytes);
+    if whole > limit {
+        let text = format!("The transaction has {whole} bytes. The limit is {limit}; divide it.");
+        return Err(Refusal::TooLarge(text));
+    }
+    let removes =
+        || !writes.clears.is_empty() || writes.changes.iter().any(|it| it.value.is_none());
+    if bytes > 0 && cx.fullest + bytes > settings.max_bytes && !(bytes <= SMALL_BYTES && removes())
+    {
+        return Err(Refusal::TooLarge(format!(
+            "A node would have more than its limit of {} bytes. Remove rows, add nodes, or raise \
+             the limit.",
+            settings.max_bytes
+        )));
+    }
+    Ok(())
+}

@@ -1,0 +1,193 @@
+//! The reads of one call.
+
+use alloc::collections::VecDeque;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::mem;
+
+use bytes::Bytes;
+use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, View};
+
+use super::{Context, Ending, Flight, Gateway, Requests};
+use crate::message::{Answer, Contender, RangeRequest, Reads};
+use crate::mutant::Mutant;
+use crate::range::Budget;
+use crate::routes::{Route, Routes};
+use crate::spans::{ITEM_BYTES, Keys};
+
+/// The requests of a call that are in flight at a time. Their answers have at most 2 MiB, unless
+/// single rows are larger than a page.
+const MAX_FLIGHTS: usize = 8;
+
+/// A call that reads.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Reading {
+    locker: Option<(Contender, Lock)>,
+    at: Timestamp,
+    now: Timestamp,
+    known: Timestamp,
+    /// Whether the client has named the time.
+    is_past: bool,
+    reads: Vec<Read>,
+    pages: Vec<Page>,
+    /// The places of the reads that are neither answered nor in flight.
+    todo: VecDeque<usize>,
+    /// The latest commit that the pages reflect.
+    newest: Timestamp,
+}
+
+impl Reading {
+    /// Returns a call without reads, or `None` if its time has not come yet.
+    pub fn new(
+        view: View,
+        known: Timestamp,
+        now: Timestamp,
+        cx: &Context<'_>,
+    ) -> Result<Option<Reading>, Refusal> {
+        let lease = cx.local.settings.lease.as_micros() as u64;
+        let (locker, at) = match view {
+            View::Locked(it, lock) => {
+                (Some((Contender { age: it.age, id: cx.name(it.number) }, lock)), now)
+            }
+            // §4.1.4: every acknowledged commit is before `latest`.
+            View::Strong => (None, now),
+            View::At(at) if at <= now => (None, at),
+            View::At(at) if at.0 - now.0 <= lease => return Ok(None),
+            View::At(_) => {
+                return Err(Refusal::Unavailable("The time of the read is in the future.".into()));
+            }
+        };
+        let ((reads, pages, todo, newest), is_past) =
+            (Default::default(), matches!(view, View::At(_)));
+        Ok(Some(Reading { locker, at, now, known, is_past, reads, pages, todo, newest }))
+    }
+
+    pub fn of(self, reads: Vec<Read>) -> Reading {
+        let has_keys =
+            |place: &usize| !matches!(&reads[*place], Read::Scan(it) if it.span.is_empty());
+        let mut todo = Vec::from_iter((0..reads.len()).filter(has_keys));
+        todo.sort_by_key(|place| start(&reads[*place]));
+        Reading {
+            pages: alloc::vec![Page::default(); reads.len()],
+            todo: todo.into(),
+            reads,
+            ..self
+        }
+    }
+
+    /// Lets reads be sent again.
+    pub fn take_back(&mut self, places: &[usize]) {
+        places.iter().rev().for_each(|place| self.todo.push_front(*place));
+    }
+
+    /// Serves the next read from this node's own replica, if that is recent enough (§4.1.3).
+    fn read_locally(
+        &mut self,
+        route: &Route,
+        budget: &mut Budget,
+        cx: &mut Context<'_>,
+    ) -> Option<Result<(), Ending>> {
+        let place = *self.todo.front().filter(|_| self.is_past && !budget.is_spent())?;
+        let range = cx.groups.get(route.range)?.machine();
+        let is_safe = range.is_safe(self.at) || cx.is_mutant(Mutant::IgnoresSafeTime);
+        let seen = is_safe
+            .then(|| range.read(&self.reads[place], self.at, cx.local.scanner, budget))??;
+        if let Some((refusal, newest)) = range.refusal(&seen.passed, self.known, self.at) {
+            return Some(Err((Err(refusal), newest)));
+        }
+        self.todo.pop_front();
+        (self.pages[place], self.newest) = (seen.page, self.newest.max(seen.newest));
+        cx.counts.local_reads += 1;
+        Some(Ok(()))
+    }
+}
+
+impl Gateway {
+    /// Sends the reads that can be sent, and returns the result once all are answered.
+    pub(super) fn send_reads(
+        &mut self,
+        reading: &mut Reading,
+        requests: &mut Requests,
+        cx: &mut Context<'_>,
+    ) -> Option<Ending> {
+        let (local, mut budget) = (cx.local, Budget::new(&cx.local.settings));
+        while requests.flights.len() < MAX_FLIGHTS
+            && let Some(&first) = reading.todo.front()
+        {
+            let route = self.route(route_of(&reading.reads[first], &local.routes))?;
+            match reading.read_locally(route, &mut budget, cx) {
+                Some(Ok(())) => continue,
+                Some(Err(ending)) => return Some(ending),
+                None => {}
+            }
+            let mut weight = 0;
+            let fits = |place: &&usize| {
+                let (read, is_first) = (&reading.reads[**place], weight == 0);
+                weight += weight_of(read);
+                is_first
+                    || weight <= local.settings.groups.part_bytes / MAX_FLIGHTS
+                        && route_of(read, &local.routes).is_some_and(|it| it.range == route.range)
+            };
+            let count = reading.todo.iter().take_while(fits).count();
+            let places = Vec::from_iter(reading.todo.drain(..count));
+            let Reading { locker, at, now, known, .. } = *reading;
+            let reads = places.iter().map(|place| reading.reads[*place].clone()).collect();
+            if let Some(open) = locker.and_then(|(it, _)| self.transactions.get_mut(&it.id.number))
+            {
+                open.visit(route);
+            }
+            let request = RangeRequest::Read(Arc::new(Reads { locker, at, now, known, reads }));
+            requests.send(route, request, places, cx);
+        }
+        if !reading.todo.is_empty() || !requests.flights.is_empty() {
+            return None;
+        }
+        if reading.is_past {
+            self.holds[0] = self.holds[0].into_iter().chain([reading.at]).min();
+        }
+        let at = reading.locker.is_none().then_some(reading.at);
+        Some((Ok(Response::Read { at, pages: mem::take(&mut reading.pages) }), reading.newest))
+    }
+
+    pub(super) fn take_pages(
+        &mut self,
+        reading: &mut Reading,
+        flight: &Flight,
+        answer: Answer,
+    ) -> Option<Ending> {
+        let (pages, newest, claim) = match answer {
+            Answer::Read(pages, newest, claim) => (pages, newest, claim),
+            Answer::Refused(refusal, newest) => return Some((Err(refusal), newest)),
+            _ => Default::default(),
+        };
+        let open = reading.locker.and_then(|(it, _)| self.transactions.get_mut(&it.id.number));
+        if open.zip(claim).is_some_and(|(open, claim)| !open.claim(claim)) {
+            return Some((Err(Refusal::Aborted(crate::leader::LOST_LOCK.into())), Timestamp(0)));
+        }
+        reading.take_back(flight.places.get(pages.len()..).unwrap_or_default());
+        flight.places.iter().zip(pages).for_each(|(place, page)| reading.pages[*place] = page);
+        reading.newest = reading.newest.max(newest);
+        None
+    }
+}
+
+fn start(read: &Read) -> &Bytes {
+    match read {
+        Read::Get(key) => key,
+        Read::Scan(scan) => &scan.span.start,
+    }
+}
+
+fn route_of<'a>(read: &Read, routes: &'a Routes) -> Option<&'a Route> {
+    match read {
+        Read::Scan(scan) if scan.is_reversed => routes.before(scan.span.end.as_deref()),
+        _ => routes.find(start(read)),
+    }
+}
+
+fn weight_of(read: &Read) -> usize {
+    match read {
+        Read::Get(key) => ITEM_BYTES + key.len(),
+        Read::Scan(scan) => scan.span.weight() + scan.filter.as_ref().map_or(0, Bytes::len),
+    }
+}

@@ -1,0 +1,135 @@
+//! The read-write transactions of a gateway, from their first call to their end.
+
+use alloc::vec::Vec;
+
+use spanner_keys::{Refusal, Request, Response, Span, Timestamp, TransactionNumber};
+
+use super::{Context, Gateway, Job, Outcome, Task};
+use crate::message::{Claim, Message, RangeRequest, TransactionId};
+use crate::routes::Route;
+use crate::spans::Keys;
+
+/// A transaction that has not ended.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Open {
+    /// What its commit must still hold, in the order of the first reads.
+    pub claims: Vec<Claim>,
+    /// The spans of the ranges in which it may have locks.
+    visited: Vec<Span>,
+    /// Its call in flight.
+    pub task: Option<u64>,
+    pub is_aborted: bool,
+}
+
+impl Open {
+    pub fn visit(&mut self, route: &Route) {
+        if !self.visited.iter().rev().any(|span| span.covers(&route.span)) {
+            self.visited.push(route.span.clone());
+        }
+    }
+
+    /// Adds a claim. Returns false if it shows that an earlier one is lost.
+    pub fn claim(&mut self, claim: Claim) -> bool {
+        if self.claims.iter().any(|it| it.token != claim.token && it.span.overlaps(&claim.span)) {
+            return false;
+        }
+        match self.claims.iter_mut().find(|it| it.token == claim.token) {
+            Some(known) => known.span.widen(&claim.span),
+            None => self.claims.push(claim),
+        }
+        true
+    }
+
+    /// Tells the ranges that the transaction has certainly aborted. A probe repairs a loss.
+    fn release(&mut self, number: TransactionNumber, cx: &mut Context<'_>) {
+        let (id, local) = (cx.name(number), cx.local);
+        self.is_aborted = true;
+        for span in core::mem::take(&mut self.visited) {
+            for route in local.routes.overlapping(&span) {
+                // Harmless to forget: no later start of this node commits the transaction.
+                cx.out.send(
+                    route.leader,
+                    Message::Request(route.range, None, RangeRequest::Release(id)),
+                );
+            }
+        }
+    }
+}
+
+impl Context<'_> {
+    pub(super) fn name(&self, number: TransactionNumber) -> TransactionId {
+        TransactionId { gateway: self.local.me, boot: self.local.boot, number }
+    }
+}
+
+impl Gateway {
+    /// Returns whether this gateway no longer runs a transaction.
+    pub fn has_ended(&self, id: TransactionId, boot: u32) -> bool {
+        id.boot != boot || self.transactions.get(&id.number).is_none_or(|open| open.is_aborted)
+    }
+
+    /// Aborts a transaction that an older one waits for, unless it has committed.
+    pub fn wound(&mut self, id: TransactionId, cx: &mut Context<'_>) {
+        if id == cx.name(id.number) {
+            self.interrupt(id.number, wounded(), cx);
+        }
+    }
+
+    /// Ends a transaction for its client.
+    pub(super) fn abort(&mut self, number: TransactionNumber, cx: &mut Context<'_>) {
+        self.interrupt(
+            number,
+            Refusal::Aborted("The client has aborted the transaction.".into()),
+            cx,
+        );
+        // A commit that has asked its coordinator goes on, and removes the entry itself.
+        if self.transactions.get(&number).is_some_and(|open| open.is_aborted) {
+            self.transactions.remove(&number);
+        }
+    }
+
+    /// Cleans up after a call that has its result.
+    pub(super) fn conclude(&mut self, task: &mut Task, outcome: &Outcome, cx: &mut Context<'_>) {
+        task.requests.flights.clear();
+        if let Job::Commit(commit) = &task.job {
+            self.commits.remove(&commit.id.sequence);
+        }
+        let Some(number) = task.transaction.take() else { return };
+        let Some(open) = self.transactions.get_mut(&number) else { return };
+        open.task = None;
+        let is_commit = match &task.job {
+            Job::Starting(operation) => matches!(operation.request, Request::Commit { .. }),
+            job => matches!(job, Job::Commit(_)),
+        };
+        match outcome {
+            Ok(Response::Committed(_)) => cx.counts.commits += 1,
+            // The participants of an unknown outcome ask their coordinator.
+            Ok(_) | Err(Refusal::Unknown(_)) => {}
+            Err(refusal) if is_commit || matches!(refusal, Refusal::Aborted(_)) => {
+                cx.counts.aborts += u64::from(!open.is_aborted);
+                open.release(number, cx);
+            }
+            Err(_) => {}
+        }
+        if is_commit {
+            self.transactions.remove(&number);
+        }
+    }
+
+    fn interrupt(&mut self, number: TransactionNumber, reason: Refusal, cx: &mut Context<'_>) {
+        let Some(open) = self.transactions.get_mut(&number) else { return };
+        let Some(mut task) = open.task.and_then(|task| self.tasks.remove(&task)) else {
+            cx.counts.aborts += u64::from(!open.is_aborted);
+            return open.release(number, cx);
+        };
+        let ending = match &mut task.job {
+            Job::Commit(commit) => commit.fail(reason, Timestamp(0), &mut task.requests),
+            _ => Some((Err(reason), Timestamp(0))),
+        };
+        self.advance(task, ending, cx);
+    }
+}
+
+pub(super) fn wounded() -> Refusal {
+    Refusal::Aborted("An older transaction has needed the locks of this one.".into())
+}

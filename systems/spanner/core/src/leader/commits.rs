@@ -1,0 +1,183 @@
+//! The pieces of a commit: their checks, their locks and their timestamps (§4.2.1).
+
+use alloc::vec::Vec;
+
+use spanner_keys::{Lock, Refusal, Span, Timestamp};
+
+use super::locks::Promise;
+use super::{Context, Leader, Parked, Phase, Progress, refuse};
+use crate::message::{Answer, CommitId, Piece, Step, TransactionId};
+use crate::mutant::Mutant;
+use crate::range::{RangeCommand, Target, Writes};
+use crate::spans::{ITEM_BYTES, Keys, between};
+
+pub const LOST_LOCK: &str = "The transaction has lost a lock to an older one, or with a leader.";
+
+impl Leader {
+    pub(super) fn take_piece(
+        &mut self,
+        piece: &Piece,
+        parked: &mut Parked,
+        cx: &mut Context<'_>,
+    ) -> Progress {
+        let outcome = cx.range.outcome(piece.commit, cx.local.mutant);
+        match (outcome, parked.memo.take()) {
+            (Some(Some(at)), _) => return Progress::Answer(Answer::Outcome(Some(at))),
+            (_, Some(answer)) => return Progress::Answer(answer),
+            (Some(None), None) => return Progress::Answer(Answer::Outcome(None)),
+            (None, None) => {}
+        }
+        if self.phase != Phase::Serving {
+            return Progress::Wait;
+        }
+        if !cx.range.head.span.covers(&piece.span) {
+            return Progress::Drop;
+        }
+        let owner = self.locks.owners.get(&piece.owner.id);
+        if owner.and_then(|owner| owner.promise.as_ref()).is_some_and(|it| it.anchor.is_none()) {
+            return Progress::Wait; // The same commit is in flight.
+        }
+        let token = owner.map(|owner| owner.token);
+        if piece.claims.iter().any(|claim| Some(claim.token) != token)
+            && !cx.is_mutant(Mutant::IgnoresLostLocks)
+        {
+            return self.fail(piece, (Refusal::Aborted(LOST_LOCK.into()), Timestamp(0)), parked);
+        }
+        if piece.step == Step::Validate {
+            return self.validate(piece, cx);
+        }
+        let targets = self.targets(piece, cx);
+        let locker = (piece.owner, Lock::Exclusive);
+        if !targets.iter().all(|target| self.make_way(locker, target, parked, cx)) {
+            return Progress::Wait;
+        }
+        match refusal(piece, cx) {
+            // A refusal is a read, and a deposed leader must not serve one.
+            Some(_) if !self.has_lease(piece.now, piece.now, cx) => Progress::Wait,
+            Some(refusal) => self.fail(piece, refusal, parked),
+            None => self.accept(piece, targets, parked, cx),
+        }
+    }
+
+    /// Releases the locks of a transaction whose command is applied, unless the log keeps them.
+    pub(super) fn end_unless_prepared(
+        &mut self,
+        commit: CommitId,
+        owner: TransactionId,
+        cx: &Context<'_>,
+    ) {
+        match (cx.range.prepared.get(&commit), self.locks.owners.get_mut(&owner)) {
+            (Some(prepared), Some(owner)) => {
+                let anchor = Some(prepared.anchor.clone());
+                owner.promise = Some(Promise { commit, at: prepared.at, anchor });
+            }
+            _ => self.locks.release(owner),
+        }
+    }
+
+    /// Ends a transaction without writes. It takes effect at the start of its commit call: it had
+    /// all its locks then, and later writes come after that time.
+    fn validate(&mut self, piece: &Piece, cx: &mut Context<'_>) -> Progress {
+        if !self.has_lease(piece.now, piece.now, cx) {
+            return Progress::Wait;
+        }
+        self.floor = self.floor.max(piece.now);
+        self.locks.release(piece.owner.id);
+        self.is_stirred = true;
+        Progress::Answer(Answer::Prepared(piece.now))
+    }
+
+    /// Returns the locks for the writes of a piece.
+    fn targets(&self, piece: &Piece, cx: &Context<'_>) -> Vec<Target> {
+        let (writes, limit) = (&piece.writes, cx.local.settings.lock_bytes);
+        let spans = writes.clears.iter().chain(&writes.fences).cloned().map(Target::Span);
+        let weight: usize = writes.changes.iter().map(|it| ITEM_BYTES + it.key.len()).sum();
+        let held = self.locks.owners.get(&piece.owner.id).map_or(0, |owner| owner.weight);
+        match &writes.changes[..] {
+            [first, .., last] if held + weight > limit => {
+                let span = Target::Span(between(&first.key, &last.key));
+                spans
+                    .chain([self.locks.escalate(piece.owner.id, span, Lock::Exclusive, limit)])
+                    .collect()
+            }
+            changes => spans.chain(changes.iter().map(|it| Target::Key(it.key.clone()))).collect(),
+        }
+    }
+
+    /// Refuses a piece. The coordinator first logs the abort: another copy of the request may have
+    /// committed under a later leader, or may still arrive.
+    fn fail(
+        &mut self,
+        piece: &Piece,
+        (refusal, newest): (Refusal, Timestamp),
+        parked: &mut Parked,
+    ) -> Progress {
+        if !matches!(piece.step, Step::Commit(..)) {
+            return refuse((refusal, newest));
+        }
+        parked.after = self.propose(RangeCommand::Abort(piece.commit));
+        parked.memo = Some(Answer::Refused(refusal, newest));
+        Progress::Wait
+    }
+
+    /// Takes the locks of a piece, gives it a timestamp, and proposes it.
+    fn accept(
+        &mut self,
+        piece: &Piece,
+        targets: Vec<Target>,
+        parked: &mut Parked,
+        cx: &Context<'_>,
+    ) -> Progress {
+        let probe_at = cx.local.now + cx.local.settings.retry;
+        self.locks.enter(piece.owner, probe_at);
+        targets.into_iter().for_each(|it| self.locks.grant(piece.owner.id, it, Lock::Exclusive));
+        let least = if let Step::Commit(least, _) = piece.step { least } else { piece.now };
+        self.floor = least.max(Timestamp(self.floor.0.saturating_add(1)));
+        let (at, commit, settled) = (self.floor, piece.commit, piece.settled.clone());
+        let (owner, writes) = (self.locks.enter(piece.owner, probe_at), piece.writes.clone());
+        let promise = owner.promise.get_or_insert(Promise { commit, at, anchor: None });
+        let command = match &piece.step {
+            Step::Prepare(anchor) => {
+                promise.anchor = Some(anchor.clone());
+                // If the command finds an outcome instead, the coordinator has the same one.
+                parked.memo = Some(Answer::Prepared(at));
+                let (locks, anchor) = (owner.locks.clone(), anchor.clone());
+                RangeCommand::Prepare {
+                    commit,
+                    settled,
+                    owner: piece.owner,
+                    anchor,
+                    at,
+                    locks,
+                    writes,
+                }
+            }
+            Step::Commit(_, participants) => {
+                // The command finds an outcome, records one, or is settled.
+                parked.memo = Some(Answer::Outcome(None));
+                let (owner, participants) = (piece.owner.id, participants.clone());
+                RangeCommand::Commit { commit, settled, owner, at, participants, writes }
+            }
+            Step::Validate => return Progress::Drop,
+        };
+        parked.after = self.propose(command);
+        Progress::Wait
+    }
+}
+
+/// Returns why the writes of a piece must not commit, and the time of the commit that is to blame.
+fn refusal(piece: &Piece, cx: &Context<'_>) -> Option<(Refusal, Timestamp)> {
+    let is_touched = |span: &Span| touches(&piece.writes, span);
+    if let Some(at) = cx.range.fence(piece.known, Timestamp(u64::MAX), is_touched) {
+        return Some((Refusal::Fenced(at), at));
+    }
+    let mut inserts = piece.writes.changes.iter().filter(|change| change.is_insert);
+    inserts
+        .find_map(|it| cx.range.written_at(&it.key).map(|at| (Refusal::Exists(it.key.clone()), at)))
+}
+
+fn touches(writes: &Writes, span: &Span) -> bool {
+    let first = writes.changes.partition_point(|change| change.key < span.start);
+    writes.changes.get(first).is_some_and(|change| span.contains(&change.key))
+        || writes.clears.iter().chain(&writes.fences).any(|own| own.overlaps(span))
+}

@@ -1,0 +1,180 @@
+//! The table of locks of one range. Only its leader has it (§2.1).
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::ops::Bound::{Excluded, Included, Unbounded};
+
+use bytes::Bytes;
+use spanner_keys::{Lock, Span, Timestamp};
+
+use crate::message::{CommitId, Contender, RangeId, Token, TransactionId};
+use crate::range::{Holding, Target};
+use crate::settings::Ticks;
+use crate::spans::Keys;
+
+/// The locks by key and by owner. Both views have the same locks.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Locks {
+    pub owners: BTreeMap<TransactionId, Owner>,
+    keys: BTreeMap<Bytes, Vec<(TransactionId, Lock)>>,
+    spans: Vec<(Span, TransactionId, Lock)>,
+    last_token: Token,
+}
+
+/// A transaction that has locks.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Owner {
+    pub age: Timestamp,
+    pub token: Token,
+    /// Whether another range may have the same token.
+    pub shares_token: bool,
+    pub locks: Vec<(Target, Lock)>,
+    pub weight: usize,
+    pub has_shared: bool,
+    /// Its commit, once that is in the log or in flight. Only the log ends its locks then.
+    pub promise: Option<Promise>,
+    /// The tick at which its gateway is next asked about it.
+    pub probe_at: Ticks,
+    /// The tick at which its gateway was last told that it is wounded.
+    pub wounded_at: Option<Ticks>,
+}
+
+/// A commit that a leader has prepared or proposed.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Promise {
+    pub commit: CommitId,
+    /// The transaction commits at this time or later.
+    pub at: Timestamp,
+    /// A key of the coordinator, unless the only command is this range's own commit.
+    pub anchor: Option<Bytes>,
+}
+
+impl Locks {
+    pub fn new(range: RangeId, term: u64) -> Locks {
+        let (owners, keys, spans) = Default::default();
+        Locks { owners, keys, spans, last_token: Token(range, term, 0) }
+    }
+
+    /// Returns the entry of a transaction, and creates it if there is none.
+    pub fn enter(&mut self, contender: Contender, probe_at: Ticks) -> &mut Owner {
+        self.owners.entry(contender.id).or_insert_with(|| {
+            self.last_token.2 += 1;
+            Owner {
+                age: contender.age,
+                token: self.last_token,
+                shares_token: false,
+                locks: Vec::new(),
+                weight: 0,
+                has_shared: false,
+                promise: None,
+                probe_at,
+                wounded_at: None,
+            }
+        })
+    }
+
+    /// Returns the owners whose locks exclude this one. An owner may appear more than once.
+    pub fn conflicts<'a>(
+        &'a self,
+        target: &'a Target,
+        mode: Lock,
+    ) -> impl Iterator<Item = TransactionId> + 'a {
+        let end = match target {
+            Target::Key(key) => Included(key),
+            Target::Span(span) => {
+                span.end.as_ref().map_or(Unbounded, |it| Excluded(it.max(&span.start)))
+            }
+        };
+        let keys = self.keys.range::<Bytes, _>((Included(target.start()), end));
+        let keys = keys.flat_map(|(_, holders)| holders.iter().copied());
+        let spans = self.spans.iter().filter(|(span, ..)| target.overlaps(span));
+        let held = keys.chain(spans.map(|(_, owner, held)| (*owner, *held)));
+        held.filter(move |(_, held)| mode.max(*held) == Lock::Exclusive).map(|(owner, _)| owner)
+    }
+
+    /// Returns the lock that a transaction must take for a target. Once its locks weigh `limit`,
+    /// that is one span which grows, so that they stay small.
+    pub fn escalate(&self, id: TransactionId, target: Target, mode: Lock, limit: usize) -> Target {
+        let Some(owner) = self.owners.get(&id).filter(|owner| owner.weight >= limit) else {
+            return target;
+        };
+        let mut wide = target.to_span();
+        let is_recent = |(_, held): &&(Target, Lock)| *held == mode;
+        if let Some((Target::Span(span), _)) = owner.locks.iter().rev().find(is_recent) {
+            wide.widen(span);
+        }
+        Target::Span(wide)
+    }
+
+    /// Adds a lock that conflicts with none. The transaction must have entered.
+    pub fn grant(&mut self, id: TransactionId, target: Target, mode: Lock) {
+        let Some(owner) = self.owners.get_mut(&id) else { return };
+        let own = || self.spans.iter().filter(|(_, holder, held)| *holder == id && *held >= mode);
+        match &target {
+            Target::Key(key) if own().any(|(span, ..)| span.contains(key)) => return,
+            Target::Span(new) if own().any(|(span, ..)| span.covers(new)) => return,
+            Target::Key(key) => {
+                let holders = self.keys.entry(key.clone()).or_default();
+                if holders.iter().any(|(holder, held)| *holder == id && *held >= mode) {
+                    return;
+                }
+                holders.push((id, mode));
+            }
+            Target::Span(new) => {
+                let is_covered = |span: &Span, held: Lock| held <= mode && new.covers(span);
+                self.spans.retain(|(span, holder, held)| *holder != id || !is_covered(span, *held));
+                owner
+                    .locks
+                    .retain(|it| !matches!(it, (Target::Span(it), held) if is_covered(it, *held)));
+                self.spans.push((new.clone(), id, mode));
+            }
+        }
+        owner.weight += target.weight();
+        owner.has_shared |= mode == Lock::Shared;
+        owner.locks.push((target, mode));
+    }
+
+    /// Removes a transaction with all its locks.
+    pub fn release(&mut self, id: TransactionId) {
+        let Some(owner) = self.owners.remove(&id) else { return };
+        self.spans.retain(|(_, holder, _)| *holder != id);
+        for (target, _) in owner.locks {
+            if let Target::Key(key) = target
+                && let alloc::collections::btree_map::Entry::Occupied(mut entry) =
+                    self.keys.entry(key)
+            {
+                entry.get_mut().retain(|(holder, _)| *holder != id);
+                if entry.get().is_empty() {
+                    entry.remove();
+                }
+            }
+        }
+    }
+
+    /// Returns the locks within a span for another leader, up to about `limit` bytes. The other
+    /// transactions lose theirs, and abort.
+    pub fn hand_over(&mut self, span: &Span, limit: usize) -> Vec<Holding> {
+        let mut weight = 0;
+        // A commit in flight is decided before the next leader begins.
+        let is_open = |owner: &Owner| owner.promise.as_ref().is_none_or(|it| it.anchor.is_some());
+        let open = self.owners.iter_mut().filter(|(_, owner)| is_open(owner));
+        let holdings = open.map_while(|(id, owner)| {
+            weight += owner.weight;
+            owner.shares_token = true;
+            let locks = owner.locks.iter().filter(|(target, _)| target.overlaps(span));
+            let (token, locks) = (owner.token, locks.cloned().collect());
+            let owner = Contender { age: owner.age, id: *id };
+            (weight <= limit).then_some(Holding { owner, token, locks })
+        });
+        holdings.collect()
+    }
+
+    /// Replaces the tokens that another range may have had. After a merge, they would otherwise
+    /// vouch for locks that the other range has lost.
+    pub fn replace_shared_tokens(&mut self) {
+        for owner in self.owners.values_mut().filter(|owner| owner.shares_token) {
+            self.last_token.2 += 1;
+            (owner.token, owner.shares_token) = (self.last_token, false);
+        }
+    }
+}

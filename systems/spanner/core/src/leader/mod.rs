@@ -1,0 +1,395 @@
+//! The leader of one range: its locks, its timestamps, and the requests that wait.
+//!
+//! A request that cannot be answered is *parked*, and examined again from the start when a command
+//! is applied, a lock is released or a tick passes. Nothing here survives the leader's term.
+
+mod commits;
+mod locks;
+mod reads;
+mod resolution;
+mod upkeep;
+
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::vec::Vec;
+use core::mem;
+
+use bytes::Bytes;
+use groups::Groups;
+use model::{NodeId, Out};
+use spanner_keys::{Lock, Refusal, Span, Timestamp};
+
+use crate::message::{
+    Answer, CommitId, Contender, Message, RangeId, RangeRequest, RequestId, TransactionId,
+};
+use crate::mutant::Mutant;
+use crate::node::{Advice, Counts, Local, Node, Wait};
+use crate::range::{Range, RangeCommand, Target};
+use crate::settings::Ticks;
+pub use commits::LOST_LOCK;
+use locks::{Locks, Promise};
+use upkeep::Load;
+
+/// The number of retry periods after which a parked request that was not repeated is dropped.
+const PARKED_RETRIES: Ticks = 4;
+
+/// What a leader sees of its node.
+pub struct Context<'a> {
+    pub range: &'a Range,
+    pub local: &'a Local,
+    pub groups: &'a Groups<Range>,
+    pub counts: &'a mut Counts,
+    /// Unused numbers of ranges.
+    pub numbers: &'a mut core::ops::Range<u64>,
+    pub out: &'a mut Out<Node>,
+}
+
+/// The state of the leader of a range.
+///
+/// Invariant: `floor` is at least every timestamp that this leader has assigned or read at, and at
+/// least the leases of all earlier leaders.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Leader {
+    id: RangeId,
+    floor: Timestamp,
+    phase: Phase,
+    locks: Locks,
+    parked: Vec<Parked>,
+    /// Whether a parked request may be able to continue.
+    is_stirred: bool,
+    /// The commands that the node has not appended to the log yet.
+    pub backlog: VecDeque<RangeCommand>,
+    /// The numbers of commands that this leader has proposed and applied.
+    proposed: u64,
+    applied: u64,
+    /// The latest time at which a gateway has needed the lease.
+    needed_at: Timestamp,
+    is_renewing: bool,
+    is_collecting: bool,
+    /// The prepared transactions whose outcome is being applied.
+    resolving: BTreeSet<CommitId>,
+    /// The participants that have not applied a decision, and when they are told again.
+    unresolved: BTreeMap<CommitId, (Vec<Span>, Ticks)>,
+    /// The decisions that all participants have applied.
+    forgotten: Vec<CommitId>,
+    load: Load,
+    /// The tick before which it does not look for a split key or offer its state again.
+    pause_until: Ticks,
+    /// The advice that the node has not acted on yet.
+    pub advice: Option<Advice>,
+    /// The replica that it has added last.
+    pub newcomer: Option<NodeId>,
+    /// The replicas in its last announcement.
+    pub announced: Vec<NodeId>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Phase {
+    Serving,
+    /// A command that changes the span is in flight, or the range is frozen.
+    Resizing,
+    /// It hands its role over, and gives that up at this tick.
+    Abdicating(Ticks),
+}
+
+/// A request that waits.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Parked {
+    from: NodeId,
+    id: Option<RequestId>,
+    request: RangeRequest,
+    since: Ticks,
+    repeated_at: Ticks,
+    /// The number of commands that must be applied before it continues.
+    after: u64,
+    /// The owner of a lock that it waits for, and the key.
+    blocker: Option<(TransactionId, Bytes)>,
+    /// Its answer, once its command is applied.
+    memo: Option<Answer>,
+}
+
+/// The result of examining a request.
+enum Progress {
+    Answer(Answer),
+    Wait,
+    /// It needs no answer, or belongs to another range. Its sender learns the new route.
+    Drop,
+}
+
+impl Context<'_> {
+    fn is_mutant(&self, mutant: Mutant) -> bool {
+        self.local.mutant == Some(mutant)
+    }
+
+    /// Sends a request that needs no answer. Its sender repeats it until its effect shows.
+    fn tell(&mut self, node: NodeId, range: RangeId, request: RangeRequest) {
+        // Harmless to forget: it states only what a log has committed.
+        self.out.send(node, Message::Request(range, None, request));
+    }
+}
+
+impl Leader {
+    /// Creates the leader of a term, which has applied the commands of all earlier ones.
+    pub fn new(id: RangeId, term: u64, range: &Range, local: &Local) -> Leader {
+        let (head, now) = (&range.head, local.now);
+        let mut locks = Locks::new(id, term);
+        for holding in &head.inherited {
+            let owner = locks.enter(holding.owner, now);
+            (owner.token, owner.shares_token) = (holding.token, true);
+            holding
+                .locks
+                .iter()
+                .for_each(|(it, mode)| locks.grant(holding.owner.id, it.clone(), *mode));
+        }
+        for (commit, prepared) in &range.prepared {
+            let anchor = Some(prepared.anchor.clone());
+            locks.enter(prepared.owner, now).promise =
+                Some(Promise { commit: *commit, at: prepared.at, anchor });
+            prepared
+                .locks
+                .iter()
+                .for_each(|(it, mode)| locks.grant(prepared.owner.id, it.clone(), *mode));
+        }
+        let decisions = head.outcomes.decisions.iter();
+        // §4.1.1: the timestamps of successive leaders are disjoint.
+        let ignores_lease = local.mutant == Some(Mutant::OverlappingLease);
+        Leader {
+            id,
+            floor: if ignores_lease { head.closed } else { head.closed.max(head.lease) },
+            phase: if head.is_frozen { Phase::Resizing } else { Phase::Serving },
+            locks,
+            parked: Vec::new(),
+            is_stirred: false,
+            backlog: VecDeque::new(),
+            proposed: 0,
+            applied: 0,
+            needed_at: Timestamp(0),
+            is_renewing: false,
+            is_collecting: false,
+            resolving: BTreeSet::new(),
+            unresolved: decisions
+                .map(|(commit, (_, spans))| (*commit, (spans.clone(), now)))
+                .collect(),
+            forgotten: Vec::new(),
+            load: Load::new(now),
+            pause_until: now,
+            advice: None,
+            newcomer: None,
+            announced: Vec::new(),
+        }
+    }
+
+    /// Handles a request.
+    pub fn request(
+        &mut self,
+        from: NodeId,
+        id: Option<RequestId>,
+        request: RangeRequest,
+        cx: &mut Context<'_>,
+    ) {
+        let now = cx.local.now;
+        if let Some(id) = id
+            && let Some(known) =
+                self.parked.iter_mut().find(|it| (it.from, it.id) == (from, Some(id)))
+        {
+            known.repeated_at = now;
+            // Harmless to forget: it only keeps the gateway patient.
+            return cx.out.send(from, Message::Answer(id, Answer::Waiting));
+        }
+        self.load.note(&request, &cx.local.settings);
+        let (since, repeated_at) = (now, now);
+        let parked =
+            Parked { from, id, request, since, repeated_at, after: 0, blocker: None, memo: None };
+        self.examine(parked, cx);
+    }
+
+    /// Continues after one of its own commands was applied.
+    pub fn applied(
+        &mut self,
+        command: &RangeCommand,
+        ended: Option<TransactionId>,
+        cx: &mut Context<'_>,
+    ) {
+        self.applied += 1;
+        self.is_stirred = true;
+        match command {
+            RangeCommand::Lease { .. } => self.is_renewing = false,
+            RangeCommand::Collect(..) => self.is_collecting = false,
+            RangeCommand::Prepare { commit, owner, .. } => {
+                self.end_unless_prepared(*commit, owner.id, cx)
+            }
+            RangeCommand::Commit { commit, owner, .. } => {
+                self.end_unless_prepared(*commit, *owner, cx);
+                self.begin_resolution(*commit, cx);
+            }
+            RangeCommand::Resolve { commit, at, .. } => {
+                self.resolving.remove(commit);
+                ended.inspect(|owner| self.locks.release(*owner));
+                if cx.range.prepared.contains_key(commit) {
+                    self.propose_resolution(*commit, *at, cx);
+                }
+            }
+            RangeCommand::Split { .. } => self.end_split(cx),
+            RangeCommand::Absorb(_) => {
+                (self.phase, self.floor) = (Phase::Serving, self.floor.max(cx.range.head.closed));
+                self.locks.replace_shared_tokens();
+                cx.counts.merges += 1;
+            }
+            _ => {}
+        }
+    }
+
+    /// Examines the parked requests again, the oldest transaction first, if anything has changed.
+    pub fn wake(&mut self, cx: &mut Context<'_>) {
+        while mem::take(&mut self.is_stirred) && !self.parked.is_empty() {
+            let mut waiting = mem::take(&mut self.parked);
+            waiting.sort_by_key(Parked::contender);
+            for parked in waiting {
+                let blocker = parked.blocker.as_ref().map(|(owner, _)| owner);
+                let is_blocked = blocker.is_some_and(|it| self.locks.owners.contains_key(it));
+                match is_blocked || self.applied < parked.after {
+                    true => self.parked.push(parked),
+                    false => self.examine(parked, cx),
+                }
+            }
+        }
+    }
+
+    /// Returns whether it needs every tick.
+    pub fn is_busy(&self, range: &Range) -> bool {
+        !self.is_idle() || self.phase != Phase::Serving || range.head.sweep.is_some()
+    }
+
+    /// Returns whether no transaction and no command is under way.
+    pub fn is_idle(&self) -> bool {
+        self.locks.owners.is_empty()
+            && self.parked.is_empty()
+            && self.unresolved.is_empty()
+            && self.forgotten.is_empty()
+            && self.applied == self.proposed
+    }
+
+    /// Returns the requests that wait for locks.
+    pub fn waits<'a>(&'a self, local: &'a Local) -> impl Iterator<Item = Wait> + 'a {
+        self.parked.iter().filter_map(|parked| {
+            let (holder, key) = parked.blocker.clone()?;
+            let time = local.settings.groups.tick * (local.now - parked.since) as u32;
+            Some(Wait {
+                range: self.id,
+                key,
+                waiter: parked.contender().map(|it| it.id),
+                holder,
+                time,
+            })
+        })
+    }
+
+    fn examine(&mut self, mut parked: Parked, cx: &mut Context<'_>) {
+        parked.blocker = None;
+        let progress = match parked.request.clone() {
+            RangeRequest::Piece(piece) => self.take_piece(&piece, &mut parked, cx),
+            RangeRequest::Inquire(commit, key, asker) => {
+                self.inquire(commit, &key, asker, &mut parked, cx)
+            }
+            RangeRequest::Resolved(commit, span) => self.note_resolved(commit, &span),
+            _ if self.phase != Phase::Serving => Progress::Wait,
+            RangeRequest::Read(reads) => self.read(&reads, &mut parked, cx),
+            RangeRequest::Resolve(commit, at, asker) => {
+                self.resolve(commit, at, asker, &mut parked, cx)
+            }
+            RangeRequest::Release(owner) => self.release(owner, cx),
+            RangeRequest::Ended(owners) => {
+                owners.into_iter().for_each(|owner| self.expire(owner, cx));
+                Progress::Drop
+            }
+            RangeRequest::Split(key) => self.take_split(key, &mut parked, cx),
+            RangeRequest::Advise(advice) => {
+                self.advice = Some(advice);
+                Progress::Drop
+            }
+            RangeRequest::Absorb(range, parts) => {
+                // A late offer names a range that is no longer the next one.
+                if cx.range.head.next == Some(range) {
+                    self.phase = Phase::Resizing;
+                    self.propose(RangeCommand::Absorb(parts));
+                }
+                Progress::Drop
+            }
+        };
+        match (progress, parked.id) {
+            // Harmless to forget: it states what the log has committed, or locks that a commit
+            // checks again.
+            (Progress::Answer(answer), Some(id)) => {
+                cx.out.send(parked.from, Message::Answer(id, answer))
+            }
+            (Progress::Wait, _) => self.parked.push(parked),
+            _ => {}
+        }
+    }
+
+    /// Proposes a command, and returns the value of `applied` after it.
+    fn propose(&mut self, command: RangeCommand) -> u64 {
+        self.backlog.push_back(command);
+        self.proposed += 1;
+        self.proposed
+    }
+
+    /// Returns whether a transaction may take a lock. It wounds younger owners, and waits for older
+    /// ones (Rosenkrantz et al., 1978). Most waits end soon, so it wounds only after a delay, unless
+    /// a deadlock is likely.
+    fn make_way(
+        &mut self,
+        (me, mode): (Contender, Lock),
+        target: &Target,
+        parked: &mut Parked,
+        cx: &mut Context<'_>,
+    ) -> bool {
+        let mut others =
+            Vec::from_iter(self.locks.conflicts(target, mode).filter(|it| *it != me.id));
+        others.dedup();
+        let now = cx.local.now;
+        let is_late = now - parked.since >= cx.local.settings.wound_delay;
+        for id in others {
+            let is_upgrade = self.locks.owners.get(&me.id).is_some_and(|own| own.has_shared);
+            let Some(owner) = self.locks.owners.get_mut(&id) else { continue };
+            let is_open = owner.promise.is_none();
+            let wounds = me < (Contender { age: owner.age, id })
+                && (is_late || (is_upgrade && is_open))
+                && !cx.is_mutant(Mutant::NoWounds);
+            if wounds && owner.wounded_at.replace(now) != Some(now) {
+                // Harmless to forget: any transaction may be aborted. The gateway of a prepared one
+                // does that through its coordinator.
+                cx.out.send(id.gateway, Message::Wounded(id));
+            }
+            if wounds && is_open {
+                self.locks.release(id);
+                self.is_stirred = true;
+                cx.counts.wounds += 1;
+            } else {
+                parked.blocker = Some((id, target.start().clone()));
+            }
+        }
+        parked.blocker.is_none()
+    }
+
+    /// Lets the parked requests try again, which may wound, and drops those that nobody repeats.
+    fn review_parked(&mut self, cx: &mut Context<'_>) {
+        let limit = PARKED_RETRIES * cx.local.settings.retry;
+        self.parked.retain(|parked| cx.local.now - parked.repeated_at <= limit);
+        self.parked.iter_mut().for_each(|parked| parked.blocker = None);
+        self.is_stirred = true;
+    }
+}
+
+impl Parked {
+    fn contender(&self) -> Option<Contender> {
+        match &self.request {
+            RangeRequest::Read(reads) => reads.locker.map(|(contender, _)| contender),
+            RangeRequest::Piece(piece) => Some(piece.owner),
+            _ => None,
+        }
+    }
+}
+
+fn refuse((refusal, newest): (Refusal, Timestamp)) -> Progress {
+    Progress::Answer(Answer::Refused(refusal, newest))
+}

@@ -1,0 +1,105 @@
+//! Reads at the leader, and the lease that permits them.
+//!
+//! A lease is an entry of the log, and only a range that is read renews it. It bounds timestamps
+//! and not time: every later leader writes after its end. So a read within it is correct even at a
+//! leader that was deposed long ago, and the leader needs no clock.
+
+use alloc::vec::Vec;
+
+use spanner_keys::{Lock, Timestamp};
+
+use super::{Context, Leader, Parked, Progress, refuse};
+use crate::message::{Answer, Claim, Reads};
+use crate::mutant::Mutant;
+use crate::range::{Budget, RangeCommand, Seen, Target};
+use crate::spans::widen;
+
+impl Leader {
+    /// Serves as many of the reads as fit into one answer.
+    pub(super) fn read(
+        &mut self,
+        reads: &Reads,
+        parked: &mut Parked,
+        cx: &mut Context<'_>,
+    ) -> Progress {
+        if !self.has_lease(reads.at, reads.now, cx) {
+            return Progress::Wait;
+        }
+        let at = if reads.locker.is_some() { Timestamp(u64::MAX) } else { reads.at };
+        if reads.locker.is_none() {
+            self.floor = self.floor.max(at);
+        }
+        let (mut pages, mut latest, mut hull) = (Vec::new(), Timestamp(0), None);
+        let mut budget = Budget::new(&cx.local.settings);
+        for read in &reads.reads {
+            let seen = cx.range.read(read, at, cx.local.scanner, &mut budget);
+            let Some(Seen { page, passed, newest }) = seen else { return Progress::Drop };
+            let lock = reads.locker.map(|(owner, mode)| {
+                let limit = cx.local.settings.lock_bytes;
+                (owner, mode, self.locks.escalate(owner.id, passed.clone(), mode, limit))
+            });
+            let may_read = match &lock {
+                Some((owner, mode, target)) => self.make_way((*owner, *mode), target, parked, cx),
+                None => self.is_final(&passed, at, parked, cx),
+            };
+            if !may_read {
+                return Progress::Wait;
+            }
+            if let Some(refusal) = cx.range.refusal(&passed, reads.known, at) {
+                return refuse(refusal);
+            }
+            if let Some((owner, mode, target)) = lock {
+                self.locks.enter(owner, cx.local.now + cx.local.settings.retry);
+                self.locks.grant(owner.id, target, mode);
+                widen(&mut hull, &passed.to_span());
+            }
+            pages.push(page);
+            latest = latest.max(newest);
+            if budget.is_spent() {
+                break;
+            }
+        }
+        let owner = reads.locker.and_then(|(owner, _)| self.locks.owners.get(&owner.id));
+        let claim = hull.zip(owner).map(|(span, owner)| Claim { span, token: owner.token });
+        Progress::Answer(Answer::Read(pages, latest, claim))
+    }
+
+    /// Returns whether no other leader writes at this time or before. Otherwise it asks for a lease.
+    pub(super) fn has_lease(&mut self, at: Timestamp, now: Timestamp, cx: &Context<'_>) -> bool {
+        self.needed_at = self.needed_at.max(now).max(at);
+        let has_lease = at <= cx.range.head.lease.max(cx.range.head.closed);
+        if !has_lease {
+            self.renew_lease(cx);
+        }
+        has_lease
+    }
+
+    /// Extends the lease if a gateway has needed it within its second half.
+    pub(super) fn renew_lease(&mut self, cx: &Context<'_>) {
+        let length = cx.local.settings.lease.as_micros() as u64;
+        let is_ending = self.needed_at.0.saturating_add(length / 2) > cx.range.head.lease.0;
+        if is_ending && self.needed_at > Timestamp(0) && !self.is_renewing {
+            (self.is_renewing, self.floor) = (true, self.floor.max(self.needed_at));
+            let until = Timestamp(self.needed_at.0.saturating_add(length));
+            self.propose(RangeCommand::Lease { until, closed: self.floor });
+            self.needed_at = Timestamp(0);
+        }
+    }
+
+    /// Returns whether no transaction can still write these keys at this time or before. Unlike the
+    /// paper's safe time, this ignores prepared transactions on other keys (§4.2.4).
+    fn is_final(
+        &self,
+        target: &Target,
+        at: Timestamp,
+        parked: &mut Parked,
+        cx: &Context<'_>,
+    ) -> bool {
+        let may_write =
+            |id: &_| self.locks.owners[id].promise.as_ref().is_some_and(|it| it.at <= at);
+        let writer = self.locks.conflicts(target, Lock::Shared).find(may_write);
+        let writer = writer.filter(|_| !cx.is_mutant(Mutant::IgnoresPrepared));
+        parked.blocker = writer.map(|id| (id, target.start().clone()));
+        writer.is_none()
+    }
+}

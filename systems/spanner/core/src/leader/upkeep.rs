@@ -1,0 +1,217 @@
+//! What a leader does by itself: it renews its lease, collects versions, splits, merges and
+//! abdicates.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use spanner_keys::{Read, Span, Timestamp};
+
+use super::{Context, Leader, Parked, Phase, Progress};
+use crate::message::{Answer, RangeId, RangeRequest};
+use crate::mutant::Mutant;
+use crate::node::Advice;
+use crate::range::{Holding, RangeCommand};
+use crate::settings::{Settings, Ticks};
+use crate::spans::Keys;
+
+/// The number of keys from which a split by load takes the median.
+const SAMPLES: usize = 16;
+
+/// A range is quiet below this share of the load at which it splits.
+const QUIET_SHARE: u64 = 16;
+
+/// The bytes of locks that a split or an abdication hands over: those of some 15,000 short keys.
+const HANDED_BYTES: usize = 1 << 20;
+
+/// The requests in the current window.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Load {
+    since: Ticks,
+    count: u64,
+    samples: Vec<Bytes>,
+    /// The requests in the last window.
+    last: u64,
+    quiet_since: Ticks,
+}
+
+impl Load {
+    pub fn new(now: Ticks) -> Load {
+        Load { since: now, count: 0, samples: Vec::new(), last: 0, quiet_since: now }
+    }
+
+    pub fn note(&mut self, request: &RangeRequest, settings: &Settings) {
+        let key = match request {
+            RangeRequest::Read(reads) => match reads.reads.first() {
+                Some(Read::Get(key)) => key,
+                Some(Read::Scan(scan)) => &scan.span.start,
+                None => return,
+            },
+            RangeRequest::Piece(piece) => &piece.span.start,
+            _ => return,
+        };
+        self.count += 1;
+        // An odd distance does not keep hitting the same statement of a client's loop.
+        let distance = (settings.split_load / SAMPLES as u64) | 1;
+        if self.count.is_multiple_of(distance) && self.samples.len() < SAMPLES {
+            self.samples.push(Bytes::copy_from_slice(key));
+        }
+    }
+
+    /// Ends the window if it is over. Returns a key that divides the load if that is too high.
+    fn review(&mut self, now: Ticks, settings: &Settings) -> Option<Bytes> {
+        let length = Some(now - self.since).filter(|it| *it >= settings.load_window.max(1))?;
+        let last = self.count * settings.load_window / length;
+        let quiet_since =
+            if last > settings.split_load / QUIET_SHARE { now } else { self.quiet_since };
+        let mut samples =
+            core::mem::replace(self, Load { last, quiet_since, ..Load::new(now) }).samples;
+        samples.sort_unstable();
+        let middle = samples.get(samples.len() / 2).filter(|_| last > settings.split_load)?;
+        // One hot key cannot be divided.
+        (samples[samples.len() / 4] < *middle).then(|| middle.clone())
+    }
+}
+
+impl Leader {
+    /// Does what is due. No client reads before `horizon`, if the node knows such a time.
+    pub fn tick(&mut self, horizon: Option<Timestamp>, cx: &mut Context<'_>) {
+        let now = cx.local.now;
+        self.review_parked(cx);
+        match self.phase {
+            Phase::Abdicating(end) if now >= end && self.applied == self.proposed => {
+                self.phase = Phase::Serving;
+            }
+            Phase::Resizing if cx.range.head.is_frozen => return self.offer_state(cx),
+            Phase::Serving => {}
+            _ => return,
+        }
+        self.renew_lease(cx);
+        self.probe_owners(cx);
+        self.review_decisions(cx);
+        horizon.inspect(|horizon| self.collect(*horizon, cx));
+        let is_large = cx.range.bytes() > cx.local.settings.split_bytes && now >= self.pause_until;
+        let key = self.load.review(now, &cx.local.settings).or_else(|| {
+            // Finding the middle passes half of the range, and may fail again.
+            self.pause_until =
+                if is_large { now + cx.local.settings.retry } else { self.pause_until };
+            is_large.then(|| cx.range.middle())?
+        });
+        match key.filter(|key| *key > cx.range.head.span.start && cx.range.head.span.contains(key))
+        {
+            Some(key) => self.split(key, false, cx),
+            None if self.should_merge(cx) => {
+                self.phase = Phase::Resizing;
+                self.propose(RangeCommand::Freeze(self.floor));
+            }
+            None => {}
+        }
+    }
+
+    /// Returns the requests in the last window of the load.
+    pub fn load(&self) -> u64 {
+        self.load.last
+    }
+
+    /// Returns whether it serves requests.
+    pub fn is_serving(&self) -> bool {
+        self.phase == Phase::Serving && self.backlog.is_empty()
+    }
+
+    /// Stops serving, and ends the lease, so that a successor can write at once (§4.1.1).
+    pub fn abdicate(&mut self, cx: &mut Context<'_>) {
+        // Raft gives a transfer up after an election timeout.
+        self.phase = Phase::Abdicating(cx.local.now + cx.local.settings.groups.election + 2);
+        let locks = self.holdings(&cx.range.head.span);
+        self.propose(RangeCommand::Abdicate(self.floor, locks));
+    }
+
+    pub(super) fn take_split(
+        &mut self,
+        key: Bytes,
+        parked: &mut Parked,
+        cx: &mut Context<'_>,
+    ) -> Progress {
+        let head = &cx.range.head;
+        if !head.span.contains(&key) {
+            return Progress::Drop;
+        }
+        if key != head.span.start {
+            self.split(key, true, cx);
+        } else if head.is_pinned {
+            return Progress::Answer(Answer::Done);
+        } else {
+            parked.after = self.propose(RangeCommand::Pin);
+        }
+        Progress::Wait
+    }
+
+    /// Serves again after a split. The prepared transactions that went to the new range are gone.
+    pub(super) fn end_split(&mut self, cx: &mut Context<'_>) {
+        let has_left = |it: &super::locks::Promise| !cx.range.prepared.contains_key(&it.commit);
+        let left =
+            self.locks.owners.iter().filter(|(_, it)| it.promise.as_ref().is_some_and(has_left));
+        Vec::from_iter(left.map(|(id, _)| *id)).into_iter().for_each(|id| self.locks.release(id));
+        (self.phase, self.load) = (Phase::Serving, Load::new(cx.local.now));
+        self.pause_until = cx.local.now;
+        cx.counts.splits += 1;
+    }
+
+    fn split(&mut self, key: Bytes, is_pinned: bool, cx: &mut Context<'_>) {
+        let Some(number) = cx.numbers.next() else { return };
+        let mut locks =
+            self.holdings(&Span { start: key.clone(), end: cx.range.head.span.end.clone() });
+        if cx.is_mutant(Mutant::SplitForgetsLocks) {
+            locks.iter_mut().for_each(|holding| holding.locks.clear());
+        }
+        self.phase = Phase::Resizing;
+        let (range, closed) = (RangeId(number), self.floor);
+        self.propose(RangeCommand::Split { key, range, is_pinned, closed, locks });
+    }
+
+    /// Returns the locks for another leader, without those that a command in flight ends.
+    fn holdings(&mut self, span: &Span) -> Vec<Holding> {
+        let mut holdings = self.locks.hand_over(span, HANDED_BYTES);
+        holdings.retain(|holding| {
+            let promise = self.locks.owners[&holding.owner.id].promise.as_ref();
+            promise.is_none_or(|it| !self.resolving.contains(&it.commit))
+        });
+        holdings
+    }
+
+    fn should_merge(&mut self, cx: &Context<'_>) -> bool {
+        let (head, settings) = (&cx.range.head, &cx.local.settings);
+        let Some(left) = cx.local.routes.before(Some(&head.span.start)) else { return false };
+        if !self.is_idle() || !cx.groups.is_live(left.leader) {
+            return false;
+        }
+        let is_advised = self.advice.take_if(|advice| *advice == Advice::Merge).is_some();
+        let is_due = !head.is_pinned
+            && cx.local.now - self.load.quiet_since >= settings.merge_delay
+            && left.bytes + cx.range.bytes() <= settings.split_bytes / 2;
+        (is_advised || is_due)
+            && cx.range.bytes() <= settings.merge_bytes
+            && cx.range.prepared.is_empty()
+    }
+
+    /// Sends a frozen range to the one before it. Its replicas end when a later route shows that.
+    fn offer_state(&mut self, cx: &mut Context<'_>) {
+        let left = cx.local.routes.before(Some(&cx.range.head.span.start));
+        if let Some(left) = left.filter(|_| cx.local.now >= self.pause_until) {
+            self.pause_until = cx.local.now + cx.local.settings.retry;
+            let parts = Arc::new(cx.range.parts(cx.local.settings.groups.part_bytes));
+            cx.tell(left.leader, left.range, RangeRequest::Absorb(self.id, parts));
+        }
+    }
+
+    fn collect(&mut self, horizon: Timestamp, cx: &Context<'_>) {
+        let (head, settings) = (&cx.range.head, &cx.local.settings);
+        let pause = settings.retention.as_micros() as u64 / 2;
+        let is_due =
+            head.changed > head.horizon && horizon.0 >= head.horizon.0.saturating_add(pause);
+        if (is_due || head.sweep.is_some()) && !self.is_collecting {
+            (self.is_collecting, self.floor) = (true, self.floor.max(horizon));
+            self.propose(RangeCommand::Collect(horizon, settings.scan_versions));
+        }
+    }
+}

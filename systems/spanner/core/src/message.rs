@@ -1,0 +1,289 @@
+//! The messages between nodes, and the names of transactions.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use bytes::Bytes;
+pub use groups::GroupId as RangeId;
+use model::{NodeId, Process};
+use serde::{Deserialize, Serialize};
+use spanner_keys::{Lock, Page, Read, Refusal, Span, Timestamp};
+
+use crate::node::{Advice, Member};
+use crate::range::{RangeCommand, RangePart, Settled, Writes};
+use crate::routes::Route;
+use crate::spans::{Key, Shown};
+
+/// The name of a transaction in the cluster. Prints as `n0#7`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct TransactionId {
+    /// The node of its client.
+    pub gateway: NodeId,
+    /// The number of that node's start.
+    pub boot: u32,
+    /// Its number at that node.
+    pub number: u64,
+}
+
+/// A transaction that competes for locks. The lesser of two is the older one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct Contender {
+    pub age: Timestamp,
+    pub id: TransactionId,
+}
+
+/// The name of a commit. A gateway numbers its commits in the order in which they begin.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct CommitId {
+    pub gateway: NodeId,
+    pub boot: u32,
+    pub sequence: u64,
+}
+
+/// The name of one stay of a transaction in a table of locks: a range, a term and a counter. A
+/// transaction that loses its locks and takes them again gets another token.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Token(pub RangeId, pub u64, pub u64);
+
+/// States that a transaction has read keys within a span under a token.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Claim {
+    pub span: Span,
+    pub token: Token,
+}
+
+/// The name of a gateway's request: its start, the call, and a counter within the call.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct RequestId(pub u32, pub u64, pub u32);
+
+/// A message between nodes, or between the roles of one node.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Message {
+    /// A message of the cluster's log.
+    Member(<Member as Process>::Message),
+    /// A message of TrueTime.
+    Clock(truetime::Message),
+    /// A message of the ranges' logs.
+    Ranges(groups::Message<RangeCommand, RangePart>),
+    /// A request to the leader of a range. Any other node drops it.
+    Request(RangeId, Option<RequestId>, RangeRequest),
+    /// The answer to a gateway's request.
+    Answer(RequestId, Answer),
+    /// Asks a gateway which of these transactions with locks in a range have ended.
+    Probe(RangeId, Vec<TransactionId>),
+    /// Tells a gateway that an older transaction needs the locks of this one.
+    Wounded(TransactionId),
+    /// Announces ranges that the sender leads.
+    Routes(Vec<Route>),
+    /// Asks for all ranges that the receiver leads.
+    Locate,
+    /// Describes the sender.
+    Status(Status),
+    /// Tells its own sender that the number of its start is durable.
+    Started,
+}
+
+/// What other nodes need to place replicas and to collect versions.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Status {
+    pub replicas: u64,
+    pub leaders: u64,
+    /// The size of its replicas in MiB.
+    pub mebibytes: u64,
+    /// The oldest time that its clients have recently read.
+    pub hold: Option<Timestamp>,
+    pub is_stopping: bool,
+}
+
+/// A request to the leader of a range. Each may be lost, repeated or late.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum RangeRequest {
+    Read(Arc<Reads>),
+    Piece(Arc<Piece>),
+    /// Asks the coordinator, which has this key, for the outcome of a commit. It aborts the commit
+    /// if there is none. A participant names itself.
+    Inquire(CommitId, Bytes, Option<RangeId>),
+    /// Tells a participant the outcome. A coordinator that awaits the result names itself.
+    Resolve(CommitId, Option<Timestamp>, Option<RangeId>),
+    /// Tells the coordinator that the outcome is applied within a span.
+    Resolved(CommitId, Span),
+    /// The transaction has certainly aborted.
+    Release(TransactionId),
+    /// Their gateway no longer runs these transactions. They may have committed.
+    Ended(Vec<TransactionId>),
+    Split(Bytes),
+    Advise(Advice),
+    /// Offers the state of a frozen range to the range before it.
+    Absorb(RangeId, Arc<Vec<RangePart>>),
+}
+
+/// Reads of one range.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Reads {
+    pub locker: Option<(Contender, Lock)>,
+    /// The time that they read. With locks it is `now`.
+    pub at: Timestamp,
+    /// The gateway's `latest` at the start of the call.
+    pub now: Timestamp,
+    pub known: Timestamp,
+    pub reads: Vec<Read>,
+}
+
+/// A part of a commit that lies within one range, and fits into one message.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Piece {
+    pub commit: CommitId,
+    pub settled: Settled,
+    pub owner: Contender,
+    /// The gateway's `latest` at the start of the call.
+    pub now: Timestamp,
+    pub known: Timestamp,
+    pub step: Step,
+    /// A span that covers the claims and the writes.
+    pub span: Span,
+    pub claims: Vec<Claim>,
+    pub writes: Arc<Writes>,
+}
+
+/// What a leader does with a piece after it has checked the claims.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Step {
+    /// It releases the locks, because the transaction has no writes.
+    Validate,
+    /// It logs the piece. The range with this key is the coordinator.
+    Prepare(Bytes),
+    /// It commits at this time or later, and then tells the participants in these spans.
+    Commit(Timestamp, Vec<Span>),
+}
+
+/// The answer of a leader.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Answer {
+    /// The pages of the first reads, the latest commit that they reflect, and their locks.
+    Read(Vec<Page>, Timestamp, Option<Claim>),
+    /// The piece is validated or prepared. The commit must not be before this time.
+    Prepared(Timestamp),
+    /// The commit has this timestamp, or it has aborted.
+    Outcome(Option<Timestamp>),
+    /// The request has failed, because of a commit at this time or earlier. If it was the last step
+    /// of a commit, the abort is in the log.
+    Refused(Refusal, Timestamp),
+    /// The leader has the request, and cannot answer yet.
+    Waiting,
+    Done,
+}
+
+impl Message {
+    /// Returns whether an idle node sends this message too.
+    pub fn is_periodic(&self) -> bool {
+        match self {
+            Message::Member(message) => <Member as model::Protocol>::is_periodic(message),
+            Message::Ranges(message) => message.is_periodic(),
+            Message::Clock(_) | Message::Routes(_) | Message::Status(_) => true,
+            _ => false,
+        }
+    }
+}
+
+impl From<groups::Message<RangeCommand, RangePart>> for Message {
+    fn from(message: groups::Message<RangeCommand, RangePart>) -> Message {
+        Message::Ranges(message)
+    }
+}
+
+/// Prints the outcome of a commit.
+pub struct Verdict(pub Option<Timestamp>);
+
+impl Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Some(at) => write!(f, "committed at {}", at.0),
+            None => f.write_str("aborted"),
+        }
+    }
+}
+
+impl Display for TransactionId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}#{}", self.gateway, self.number)
+    }
+}
+
+impl Display for CommitId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}c{}", self.gateway, self.sequence)
+    }
+}
+
+impl Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Member(message) => message.fmt(f),
+            Message::Clock(message) => message.fmt(f),
+            Message::Ranges(message) => message.fmt(f),
+            Message::Request(range, _, request) => write!(f, "{range} {request}"),
+            Message::Answer(RequestId(_, call, _), answer) => write!(f, "#{call} {answer}"),
+            Message::Probe(range, owners) => write!(f, "{range} Probe {} owners", owners.len()),
+            Message::Wounded(transaction) => write!(f, "Wounded {transaction}"),
+            Message::Routes(routes) => {
+                f.write_str("Routes")?;
+                routes
+                    .iter()
+                    .take(4)
+                    .try_for_each(|it| write!(f, " {}{}", it.range, Shown(&it.span)))
+            }
+            Message::Locate => f.write_str("Locate"),
+            Message::Status(it) => write!(f, "Status leads {} of {}", it.leaders, it.replicas),
+            Message::Started => f.write_str("Started"),
+        }
+    }
+}
+
+impl Display for RangeRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RangeRequest::Read(reads) => {
+                match reads.locker {
+                    Some((owner, lock)) => write!(f, "Read for {} {lock:?}", owner.id)?,
+                    None => write!(f, "Read at {}", reads.at.0)?,
+                }
+                reads.reads.iter().take(4).try_for_each(|read| match read {
+                    Read::Get(key) => write!(f, " {}", Key(key)),
+                    Read::Scan(scan) => write!(f, " {}", Shown(&scan.span)),
+                })
+            }
+            RangeRequest::Piece(piece) => {
+                let step = match piece.step {
+                    Step::Validate => "Validate",
+                    Step::Prepare(_) => "Prepare",
+                    Step::Commit(..) => "Commit",
+                };
+                write!(f, "{step} {} of {} {}", piece.commit, piece.owner.id, Shown(&piece.span))
+            }
+            RangeRequest::Inquire(commit, ..) => write!(f, "Inquire {commit}"),
+            RangeRequest::Resolve(commit, at, _) => write!(f, "Resolve {commit} {}", Verdict(*at)),
+            RangeRequest::Resolved(commit, span) => write!(f, "Resolved {commit} {}", Shown(span)),
+            RangeRequest::Release(transaction) => write!(f, "Release {transaction}"),
+            RangeRequest::Ended(owners) => write!(f, "Ended {} owners", owners.len()),
+            RangeRequest::Split(key) => write!(f, "Split at {}", Key(key)),
+            RangeRequest::Advise(advice) => write!(f, "Advise to {advice}"),
+            RangeRequest::Absorb(range, _) => write!(f, "Absorb {range}"),
+        }
+    }
+}
+
+impl Display for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Answer::Read(pages, ..) => {
+                write!(f, "{} rows", pages.iter().map(|page| page.rows.len()).sum::<usize>())
+            }
+            Answer::Prepared(at) => write!(f, "Prepared at {}", at.0),
+            Answer::Outcome(at) => Verdict(*at).fmt(f),
+            Answer::Refused(refusal, _) => write!(f, "{refusal:?}"),
+            Answer::Waiting => f.write_str("Waiting"),
+            Answer::Done => f.write_str("Done"),
+        }
+    }
+}

@@ -1,0 +1,31 @@
+//! The deliberate bugs of a node.
+
+use model::named;
+
+named! {
+    /// The deliberate bugs of a node.
+    pub enum Mutant {
+        /// A commit is acknowledged, and its writes are shown, before its timestamp has passed.
+        NoCommitWait,
+        /// A read returns a version whose commit wait has not ended.
+        NoReadWait,
+        /// A new leader assigns timestamps inside the lease of the one before it.
+        OverlappingLease,
+        /// A read without locks does not wait for transactions that are prepared or committing.
+        IgnoresPrepared,
+        /// A replica serves a read after its safe time.
+        IgnoresSafeTime,
+        /// A range executes a prepare or a commit again that arrives after the clean-up.
+        LateCommit,
+        /// A coordinator forgets its decision before the participants have applied it.
+        ForgetsDecision,
+        /// The new range of a split gets the transactions, but not their locks.
+        SplitForgetsLocks,
+        /// A commit does not check that the locks of its reads were held all the time.
+        IgnoresLostLocks,
+        /// A gateway reports an abort when a commit gets no answer.
+        UnknownAsAborted,
+        /// An older transaction waits for a younger one, so they can deadlock.
+        NoWounds,
+    }
+}

@@ -1,0 +1,223 @@
+//! The calls that a node takes, and its replies, timers and records.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+use core::time::Duration;
+
+use bytes::Bytes;
+use model::{Moment, NodeId, Process};
+use replica::{ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
+use serde::{Deserialize, Serialize};
+use spanner_keys::{Refusal, Request, Response};
+use truetime::MachineTime;
+
+use super::Member;
+use crate::gateway::Operation;
+use crate::message::{RangeId, TransactionId};
+use crate::range::{RangeCommand, RangePart};
+use crate::registry::RegistryCommand;
+use crate::routes::Route;
+use crate::spans::Key;
+
+/// The version of the format of [`Record`].
+pub const FORMAT: u32 = 1;
+
+/// An operation of the cluster's own log, which has the members.
+pub type MemberOperation =
+    replica::Operation<ReplicatedCommand<RegistryCommand>, ReplicatedQuery<u64>>;
+
+/// What the program asks of its node.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Call {
+    /// A call to the map. `Call::from(request)` makes it, and sorts the writes of a commit on the
+    /// caller's thread.
+    Keys(Operation),
+    /// Continues to wait for the call that got this [`Reply::Later`].
+    Await(u64),
+    /// An operation on the members. A live member hands its replicas over before it is removed.
+    Member(MemberOperation),
+    /// Passes a reading of the machine's time service, and returns [`Reply::Moment`].
+    Machine(MachineTime),
+    /// Returns [`Reply::Overview`].
+    Overview,
+    /// Advises the leader of the range with this key, and returns [`Reply::Accepted`] at once. The
+    /// advice may be lost or ignored.
+    Advise(Bytes, Advice),
+}
+
+/// A change of a range that would otherwise follow from its size, its load or the balance.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Advice {
+    /// Merge into the range before it.
+    Merge,
+    /// Move a replica to this member.
+    MoveTo(NodeId),
+    /// Hand the leadership to this replica.
+    LeadAt(NodeId),
+}
+
+/// The reply to a call.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Reply {
+    /// The result of a call to the map.
+    Keys(Result<Response, Refusal>),
+    /// The call goes on. The caller passes this number to [`Call::Await`], or else the node gives
+    /// the call up.
+    Later(u64),
+    /// The reply of the cluster's log.
+    Member(ReplicatedReply<u64>),
+    /// The time on the node's monotonic clock.
+    Moment(Moment),
+    /// The ranges and locks as this node sees them.
+    Overview(Box<Overview>),
+    /// The advice was passed on.
+    Accepted,
+}
+
+/// What the console shows.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Overview {
+    /// All ranges that this node knows, in the order of their keys.
+    pub ranges: Vec<Route>,
+    /// The requests that wait for locks in the ranges that this node leads, at most 1,000.
+    pub waits: Vec<Wait>,
+    /// Half of the width of TrueTime's interval, unless the node has no time.
+    pub epsilon: Option<Duration>,
+}
+
+/// A request that waits for a lock.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Wait {
+    /// The range.
+    pub range: RangeId,
+    /// The key, or the first key of the span.
+    pub key: Bytes,
+    /// The transaction that waits, or `None` for a read without locks.
+    pub waiter: Option<TransactionId>,
+    /// The transaction that has the lock.
+    pub holder: TransactionId,
+    /// How long the request has waited.
+    pub time: Duration,
+}
+
+/// A timer of a node or of one of its parts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum Timer {
+    /// A timer of the cluster's log.
+    Member(<Member as Process>::Timer),
+    /// The timer of TrueTime.
+    Clock(truetime::Timer),
+    /// The timer that all ranges and calls count time by.
+    Tick,
+    /// A commit wait may have ended.
+    CommitWait,
+}
+
+/// A record of a node's log.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Record {
+    /// The node has started. A log and a checkpoint begin with this record.
+    Start {
+        /// The [`FORMAT`] of the records after it.
+        format: u32,
+        /// The number of starts so far.
+        boot: u32,
+    },
+    /// A record of the cluster's log.
+    Member(<Member as Process>::Record),
+    /// The record of TrueTime.
+    Clock(truetime::Record),
+    /// A record of the ranges.
+    Ranges(groups::Record<RangeCommand, RangePart>),
+}
+
+impl From<Request> for Call {
+    fn from(request: Request) -> Call {
+        Call::Keys(request.into())
+    }
+}
+
+impl From<MemberOperation> for Call {
+    fn from(operation: MemberOperation) -> Call {
+        Call::Member(operation)
+    }
+}
+
+impl TryFrom<Reply> for ReplicatedReply<u64> {
+    type Error = ();
+
+    fn try_from(reply: Reply) -> Result<Self, ()> {
+        if let Reply::Member(reply) = reply { Ok(reply) } else { Err(()) }
+    }
+}
+
+impl From<groups::Record<RangeCommand, RangePart>> for Record {
+    fn from(record: groups::Record<RangeCommand, RangePart>) -> Record {
+        Record::Ranges(record)
+    }
+}
+
+impl Display for Call {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Call::Keys(operation) => operation.fmt(f),
+            Call::Await(call) => write!(f, "await #{call}"),
+            Call::Member(operation) => operation.fmt(f),
+            Call::Machine(time) => time.fmt(f),
+            Call::Overview => f.write_str("overview"),
+            Call::Advise(key, advice) => write!(f, "advise {} to {advice}", Key(key)),
+        }
+    }
+}
+
+impl Display for Advice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Advice::Merge => f.write_str("merge"),
+            Advice::MoveTo(node) => write!(f, "move to {node}"),
+            Advice::LeadAt(node) => write!(f, "lead at {node}"),
+        }
+    }
+}
+
+impl Display for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Reply::Keys(Ok(Response::Read { pages, .. })) => {
+                write!(f, "{} rows", pages.iter().map(|page| page.rows.len()).sum::<usize>())
+            }
+            Reply::Keys(Ok(Response::Committed(at))) => write!(f, "committed at {}", at.0),
+            Reply::Keys(Ok(Response::Now(from, to))) => write!(f, "now {}..{}", from.0, to.0),
+            Reply::Keys(Ok(Response::Done)) => f.write_str("done"),
+            Reply::Keys(Err(refusal)) => write!(f, "{refusal:?}"),
+            Reply::Later(_) => f.write_str("later"),
+            Reply::Member(reply) => reply.fmt(f),
+            Reply::Moment(moment) => moment.fmt(f),
+            Reply::Overview(overview) => write!(f, "{} ranges", overview.ranges.len()),
+            Reply::Accepted => f.write_str("accepted"),
+        }
+    }
+}
+
+impl Display for Timer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Timer::Member(timer) => timer.fmt(f),
+            Timer::Clock(timer) => timer.fmt(f),
+            Timer::Tick => f.write_str("tick"),
+            Timer::CommitWait => f.write_str("commit wait"),
+        }
+    }
+}
+
+impl Display for Record {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Record::Start { boot, .. } => write!(f, "Start {boot}"),
+            Record::Member(record) => record.fmt(f),
+            Record::Clock(record) => record.fmt(f),
+            Record::Ranges(record) => record.fmt(f),
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! The process of one node: a member of the cluster with a clock, replicas, leaders and a gateway.
+
+mod interface;
+mod members;
+mod placement;
+mod process;
+mod ranges;
+mod serving;
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+
+use groups::Groups;
+use model::{NodeId, Out};
+use protocols_order::raft::Raft;
+use replica::{Membership, Replicated, ReplicatedCommand};
+use spanner_keys::Filters;
+use truetime::TrueTime;
+
+use crate::gateway::{self, Gateway};
+use crate::leader::Leader;
+use crate::message::{Message, RangeId, Status};
+use crate::mutant::Mutant;
+use crate::range::{Range, Scanner};
+use crate::registry::{Registry, RegistryCommand};
+use crate::routes::Routes;
+use crate::settings::{Settings, Ticks};
+pub use interface::{Advice, Call, FORMAT, MemberOperation, Overview, Record, Reply, Timer, Wait};
+use members::Chores;
+
+/// A command in the cluster's own log.
+pub type Ordered = replica::Command<ReplicatedCommand<RegistryCommand>>;
+
+/// The replica of the cluster's own log below a node.
+pub type Member = Membership<Raft<Ordered>, Replicated<Registry>>;
+
+/// A node of Spanner.
+///
+/// Invariant: between steps, `leaders` has exactly the groups that serve.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Node {
+    pub(crate) member: Member,
+    pub(crate) time: TrueTime,
+    pub(crate) groups: Groups<Range>,
+    pub(crate) counts: Counts,
+    local: Local,
+    stage: Stage,
+    chores: Chores,
+    gateway: Gateway,
+    leaders: BTreeMap<RangeId, Leader>,
+    upkeep: Upkeep,
+    /// The last status of each node, this one included.
+    statuses: BTreeMap<NodeId, Status>,
+    /// Unused numbers of ranges.
+    numbers: core::ops::Range<u64>,
+}
+
+/// What all roles of a node read.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Local {
+    pub me: NodeId,
+    /// The number of this start.
+    pub boot: u32,
+    pub now: Ticks,
+    pub settings: Settings,
+    pub mutant: Option<Mutant>,
+    pub scanner: Scanner,
+    pub routes: Routes,
+}
+
+/// What a node has done since its start.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Counts {
+    /// The transactions of its clients that have committed.
+    pub commits: u64,
+    /// Those that have aborted.
+    pub aborts: u64,
+    /// The time for which their commits have waited for the clock, after the log had them.
+    pub commit_wait_micros: u64,
+    /// The reads that its own replicas have served without a leader.
+    pub local_reads: u64,
+    /// The transactions that have lost their locks to older ones in the ranges that it leads.
+    pub wounds: u64,
+    /// The splits of those ranges.
+    pub splits: u64,
+    /// Their merges.
+    pub merges: u64,
+    /// The replicas that it has begun to add to them.
+    pub moves: u64,
+    /// ε at the last tick, unless the node had no time.
+    pub epsilon_micros: Option<u64>,
+}
+
+/// How far a node has come between its start and its end.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Stage {
+    /// Its log has this format, which it cannot read.
+    Unreadable(u32),
+    /// The number of its start is not durable yet.
+    Starting,
+    /// Its ranges wait until the member is ready, which shows that this is its own log.
+    Identifying,
+    /// Its ranges run, and it has no time yet.
+    Running,
+    Ready,
+    /// It hands its ranges over, at most until this tick.
+    Stopping(Ticks),
+    Stopped,
+}
+
+/// The ranges that need attention.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+struct Upkeep {
+    /// The ranges that this node leads and visits at the next tick.
+    busy: BTreeSet<RangeId>,
+    /// The ranges that it leads and whose replicas are changing.
+    moving: BTreeSet<RangeId>,
+    /// The replicas that a route does not name.
+    doubtful: BTreeSet<RangeId>,
+    /// The next replica in the round over all, unless the round is over.
+    cursor: Option<RangeId>,
+    /// The ranges to announce at the next flush.
+    news: Vec<RangeId>,
+    /// Whether the gateway must look at its routes at the next flush.
+    has_new_routes: bool,
+    /// The tick before which it does not ask for routes again.
+    locate_at: Ticks,
+}
+
+impl Node {
+    /// Creates a node whose member has not started. `F` is the language of the filters of scans. A
+    /// founder is one of the members with which the cluster began.
+    pub fn new<F: Filters>(
+        member: Member,
+        settings: Settings,
+        is_founder: bool,
+        mutant: Option<Mutant>,
+    ) -> Node {
+        let (me, scanner, routes) = (member.id(), Scanner::new::<F>(), Routes::default());
+        Node {
+            member,
+            time: TrueTime::new(me, settings.clock, is_founder, None),
+            groups: Groups::new(me, settings.groups, mutant),
+            counts: Counts::default(),
+            local: Local { me, boot: 0, now: 0, settings, mutant, scanner, routes },
+            stage: Stage::Starting,
+            chores: Chores::default(),
+            gateway: Gateway::default(),
+            leaders: BTreeMap::new(),
+            upkeep: Upkeep::default(),
+            statuses: BTreeMap::new(),
+            numbers: 0..0,
+        }
+    }
+
+    /// Returns this node's replicas, each with the last slot that it has applied.
+    pub fn replicas(&self) -> impl Iterator<Item = (RangeId, u64, &Range)> {
+        self.groups.from(RangeId(0)).map(|(id, group)| (id, group.applied(), group.machine()))
+    }
+
+    /// Returns whether the node has no calls, locks, prepared transactions or decisions.
+    pub fn is_idle(&self) -> bool {
+        self.gateway.is_idle() && self.leaders.values().all(Leader::is_idle)
+    }
+
+    /// Returns what the node has done since its start.
+    pub fn counts(&self) -> Counts {
+        self.counts
+    }
+
+    fn registry(&self) -> &Registry {
+        self.member.machine().inner()
+    }
+
+    fn is_running(&self) -> bool {
+        matches!(self.stage, Stage::Running | Stage::Ready | Stage::Stopping(_))
+    }
+
+    /// Runs a handler of the gateway.
+    fn with_gateway(
+        &mut self,
+        out: &mut Out<Node>,
+        run: impl FnOnce(&mut Gateway, &mut gateway::Context<'_>),
+    ) {
+        let Node { local, groups, time, counts, .. } = self;
+        let others = self.statuses.values().map(|status| status.mebibytes << 20);
+        let fullest = others.fold(groups.size(), Ord::max);
+        run(&mut self.gateway, &mut gateway::Context { local, groups, time, fullest, counts, out });
+    }
+
+    /// Sends a message to all other members.
+    fn broadcast(&self, message: &Message, out: &mut Out<Node>) {
+        // Harmless to forget: such messages are only hints.
+        self.groups.peers().for_each(|peer| out.send(peer, message.clone()));
+    }
+}

@@ -1,0 +1,221 @@
+//! The handlers of a node: they pass each event to the role that it concerns.
+
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use model::{NodeId, Out, Process};
+use served::{Exit, Input, Output};
+use truetime::{Status, TrueTime};
+
+use super::{Call, FORMAT, Member, Node, Record, Reply, Stage, Timer};
+use crate::message::{Message, RangeRequest};
+
+impl Process for Node {
+    type Request = Input<Call>;
+    type Indication = Output<Reply>;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+
+    fn recover(&mut self, record: Record) {
+        match record {
+            _ if matches!(self.stage, Stage::Unreadable(_)) => {}
+            Record::Start { format: FORMAT, boot } => self.local.boot = boot,
+            Record::Start { format, .. } => self.stage = Stage::Unreadable(format),
+            Record::Member(record) => self.member.recover(record),
+            Record::Clock(record) => self.time.recover(record),
+            Record::Ranges(record) => self.groups.recover(record),
+        }
+    }
+
+    fn records(&self) -> Vec<Record> {
+        self.records_with(self.member.records().into_iter()).collect()
+    }
+
+    fn check_disk(&self, disk: &Node) -> Result<(), String> {
+        self.member.check_disk(&disk.member)?;
+        self.time.check_disk(&disk.time)?;
+        self.groups.check_disk(&disk.groups)
+    }
+
+    fn start(&mut self, out: &mut Out<Node>) {
+        if let Stage::Unreadable(format) = self.stage {
+            let text = format!(
+                "The log has format {format}, and this version reads only format {FORMAT}. Run \
+                 the version that has written it."
+            );
+            out.indicate(Output::Warning { event: "format".into(), text });
+            return out.indicate(Output::Exit(Exit::Stopped));
+        }
+        self.local.boot += 1;
+        out.save(Record::Start { format: FORMAT, boot: self.local.boot });
+        // Durable, because the names of transactions must differ from those of every later start.
+        out.send_durable(self.local.me, Message::Started);
+        out.set(Timer::Tick, self.local.settings.groups.tick..self.local.settings.groups.tick);
+        self.with_time(out, TrueTime::start);
+        self.with_member(out, Member::start);
+    }
+
+    fn request(&mut self, input: Input<Call>, out: &mut Out<Node>) {
+        let input = match input {
+            _ if matches!(self.stage, Stage::Unreadable(_)) => return,
+            Input::Call { id, call } => return self.take_call(id, call, out),
+            Input::Forget { before } => {
+                self.gateway.forget(before);
+                return self.forget_member_calls(before, out);
+            }
+            Input::Stop if matches!(self.stage, Stage::Stopping(_)) => return,
+            Input::Stop if self.is_running() && !self.leaders.is_empty() => {
+                self.stage = Stage::Stopping(self.local.now + self.local.settings.groups.election);
+                return self.upkeep.busy.extend(self.leaders.keys());
+            }
+            Input::Stop => Input::Stop,
+            Input::Connection(news) => Input::Connection(news),
+            Input::Transfer(member) => Input::Transfer(member),
+        };
+        self.with_member(out, |member, out| member.request(input, out));
+    }
+
+    fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Node>) {
+        match message {
+            _ if matches!(self.stage, Stage::Unreadable(_)) => {}
+            Message::Member(it) => {
+                self.with_member(out, |member, out| member.message(from, it, out))
+            }
+            Message::Clock(it) => self.with_time(out, |time, out| time.message(from, it, out)),
+            Message::Started if from == self.local.me && self.stage == Stage::Starting => {
+                self.stage = Stage::Identifying;
+            }
+            _ if !self.is_running() => {}
+            Message::Ranges(message) => {
+                self.groups.message(from, message, out);
+                self.take_events(out);
+            }
+            Message::Request(range, id, request) => {
+                self.with_leader(range, out, |leader, cx| leader.request(from, id, request, cx));
+            }
+            Message::Answer(id, answer) => {
+                self.with_gateway(out, |it, cx| it.answer(id, answer, cx))
+            }
+            Message::Probe(range, mut owners) => {
+                owners.retain(|id| self.gateway.has_ended(*id, self.local.boot));
+                if !owners.is_empty() {
+                    // Harmless to forget: a crash ends all transactions of this gateway.
+                    out.send(from, Message::Request(range, None, RangeRequest::Ended(owners)));
+                }
+            }
+            Message::Wounded(id) => self.with_gateway(out, |gateway, cx| gateway.wound(id, cx)),
+            Message::Routes(routes) => routes.into_iter().for_each(|route| self.learn(route)),
+            Message::Locate => self.send_routes(from, out),
+            Message::Status(status) => _ = self.statuses.insert(from, status),
+            Message::Started => {}
+        }
+    }
+
+    fn timer(&mut self, timer: Timer, out: &mut Out<Node>) {
+        match timer {
+            Timer::Member(timer) => self.with_member(out, |member, out| member.timer(timer, out)),
+            Timer::Clock(timer) => self.with_time(out, |time, out| time.timer(timer, out)),
+            Timer::Tick => self.tick(out),
+            Timer::CommitWait => self.with_gateway(out, |gateway, cx| gateway.end_waits(true, cx)),
+        }
+    }
+
+    fn flush(&mut self, out: &mut Out<Node>) {
+        if matches!(self.stage, Stage::Unreadable(_)) {
+            return;
+        }
+        self.with_member(out, Member::flush);
+        self.follow_registry(out);
+        if self.is_running() {
+            self.announce(out);
+            if core::mem::take(&mut self.upkeep.has_new_routes) {
+                self.with_gateway(out, |gateway, cx| gateway.review(cx));
+            }
+            self.groups.flush(out);
+            self.take_events(out);
+        }
+        self.with_gateway(out, |gateway, cx| gateway.end_waits(false, cx));
+    }
+}
+
+impl Node {
+    /// Returns the records that recover the node, given those of its member.
+    pub(super) fn records_with<I: Iterator<Item = <Member as Process>::Record>>(
+        &self,
+        member: I,
+    ) -> impl Iterator<Item = Record> + use<I> {
+        let start = Record::Start { format: FORMAT, boot: self.local.boot };
+        let clock = self.time.records().into_iter().map(Record::Clock);
+        let ranges = self.groups.checkpoint().map(Record::Ranges);
+        [start].into_iter().chain(clock).chain(member.map(Record::Member)).chain(ranges)
+    }
+
+    /// Runs a handler of the clock.
+    pub(super) fn with_time(
+        &mut self,
+        out: &mut Out<Node>,
+        run: impl FnOnce(&mut TrueTime, &mut Out<TrueTime>),
+    ) {
+        let lift = (Message::Clock, Timer::Clock, Record::Clock);
+        for status in out.run_child(lift, |child| run(&mut self.time, child)) {
+            match status {
+                Status::Serving => self.upkeep.has_new_routes = true,
+                Status::NoMajority => {}
+                _ => out
+                    .indicate(Output::Warning { event: "clock".into(), text: status.to_string() }),
+            }
+        }
+    }
+
+    fn take_call(&mut self, id: u64, call: Call, out: &mut Out<Node>) {
+        let reply = match call {
+            Call::Keys(operation) => {
+                return self.with_gateway(out, |it, cx| it.call(id, operation, cx));
+            }
+            Call::Await(earlier) => {
+                return self.with_gateway(out, |it, cx| it.resume(id, earlier, cx));
+            }
+            Call::Member(operation) => return self.take_member_call(id, operation, out),
+            Call::Machine(reading) => {
+                self.with_time(out, |time, out| {
+                    time.request(truetime::Request::Machine(reading), out)
+                });
+                Reply::Moment(out.now())
+            }
+            Call::Overview => Reply::Overview(Box::new(self.overview(out.now()))),
+            Call::Advise(key, advice) => {
+                if let Some(route) = self.local.routes.find(&key) {
+                    // Harmless to forget: it may be lost anyway.
+                    out.send(
+                        route.leader,
+                        Message::Request(route.range, None, RangeRequest::Advise(advice)),
+                    );
+                }
+                Reply::Accepted
+            }
+        };
+        out.indicate(Output::Reply { id, reply });
+    }
+
+    fn tick(&mut self, out: &mut Out<Node>) {
+        self.local.now += 1;
+        out.set(Timer::Tick, self.local.settings.groups.tick..self.local.settings.groups.tick);
+        self.counts.epsilon_micros =
+            self.time.now(out.now()).map(|it| it.epsilon().as_micros() as u64);
+        self.with_gateway(out, |gateway, cx| gateway.tick(cx));
+        if !self.is_running() {
+            return;
+        }
+        self.groups.tick(out);
+        self.take_events(out);
+        self.tick_ranges(out);
+        self.do_chores(out);
+        if matches!(self.stage, Stage::Stopping(end) if self.leaders.is_empty() || self.local.now >= end)
+        {
+            self.with_member(out, |member, out| member.request(Input::Stop, out));
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! How a node runs its leaders, announces their routes, and deletes replicas that it does not need.
+
+use alloc::vec::Vec;
+use core::mem;
+
+use groups::Event;
+use model::{NodeId, Out};
+use spanner_keys::Timestamp;
+
+use super::{Node, Stage};
+use crate::leader::{Context, Leader};
+use crate::message::{Message, RangeId, Status};
+use crate::range::RangeCommand;
+use crate::routes::Route;
+
+/// The idle replicas that a tick visits. A round over a thousand takes 3 s, so idle ranges cost the
+/// same however many there are.
+const VISITS_PER_TICK: usize = 16;
+
+/// The routes in one message. With the longest keys they have 512 KiB.
+const ROUTES_PER_MESSAGE: usize = 16;
+
+/// The ticks between two requests for all routes.
+const LOCATE_TICKS: u64 = 2;
+
+impl Node {
+    /// Runs a handler of a range's leader, if this node is that, and appends its commands.
+    pub(super) fn with_leader(
+        &mut self,
+        id: RangeId,
+        out: &mut Out<Node>,
+        run: impl FnOnce(&mut Leader, &mut Context<'_>),
+    ) {
+        let Some((leader, group)) = self.leaders.get_mut(&id).zip(self.groups.get(id)) else {
+            return;
+        };
+        let (range, local) = (group.machine(), &self.local);
+        let mut cx = Context {
+            range,
+            local,
+            groups: &self.groups,
+            counts: &mut self.counts,
+            numbers: &mut self.numbers,
+            out,
+        };
+        run(leader, &mut cx);
+        leader.wake(&mut cx);
+        // Raft takes no command during a transfer. They keep their order until it is given up.
+        while let Some(command) = leader.backlog.pop_front() {
+            if let Err(command) = self.groups.propose(id, command) {
+                leader.backlog.push_front(command);
+                break;
+            }
+        }
+        self.upkeep.busy.insert(id);
+    }
+
+    /// Passes on what has happened in the groups.
+    pub(super) fn take_events(&mut self, out: &mut Out<Node>) {
+        while let Some(event) = self.groups.take_event() {
+            match event {
+                Event::Elected(id) => {
+                    let Some(group) = self.groups.get(id) else { continue };
+                    self.leaders
+                        .insert(id, Leader::new(id, group.last().0, group.machine(), &self.local));
+                    self.upkeep.news.push(id);
+                    self.upkeep.busy.insert(id);
+                }
+                Event::Applied(id, command, ended) => {
+                    self.with_leader(id, out, |leader, cx| leader.applied(&command, ended, cx));
+                    let is_resized =
+                        matches!(*command, RangeCommand::Split { .. } | RangeCommand::Absorb(_));
+                    self.upkeep.news.extend(is_resized.then_some(id));
+                }
+                Event::Deposed(id) => {
+                    self.leaders.remove(&id);
+                    self.upkeep.moving.remove(&id);
+                }
+            }
+        }
+    }
+
+    /// Tells all nodes the routes that have changed, or whose turn it is.
+    pub(super) fn announce(&mut self, out: &mut Out<Node>) {
+        let news = mem::take(&mut self.upkeep.news);
+        let routes = Vec::from_iter(news.into_iter().filter_map(|id| self.route(id)));
+        for routes in routes.chunks(ROUTES_PER_MESSAGE) {
+            self.broadcast(&Message::Routes(routes.to_vec()), out);
+        }
+        for route in routes {
+            self.leaders
+                .get_mut(&route.range)
+                .into_iter()
+                .for_each(|it| it.announced.clone_from(&route.replicas));
+            self.learn(route);
+        }
+    }
+
+    pub(super) fn send_routes(&self, to: NodeId, out: &mut Out<Node>) {
+        let routes = Vec::from_iter(self.leaders.keys().filter_map(|id| self.route(*id)));
+        for routes in routes.chunks(ROUTES_PER_MESSAGE) {
+            // Harmless to forget: a route is only a hint.
+            out.send(to, Message::Routes(routes.to_vec()));
+        }
+    }
+
+    pub(super) fn learn(&mut self, route: Route) {
+        if !route.replicas.contains(&self.local.me) && self.groups.get(route.range).is_some() {
+            self.upkeep.doubtful.insert(route.range);
+        }
+        self.upkeep.has_new_routes |= self.local.routes.learn(route);
+    }
+
+    /// Visits the busy ranges, and a few others.
+    pub(super) fn tick_ranges(&mut self, out: &mut Out<Node>) {
+        let (now, retry) = (self.local.now, self.local.settings.retry.max(1));
+        self.publish_status(out);
+        if now >= self.upkeep.locate_at && mem::take(&mut self.gateway.needs_routes) {
+            self.upkeep.locate_at = now + LOCATE_TICKS;
+            self.broadcast(&Message::Locate, out);
+        }
+        let first = self.upkeep.cursor.or(now.is_multiple_of(2 * retry).then_some(RangeId(0)));
+        let turn = first.into_iter().flat_map(|first| self.groups.from(first)).map(|(id, _)| id);
+        let mut turn = Vec::from_iter(turn.take(VISITS_PER_TICK + 1));
+        self.upkeep.cursor = (turn.len() > VISITS_PER_TICK).then(|| turn.pop()).flatten();
+        self.upkeep.news.extend(turn.iter().filter(|id| self.leaders.contains_key(id)));
+        let mut due = mem::take(&mut self.upkeep.busy);
+        due.extend(turn.into_iter().chain(mem::take(&mut self.upkeep.doubtful)));
+        let horizon = self.horizon(out);
+        for id in due {
+            self.leave_if_unneeded(id, out);
+            self.with_leader(id, out, |leader, cx| leader.tick(horizon, cx));
+            self.place(id, out);
+            let both = self.leaders.get(&id).zip(self.groups.get(id));
+            let is_busy = both.is_some_and(|(leader, group)| leader.is_busy(group.machine()));
+            if !is_busy && !self.upkeep.moving.contains(&id) {
+                self.upkeep.busy.remove(&id);
+            }
+        }
+    }
+
+    fn route(&self, id: RangeId) -> Option<Route> {
+        let (leader, group) = self.leaders.get(&id).zip(self.groups.get(id))?;
+        let (settings, range, (term, slot)) = (&self.local.settings, group.machine(), group.last());
+        let window = settings.groups.tick.as_millis() as u64 * settings.load_window;
+        Some(Route {
+            range: id,
+            span: range.head.span.clone(),
+            generation: range.head.generation,
+            term,
+            slot,
+            leader: self.local.me,
+            replicas: group.members(),
+            bytes: range.bytes(),
+            load: leader.load() * 1000 / window.max(1),
+        })
+    }
+
+    /// Deletes a replica whose range was absorbed, or has moved to other nodes.
+    fn leave_if_unneeded(&mut self, id: RangeId, out: &mut Out<Node>) {
+        let Some(group) = self.groups.get(id) else { return };
+        let head = &group.machine().head;
+        let Some(route) = self.local.routes.find(&head.span.start) else { return };
+        // A range keeps its first key for as long as it exists.
+        let is_absorbed = route.range != id && route.generation > head.generation;
+        let has_moved = route.range == id
+            && !route.replicas.contains(&self.local.me)
+            && (route.term, route.slot) >= group.last()
+            && !self.leaders.contains_key(&id);
+        if has_moved && self.groups.claimant(id).is_some() {
+            // The route may be older than this replica, or the roster older than the route.
+            self.upkeep.doubtful.insert(id);
+        } else if has_moved || is_absorbed {
+            self.groups.leave(id, out);
+            self.take_events(out);
+        }
+    }
+
+    /// Returns the time before which no client needs versions.
+    fn horizon(&self, out: &Out<Node>) -> Option<Timestamp> {
+        let retention = self.local.settings.retention.as_micros() as u64;
+        let horizon = Timestamp(self.time.now(out.now())?.earliest.saturating_sub(retention));
+        let live = self.statuses.iter().filter(|(node, _)| self.groups.is_live(**node));
+        Some(live.filter_map(|(_, status)| status.hold).fold(horizon, Ord::min))
+    }
+
+    fn publish_status(&mut self, out: &mut Out<Node>) {
+        let status = Status {
+            replicas: self.groups.count() as u64,
+            leaders: self.leaders.len() as u64,
+            mebibytes: self.groups.size() >> 20,
+            hold: self.gateway.hold(),
+            is_stopping: matches!(self.stage, Stage::Stopping(_)),
+        };
+        let has_changed = self.statuses.insert(self.local.me, status) != Some(status);
+        if has_changed || self.local.now.is_multiple_of(self.local.settings.retry.max(1)) {
+            self.broadcast(&Message::Status(status), out);
+        }
+    }
+}

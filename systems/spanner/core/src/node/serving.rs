@@ -1,0 +1,74 @@
+//! What the platform needs to serve a node, and what the console shows.
+
+use model::{Moment, Never, NodeId};
+use served::{Progress, Report, Served};
+
+use super::{Call, Node, Overview, Record, Reply, Stage};
+
+/// The waits for locks in an overview.
+const MAX_WAITS: usize = 1000;
+
+impl Served for Node {
+    type Call = Call;
+    type Reply = Reply;
+    type Work = Never;
+
+    fn report(&self) -> Report {
+        let (mut report, counts) = (self.member.report(), self.counts);
+        let waits = self.upkeep.busy.iter().filter_map(|id| self.leaders.get(id));
+        let waits = waits.map(|leader| leader.waits(&self.local).count() as u64).sum();
+        let gauges = [
+            ("ranges", "The ranges of the cluster.", self.local.routes.all().len() as u64),
+            ("replicas", "The replicas on this node.", self.groups.count() as u64),
+            ("leaders", "The ranges that it leads.", self.leaders.len() as u64),
+            ("range_bytes", "The size of its replicas.", self.groups.size()),
+            ("commits", "The commits of its clients.", counts.commits),
+            ("aborts", "Their aborted transactions.", counts.aborts),
+            (
+                "commit_wait_micros",
+                "The sum of their waits for the clock.",
+                counts.commit_wait_micros,
+            ),
+            ("local_reads", "Their reads that needed no leader.", counts.local_reads),
+            ("lock_waits", "The requests that wait for locks here.", waits),
+            ("wounds", "The transactions that older ones have aborted here.", counts.wounds),
+            ("splits", "The splits that it has led.", counts.splits),
+            ("merges", "The merges that it has led.", counts.merges),
+            ("moves", "The replicas that it has added to its ranges.", counts.moves),
+            ("epsilon_micros", "Half of TrueTime's interval.", counts.epsilon_micros.unwrap_or(0)),
+        ];
+        report.gauges.extend(gauges.map(|(name, help, value)| (name, help, value.cast_signed())));
+        report.problem = counts.epsilon_micros.is_none().then_some("its clock has no bound");
+        report
+    }
+
+    fn checkpoint(&self) -> Option<impl Iterator<Item = Record> + Send + 'static> {
+        let member = self.member.replica().checkpoint().records();
+        self.can_checkpoint().then(|| self.records_with(member))
+    }
+
+    fn can_checkpoint(&self) -> bool {
+        self.member.can_checkpoint() && !matches!(self.stage, Stage::Unreadable(_))
+    }
+
+    fn progress(&self) -> Progress {
+        // Calls and ranges are independent, so none should wait for the batch of another.
+        let size = self.groups.size();
+        Progress { committed: self.member.progress().committed, size, ..Progress::default() }
+    }
+
+    fn leader(&self) -> Option<NodeId> {
+        self.member.leader()
+    }
+}
+
+impl Node {
+    pub(super) fn overview(&self, now: Moment) -> Overview {
+        let waits = self.leaders.values().flat_map(|leader| leader.waits(&self.local));
+        Overview {
+            ranges: self.local.routes.all().cloned().collect(),
+            waits: waits.take(MAX_WAITS).collect(),
+            epsilon: self.time.now(now).map(truetime::Interval::epsilon),
+        }
+    }
+}

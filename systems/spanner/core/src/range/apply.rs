@@ -1,0 +1,184 @@
+//! The execution of a range's log.
+
+use alloc::collections::VecDeque;
+use alloc::sync::Arc;
+
+use bytes::Bytes;
+use groups::Machine;
+use spanner_keys::{Span, Timestamp};
+
+use super::{Mark, Prepared, Range, RangeCommand, RangePart, Writes};
+use crate::message::{CommitId, RangeId, TransactionId};
+use crate::mutant::Mutant;
+use crate::spans::Keys;
+
+impl Machine for Range {
+    type Command = RangeCommand;
+    type Part = RangePart;
+    /// The transaction whose last piece a `Resolve` has ended.
+    type Output = Option<TransactionId>;
+    type Context = Option<Mutant>;
+
+    fn apply(
+        &mut self,
+        command: &RangeCommand,
+        mutant: &Option<Mutant>,
+    ) -> (Self::Output, Option<(RangeId, Range)>) {
+        self.head.inherited.clear();
+        match command {
+            RangeCommand::Lease { until, closed } => {
+                self.head.lease = self.head.lease.max(*until);
+                self.close(*closed);
+            }
+            RangeCommand::Abdicate(at, locks) => {
+                self.close(*at);
+                (self.head.lease, self.head.inherited) = (*at, locks.clone());
+            }
+            RangeCommand::Prepare { commit, settled, owner, anchor, at, locks, writes } => {
+                self.head.outcomes.settle(commit.gateway, settled);
+                self.close(*at);
+                if self.outcome(*commit, *mutant).is_none() {
+                    let (owner, anchor, locks) = (*owner, anchor.clone(), locks.clone());
+                    let pieces = VecDeque::from([writes.clone()]);
+                    self.add_prepared(*commit, Prepared { owner, anchor, at: *at, locks, pieces });
+                }
+            }
+            RangeCommand::Commit { commit, settled, at, participants, writes, .. } => {
+                self.head.outcomes.settle(commit.gateway, settled);
+                self.close(*at);
+                if self.outcome(*commit, *mutant).is_none() {
+                    self.commit(*commit, *at, participants, writes);
+                }
+            }
+            RangeCommand::Abort(commit) => self.head.outcomes.record(*commit, None),
+            RangeCommand::Resolve { commit, at, .. } => return (self.resolve(*commit, *at), None),
+            RangeCommand::Forget(commits) => {
+                commits.iter().for_each(|commit| _ = self.head.outcomes.decisions.remove(commit));
+            }
+            RangeCommand::Collect(horizon, limit) => self.collect(*horizon, *limit),
+            RangeCommand::Split { key, range, is_pinned, closed, locks } => {
+                let mut right = self.split_off(key, *range, *closed);
+                (right.head.is_pinned, right.head.inherited) = (*is_pinned, locks.clone());
+                return (None, Some((*range, right)));
+            }
+            RangeCommand::Pin => self.head.is_pinned = true,
+            RangeCommand::Freeze(closed) => {
+                self.close(*closed);
+                self.head.is_frozen = true;
+            }
+            RangeCommand::Absorb(parts) => self.absorb(parts),
+        }
+        (None, None)
+    }
+
+    fn part(&self, from: &Bytes, limit: usize) -> (RangePart, Option<Bytes>) {
+        self.part_at(from, limit)
+    }
+
+    fn add_part(&mut self, part: &RangePart) {
+        self.take_part(part);
+    }
+
+    fn weight(command: &RangeCommand) -> usize {
+        command.weight()
+    }
+
+    fn size(&self) -> u64 {
+        self.bytes()
+    }
+}
+
+impl Range {
+    /// Returns the outcome that a piece of a commit gets instead of being executed.
+    pub(crate) fn outcome(
+        &self,
+        commit: CommitId,
+        mutant: Option<Mutant>,
+    ) -> Option<Option<Timestamp>> {
+        match mutant {
+            Some(Mutant::LateCommit) => self.head.outcomes.recorded(commit),
+            _ => self.head.outcomes.get(commit),
+        }
+    }
+
+    /// Adds a prepared transaction, or further pieces of one. A piece may arrive twice.
+    pub(super) fn add_prepared(&mut self, commit: CommitId, mut more: Prepared) {
+        let pieces = core::mem::take(&mut more.pieces);
+        let locks = core::mem::take(&mut more.locks);
+        let prepared = self.prepared.entry(commit).or_insert(more);
+        if !locks.is_empty() {
+            prepared.locks = locks;
+        }
+        for piece in pieces {
+            if !piece.is_empty() && !prepared.pieces.contains(&piece) {
+                self.prepared_bytes += piece.weight() as u64;
+                prepared.pieces.push_back(piece);
+            }
+        }
+    }
+
+    pub(super) fn close(&mut self, at: Timestamp) {
+        self.head.closed = self.head.closed.max(at);
+    }
+
+    fn commit(&mut self, commit: CommitId, at: Timestamp, participants: &[Span], writes: &Writes) {
+        self.head.outcomes.record(commit, Some(at));
+        if !participants.is_empty() {
+            self.head.outcomes.decisions.insert(commit, (at, participants.to_vec()));
+        }
+        self.write(writes, at);
+    }
+
+    /// Applies one piece, so that no step takes long. Reads wait until the last one is applied.
+    fn resolve(&mut self, commit: CommitId, at: Option<Timestamp>) -> Option<TransactionId> {
+        self.close(at.unwrap_or_default());
+        let mut prepared = self.prepared.remove(&commit)?;
+        self.head.outcomes.record(commit, at);
+        let count = if at.is_some() { prepared.pieces.len().min(1) } else { prepared.pieces.len() };
+        for piece in prepared.pieces.drain(..count) {
+            self.prepared_bytes -= Arc::as_ref(&piece).weight() as u64;
+            at.inspect(|at| self.write(&piece, *at));
+        }
+        if prepared.pieces.is_empty() {
+            return Some(prepared.owner.id);
+        }
+        self.prepared.insert(commit, prepared);
+        None
+    }
+
+    fn write(&mut self, writes: &Writes, at: Timestamp) {
+        self.versions.write(&writes.changes, at);
+        let head = &mut self.head;
+        let mark = |span: &Span| Mark { span: span.clone(), at };
+        head.clears.extend(writes.clears.iter().map(mark));
+        head.fences.extend(writes.fences.iter().map(mark));
+        head.changed = head.changed.max(at);
+        if at <= head.horizon {
+            // The transaction was in doubt for long, and the collection has passed its keys.
+            self.restart_collection();
+        }
+    }
+
+    /// Makes sure that a whole collection follows.
+    pub(super) fn restart_collection(&mut self) {
+        self.head.changed = self.head.changed.max(Timestamp(self.head.horizon.0.saturating_add(1)));
+        self.head.sweep = None;
+    }
+
+    fn collect(&mut self, horizon: Timestamp, limit: usize) {
+        self.close(horizon);
+        let head = &mut self.head;
+        let from = head.sweep.take().unwrap_or_else(|| {
+            head.horizon = head.horizon.max(horizon);
+            head.span.start.clone()
+        });
+        head.sweep = self.versions.collect(&from, head.horizon, &head.clears, limit);
+        if head.sweep.is_none() {
+            head.clears.retain(|clear| clear.at > head.horizon);
+            let old = head.fences.iter().filter(|fence| fence.at <= head.horizon);
+            let old = alloc::vec::Vec::from_iter(old.cloned());
+            head.fences
+                .retain(|it| !old.iter().any(|by| by.at > it.at && by.span.covers(&it.span)));
+        }
+    }
+}

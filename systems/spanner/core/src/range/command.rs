@@ -1,0 +1,131 @@
+//! The entries of a range's log.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use spanner_keys::{Lock, Span, Timestamp};
+
+use super::{Holding, RangePart, Settled, Target, weight_of_locks};
+use crate::message::{CommitId, Contender, RangeId, TransactionId, Verdict};
+use crate::spans::{ITEM_BYTES, Key, Keys};
+
+/// Writes in the order of their keys, each key once. They take effect after the clears.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Writes {
+    pub changes: Vec<Change>,
+    pub clears: Vec<Span>,
+    pub fences: Vec<Span>,
+}
+
+/// The new value of a key, or its removal.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Change {
+    pub key: Bytes,
+    pub value: Option<Bytes>,
+    /// Whether the commit fails if the key has a value.
+    pub is_insert: bool,
+}
+
+/// An entry of a range's log. The leader has checked its keys and locks, and proposes no command
+/// with keys while one that changes the span is in flight.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum RangeCommand {
+    /// Extends the lease, and advances the safe time.
+    Lease { until: Timestamp, closed: Timestamp },
+    /// Ends the lease at this time, and hands the locks to the next leader.
+    Abdicate(Timestamp, Vec<Holding>),
+    /// Adds a piece to a prepared transaction.
+    Prepare {
+        commit: CommitId,
+        settled: Settled,
+        owner: Contender,
+        anchor: Bytes,
+        at: Timestamp,
+        locks: Vec<(Target, Lock)>,
+        writes: Arc<Writes>,
+    },
+    /// Decides to commit, unless there is an outcome, and applies the coordinator's own writes.
+    Commit {
+        commit: CommitId,
+        settled: Settled,
+        owner: TransactionId,
+        at: Timestamp,
+        participants: Vec<Span>,
+        writes: Arc<Writes>,
+    },
+    /// Decides to abort, unless there is an outcome.
+    Abort(CommitId),
+    /// Applies one piece of a prepared transaction, which has this weight, or drops all.
+    Resolve { commit: CommitId, at: Option<Timestamp>, weight: usize },
+    /// Drops decisions that all participants have applied.
+    Forget(Vec<CommitId>),
+    /// Continues the collection for this many versions, or begins one with this horizon.
+    Collect(Timestamp, usize),
+    /// Moves the keys from `key` on to a new range. No read after `closed` was served.
+    Split { key: Bytes, range: RangeId, is_pinned: bool, closed: Timestamp, locks: Vec<Holding> },
+    /// Keeps the range from merging by itself.
+    Pin,
+    /// Ends the range. No read after this time was served.
+    Freeze(Timestamp),
+    /// Takes over the frozen range after this one.
+    Absorb(Arc<Vec<RangePart>>),
+}
+
+impl Change {
+    pub fn weight(&self) -> usize {
+        const OVERHEAD: usize = 16;
+        OVERHEAD + self.key.len() + self.value.as_ref().map_or(0, Bytes::len)
+    }
+}
+
+impl Writes {
+    pub fn weight(&self) -> usize {
+        let spans = self.clears.iter().chain(&self.fences).map(Keys::weight);
+        self.changes.iter().map(Change::weight).chain(spans).sum()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.changes.is_empty() && self.clears.is_empty() && self.fences.is_empty()
+    }
+}
+
+impl RangeCommand {
+    /// Returns the bytes of the command, or those that it applies.
+    pub fn weight(&self) -> usize {
+        match self {
+            RangeCommand::Prepare { locks, writes, .. } => weight_of_locks(locks) + writes.weight(),
+            RangeCommand::Commit { participants, writes, .. } => {
+                participants.iter().map(Keys::weight).sum::<usize>() + writes.weight()
+            }
+            RangeCommand::Abdicate(_, locks) | RangeCommand::Split { locks, .. } => {
+                locks.iter().map(|it| ITEM_BYTES + weight_of_locks(&it.locks)).sum()
+            }
+            RangeCommand::Resolve { weight, .. } => *weight,
+            RangeCommand::Forget(commits) => commits.len() * size_of::<CommitId>(),
+            RangeCommand::Absorb(parts) => parts.iter().map(RangePart::weight).sum(),
+            _ => 0,
+        }
+    }
+}
+
+impl Display for RangeCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RangeCommand::Lease { until, .. } => write!(f, "lease until {}", until.0),
+            RangeCommand::Abdicate(at, _) => write!(f, "abdicate at {}", at.0),
+            RangeCommand::Prepare { commit, at, .. } => write!(f, "prepare {commit} at {}", at.0),
+            RangeCommand::Commit { commit, at, .. } => write!(f, "commit {commit} at {}", at.0),
+            RangeCommand::Abort(commit) => write!(f, "abort {commit}"),
+            RangeCommand::Resolve { commit, at, .. } => write!(f, "{commit} {}", Verdict(*at)),
+            RangeCommand::Forget(commits) => write!(f, "forget {} decisions", commits.len()),
+            RangeCommand::Collect(horizon, _) => write!(f, "collect before {}", horizon.0),
+            RangeCommand::Split { key, range, .. } => write!(f, "split {range} at {}", Key(key)),
+            RangeCommand::Pin => f.write_str("pin"),
+            RangeCommand::Freeze(_) => f.write_str("freeze"),
+            RangeCommand::Absorb(_) => f.write_str("absorb"),
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Splits and merges of the state.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use spanner_keys::{Span, Timestamp};
+
+use super::{Head, Mark, Prepared, Range, RangePart, Writes};
+use crate::message::RangeId;
+use crate::spans::{Keys, clip};
+
+impl Range {
+    /// Returns a key that divides the bytes about evenly, unless one key has most of them.
+    pub(crate) fn middle(&self) -> Option<Bytes> {
+        let middle = if self.prepared_bytes > self.versions.size() {
+            let pieces = self.prepared.values().flat_map(|prepared| &prepared.pieces);
+            let mut keys = Vec::from_iter(
+                pieces.filter_map(|it| Some(&it.changes.get(it.changes.len() / 2)?.key)),
+            );
+            keys.sort_unstable();
+            keys.get(keys.len() / 2).map(|key| Bytes::copy_from_slice(key))
+        } else {
+            self.versions.middle()
+        };
+        middle.filter(|key| *key > self.head.span.start)
+    }
+
+    /// Keeps the keys before `key`, and returns the range with the others.
+    pub(super) fn split_off(&mut self, key: &Bytes, id: RangeId, closed: Timestamp) -> Range {
+        self.close(closed);
+        self.head.generation += 1;
+        let Span { start, end } = self.head.span.clone();
+        let mut right = self.restricted(Span { start: key.clone(), end });
+        *self = self.restricted(Span { start, end: Some(key.clone()) });
+        self.head.next = Some(id);
+        // The leader has stopped serving these keys, so its lease on them ends here.
+        right.head.lease = right.head.closed;
+        right
+    }
+
+    /// Adds the frozen range that begins at the end of this one. It has no prepared transactions.
+    pub(super) fn absorb(&mut self, parts: &[RangePart]) {
+        for part in parts {
+            let RangePart::Head(other) = part else {
+                self.take_part(part);
+                continue;
+            };
+            let (head, other) = (&mut self.head, Head::clone(other));
+            (head.span.end, head.next) = (other.span.end, other.next);
+            head.generation = head.generation.max(other.generation) + 1;
+            head.closed = head.closed.max(other.closed);
+            head.horizon = head.horizon.max(other.horizon);
+            head.changed = head.changed.max(other.changed);
+            head.clears.extend(other.clears);
+            head.fences.extend(other.fences);
+            head.outcomes.add(other.outcomes);
+        }
+        self.restart_collection();
+    }
+
+    /// Returns the state of the keys in a span.
+    fn restricted(&self, span: Span) -> Range {
+        let marks = |marks: &[Mark]| {
+            let clipped = |it: &Mark| Some(Mark { span: it.span.intersect(&span)?, at: it.at });
+            marks.iter().filter_map(clipped).collect()
+        };
+        let (clears, fences) = (marks(&self.head.clears), marks(&self.head.fences));
+        let mut range = Range {
+            versions: self.versions.restricted(&span),
+            head: Head { span: span.clone(), clears, fences, ..self.head.clone() },
+            ..Range::default()
+        };
+        for (commit, prepared) in &self.prepared {
+            let mut locks = prepared.locks.clone();
+            locks.retain(|(target, _)| target.overlaps(&span));
+            // Every write has a lock.
+            if !locks.is_empty() {
+                let pieces = prepared.pieces.iter().map(|it| restricted(it, &span)).collect();
+                let anchor = prepared.anchor.clone();
+                range.add_prepared(*commit, Prepared { locks, pieces, anchor, ..*prepared });
+            }
+        }
+        range
+    }
+}
+
+fn restricted(writes: &Arc<Writes>, span: &Span) -> Arc<Writes> {
+    let from = writes.changes.partition_point(|change| change.key < span.start);
+    let count = writes.changes[from..].partition_point(|change| span.ends_after(&change.key));
+    if count == writes.changes.len() && writes.clears.is_empty() && writes.fences.is_empty() {
+        return writes.clone();
+    }
+    let changes = writes.changes[from..from + count].to_vec();
+    Arc::new(Writes {
+        changes,
+        clears: clip(&writes.clears, span),
+        fences: clip(&writes.fences, span),
+    })
+}

@@ -1,0 +1,125 @@
+//! The settings and limits of a node.
+
+use core::time::Duration;
+
+pub use groups::Ticks;
+
+/// The size of the largest key in bytes.
+pub const MAX_KEY: usize = 16 << 10;
+
+/// The size of the largest value in bytes. A message with one such value takes an eighth of the
+/// 8 MiB that a node queues for a peer.
+pub const MAX_VALUE: usize = 1 << 20;
+
+/// The bytes of all spans that one transaction clears or fences, and of the filter of one scan.
+/// They may travel in one message.
+pub const MAX_SPAN_BYTES: usize = 1 << 20;
+
+/// The settings of a node. All nodes of a cluster should have the same.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Settings {
+    /// The settings of TrueTime.
+    pub clock: truetime::Settings,
+    /// The timers and sizes of the ranges' consensus groups. Its tick is that of the whole node,
+    /// and its `part_bytes` also limits a page of a scan and a piece of a commit.
+    pub groups: groups::Settings,
+    /// The number of replicas of a range, if the cluster has that many members.
+    pub replication: usize,
+    /// The length of a leader's lease. Writes wait at most that long after an election.
+    pub lease: Duration,
+    /// The time for which an old version stays readable.
+    pub retention: Duration,
+    /// The silence after which a request to a range is sent again.
+    pub retry: Ticks,
+    /// The silence after which a call fails. A wait for a lock is no silence.
+    pub patience: Ticks,
+    /// The time after which an unfinished call gets [`Reply::Later`](crate::Reply::Later).
+    pub long_poll: Ticks,
+    /// The time that an older transaction waits before it wounds a younger one, unless a deadlock
+    /// is likely.
+    pub wound_delay: Ticks,
+    /// The silence of a node after which its replicas are replaced. A restart should take less.
+    pub repair_delay: Ticks,
+    /// The size in bytes above which a range splits.
+    pub split_bytes: u64,
+    /// The number of requests in `load_window` above which a range splits.
+    pub split_load: u64,
+    /// The time over which the load of a range is measured.
+    pub load_window: Ticks,
+    /// The size in bytes below which a quiet range merges into the one before it. Its whole state
+    /// becomes one entry of that range's log.
+    pub merge_bytes: u64,
+    /// The time for which a range must have been quiet before it merges.
+    pub merge_delay: Ticks,
+    /// Whether leaders and replicas move to the nodes that have the fewest.
+    pub is_balancing: bool,
+    /// The bytes of a transaction's locks in one range above which its further locks become one
+    /// span.
+    pub lock_bytes: usize,
+    /// The number of versions that one scan or one step of the collection passes at most.
+    pub scan_versions: usize,
+    /// The size of the largest transaction in bytes of keys and values.
+    pub max_transaction_bytes: u64,
+    /// The size of a node's replicas in bytes above which only removals commit.
+    pub max_bytes: u64,
+}
+
+impl Default for Settings {
+    fn default() -> Settings {
+        Settings {
+            clock: truetime::Settings::USUAL,
+            groups: groups::Settings::default(),
+            replication: 3,
+            lease: Duration::from_secs(2),
+            retention: Duration::from_secs(60),
+            retry: 10,
+            patience: 300,
+            // 3 s. The platform fails a call after 7 s.
+            long_poll: 60,
+            wound_delay: 2,
+            repair_delay: 1200,
+            // A split copies half of this in one step, which takes some 10 ms.
+            split_bytes: 16 << 20,
+            split_load: 50_000,
+            load_window: 100,
+            merge_bytes: 512 << 10,
+            merge_delay: 1200,
+            is_balancing: true,
+            // About a thousand short keys.
+            lock_bytes: 64 << 10,
+            // About a millisecond.
+            scan_versions: 8192,
+            max_transaction_bytes: 512 << 20,
+            max_bytes: 4 << 30,
+        }
+    }
+}
+
+impl Settings {
+    /// Returns settings with which a few short keys cause splits, merges, commits in pieces and
+    /// collections within seconds, as simulations and tests need.
+    pub fn tiny() -> Settings {
+        let usual = Settings::default();
+        Settings {
+            groups: groups::Settings {
+                part_bytes: 128,
+                kept_bytes: 64,
+                log_ticks: 10,
+                ..usual.groups
+            },
+            lease: Duration::from_secs(1),
+            retention: Duration::from_secs(2),
+            retry: 4,
+            patience: 100,
+            repair_delay: 60,
+            split_bytes: 600,
+            split_load: 40,
+            load_window: 10,
+            merge_bytes: 200,
+            merge_delay: 20,
+            lock_bytes: 256,
+            scan_versions: 6,
+            ..usual
+        }
+    }
+}
