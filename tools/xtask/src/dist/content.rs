@@ -37,6 +37,7 @@ const DOCUMENTS: [&str; 13] = [
     "systems/zookeeper/stories/",
     "systems/dynamo/stories/",
     "systems/bayou/stories/",
+    "systems/spanner/stories/",
     "systems/mapreduce/stories/",
     "systems/mapreduce/examples/",
 ];

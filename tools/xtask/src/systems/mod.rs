@@ -5,6 +5,7 @@ mod dynamo;
 mod etcd;
 mod gfs;
 mod mapreduce;
+mod spanner;
 mod zookeeper;
 
 use crate::system::System;
@@ -17,6 +18,7 @@ pub const SYSTEMS: &[System] = &[
     bayou::SYSTEM,
     gfs::SYSTEM,
     mapreduce::SYSTEM,
+    spanner::SYSTEM,
 ];
 
 /// Returns the programs that users install, each with the name of its package.

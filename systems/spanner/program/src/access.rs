@@ -1,0 +1,72 @@
+//! The flags that decide who may connect, and whether connections are encrypted.
+
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use commands::failure::Failure;
+use node::tls::{Credentials, TlsFiles};
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+
+use crate::scram::Verifier;
+use crate::users::Users;
+
+/// The flags.
+#[derive(clap::Args)]
+#[command(next_help_heading = "Access of clients")]
+pub struct Access {
+    /// Clients log in with a password of this file, which the command `user` writes. Without it,
+    /// every client is trusted
+    #[arg(long, value_name = "FILE")]
+    users_file: Option<PathBuf>,
+    /// Encrypt the connections of clients with this certificate, in PEM, and refuse those that do
+    /// not ask for TLS
+    #[arg(long, value_name = "FILE", requires = "key_file")]
+    cert_file: Option<PathBuf>,
+    /// The private key of that certificate, in PEM
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    key_file: Option<PathBuf>,
+    /// Accept clients that do not ask for TLS, too
+    #[arg(long, requires = "cert_file")]
+    allow_plaintext: bool,
+    #[arg(skip)]
+    credentials: OnceLock<Credentials>,
+}
+
+impl Access {
+    /// Checks the files. A node notices changes of them while it runs.
+    pub fn load(&self) -> Result<(), Failure> {
+        self.users_file.as_deref().map(Users::read).transpose()?;
+        let (Some(certificate), Some(key)) = (self.cert_file.clone(), self.key_file.clone()) else {
+            return Ok(());
+        };
+        let (trusted, requires_certificates, is_self_signed) = (None, false, false);
+        let files = TlsFiles { certificate, key, trusted, requires_certificates, is_self_signed };
+        let credentials = Credentials::load(files).map_err(|it| Failure::new(it.to_string()))?;
+        self.credentials.get_or_init(|| credentials);
+        Ok(())
+    }
+
+    /// Returns whether clients need a password.
+    pub fn needs_password(&self) -> bool {
+        self.users_file.is_some()
+    }
+
+    /// Returns whether clients need TLS.
+    pub fn needs_tls(&self) -> bool {
+        self.cert_file.is_some() && !self.allow_plaintext
+    }
+
+    /// Returns the server's side of TLS, if the node has a certificate.
+    pub fn acceptor(&self) -> Option<TlsAcceptor> {
+        let mut config = ServerConfig::clone(&self.credentials.get()?.server());
+        config.alpn_protocols = vec![b"postgresql".into()];
+        Some(Arc::new(config).into())
+    }
+
+    /// Returns the verifier that a user's proof must match, or `None` if every client is trusted.
+    pub fn verifier(&self, user: &str) -> Result<Option<Verifier>, Failure> {
+        let users = self.users_file.as_deref().map(Users::read).transpose()?;
+        Ok(users.map(|users| users.verifier(user)))
+    }
+}

@@ -1,0 +1,112 @@
+//! Carries a step and its outcome through the port for peers, whose questions and answers are too
+//! small for them. The command appends the step to a buffer of the node, runs it, and fetches the
+//! outcome from that buffer.
+
+use std::collections::VecDeque;
+use std::sync::Mutex;
+
+use bytes::Bytes;
+use commands::system::Contact;
+use node::peers::MAX_QUESTION;
+use node::request_queue::lock;
+use serde::{Deserialize, Serialize};
+use spanner_sql::{Database, Map};
+
+use super::steps::{Failed, Outcome, Step};
+use crate::scram::random;
+
+/// The first byte of these questions. Those about members are JSON.
+pub const QUESTION: u8 = 2;
+
+/// The bytes of a buffer that one question or answer carries.
+const SLICE: usize = MAX_QUESTION - 64;
+
+/// The buffers that a node keeps. A further one replaces the oldest, whose step is then repeated.
+const MAX_BUFFERS: usize = 4;
+
+/// The greatest size of a step: a block, or the whole catalog.
+const MAX_STEP_BYTES: usize = 256 << 20;
+
+#[derive(Serialize, Deserialize)]
+enum Question {
+    /// Appends to a buffer that has this length.
+    Append(u64, usize, Bytes),
+    /// Replaces the step in a buffer with its outcome, and returns the first slice.
+    Run(u64),
+    /// Returns the slice at this offset. One that is not full is the last.
+    Fetch(u64, usize),
+}
+
+/// The buffers of a node, each with the random number that its command has chosen.
+#[derive(Default)]
+pub struct Buffers(Mutex<VecDeque<(u64, Vec<u8>)>>);
+
+/// Runs a step at a node.
+pub fn ask(contact: &Contact, step: &Step) -> Outcome {
+    let invalid =
+        |_| Failed::ForGood("its answer is invalid. Use the same version of Synod".into());
+    let ask = |question: Question| {
+        let question = postcard::to_extend(&question, vec![QUESTION]).map_err(invalid)?;
+        let answer = contact.ask(&question).map_err(Failed::ForNow)?;
+        let slice: Option<Bytes> = postcard::from_bytes(&answer).map_err(invalid)?;
+        slice.ok_or_else(|| Failed::ForNow("it has no room for the request".into()))
+    };
+    let (number, step) = (u64::from_ne_bytes(random()), postcard::to_allocvec(step));
+    for (index, slice) in step.map_err(invalid)?.chunks(SLICE).enumerate() {
+        ask(Question::Append(number, index * SLICE, Bytes::copy_from_slice(slice)))?;
+    }
+    let (mut outcome, mut question) = (Vec::new(), Question::Run(number));
+    loop {
+        let slice = ask(question)?;
+        outcome.extend_from_slice(&slice);
+        if slice.len() < SLICE {
+            return postcard::from_bytes(&outcome).map_err(invalid)?;
+        }
+        question = Question::Fetch(number, outcome.len());
+    }
+}
+
+impl Buffers {
+    /// Answers a question, which is given without its first byte.
+    pub async fn answer(&self, question: &[u8], map: &dyn Map, database: &Database) -> Vec<u8> {
+        let slice = async {
+            match postcard::from_bytes(question).ok()? {
+                Question::Append(number, length, bytes) => {
+                    let mut buffer = self.take(number).unwrap_or_default();
+                    (buffer.len() == length && length < MAX_STEP_BYTES).then_some(())?;
+                    buffer.extend_from_slice(&bytes);
+                    self.keep(number, buffer);
+                    Some(Bytes::new())
+                }
+                Question::Run(number) => {
+                    let step: Step = postcard::from_bytes(&self.take(number)?).ok()?;
+                    let outcome = step.run(map, database.begin()).await;
+                    self.slice(number, postcard::to_allocvec(&outcome).ok()?, 0)
+                }
+                Question::Fetch(number, offset) => self.slice(number, self.take(number)?, offset),
+            }
+        };
+        postcard::to_allocvec(&slice.await).unwrap_or_default()
+    }
+
+    fn slice(&self, number: u64, buffer: Vec<u8>, offset: usize) -> Option<Bytes> {
+        let rest = buffer.get(offset..)?;
+        let slice = Bytes::copy_from_slice(&rest[..rest.len().min(SLICE)]);
+        if slice.len() == SLICE {
+            self.keep(number, buffer);
+        }
+        Some(slice)
+    }
+
+    fn take(&self, number: u64) -> Option<Vec<u8>> {
+        let mut buffers = lock(&self.0);
+        let index = buffers.iter().position(|(other, _)| *other == number)?;
+        buffers.remove(index).map(|(_, buffer)| buffer)
+    }
+
+    fn keep(&self, number: u64, buffer: Vec<u8>) {
+        let mut buffers = lock(&self.0);
+        buffers.push_front((number, buffer));
+        buffers.truncate(MAX_BUFFERS);
+    }
+}

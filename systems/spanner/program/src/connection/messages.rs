@@ -1,0 +1,175 @@
+//! The simple and the extended protocol: passes the messages of a client to its session.
+
+use std::convert::Infallible;
+use std::pin::pin;
+use std::time::Duration;
+
+use spanner_sql::{Canceller, Error, Session};
+use tokio::task::coop::consume_budget;
+use tokio::time::{sleep, timeout};
+
+use super::End;
+use super::peer::Peer;
+use super::socket::Input;
+use crate::protocol::{Bind, CancelKey, Frame, Message, Target, backend};
+
+/// The time for which a statement goes on after its client has closed the connection. A client may
+/// close only its own direction, and still read the result.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// The tags of Query, FunctionCall and Sync. ReadyForQuery follows them, also after an error.
+const ENDS_CYCLE: &[u8] = b"QFS";
+
+struct Connection<'a> {
+    session: Session,
+    canceller: Canceller,
+    peer: Peer<'a>,
+    /// Whether a message of the extended protocol has failed since the last Sync.
+    is_discarding: bool,
+}
+
+/// Serves the messages of a client that has logged in, one at a time.
+pub(super) async fn serve(
+    session: Session,
+    peer: Peer<'_>,
+    key: CancelKey,
+) -> Result<Infallible, End> {
+    let canceller = session.canceller();
+    let mut connection = Connection { session, canceller, peer, is_discarding: false };
+    connection.report_parameters();
+    backend::cancel_key(&mut connection.peer.output.buffer, key);
+    connection.report_ready();
+    connection.peer.output.flush().await?;
+    loop {
+        let frame = connection.next().await?;
+        if connection.take(&frame).await? || connection.peer.output.is_full() {
+            connection.peer.output.flush().await?;
+        }
+        // A long pipeline that never waits must let the other connections run.
+        consume_budget().await;
+    }
+}
+
+impl Connection<'_> {
+    async fn next(&self) -> Result<Frame, End> {
+        let next = self.peer.input.next(self.peer.max_message_bytes);
+        let Some(limit) = self.session.idle_timeout() else { return Ok(next.await?) };
+        let text = "terminating connection due to idle-in-transaction timeout";
+        Ok(timeout(limit, next).await.map_err(|_| End::fatal("25P03", text))??)
+    }
+
+    /// Responds to a message. Returns whether the client waits for the responses so far.
+    async fn take(&mut self, frame: &Frame) -> Result<bool, End> {
+        match frame.tag {
+            b'X' => return Err(End::Closed),
+            b'S' => self.is_discarding = false,
+            // These are the rest of a COPY that has failed.
+            b'd' | b'c' | b'f' => return Ok(false),
+            tag if !Message::is_tag(tag) => {
+                return Err(End::fatal("08P01", format!("invalid frontend message type {tag}")));
+            }
+            _ if self.is_discarding => return Ok(false),
+            _ => {}
+        }
+        let result = match self.peer.decode(frame) {
+            Ok(message) => self.dispatch(message).await?,
+            Err(error) => self.refuse(error),
+        };
+        if let Some(end) = self.peer.end.take() {
+            return Err(end);
+        }
+        if let Err(error) = &result {
+            backend::error(&mut self.peer.output.buffer, "ERROR", error);
+        }
+        let ends_cycle = ENDS_CYCLE.contains(&frame.tag);
+        self.is_discarding = result.is_err() && !ends_cycle;
+        if ends_cycle {
+            self.report_ready();
+        }
+        Ok(ends_cycle || frame.tag == b'H' || result.is_err())
+    }
+
+    async fn dispatch(&mut self, message: Message<'_>) -> Result<Result<(), Error>, End> {
+        let Connection { session, canceller, peer, .. } = self;
+        let (input, out) = (peer.input, &mut peer.output.buffer);
+        Ok(match message {
+            Message::Query(text) => watch(session.query(text, peer), input, canceller).await?,
+            Message::Execute { portal, max_rows } => {
+                // No response is due before the next message. If that is Sync, this statement is
+                // the last of its transaction.
+                let is_last = input.next_tag().await? == b'S';
+                watch(session.execute(portal, max_rows, is_last, peer), input, canceller).await?
+            }
+            Message::Parse { name, text, types } => {
+                let parsed = watch(session.parse(name, text, &types), input, canceller).await?;
+                parsed.map(|()| backend::signal(out, backend::PARSE_COMPLETE))
+            }
+            Message::Bind(Bind { portal, statement, formats, values, results }) => {
+                let bound = session.bind(portal, statement, &formats, &values, &results).await;
+                bound.map(|()| backend::signal(out, backend::BIND_COMPLETE))
+            }
+            Message::Describe(Target::Statement, name) => {
+                session.describe_statement(name).map(|(types, columns)| {
+                    backend::parameter_types(out, &types);
+                    backend::columns(out, columns.as_deref());
+                })
+            }
+            Message::Describe(Target::Portal, name) => {
+                session.describe_portal(name).map(|it| backend::columns(out, it.as_deref()))
+            }
+            Message::Close(target, name) => {
+                match target {
+                    Target::Statement => session.close_statement(name),
+                    Target::Portal => session.close_portal(name),
+                }
+                backend::signal(out, backend::CLOSE_COMPLETE);
+                Ok(())
+            }
+            Message::Sync => session.sync().await,
+            Message::FunctionCall => self.refuse(Error::new(
+                "0A000",
+                "FunctionCall and large objects are not supported: use SELECT and bytea",
+            )),
+            Message::Flush | Message::Terminate => Ok(()),
+            Message::CopyData(_) | Message::CopyDone | Message::CopyFail(_) => Ok(()),
+        })
+    }
+
+    /// Fails the transaction for an error that the session has not seen.
+    fn refuse(&mut self, error: Error) -> Result<(), Error> {
+        self.session.fail();
+        Err(error)
+    }
+
+    fn report_parameters(&mut self) {
+        for (name, value) in self.session.changed_parameters() {
+            backend::parameter(&mut self.peer.output.buffer, name, &value);
+        }
+    }
+
+    fn report_ready(&mut self) {
+        self.report_parameters();
+        backend::ready(&mut self.peer.output.buffer, self.session.status());
+    }
+}
+
+/// Runs a statement, and cancels it if its client has left. A commit that has begun still ends.
+async fn watch<T>(
+    statement: impl Future<Output = Result<T, Error>>,
+    input: &Input,
+    canceller: &Canceller,
+) -> Result<Result<T, Error>, End> {
+    let mut statement = pin!(statement);
+    let abandoned = async {
+        input.closed().await;
+        sleep(GRACE).await;
+    };
+    tokio::select! {
+        biased;
+        result = &mut statement => return Ok(result),
+        () = abandoned => canceller.cancel(),
+    }
+    // It could wait for ever to write to a client that no longer reads.
+    _ = timeout(GRACE, statement).await;
+    Err(End::Closed)
+}

@@ -1,0 +1,132 @@
+//! One connection of a client, from its first byte to its end.
+
+mod login;
+mod messages;
+mod peer;
+pub mod socket;
+
+use std::io;
+use std::time::Duration;
+
+use socket2::{SockRef, TcpKeepalive};
+use spanner_sql::{Error, Session};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use self::login::Opened;
+use self::peer::Peer;
+use self::socket::{Input, Output};
+use crate::flags::Spanner;
+use crate::front::Front;
+use crate::protocol::{Opening, Startup, backend};
+
+/// The time in which a client must log in: PostgreSQL's `authentication_timeout`.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The time that a client has to read why its connection ends.
+const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A silent machine loses its connection, and so its locks, after 30 s + 3 × 10 s.
+const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
+    .with_time(Duration::from_secs(30))
+    .with_interval(Duration::from_secs(10))
+    .with_retries(3);
+
+/// The reason why a connection ends.
+enum End {
+    /// The client has left.
+    Closed,
+    /// The node ends it, and sends this error.
+    Fatal(Error),
+}
+
+impl End {
+    fn fatal(code: &'static str, message: impl Into<String>) -> End {
+        End::Fatal(Error::new(code, message))
+    }
+}
+
+impl From<io::Error> for End {
+    fn from(error: io::Error) -> End {
+        match error.kind() {
+            io::ErrorKind::InvalidData => End::fatal("08P01", error.to_string()),
+            _ => End::Closed,
+        }
+    }
+}
+
+/// Speaks the protocol until the connection ends. That aborts the client's transaction.
+pub async fn serve(flags: &Spanner, front: &Front, stream: TcpStream) -> io::Result<()> {
+    SockRef::from(&stream).set_tcp_keepalive(&KEEPALIVE)?;
+    let (remote, deadline) = (stream.peer_addr()?, Instant::now() + LOGIN_TIMEOUT);
+    let Opened { stream, has_tls, packet } =
+        timeout_at(deadline, login::open(stream, &flags.access)).await??;
+    let (input, mut output) = socket::split(stream);
+    let end = match packet {
+        Ok(Opening::Cancel(key)) => {
+            front.cancel(key).await;
+            End::Closed
+        }
+        Ok(Opening::Startup(_)) if flags.access.needs_tls() && !has_tls => {
+            End::fatal("28000", "this node needs TLS: connect with sslmode=verify-full")
+        }
+        Ok(Opening::Startup(startup)) => {
+            let login = login::log_in(&startup, &flags.access, &input, &mut output);
+            match timeout_at(deadline, login).await? {
+                Ok(()) => run_session(&startup, flags, front, &input, &mut output).await,
+                Err(end) => end,
+            }
+        }
+        Ok(Opening::Unsupported(major, minor)) => End::fatal(
+            "0A000",
+            format!("unsupported frontend protocol {major}.{minor}: server supports 3.0 to 3.0"),
+        ),
+        Ok(Opening::Tls | Opening::Gssapi) | Err(_) => {
+            End::fatal("08P01", "invalid startup packet")
+        }
+    };
+    let End::Fatal(error) = end else { return Ok(()) };
+    if error.code == "28P01" {
+        front.log_failed_login(remote);
+    }
+    backend::error(&mut output.buffer, "FATAL", &error);
+    let farewell = async {
+        output.flush().await?;
+        output.shut_down().await?;
+        // A close with unread input resets the connection, and the client could miss the error.
+        input.closed().await;
+        Ok(())
+    };
+    timeout(FAREWELL_TIMEOUT, farewell).await?
+}
+
+async fn run_session(
+    startup: &Startup,
+    flags: &Spanner,
+    front: &Front,
+    input: &Input,
+    output: &mut Output,
+) -> End {
+    let mut registration = front.sessions.register();
+    let session = match connect(startup, registration.key.session, front) {
+        Ok(session) => session,
+        Err(error) => return End::Fatal(error),
+    };
+    registration.attach(session.canceller());
+    let peer = Peer::new(input, output, flags.max_message_bytes as usize);
+    let Err(end) = messages::serve(session, peer, registration.key).await;
+    end
+}
+
+fn connect(startup: &Startup, number: i32, front: &Front) -> Result<Session, Error> {
+    let mut parameters = startup.all_settings().map_err(|word| {
+        Error::new("0A000", format!("the option {word} is not supported: use -c NAME=VALUE"))
+    })?;
+    if parameters.iter().any(|(name, _)| ["user", "database"].contains(&name.as_str())) {
+        return Err(Error::new("42704", "options cannot set the user or the database"));
+    }
+    let own = [("user", &startup.user), ("database", &startup.database)];
+    parameters.splice(..0, own.map(|(name, value)| (name.into(), value.clone())));
+    parameters.push(("synod.process_id".into(), number.to_string()));
+    front.database.connect(&parameters)
+}

@@ -1,0 +1,123 @@
+//! The flags of a node.
+
+use std::time::Duration;
+
+use clap::{ValueEnum, value_parser};
+use spanner::Settings;
+use spanner_sql::Limits;
+use truetime::{Drift, Source};
+
+use crate::access::Access;
+
+/// The settings that only Spanner has. All nodes of a cluster should have the same.
+#[derive(clap::Args)]
+pub struct Spanner {
+    /// How many nodes keep each range
+    #[arg(long, value_name = "COUNT", default_value_t = usual().replication as u8,
+        value_parser = value_parser!(u8).range(1..=9))]
+    replicas: u8,
+    /// The size above which a range splits
+    #[arg(long, value_name = "BYTES", default_value_t = usual().split_bytes,
+        value_parser = value_parser!(u64).range(4096..))]
+    range_bytes: u64,
+    /// The requests in a second above which a range splits
+    #[arg(long, value_name = "COUNT", default_value_t = (usual().split_load / window()) as u32,
+        value_parser = value_parser!(u32).range(1..))]
+    range_load: u32,
+    /// For how long an old version of a row stays readable
+    #[arg(long, value_name = "SECONDS", default_value_t = usual().retention.as_secs() as u32,
+        value_parser = value_parser!(u32).range(1..))]
+    version_retention: u32,
+    /// For how long a node may be silent before its replicas are replaced
+    #[arg(long, value_name = "SECONDS", default_value_t = seconds(usual().repair_delay) as u32,
+        value_parser = value_parser!(u32).range(1..=86_400))]
+    repair_delay: u32,
+    /// Where the true time comes from. All nodes need the same source
+    #[arg(long, value_name = "SOURCE", default_value = "peers")]
+    pub clock_source: ClockSource,
+    /// The largest drift of a node's clock, in parts per million. All nodes need the same value
+    #[arg(long, value_name = "PPM", default_value_t = usual().clock.drift.0,
+        value_parser = value_parser!(u32).range(1..))]
+    clock_drift: u32,
+    /// The size of a node's replicas, with old versions, above which only deletions commit
+    #[arg(long, value_name = "BYTES", default_value_t = usual().max_bytes)]
+    max_data_bytes: u64,
+    /// The size of the writes of one transaction
+    #[arg(long, value_name = "BYTES", default_value_t = usual().max_transaction_bytes,
+        value_parser = value_parser!(u64).range(1024..=2 << 30))]
+    max_transaction_bytes: u64,
+    /// The memory of one statement, for sorts, joins, groups and results
+    #[arg(long, value_name = "BYTES", default_value_t = Limits::default().statement_bytes)]
+    max_statement_bytes: usize,
+    /// The memory of all statements and transactions of a node
+    #[arg(long, value_name = "BYTES", default_value_t = Limits::default().node_bytes)]
+    max_work_bytes: usize,
+    /// The size of one message of a client, such as a statement or its parameters
+    // Sixteen values of the largest size. Parsing that much text delays other clients noticeably.
+    #[arg(long, value_name = "BYTES", default_value_t = 16 << 20,
+        value_parser = value_parser!(u32).range(1024..=1 << 30))]
+    pub max_message_bytes: u32,
+    #[command(flatten)]
+    pub access: Access,
+}
+
+/// The origin of the true time.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum ClockSource {
+    /// The median of the nodes' clocks, which they measure themselves
+    Peers,
+    /// The time service of each machine, such as chrony, with its bound on the error
+    Machine,
+}
+
+impl Spanner {
+    /// Returns the settings of the ranges.
+    pub fn settings(&self) -> Settings {
+        let source = match self.clock_source {
+            ClockSource::Peers => Source::Peers,
+            ClockSource::Machine => Source::Machine,
+        };
+        let usual = usual();
+        Settings {
+            clock: truetime::Settings { source, drift: Drift(self.clock_drift), ..usual.clock },
+            replication: self.replicas.into(),
+            retention: Duration::from_secs(self.version_retention.into()),
+            repair_delay: ticks(Duration::from_secs(self.repair_delay.into())),
+            split_bytes: self.range_bytes,
+            split_load: u64::from(self.range_load) * window(),
+            // Otherwise the halves of a range could merge again.
+            merge_bytes: usual.merge_bytes.min(self.range_bytes / 8),
+            max_transaction_bytes: self.max_transaction_bytes,
+            max_bytes: self.max_data_bytes,
+            ..usual
+        }
+    }
+
+    /// Returns the limits of the sessions.
+    pub fn limits(&self) -> Limits {
+        Limits {
+            statement_bytes: self.max_statement_bytes,
+            // A session also counts the memory around each key and value.
+            transaction_bytes: 2 * self.max_transaction_bytes as usize,
+            node_bytes: self.max_work_bytes,
+        }
+    }
+}
+
+/// Returns a time in the ticks of the ranges.
+pub fn ticks(time: Duration) -> spanner::Ticks {
+    time.as_millis().div_ceil(usual().groups.tick.as_millis()) as spanner::Ticks
+}
+
+fn seconds(ticks: spanner::Ticks) -> u64 {
+    usual().groups.tick.mul_f64(ticks as f64).as_secs()
+}
+
+/// Returns the seconds over which the load of a range is measured.
+fn window() -> u64 {
+    seconds(usual().load_window).max(1)
+}
+
+fn usual() -> Settings {
+    Settings::default()
+}

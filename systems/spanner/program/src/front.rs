@@ -1,0 +1,97 @@
+//! What the connections of a node share.
+
+use std::cell::Cell;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use node::peers::{self, Question};
+use node::{Config, Handle, Url};
+use spanner::Node;
+use spanner_sql::{Database, Limits};
+
+use crate::backup::slices::{self, Buffers};
+use crate::map::Ranges;
+use crate::protocol::{CancelKey, Reader};
+use crate::sessions::{Sessions, may_own};
+
+/// The first byte of the question that cancels a statement. The key follows it.
+const CANCEL: u8 = 1;
+
+/// The time for which a node waits until another has taken that question.
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The time between two lines of the log about failed logins.
+const WARNING_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The database and the sessions of a running node.
+pub struct Front {
+    pub database: Database,
+    pub sessions: Sessions,
+    ranges: Arc<Ranges>,
+    buffers: Arc<Buffers>,
+    config: Config,
+    warned_at: Cell<Option<Instant>>,
+}
+
+impl Front {
+    /// Returns the front of a node that has started.
+    pub fn new(node: Handle<Node>, config: Config, limits: Limits) -> Front {
+        let ranges = Arc::new(Ranges(node));
+        Front {
+            database: Database::new(ranges.clone(), limits),
+            sessions: Sessions::new(config.me),
+            ranges,
+            buffers: Arc::default(),
+            config,
+            warned_at: Cell::default(),
+        }
+    }
+
+    /// Cancels a statement on any node. A balancer may send the request to another node than the
+    /// session's. As in PostgreSQL, the client does not learn whether it had an effect.
+    pub async fn cancel(&self, key: CancelKey) {
+        self.sessions.cancel(key);
+        let members = self.ranges.0.report().await.map(|it| it.members).unwrap_or_default();
+        let owners =
+            members.iter().filter(|it| it.number != self.config.me && may_own(it.number, key));
+        for url in owners.filter_map(|member| member.peers.first()?.parse::<Url>().ok()) {
+            let (tls, engine) = (self.config.tls.clone(), self.config.engine);
+            let ask = move || {
+                let question = [vec![CANCEL], key.encode()].concat();
+                peers::ask(url.address()?, tls.as_deref(), engine, &question, CANCEL_TIMEOUT).ok()
+            };
+            _ = tokio::task::spawn_blocking(ask).await;
+        }
+    }
+
+    /// Answers a question at the port for peers, or returns it if it is about the members.
+    pub fn adopt(&self, question: Question) -> Option<Question> {
+        match question.bytes.first() {
+            Some(&CANCEL) => {
+                if let Ok(key) = CancelKey::decode(&mut Reader(&question.bytes[1..])) {
+                    self.sessions.cancel(key);
+                }
+                question.answer(&[]);
+            }
+            Some(&slices::QUESTION) => {
+                let (buffers, ranges) = (self.buffers.clone(), self.ranges.clone());
+                let database = self.database.clone();
+                tokio::spawn(async move {
+                    let answer = buffers.answer(&question.bytes[1..], &*ranges, &database).await;
+                    question.answer(&answer);
+                });
+            }
+            _ => return Some(question),
+        }
+        None
+    }
+
+    /// Logs a failed login, unless another one was logged just now.
+    pub fn log_failed_login(&self, remote: SocketAddr) {
+        if self.warned_at.get().is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            self.warned_at.set(Some(Instant::now()));
+            tracing::warn!(event = "login", "{remote} has given a wrong user or password");
+        }
+    }
+}

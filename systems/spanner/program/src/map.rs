@@ -1,0 +1,96 @@
+//! The ranges of a running node, as the map that SQL calls.
+
+use std::hash::{BuildHasher, RandomState};
+use std::time::Duration;
+
+use model::Moment;
+use node::Handle;
+use node::request_queue::RequestError;
+use spanner::{Call, Node, Reply};
+use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber, View};
+use spanner_sql::{Map, Task};
+use truetime::MachineTime;
+
+use crate::machine_time::{error_bound, time_of_day};
+
+/// The time between two readings of the machine's time service: a fifth of their lease.
+const READING_INTERVAL: Duration = Duration::from_millis(200);
+
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// The ranges, through the queue of the node's event loop.
+pub struct Ranges(pub Handle<Node>);
+
+impl Map for Ranges {
+    fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
+        // It says what the caller may assume if the node gives no result.
+        let refuse = match &request {
+            Request::Commit { writes, .. } if !writes.is_empty() => Refusal::Unknown,
+            Request::Commit { .. } | Request::Read { view: View::Locked(..), .. } => {
+                Refusal::Aborted
+            }
+            _ => Refusal::Unavailable,
+        };
+        let mut call = Call::from(request);
+        Box::pin(async move {
+            loop {
+                // The sessions limit the memory of their calls, so the queue need not.
+                match self.0.call(call, 0).await {
+                    Ok(Reply::Keys(result)) => return result,
+                    Ok(Reply::Later(number)) => call = Call::Await(number),
+                    Ok(_) => return Err(refuse(RequestError::Unknown.to_string())),
+                    Err(error) => return Err(refuse(error.to_string())),
+                }
+            }
+        })
+    }
+
+    fn abort(&self, number: TransactionNumber) {
+        let (queue, call) = (self.0.queue().clone(), Call::from(Request::Abort(number)));
+        // An abort that a full queue has refused must be repeated, or its locks would remain.
+        self.0.queue().submit(call.clone(), 0, move |result| {
+            if result == Err(RequestError::Overloaded) || result == Err(RequestError::TimedOut) {
+                tokio::spawn(async move {
+                    while queue.execute(call.clone(), 0).await.is_err() && !queue.is_stopping() {
+                        tokio::time::sleep(RETRY_DELAY).await;
+                    }
+                });
+            }
+        });
+    }
+
+    fn now(&self) -> Timestamp {
+        Timestamp(time_of_day())
+    }
+
+    fn random(&self) -> u64 {
+        // Each new state has another key, and the first one of a thread is random.
+        RandomState::new().hash_one(0)
+    }
+
+    fn sleep(&self, time: Duration) -> Task<'_, ()> {
+        match time {
+            Duration::ZERO => Box::pin(tokio::task::yield_now()),
+            _ => Box::pin(tokio::time::sleep(time)),
+        }
+    }
+}
+
+/// Passes the time of this machine to a node, until the node stops.
+pub async fn pass_machine_time(node: Handle<Node>) {
+    let mut after = Moment::ZERO;
+    while !node.queue().is_stopping() {
+        // The node must assume that a reading is as old as the reply before it. So the second one of
+        // a pair gives the narrow interval.
+        for _ in 0..2 {
+            // The time service can change its bound between the readings.
+            let (before, micros, later) = (error_bound(), time_of_day(), error_bound());
+            let error = before.zip(later).map(|(before, later)| before.max(later));
+            let call = Call::Machine(MachineTime { after, micros, error });
+            if let Ok(Reply::Moment(now)) = node.call(call, 0).await {
+                after = now;
+            }
+        }
+        tokio::time::sleep(READING_INTERVAL).await;
+    }
+}

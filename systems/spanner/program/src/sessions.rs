@@ -1,0 +1,81 @@
+//! The sessions of a node, by the keys that cancel their statements.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+
+use model::NodeId;
+use spanner_sql::Canceller;
+
+use crate::protocol::CancelKey;
+use crate::scram::random;
+
+/// The bits of a session's number that count on its node: enough for the most that `--max-clients`
+/// allows. The eleven bits above them are the lowest of the node's number.
+const COUNTER_BITS: u32 = 20;
+
+/// The open sessions.
+pub struct Sessions {
+    me: NodeId,
+    counter: Cell<i32>,
+    open: RefCell<BTreeMap<i32, (i32, Option<Canceller>)>>,
+}
+
+/// The entry of a session. Dropping it removes the entry.
+pub struct Registration<'a> {
+    pub key: CancelKey,
+    sessions: &'a Sessions,
+}
+
+impl Sessions {
+    /// Returns the sessions of a node that starts.
+    pub fn new(me: NodeId) -> Sessions {
+        Sessions { me, counter: Cell::new(0), open: RefCell::default() }
+    }
+
+    /// Returns a new key.
+    pub fn register(&self) -> Registration<'_> {
+        let mut open = self.open.borrow_mut();
+        let mut numbers = std::iter::repeat_with(|| {
+            self.counter.set(self.counter.get() % ((1 << COUNTER_BITS) - 1) + 1);
+            prefix(self.me) << COUNTER_BITS | self.counter.get()
+        });
+        let session = numbers.find(|it| !open.contains_key(it)).expect("The numbers have no end.");
+        let key = CancelKey { session, secret: i32::from_ne_bytes(random()) };
+        open.insert(session, (key.secret, None));
+        Registration { key, sessions: self }
+    }
+
+    /// Cancels the running statement of the session with this key, if there is one.
+    pub fn cancel(&self, key: CancelKey) {
+        if let Some((secret, Some(canceller))) = self.open.borrow().get(&key.session)
+            && *secret == key.secret
+        {
+            canceller.cancel();
+        }
+    }
+}
+
+impl Registration<'_> {
+    /// Sets what the key cancels.
+    pub fn attach(&mut self, canceller: Canceller) {
+        self.sessions
+            .open
+            .borrow_mut()
+            .insert(self.key.session, (self.key.secret, Some(canceller)));
+    }
+}
+
+impl Drop for Registration<'_> {
+    fn drop(&mut self) {
+        self.sessions.open.borrow_mut().remove(&self.key.session);
+    }
+}
+
+/// Returns whether a member may have given out this key.
+pub fn may_own(member: NodeId, key: CancelKey) -> bool {
+    key.session >> COUNTER_BITS == prefix(member)
+}
+
+fn prefix(member: NodeId) -> i32 {
+    i32::from(member.0) & (i32::MAX >> COUNTER_BITS)
+}

@@ -1,0 +1,124 @@
+//! Spanner as a system of the platform.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::LazyLock;
+
+use commands::failure::Failure;
+use commands::system::{OverRaft, Replication, System, answer_member_question};
+use exhibit::Entry;
+use node::admin::Page;
+use node::peers::Question;
+use node::{Config, Handle, Protocol};
+use replica::Member;
+use replica::joiner::Place;
+use spanner::{Node, Registry, Settings};
+use spanner_sql::{Error, Limits, RowFilters};
+use tokio::net::TcpStream;
+use truetime::Source;
+
+use crate::flags::{ClockSource, Spanner, ticks};
+use crate::front::Front;
+use crate::protocol::backend;
+use crate::{backup, client, connection, machine_time, map, page};
+
+static EXHIBITS: LazyLock<Vec<Entry>> = LazyLock::new(spanner::lab::entries);
+
+/// Ranges, each with a consensus group of its own, and SQL over them on every node.
+pub struct Sharding(Settings, Limits);
+
+impl System for Spanner {
+    const NAME: &str = "spanner";
+    const ABOUT: &str =
+        "A sharded SQL database with externally consistent transactions, for PostgreSQL's clients";
+    const NUMBER: u8 = 8;
+    const PORT: u16 = 5432;
+    const FORMATS: &[(&str, u64)] = &[
+        ("range format", spanner::FORMAT as u64),
+        ("backup format", backup::format::VERSION as u64),
+    ];
+
+    type Replication = Sharding;
+    type Client = client::Session;
+
+    fn prepare(&self) -> Result<(), Failure> {
+        if self.clock_source == ClockSource::Machine && machine_time::error_bound().is_none() {
+            return Err(Failure::new(
+                "the kernel has no bound on the error of this machine's clock. Start a time \
+                 service that sets one, such as chrony with `rtcsync`, or use --clock-source peers",
+            ));
+        }
+        self.settings().clock.check().map_err(|why| Failure::new(format!("--clock-{why}")))?;
+        self.access.load()
+    }
+
+    fn replication(&self) -> Sharding {
+        Sharding(self.settings(), self.limits())
+    }
+
+    async fn serve(&self, stream: TcpStream, front: &Front) -> io::Result<()> {
+        connection::serve(self, front, stream).await
+    }
+
+    fn page(&self, node: &Handle<Node>, front: &Front) -> Option<Page> {
+        // The console has no login, so it shows no keys if clients need one.
+        let database = Some(front.database.clone()).filter(|_| !self.access.needs_password());
+        Some(page::page(node.clone(), database))
+    }
+
+    /// Returns an ErrorResponse with the code after which libpq tries its next host.
+    fn refusal(reason: &str) -> Vec<u8> {
+        let code = if reason.contains("--max-clients") { "53300" } else { "57P03" };
+        let mut bytes = Vec::new();
+        backend::error(&mut bytes, "FATAL", &Error::new(code, reason));
+        bytes
+    }
+
+    fn hints(&self, node: SocketAddr) -> Vec<String> {
+        let target = format!("-h {} -p {} -U postgres", node.ip(), node.port());
+        vec![format!("psql {target}"), format!("pgbench {target} --initialize")]
+    }
+
+    fn exhibit() -> Entry {
+        EXHIBITS[0]
+    }
+
+    fn further_exhibits() -> &'static [Entry] {
+        &EXHIBITS[1..]
+    }
+}
+
+impl Replication for Sharding {
+    const PROTOCOL: Protocol = Protocol::Raft;
+    const NEEDS_LEADER: bool = true;
+
+    type Process = Node;
+    type State = Front;
+
+    fn process(&self, place: &Place, own: &Member, config: &Config) -> Node {
+        let mut settings = self.0.clone();
+        // A slow network needs longer elections in the ranges too, and calls that outlast them.
+        if let Some(election) = config.timing.map(|timing| timing.election_timeout().start) {
+            settings.groups.election = settings.groups.election.max(ticks(election));
+            settings.lease = settings.lease.max(2 * election);
+            settings.patience = settings.patience.max(ticks(10 * election));
+        }
+        let member = OverRaft::<Registry>::member(place, own, config);
+        Node::new::<RowFilters>(member, settings, !place.has_joined, None)
+    }
+
+    fn state(&self, node: Handle<Node>, _: &Member, config: &Config) -> Front {
+        if self.0.clock.source == Source::Machine {
+            tokio::spawn(map::pass_machine_time(node.clone()));
+        }
+        Front::new(node, config.clone(), self.1)
+    }
+
+    fn adopt(question: Question, front: &Front) -> Option<Question> {
+        front.adopt(question)
+    }
+
+    async fn answer(question: &[u8], config: &Config, node: &Handle<Node>) -> Vec<u8> {
+        answer_member_question::<Registry, _>(question, config, node).await
+    }
+}

@@ -1,0 +1,104 @@
+//! The beginning of a connection, and passwords.
+
+use std::fs;
+use std::io::Read;
+use std::os::unix::fs::PermissionsExt;
+
+use synod_spanner::protocol::backend::VERSION;
+use synod_spanner::scram::{self, Challenge, Verifier};
+
+use crate::client::{Client, get};
+use crate::{cluster, expect_output, run};
+
+#[test]
+fn the_first_packet_is_obeyed_or_refused() {
+    let cluster = cluster(1, &[]);
+    let start = |version, more: &[&str]| {
+        let mut client = Client::open(&cluster.endpoint(0));
+        (client.start(version, &[&["user", "postgres"], more].concat()).responses(), client)
+    };
+    let (_, mut client) = start(VERSION, &["options", r"-c application_name=a\ b --TimeZone=UTC"]);
+    assert_eq!(client.rows("SELECT length(current_setting('application_name'))"), "3");
+    assert_eq!(client.rows("SELECT pg_backend_pid()"), client.key.unwrap().session.to_string());
+    let negotiated = r"v:\x00\x03\x00\x00\x00\x00\x00\x01_pq_.new\x00 R:0 Z:I";
+    assert_eq!(start(VERSION + 2, &["_pq_.new", "on"]).0, negotiated);
+    assert_eq!(start(4 << 16, &[]).0, "E:0A000 closed");
+    assert_eq!(start(VERSION, &["user", ""]).0, "E:28000 closed");
+    assert_eq!(start(VERSION, &["database", "other"]).0, "R:0 E:3D000 closed");
+    assert_eq!(start(VERSION, &["options", "-F"]).0, "R:0 E:0A000 closed");
+    assert_eq!(start(VERSION, &["no_such_setting", "1"]).0, "R:0 E:42704 closed");
+    assert_eq!(
+        Client::open(&cluster.endpoint(0)).raw(b"GET / HTTP/1.1").responses(),
+        "E:08P01 closed"
+    );
+
+    let (mut client, mut answer) = (Client::open(&cluster.endpoint(0)), [0]);
+    for gssapi_then_tls in [48, 47] {
+        client.raw(&[0, 0, 0, 8, 4, 210, 22, gssapi_then_tls]).flush();
+        client.stream.read_exact(&mut answer).unwrap();
+        assert_eq!(&answer, b"N");
+    }
+    assert_eq!(client.start(VERSION, &["user", "postgres"]).responses(), "R:0 Z:I");
+}
+
+#[test]
+fn only_the_current_password_logs_in() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("users");
+    let flag = format!("--users-file={}", path.display());
+    let set = |user, password| run(&["user", user, &flag], password).0;
+    assert!(
+        set("postgres", "first\n") && set("app", "other") && !set("app", "") && !set("app", "ä")
+    );
+    assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
+    let cluster = cluster(1, &[&flag]);
+    let begin = |user| {
+        let mut client = Client::open(&cluster.endpoint(0));
+        let first = client.start(VERSION, &["user", user, "database", "postgres"]).until(b'R');
+        (first, client)
+    };
+    let log_in = |user, password| {
+        let (_, mut client) = begin(user);
+        let (_, challenge) =
+            client.send(b'p', "SCRAM-SHA-256\0\0\0\0\x09n,,n=,r=x").message().unwrap();
+        let (proof, _) =
+            scram::prove(password, "x", str::from_utf8(&challenge[4..]).unwrap()).unwrap();
+        (client.send(b'p', proof).responses(), client)
+    };
+    let (accepted, refused) = ("R:12 R:0 Z:I", "E:28P01 closed");
+    assert_eq!(log_in("postgres", "first").0, accepted);
+    assert_eq!(log_in("postgres", "other").0, refused);
+    assert_eq!(log_in("nobody", "first").0, refused);
+    assert_eq!(begin("postgres").1.query("SELECT 1").responses(), "E:08P01 closed");
+    log_in("app", "other")
+        .1
+        .rows("CREATE TABLE secret (id int PRIMARY KEY); ALTER TABLE secret SPLIT AT VALUES (1)");
+    let page = testkit::wait_for("the split", || {
+        Some(get(cluster.base_port(), "/ranges")).filter(|page| !page.contains("Ranges: 1<"))
+    });
+    assert!(page.contains("hidden<") && !page.contains("secret"));
+
+    assert!(set("postgres", "second"));
+    expect_output(&["user", "app", "--remove", &flag], true, "no longer has app");
+    assert_eq!([log_in("postgres", "first").0, log_in("app", "other").0], [refused; 2]);
+    assert_eq!(log_in("postgres", "second").0, accepted);
+    fs::write(&path, "\"postgres\" \"plain\"").unwrap();
+    assert_eq!(begin("postgres").0, "E:F0000 closed");
+}
+
+#[test]
+fn the_exchange_of_rfc_7677_is_verified() {
+    let verifier: Verifier = "SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$\
+        WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="
+        .parse()
+        .unwrap();
+    let (first, nonce) = ("n=user,r=rOprNGfwEbeRWgbNEkqO", "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0");
+    let last = format!(
+        "c=biws,r=rOprNGfwEbeRWgbNEkqO{nonce},p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
+    );
+    let verify = |header, nonce| {
+        Challenge::new(verifier.clone(), &format!("{header}{first}"), nonce)?.0.verify(&last)
+    };
+    assert_eq!(verify("n,,", nonce).unwrap(), "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
+    assert_eq!([verify("y,,", nonce), verify("n,,", "replayed")], [None, None]);
+}

@@ -1,0 +1,92 @@
+//! What operators use: the console, changes of the members, and backups.
+
+use std::fs;
+
+use testkit::{Running, free_ports, wait_for};
+
+use crate::client::{Client, gauge, get};
+use crate::{PROGRAM, cluster, expect_output};
+
+#[test]
+fn the_console_shows_ranges_and_waits_with_names_as_text() {
+    let cluster = cluster(1, &[]);
+    let [mut holder, mut waiter] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    holder.rows(r#"CREATE TABLE "<b>" (id int PRIMARY KEY); INSERT INTO "<b>" VALUES (1)"#);
+    holder.rows(r#"ALTER TABLE "<b>" SPLIT AT VALUES (1)"#);
+    holder.rows(r#"BEGIN; SELECT * FROM "<b>" FOR UPDATE"#);
+    waiter.query(r#"DELETE FROM "<b>""#).flush();
+    let page = wait_for("a wait on the page", || {
+        Some(get(cluster.base_port(), "/ranges")).filter(|page| page.contains("for locks: 1<"))
+    });
+    assert!(page.contains("ε is <b>") && page.contains("&lt;b>") && page.contains(">●"), "{page}");
+    assert_eq!(page.matches("<b>").count(), 1, "{page}");
+}
+
+#[test]
+fn a_new_node_replaces_a_founder_while_a_client_writes() {
+    let (mut cluster, folder, port) =
+        (cluster(3, &[]), tempfile::tempdir().unwrap(), free_ports(1));
+    let (mut client, mut count) = (Client::new(&cluster.endpoint(0)), 0);
+    client.rows("CREATE TABLE t (id int PRIMARY KEY)");
+    client.rows("ALTER TABLE t SPLIT AT VALUES (5), (10)");
+    let mut write = || {
+        count += 1;
+        client.rows(&format!("INSERT INTO t VALUES ({count})"));
+        std::thread::park_timeout(std::time::Duration::from_millis(50));
+    };
+    let (contact, data) = (cluster.peer_endpoint(0), folder.path().display());
+    let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
+    let arguments = format!("serve --with-parent {listen} --join={contact} --data={data}");
+    let mut new = Running::spawn(PROGRAM, &Vec::from_iter(arguments.split(' ').map(String::from)));
+    new.wait_for("ready to serve");
+    std::thread::scope(|scope| {
+        let removal =
+            scope.spawn(|| expect_output(&["members", &contact, "--remove=n2"], true, "n2"));
+        wait_for("the removal", || {
+            write();
+            (removal.is_finished() && gauge(port, "members") == 3).then_some(())
+        });
+    });
+    wait_for("all replicas", || (gauge(port, "replicas") == gauge(port, "ranges")).then_some(()));
+    cluster.kill(0);
+    let mut client = Client::new(&format!("127.0.0.1:{port}"));
+    assert_eq!(client.rows("SELECT count(*) FROM t"), count.to_string());
+}
+
+#[test]
+fn a_backup_has_one_timestamp_and_restores_only_whole_and_into_a_new_cluster() {
+    let (old, new, folder) = (cluster(1, &[]), cluster(1, &[]), tempfile::tempdir().unwrap());
+    let (mut client, path) = (Client::new(&old.endpoint(0)), folder.path().join("monday"));
+    client.rows("CREATE TABLE t (id serial PRIMARY KEY, v int, large text)");
+    client.rows(
+        "INSERT INTO t (v, large) SELECT 0, repeat('x', 30000 * n) FROM generate_series(1, 6) n",
+    );
+    client.rows("CREATE TABLE u (v int); INSERT INTO u VALUES (0)");
+    client.rows("ALTER TABLE t SPLIT AT VALUES (2), (4), (6)");
+    let (name, from) = (path.to_str().unwrap(), format!("--from={}", old.peer_endpoint(0)));
+    std::thread::scope(|scope| {
+        let backup = scope.spawn(|| expect_output(&["backup", name, &from], true, "keys, as of 2"));
+        while !backup.is_finished() {
+            client.rows("UPDATE t SET v = v + 1 WHERE id = 1; UPDATE u SET v = v - 1");
+        }
+    });
+    expect_output(&["backup", name, &from], false, "exists already");
+
+    let (into, whole) = (format!("--into={}", new.peer_endpoint(0)), fs::read(&path).unwrap());
+    let mut flipped = whole.clone();
+    flipped[400_000] ^= 1;
+    for damaged in [&flipped[..], &whole[..whole.len() - 8]] {
+        fs::write(&path, damaged).unwrap();
+        expect_output(&["restore", name, &into], false, "incomplete or damaged");
+    }
+    fs::write(&path, whole).unwrap();
+    let mut restored = Client::new(&new.endpoint(0));
+    assert_eq!(restored.query("SELECT * FROM t").responses(), "E:42P01 Z:I");
+    expect_output(&["restore", name, &into], true, "The cluster has");
+    assert_eq!(
+        restored.rows("SELECT sum(t.v) + min(u.v), sum(length(large)) FROM t, u"),
+        "0|630000"
+    );
+    assert_eq!(restored.rows("INSERT INTO t (v) VALUES (0) RETURNING id > 6"), "t");
+    expect_output(&["restore", name, &into], false, "Restore into a new cluster");
+}

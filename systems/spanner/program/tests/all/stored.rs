@@ -1,0 +1,55 @@
+//! The files that this repository keeps: a node's folder and a backup of each format.
+//! `samples/v1.sql` has the statements that made them.
+
+use std::fs;
+
+use testkit::{Running, free_ports};
+
+use crate::client::Client;
+use crate::{PROGRAM, cluster, expect_output};
+
+pub const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples");
+
+/// The folder has a checkpoint, and a log with the last statements after it.
+#[test]
+fn the_folder_of_format_1_is_served() {
+    let (data, port) = (tempfile::tempdir().unwrap(), free_ports(1));
+    for entry in fs::read_dir(format!("{SAMPLES}/v1")).unwrap().flatten() {
+        fs::copy(entry.path(), data.path().join(entry.file_name())).unwrap();
+    }
+    let (clients, data) = (format!("127.0.0.1:{port}"), data.path().display());
+    let words =
+        format!("serve --with-parent --data={data} --listen={clients}/127.0.0.1:{}", port + 1);
+    let mut node = Running::spawn(PROGRAM, &Vec::from_iter(words.split(' ').map(String::from)));
+    node.wait_for("ready to serve");
+    check(Client::new(&clients));
+}
+
+#[test]
+fn the_backup_of_format_1_is_restored() {
+    let cluster = cluster(1, &[]);
+    let (file, into) = (format!("{SAMPLES}/v1.backup"), cluster.peer_endpoint(0));
+    expect_output(&["restore", &file, "--into", &into], true, "The cluster has");
+    check(Client::new(&cluster.endpoint(0)));
+}
+
+fn check(mut client: Client) {
+    let joined = "SELECT name, balance, opened FROM owners JOIN accounts ON owner = owners.id";
+    assert_eq!(
+        client.rows(&format!("{joined} ORDER BY 2")),
+        "south|37.00|NULL north|70.50|2012-10-08"
+    );
+    assert_eq!(client.rows("SELECT id FROM accounts WHERE owner = 2"), "3");
+    assert_eq!(
+        client.rows("SELECT a, b, c, d, e, extract(year FROM f), g FROM kinds"),
+        r"t|-2|1.5|\\x00ff|xy|2012|00000000-0000-0000-0000-000000000007"
+    );
+    assert_eq!(client.rows("INSERT INTO owners (name) VALUES ('west') RETURNING id > 2"), "t");
+    for (statement, code) in [
+        ("INSERT INTO owners (name) VALUES ('north')", "23505"),
+        ("INSERT INTO accounts VALUES (9, -1)", "23503"),
+        ("UPDATE accounts SET balance = -1", "23514"),
+    ] {
+        assert!(client.query(statement).responses().ends_with(&format!("E:{code} Z:I")));
+    }
+}

@@ -1,0 +1,142 @@
+//! pgbench against Synod, and against serializable PostgreSQL with a synchronous standby. Both
+//! acknowledge a commit once it is on two disks.
+
+use std::path::Path;
+
+use anyhow::Result;
+
+use super::clients::{figure, pgbench, query};
+use super::cluster::Cluster;
+use super::postgres::Postgres;
+use crate::measure::{Benchmark, Contender, Round, Samples};
+use crate::process::Run;
+
+const WORKLOADS: [&str; 3] = ["select-only", "simple-update", "tpcb-like"];
+
+/// The rows of `pgbench_accounts` for each unit of the scale.
+const ROWS_PER_SCALE: u64 = 100_000;
+
+/// The rates of the three workloads.
+pub const RATES: Benchmark = Benchmark {
+    name: "rates",
+    about: "pgbench's workloads with 16 clients, on --writes accounts: scale 10 by default",
+    has_peer: true,
+    round: |round, samples| round.contenders.iter().try_for_each(|it| rates(round, it, samples)),
+};
+
+/// The cost of many ranges.
+pub const RANGES: Benchmark = Benchmark {
+    name: "ranges",
+    about: "the same workloads, with the accounts in 1, 10 and 1,000 ranges",
+    has_peer: false,
+    round: |round, samples| round.contenders.iter().try_for_each(|it| ranges(round, it, samples)),
+};
+
+/// The server that pgbench uses.
+struct Target<'a> {
+    name: &'static str,
+    port: u16,
+    cluster: Option<&'a Cluster>,
+}
+
+fn rates(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
+    let (mut postgres, cluster);
+    let target = if contender.is_peer {
+        postgres = Postgres::start(&contender.program)?;
+        postgres.add_standby(&contender.program)?;
+        Target { name: contender.name, port: postgres.port, cluster: None }
+    } else {
+        cluster = Cluster::start(&contender.program, |_| {})?;
+        Target { name: contender.name, port: cluster.ports[0], cluster: Some(&cluster) }
+    };
+    let began = std::time::Instant::now();
+    initialize(round, target.port)?;
+    samples.add(target.name, "pgbench -i", "seconds", began.elapsed().as_secs_f64());
+    for workload in WORKLOADS {
+        for (clients, protocol) in [(16, "simple"), (16, "prepared"), (1, "prepared")] {
+            let point = format!("{workload}, {protocol}, {clients} clients");
+            let words = format!("-b {workload} -M {protocol} -c {clients}");
+            target.measure(round, &point, &words, samples)?;
+        }
+    }
+    Ok(())
+}
+
+fn ranges(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
+    let cluster = Cluster::start(&contender.program, |node| _ = node.args(FIXED_RANGES))?;
+    let target = Target { name: contender.name, port: cluster.ports[0], cluster: Some(&cluster) };
+    let rows = initialize(round, target.port)?;
+    for count in [1, 10, 1000] {
+        let (step, last) = (rows / count, rows - 1);
+        let split = format!("SPLIT AT SELECT generate_series({step}, {last}, {step})");
+        query(target.port, &format!("ALTER TABLE pgbench_accounts {split}"))?;
+        let name = format!("{count} ranges");
+        samples.add(target.name, &name, "ranges of all tables", cluster.gauges("ranges")?[0]);
+        samples.add(target.name, &name, "MiB of a node", cluster.nodes[0].resident_mib()?);
+        for workload in WORKLOADS {
+            let words = format!("-b {workload} -M prepared -c 16");
+            target.measure(round, &format!("{workload}, {name}"), &words, samples)?;
+        }
+    }
+    Ok(())
+}
+
+/// The flags with which only a statement splits a range.
+const FIXED_RANGES: [&str; 2] = ["--range-bytes=1000000000000", "--range-load=1000000000"];
+
+/// Creates the tables, and returns the number of accounts.
+fn initialize(round: &Round, port: u16) -> Result<u64> {
+    let scale = round.size.writes.div_ceil(ROWS_PER_SCALE);
+    pgbench(port, &format!("--initialize --quiet --scale={scale}"))?.read()?;
+    Ok(scale * ROWS_PER_SCALE)
+}
+
+impl Target<'_> {
+    fn measure(
+        &self,
+        round: &Round,
+        point: &str,
+        words: &str,
+        samples: &mut Samples,
+    ) -> Result<()> {
+        if !round.size.includes(point) {
+            return Ok(());
+        }
+        let run = |seconds| pgbench(self.port, &format!("{words} -n --max-tries=0 -T {seconds}"));
+        run(1)?.read()?;
+        let before = self.commit_waits()?;
+        let report = run(round.size.seconds)?.read()?;
+        let mut add = |figure, value| samples.add(self.name, point, figure, value);
+        let (latency, after) = (figure(&report, "latency average =")?, self.commit_waits()?);
+        add("transactions/s", figure(&report, "tps =")?);
+        add("mean latency, ms", latency);
+        if words.contains("select-only") {
+            return Ok(());
+        }
+        let processed = figure(&report, "number of transactions actually processed:")?;
+        add("retries for each commit", figure(&report, "total number of retries:")? / processed);
+        if let (Some(before), Some(after), Some(cluster)) = (before, after, self.cluster) {
+            add("commit wait, % of the latency", (after - before) / processed / latency / 10.0);
+            add("ε, µs", cluster.gauges("epsilon_micros")?[0]);
+        }
+        Ok(())
+    }
+
+    /// Returns the microseconds by which commit wait has delayed responses so far.
+    fn commit_waits(&self) -> Result<Option<f64>> {
+        let total = |cluster: &Cluster| Ok(cluster.gauges("commit_wait_micros")?.iter().sum());
+        self.cluster.map(total).transpose()
+    }
+}
+
+/// Runs a typical load for profile-guided optimisation.
+pub fn train(program: &Path, profile: &Path) -> Result<()> {
+    let mut cluster = Cluster::start(program, |node| _ = node.env("LLVM_PROFILE_FILE", profile))?;
+    pgbench(cluster.ports[0], "--initialize --quiet --scale=2")?.read()?;
+    for (port, protocol) in cluster.ports.into_iter().zip(["simple", "extended", "prepared"]) {
+        let scripts = WORKLOADS.map(|name| format!("-b {name}")).join(" ");
+        pgbench(port, &format!("{scripts} -M {protocol} -c 16 -T 3 -n --max-tries=0"))?.read()?;
+    }
+    // Nodes write their profiles when they stop.
+    cluster.nodes.iter_mut().try_for_each(|node| node.stop())
+}

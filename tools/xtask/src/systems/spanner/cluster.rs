@@ -1,0 +1,68 @@
+//! Three nodes of `synod-spanner` on loopback, which can be killed and started again.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use tempfile::TempDir;
+
+use super::clients::figure;
+use crate::process::{Background, Run, command, free_ports};
+
+/// The time that a server may take to start.
+pub const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The nodes. Dropping it stops them.
+pub struct Cluster {
+    /// The ports for clients.
+    pub ports: [u16; 3],
+    pub nodes: Vec<Background>,
+    commands: Vec<Command>,
+    _folder: TempDir,
+}
+
+impl Cluster {
+    /// Starts a new cluster. `adapt` adds to the command of each node.
+    pub fn start(program: &Path, adapt: impl Fn(&mut Command)) -> Result<Cluster> {
+        let (first, folder) = (free_ports(30)?, tempfile::tempdir()?);
+        let ports = [first, first + 10, first + 20];
+        let members = ports.map(|it| format!("127.0.0.1:{it}/127.0.0.1:{}", it + 1)).join(",");
+        let mut commands = Vec::from_iter((0..ports.len()).map(|node| {
+            let words = format!("serve --cluster=8 --node={node} --members={members} --data");
+            let mut serve = command(program, &words);
+            adapt(serve.arg(folder.path().join(node.to_string())).stdout(Stdio::null()));
+            serve
+        }));
+        let nodes = commands.iter_mut().map(Run::start).collect::<Result<_>>()?;
+        let mut cluster = Cluster { ports, nodes, commands, _folder: folder };
+        cluster.restart(&[])?;
+        Ok(cluster)
+    }
+
+    /// Starts these nodes again, and waits until all nodes serve.
+    pub fn restart(&mut self, nodes: &[usize]) -> Result<()> {
+        for &node in nodes {
+            self.nodes[node] = self.commands[node].start()?;
+        }
+        let mut all = self.nodes.iter_mut().zip(self.ports);
+        all.try_for_each(|(node, port)| node.wait_for(TIMEOUT, || get(port, "/readyz")).map(drop))
+    }
+
+    /// Returns a gauge of each node.
+    pub fn gauges(&self, name: &str) -> Result<Vec<f64>> {
+        let label = format!("synod_{name} ");
+        self.ports.iter().map(|port| figure(&get(*port, "/metrics")?, &label)).collect()
+    }
+}
+
+/// Returns a response of the admin port of the node that has this port for clients.
+fn get(port: u16, path: &str) -> Result<String> {
+    let (mut admin, mut response) = (TcpStream::connect(("127.0.0.1", port + 2))?, String::new());
+    write!(admin, "GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
+    admin.read_to_string(&mut response)?;
+    ensure!(response.starts_with("HTTP/1.1 200"), "{response}");
+    Ok(response)
+}

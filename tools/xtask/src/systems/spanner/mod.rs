@@ -1,0 +1,25 @@
+//! The SQL database for PostgreSQL's clients.
+
+mod bench;
+mod checks;
+mod clients;
+mod cluster;
+mod postgres;
+mod suite;
+
+use crate::system::System;
+
+/// The chores of Spanner.
+pub const SYSTEM: System = System {
+    name: "spanner",
+    package: "synod-spanner",
+    tested_program: "synod-spanner",
+    generators: &[],
+    conformance: checks::CHECKS,
+    suite: Some(suite::run),
+    peer_name: "postgres",
+    peer: || postgres::program("postgres"),
+    benchmarks: &[bench::RATES, bench::RANGES],
+    promises: &[],
+    train: bench::train,
+};
