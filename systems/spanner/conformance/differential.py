@@ -1,0 +1,235 @@
+"""Sends the same random statements to Synod and to PostgreSQL, and compares the responses.
+
+differential.py SYNOD_PORT POSTGRES_PORT [COUNT [SEED]]
+
+The statements avoid what SQL leaves open: the order of rows without ORDER BY, and errors that
+depend on the order of evaluation.
+"""
+
+import random
+import sys
+
+import psycopg
+
+TABLES = ["t0", "t1", "t2"]
+COLUMNS = {
+    "int": ["id", "a", "b"],
+    "numeric": ["n"],
+    "text": ["s"],
+    "date": ["d"],
+    "bool": ["f"],
+}
+SHARED = "b bigint, n numeric(8, 2), s varchar(8), d date, f boolean"
+SCHEMA = [
+    "DROP TABLE IF EXISTS t0, t1, t2",
+    f"CREATE TABLE t0 (id int PRIMARY KEY, a smallint, {SHARED})",
+    f"CREATE TABLE t1 (id int, a int, {SHARED}, PRIMARY KEY (id, a))",
+    f"CREATE TABLE t2 (id int UNIQUE, a int, {SHARED})",
+    "CREATE INDEX ON t0 (a, b)",
+    "CREATE INDEX ON t0 (s)",
+    "CREATE INDEX ON t1 (n DESC)",
+    "CREATE INDEX ON t2 (d, s)",
+]
+SPLITS = ["ALTER TABLE t0 SPLIT AT VALUES (0), (6)", "ALTER TABLE t1 SPLIT AT VALUES (3)"]
+KEYS = {"t0": "id", "t1": "id, a", "t2": "id"}
+
+# Each <type> in a form becomes an expression of that type, and <same> one of any one type.
+FORMS = {
+    "int": [
+        "<int> + <int>", "<int> - <int>", "<int>::bigint * <int>", "<int> / nullif(<int>, 0)",
+        "<int> % nullif(<int>, 0)", "- <int>", "abs(<int>)", "length(<text>)", "<date> - <date>",
+        "<numeric>::bigint", "position(<text> IN <text>)", "<bool>::int",
+    ],
+    "numeric": [
+        "<numeric> + <int>", "<numeric> - <numeric>", "<numeric> * <numeric>", "floor(<numeric>)",
+        "round(<numeric> / nullif(<numeric>, 0), 3)", "extract(month FROM <date>)",
+    ],
+    "text": [
+        "<text> || <text>", "upper(<text>)", "substr(<text>, 2, 2)", "<int>::text", "<date>::text",
+        "replace(<text>, 'a', <text>)", "concat(<text>, <int>)", "left(<text>, -1)",
+    ],
+    "date": ["<date> + (<int> % 400)::int", "date_trunc('month', <date>)::date"],
+    "bool": [
+        "<bool> AND <bool>", "<bool> OR <bool>", "NOT <bool>", "<bool> IS NOT TRUE",
+        "<same> IS NULL", "<same> IS DISTINCT FROM <same>", "<same> IN (<same>, <same>)",
+        "<same> NOT BETWEEN <same> AND <same>", "<text> LIKE 'a%'", "<text> ILIKE '%_B'",
+        "<int> < <numeric>", "<same> = <same>", "<same> >= <same>",
+    ],
+}
+OF_ANY_TYPE = [
+    "coalesce(<own>, <own>)", "nullif(<own>, <own>)", "greatest(<own>, <own>)",
+    "CASE WHEN <bool> THEN <own> ELSE <own> END", "CASE <same> WHEN <same> THEN <own> END",
+]
+OPERATORS = ["=", "=", "<>", "<", "<=", ">", ">="]
+
+
+class Generator(random.Random):
+    aliases = 0
+
+    def literal(self, kind):
+        if self.random() < 0.12:
+            return f"NULL::{kind}"
+        return {
+            "int": f"({self.randint(-4, 12)})",
+            "numeric": f"({self.randint(-12, 40) / 4:.2f})",
+            "text": "'" + "".join(self.choices("aAb% ", k=self.randint(0, 3))) + "'::text",
+            "date": f"DATE '2012-0{self.randint(1, 3)}-2{self.randint(7, 9)}'",
+            "bool": self.choice(["true", "false"]),
+        }[kind]
+
+    def column(self, kind, scope):
+        return f"{self.choice(scope)}.{self.choice(COLUMNS[kind])}"
+
+    def kind(self):
+        return self.choice(["int", "int", *COLUMNS])
+
+    def expression(self, kind, scope, depth):
+        if depth == 0 or self.random() < 0.3:
+            return self.column(kind, scope) if self.random() < 0.7 else self.literal(kind)
+        names = {"own": kind, "same": self.kind()}
+        form = self.choice(FORMS[kind] if self.random() < 0.8 else OF_ANY_TYPE)
+        for name in [*names, *COLUMNS]:
+            while f"<{name}>" in form:
+                inner = self.expression(names.get(name, name), scope, depth - 1)
+                form = form.replace(f"<{name}>", inner, 1)
+        return f"({form})"
+
+    def source(self):
+        self.aliases += 1
+        return self.choice(TABLES), f"r{self.aliases}"
+
+    def condition(self, scope, depth=1):
+        """Returns a condition that an index can often serve."""
+        kind, roll = self.kind(), self.random()
+        column = self.column(kind, scope)
+        if roll < 0.35:
+            return f"{column} {self.choice(OPERATORS)} {self.literal(kind)}"
+        if roll < 0.45:
+            return f"{column} IN ({', '.join(self.literal(kind) for _ in range(3))})"
+        if roll < 0.65 and depth:
+            left, right = self.condition(scope, depth - 1), self.condition(scope, depth - 1)
+            return f"({left} {self.choice(['AND', 'AND', 'OR'])} {right})"
+        if roll < 0.8 and depth:
+            table, alias = self.source()
+            inner = self.column(kind, [alias])
+            rest = f"FROM {table} {alias} WHERE {self.condition([alias, *scope], 0)}"
+            return self.choice([
+                f"{column} IN (SELECT {inner} {rest})",
+                f"{column} NOT IN (SELECT {inner} {rest})",
+                f"NOT EXISTS (SELECT 1 {rest} AND {inner} = {column})",
+                f"{column} > ALL (SELECT {inner} {rest})",
+                f"{self.column('int', scope)} < (SELECT count({inner}) {rest})",
+            ])
+        return self.expression("bool", scope, 2)
+
+    def tables(self):
+        table, alias = self.source()
+        text, scope = f"{table} {alias}", [alias]
+        for _ in range(self.choice([0, 0, 1, 1, 2])):
+            (table, alias), kind = self.source(), self.kind()
+            join = self.choice(["INNER", "INNER", "LEFT", "RIGHT", "FULL"])
+            on = f"{self.column(kind, scope)} = {self.column(kind, [alias])}"
+            scope = [*scope, alias]
+            if join != "FULL" and self.random() < 0.4:
+                on += f" AND {self.condition(scope, 0)}"
+            text += f" {join} JOIN {table} {alias} ON {on}"
+        return text + (f" WHERE {self.condition(scope)}" if self.random() < 0.8 else ""), scope
+
+    def aggregate(self, scope):
+        name, kind = self.choice([
+            ("count", "text"), ("sum", "int"), ("sum", "numeric"), ("avg", "int"), ("min", "text"),
+            ("max", "date"), ("min", "int"), ("bool_or", "bool"),
+        ])
+        distinct = "DISTINCT " if self.random() < 0.2 else ""
+        return f"{name}({distinct}{self.column(kind, scope)})"
+
+    def select(self):
+        (rest, scope), roll = self.tables(), self.random()
+        outputs = [self.column(self.kind(), scope) for _ in range(self.randint(1, 2))]
+        if roll < 0.3:
+            outputs = outputs[self.randint(0, 1) :]
+            rest += f" GROUP BY {', '.join(outputs)}" if outputs else ""
+            rest += " HAVING count(*) > 1" if self.random() < 0.3 else ""
+            outputs += [self.aggregate(scope), "count(*)"]
+        elif roll < 0.4:
+            other, inner = self.tables()
+            outputs = [self.column("int", scope)]
+            operator = self.choice(["UNION", "UNION ALL", "INTERSECT", "EXCEPT", "EXCEPT ALL"])
+            rest += f" {operator} SELECT {self.column('int', inner)} FROM {other}"
+        elif roll < 0.8:
+            # Numbers that are equal but have different scales could come in any order.
+            value = self.expression(kind := self.kind(), scope, 3)
+            outputs.append(f"{value}::text" if kind == "numeric" else value)
+        text = f"SELECT {self.choice(['', '', 'DISTINCT '])}{', '.join(outputs)} FROM {rest}"
+        if self.random() < 0.5:
+            return text, False
+        ways = ["", "", " DESC", " NULLS FIRST", " DESC NULLS LAST"]
+        order = ", ".join(f"{place + 1}{self.choice(ways)}" for place in range(len(outputs)))
+        limit = self.choice(["", " LIMIT 1", " LIMIT 5", " LIMIT 3 OFFSET 2"])
+        return f"{text} ORDER BY {order}{limit}", True
+
+    def insert(self, table):
+        kinds = ["int", "int", "int", "numeric", "text", "date", "bool"]
+        row = ", ".join(map(self.literal, kinds))
+        update = f"({KEYS[table]}) DO UPDATE SET b = {table}.a + excluded.b, s = excluded.s"
+        conflict = self.choice(["", " ON CONFLICT DO NOTHING", f" ON CONFLICT {update}"])
+        return f"INSERT INTO {table} VALUES ({row}){conflict} RETURNING *"
+
+    def statement(self):
+        """Returns a statement, and whether it defines the order of its rows."""
+        self.aliases, table, roll = 0, self.choice(TABLES), self.random()
+        if roll < 0.65:
+            return self.select()
+        if roll < 0.82:
+            return self.insert(table), False
+        where, small = self.condition([table]), f"{self.expression('int', [table], 2)} % 13"
+        if roll < 0.89:
+            text = f"left({self.expression('text', [table], 1)}, 3)"
+            change = self.choice([f"b = {small}", f"s = {text}", "n = b / 3.0, f = NOT f"])
+            return f"UPDATE {table} SET {change} WHERE {where} RETURNING *", False
+        if roll < 0.91:
+            return f"UPDATE t0 SET id = {self.literal('int')} WHERE id = {self.randint(0, 9)}", False
+        if roll < 0.94:
+            return f"DELETE FROM {table} WHERE {where} AND id % 3 = {self.randint(0, 2)}", False
+        control = ["BEGIN", "COMMIT", "COMMIT", "ROLLBACK", "SAVEPOINT p", "ROLLBACK TO p"]
+        return self.choice(control), False
+
+
+def respond(db, text, is_ordered):
+    """Returns the SQLSTATE of an error, or else the tag, the types and the rows as text."""
+    result = db.pgconn.exec_(text.encode())
+    if code := result.error_field(psycopg.pq.DiagnosticField.SQLSTATE):
+        return code.decode(), result.error_message.decode()
+    fields = range(result.nfields)
+    rows = [[result.get_value(row, field) for field in fields] for row in range(result.ntuples)]
+    types = [result.ftype(field) for field in fields]
+    return (result.command_status, types, rows if is_ordered else sorted(rows, key=repr)), ""
+
+
+def main(own_port, peer_port, count=5000, seed=1):
+    own, peer = (
+        psycopg.connect(f"host=127.0.0.1 port={port} user=postgres", autocommit=True)
+        for port in (own_port, peer_port)
+    )
+    generator, differences, with_rows = Generator(seed), 0, 0
+    first = SCHEMA + [generator.insert(table) for table in TABLES * 15]
+    for number in range(-len(first), count):
+        if number == 0:
+            own.execute(";".join(SPLITS))
+        text, is_ordered = (first[number], False) if number < 0 else generator.statement()
+        if peer.info.transaction_status == psycopg.pq.TransactionStatus.INERROR:
+            text = generator.choice(["ROLLBACK", "ROLLBACK TO p", "COMMIT"])
+        (found, message), (expected, _) = (respond(db, text, is_ordered) for db in (own, peer))
+        with_rows += isinstance(expected, tuple) and bool(expected[2])
+        if found != expected:
+            print(f"{text}\n  Synod:      {found} {message}\n  PostgreSQL: {expected}\n")
+            differences += 1
+            # After any other statement, the two states may differ.
+            is_same = own.info.transaction_status == peer.info.transaction_status
+            if differences == 10 or not (text.startswith("SELECT") and is_same):
+                break
+    print(f"{number + 1} statements, {with_rows} with rows, {differences} differences")
+    return differences > 0
+
+
+sys.exit(main(*map(int, sys.argv[1:])))
