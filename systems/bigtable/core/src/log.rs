@@ -215,13 +215,16 @@ pub struct Replay {
     pub from: LogPosition,
     folder: Folder,
     segment: u64,
+    /// Whether the segment before was missing. That is the log's end only if this one is too.
+    is_past_end: bool,
     records: Vec<Bytes>,
 }
 
 impl Replay {
     pub fn begin(folder: Folder, from: LogPosition, cx: &mut Context<'_>) -> Replay {
         let (number, segment) = (cx.number(), from.segment());
-        let replay = Replay { number, from, folder, segment, records: Vec::new() };
+        let replay =
+            Replay { number, from, folder, segment, is_past_end: false, records: Vec::new() };
         cx.run(Purpose::Replay(folder, number), Job::ReadRecords(replay.path()));
         replay
     }
@@ -233,17 +236,19 @@ impl Replay {
         cx: &mut Context<'_>,
     ) -> Result<Option<Vec<Bytes>>, String> {
         match outcome {
-            Ok(Done::Records(records)) => {
-                self.records.extend(records);
-                self.segment += 1;
-                cx.run(Purpose::Replay(self.folder, self.number), Job::ReadRecords(self.path()));
-                Ok(None)
+            Ok(_) if self.is_past_end => {
+                return Err(format!("the file before {} is lost", self.path()));
             }
-            Err(Fault::NotFound) if self.segment > self.from.segment() => {
-                Ok(Some(core::mem::take(&mut self.records)))
+            Ok(Done::Records(records)) => self.records.extend(records),
+            Err(Fault::NotFound) if self.is_past_end => {
+                return Ok(Some(core::mem::take(&mut self.records)));
             }
-            outcome => Err(format!("{}: {}", self.path(), explain(outcome))),
+            Err(Fault::NotFound) if self.segment > self.from.segment() => self.is_past_end = true,
+            outcome => return Err(format!("{}: {}", self.path(), explain(outcome))),
         }
+        self.segment += 1;
+        cx.run(Purpose::Replay(self.folder, self.number), Job::ReadRecords(self.path()));
+        Ok(None)
     }
 
     fn path(&self) -> String {

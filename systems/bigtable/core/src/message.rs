@@ -25,8 +25,7 @@ pub enum Message {
     /// The answer to [`Question::Locate`]: tablets near the place, with their servers.
     Located(Ticket, TableId, Vec<(ByteRange, Session)>),
     Heartbeat(Box<Heartbeat>),
-    /// A server asks the master to replace this version of its tablet.
-    Change(Session, TabletId, u64, Vec<Descriptor>),
+    Change(Proposal),
     /// The master tells the holder of a session something that is durable in METADATA.
     Order(Session, Order),
 }
@@ -47,12 +46,24 @@ pub enum Order {
     /// reported that one.
     Schemas(u64, Vec<(TableId, Option<Table>)>),
     Load(Vec<Descriptor>),
-    /// Says whether a change of this version has taken effect. If not, the tablet is gone.
+    /// Says whether the change with this number has taken effect. If not, the tablet is gone.
     Changed(TabletId, u64, bool),
     Release(TabletId),
     Split(TabletId, Bytes),
     Compact(TableId),
     Drain,
+}
+
+/// A server asks the master to replace a version of its tablet.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Proposal {
+    pub session: Session,
+    /// The number that the answer carries. The version would not do: a late order can make a server
+    /// load a version again, and a late answer would then let it serve.
+    pub number: u64,
+    pub id: TabletId,
+    pub version: u64,
+    pub new: Vec<Descriptor>,
 }
 
 /// What a server reports to the master.
@@ -89,7 +100,7 @@ impl Message {
             }
             Message::Answer(_, Reply::Response(Ok(Response::Row(row)))) => row.size(),
             Message::Located(_, _, tablets) => 64 * tablets.len(),
-            Message::Change(.., list) | Message::Order(_, Order::Load(list)) => {
+            Message::Change(Proposal { new: list, .. }) | Message::Order(_, Order::Load(list)) => {
                 usize::saturating_mul(files(list), 64)
             }
             _ => 0,
@@ -130,15 +141,15 @@ impl Display for Message {
             Message::Answer(_, reply) => reply.fmt(f),
             Message::Located(_, _, tablets) => write!(f, "Located {} tablets", tablets.len()),
             Message::Heartbeat(_) => f.write_str("Heartbeat"),
-            Message::Change(_, id, version, _) => write!(f, "Change {} v{version}", name(id)),
+            Message::Change(it) => write!(f, "Change {} v{}", name(&it.id), it.version),
             Message::Order(_, order) => match order {
                 Order::Schemas(version, _) => write!(f, "Schemas v{version}"),
                 Order::Load(tablets) => {
                     f.write_str("Load")?;
                     tablets.iter().try_for_each(|it| write!(f, " {}", name(&it.id())))
                 }
-                Order::Changed(id, version, true) => write!(f, "Changed {} v{version}", name(id)),
-                Order::Changed(id, version, false) => write!(f, "Refused {} v{version}", name(id)),
+                Order::Changed(id, _, true) => write!(f, "Changed {}", name(id)),
+                Order::Changed(id, _, false) => write!(f, "Refused {}", name(id)),
                 Order::Release(id) => write!(f, "Release {}", name(id)),
                 Order::Split(id, row) => write!(f, "Split {} at {}", name(id), row.escape_ascii()),
                 Order::Compact(table) => write!(f, "Compact {table}"),

@@ -92,9 +92,7 @@ impl Roles {
                 server.obey(order, cx);
             }
             (Message::Heartbeat(heartbeat), _, Some(master)) => master.heartbeat(heartbeat, cx),
-            (Message::Change(session, id, version, new), _, Some(master)) => {
-                master.change(session, id, version, new, cx);
-            }
+            (Message::Change(proposal), _, Some(master)) => master.change(proposal, cx),
             _ => {}
         }
     }

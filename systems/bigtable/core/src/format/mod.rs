@@ -59,6 +59,25 @@ pub fn unseal(sealed: &[u8]) -> Result<(u64, Bytes), Damaged> {
     if content.len() as u64 == length { Ok((position, content.into())) } else { Err(Damaged) }
 }
 
+/// Passes any bytes to every decoder, also behind a valid checksum. For fuzzing: it never panics.
+pub fn decode_all(bytes: &[u8]) {
+    let (bytes, mut sealed) = (Bytes::copy_from_slice(bytes), Vec::new());
+    seal(0, &bytes, &mut sealed);
+    assert_eq!(unseal(&sealed), Ok((0, bytes.clone())));
+    _ = (unseal(&bytes), sstable::rows_of(&bytes), crate::master::catalog::Root::decode(&sealed));
+    _ = crate::master::catalog::Row::decode(&bytes);
+    entries::visit(&bytes, |_, _| {});
+    if let Ok(block) = sstable::Block::open(0, &sealed) {
+        let all = bigtable_rows::ByteRange::default();
+        block.blocks(&all).for_each(|number| _ = (block.place(number), block.shared(number)));
+        block.may_contain(&bytes);
+    }
+    if let Ok(folded) = edits::Folded::new([&bytes], |_, _| true) {
+        folded.encode(true, &mut Vec::new());
+        folded.into_cells().for_each(drop);
+    }
+}
+
 /// Tries a sample of long content, so that random values cost little time.
 fn is_worth_compressing(content: &[u8]) -> bool {
     const SAMPLE: usize = 8 << 10;

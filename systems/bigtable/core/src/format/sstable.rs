@@ -1,4 +1,4 @@
-//! SSTables (§4): sealed blocks of rows, a sealed index, and the index's offset in four bytes.
+//! SSTables (§4): sealed blocks of rows, a sealed index, and the index's offset in eight bytes.
 //!
 //! A block is a list of pairs, sorted by key, followed by their offsets and their number. The index
 //! is a block too. Its first pair has the empty key and the Bloom filter (§6), and each other pair
@@ -57,12 +57,12 @@ struct Pairs {
 }
 
 /// The bytes after the index.
-pub const FOOTER_BYTES: u64 = 4;
+pub const FOOTER_BYTES: u64 = 8;
 
 /// Returns the index of a whole SSTable.
 pub fn index_of(file: &[u8]) -> Result<Block, Damaged> {
     let (rest, footer) = file.split_last_chunk().ok_or(Damaged)?;
-    Block::within(rest, u32::from_le_bytes(*footer).into()..rest.len() as u64)
+    Block::within(rest, u64::from_le_bytes(*footer)..rest.len() as u64)
 }
 
 /// Returns all rows of a whole SSTable, each as its key and its edits.
@@ -194,7 +194,7 @@ impl Builder {
         let index = self.file.len() as u64;
         self.end_block();
         let Builder { mut file, blocks, .. } = mem::take(self);
-        file.extend((index as u32).to_le_bytes());
+        file.extend(index.to_le_bytes());
         let blocks = blocks.into_iter().map(|(place, block)| (place.start, block)).collect();
         Some(Built { bytes: file.into(), rows, index, blocks })
     }

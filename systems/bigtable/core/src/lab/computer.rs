@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use served::{Connection, Input, Output, Served, Work as _};
 
 use super::gateway::Gateway;
-use super::interface::{Request, Response};
+use super::interface::{Action, Request, Response};
 use super::services::{Change, Services};
 use crate::descriptor::Session;
 use crate::links::Content;
@@ -27,6 +27,9 @@ pub const SERVICES: NodeId = NodeId(0);
 /// The time that another thread takes for work, and in which a crash can interrupt it.
 const WORK_TIME: Range<Duration> = Duration::from_micros(100)..Duration::from_millis(30);
 
+/// The time for which a server is isolated. Its lease has a second.
+const ISOLATION_TIME: Range<Duration> = Duration::from_millis(900)..Duration::from_millis(1_800);
+
 /// One in so many jobs on files reports a failure. Half of those have had their effect.
 const JOBS_PER_FAILURE: u32 = 60;
 
@@ -38,6 +41,8 @@ pub struct Computer {
     nodes: usize,
     gateway: Gateway,
     work: Option<Work>,
+    /// While it is isolated: whether its jobs on GFS wait, and those jobs.
+    isolation: Option<(bool, Vec<Message>)>,
     /// The sessions of this life, and the questions that it has received. The simulator duplicates
     /// messages, but a connection delivers each at most once, and never to a later life.
     sessions: BTreeSet<Session>,
@@ -63,6 +68,8 @@ pub enum Timer {
     Node(crate::Timer),
     /// The node's work has run.
     Work,
+    /// The node reaches the services again.
+    Isolation,
     /// A lease ends.
     Lease(LeaseId),
 }
@@ -76,6 +83,7 @@ impl Computer {
             nodes,
             gateway,
             work: None,
+            isolation: None,
             sessions,
             tickets,
         }
@@ -93,7 +101,11 @@ impl Computer {
         for output in outputs {
             match output {
                 Output::Reply { id, reply } => self.gateway.reply(id, reply),
-                Output::Notice(Reply::Run(id, job)) => out.send(SERVICES, Message::Run(id, job)),
+                Output::Notice(Reply::Run(id, job)) => match &mut self.isolation {
+                    Some(_) if job.is_for_locks() => {}
+                    Some((true, waiting)) => waiting.push(Message::Run(id, job)),
+                    _ => out.send(SERVICES, Message::Run(id, job)),
+                },
                 Output::Ready => self.gateway.create_table(),
                 _ => {}
             }
@@ -167,6 +179,10 @@ impl Process for Computer {
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
+        if let (Action::Isolate(has_no_files), None) = (&request.action, &self.isolation) {
+            self.isolation = Some((*has_no_files, Vec::new()));
+            out.set(Timer::Isolation, ISOLATION_TIME);
+        }
         self.gateway.request(request);
         self.carry_out(Vec::new(), out);
     }
@@ -199,6 +215,10 @@ impl Process for Computer {
                 work.run();
                 self.with_node(out, |node, out| _ = node.finish_work(work, out));
             }
+            Timer::Isolation => {
+                let waiting = self.isolation.take().into_iter().flat_map(|(_, waiting)| waiting);
+                waiting.for_each(|job| out.send(SERVICES, job));
+            }
             Timer::Lease(lease) => _ = self.execute(Job::Revoke(lease), out),
         }
     }
@@ -225,6 +245,7 @@ impl Display for Timer {
         match self {
             Timer::Node(timer) => timer.fmt(f),
             Timer::Work => f.write_str("work"),
+            Timer::Isolation => f.write_str("isolation"),
             Timer::Lease(lease) => write!(f, "lease {lease}"),
         }
     }

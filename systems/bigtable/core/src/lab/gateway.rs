@@ -56,6 +56,7 @@ impl Gateway {
             Action::Split(row) => Call::Split { table, row: key(row) },
             Action::Move(row, to) => Call::Move { table, row: key(row), to },
             Action::Compact => Call::Compact { table },
+            Action::Isolate(_) => return,
             Action::Churn => {
                 let mut series = vec![TableRequest::DeleteTable { table: SCRATCH.into() }];
                 series.extend((0..8).map(|row| Operation::Put(row).request(SCRATCH, row)));

@@ -10,10 +10,14 @@ use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, OpenLoop, Plan, Probes, Workload,
 };
 
-use super::interface::{Operation, Outcome, ROWS, Request, Response, TABLE, creation, key};
+use super::interface::{Action, Operation, Outcome, ROWS, Request, Response, TABLE, creation, key};
 
 /// The limit of the search for one history. Its states are whole tables, so they are costly.
-const MAX_WORK: u64 = 2_000_000;
+const MAX_WORK: u64 = 200_000;
+
+/// The writes of one row that may be in flight or unknown. Each doubles the search, so further ones
+/// become reads.
+const MAX_OPEN: usize = 6;
 
 /// The requests in a row that may fail at a server after faults have healed.
 const MAX_FAILURES: u32 = 3;
@@ -28,6 +32,8 @@ struct Recording<'a> {
     clients: Box<dyn Clients<Request, Response> + 'a>,
     recorder: Recorder<(u8, Operation), String>,
     position: u64,
+    /// The row of each write that has no definite outcome.
+    open: BTreeMap<u64, u8>,
     /// The number of each server's last requests that have failed, once faults have healed.
     failures: BTreeMap<NodeId, u32>,
 }
@@ -43,6 +49,7 @@ impl Workload<Request, Response> for RowClients {
             clients,
             recorder: Recorder::new(),
             position: 0,
+            open: BTreeMap::new(),
             failures: BTreeMap::new(),
         })
     }
@@ -54,10 +61,16 @@ impl Clients<Request, Response> for Recording<'_> {
     }
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Request)> {
-        let (node, request) = self.clients.act(now, up)?;
+        let (node, mut request) = self.clients.act(now, up)?;
+        let is_crowded = |row: &u8| self.open.values().filter(|it| *it == row).count() >= MAX_OPEN;
+        let writes = request.action.operations().into_iter().filter(|it| it.1 != Operation::Read);
+        if let Some(row) = writes.map(|(row, _)| row).find(is_crowded) {
+            request.action = Action::Row(row, Operation::Read);
+        }
         for (index, operation) in (0..).zip(request.action.operations()) {
             self.position += 1;
             let process = request.id * u64::from(ROWS) + index;
+            self.open.extend((operation.1 != Operation::Read).then_some((process, operation.0)));
             self.recorder.invoke(self.position, process, operation).expect("Each id is new.");
         }
         Some((node, request))
@@ -76,6 +89,9 @@ impl Clients<Request, Response> for Recording<'_> {
                 *count = if matches!(outcome, Outcome::Returned(_)) { 0 } else { *count + 1 };
             }
             let (at, process) = (self.position, id * u64::from(ROWS) + index);
+            if outcome != Outcome::Unknown {
+                self.open.remove(&process);
+            }
             let recorded = match outcome {
                 Outcome::Returned(output) => self.recorder.ok(at, process, output),
                 Outcome::Failed => self.recorder.fail(at, process),

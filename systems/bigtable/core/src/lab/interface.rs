@@ -44,6 +44,9 @@ pub enum Action {
     Compact,
     /// Creates another table, writes to it, and deletes it.
     Churn,
+    /// Cuts the server off from the lock service until its lease has ended. If this is true, its jobs
+    /// on GFS also wait until then.
+    Isolate(bool),
 }
 
 /// An operation on one row.
@@ -116,7 +119,7 @@ impl Action {
             Action::Drop(row) => {
                 (0..3).map(|step| (row / 3 * 3 + step, Operation::Clear)).collect()
             }
-            Action::Split(_) | Action::Move(..) | Action::Compact | Action::Churn => Vec::new(),
+            _ => Vec::new(),
         }
     }
 }
@@ -212,6 +215,8 @@ impl Display for Request {
             Action::Move(row, to) => write!(f, "move {} to {to}", name(row)),
             Action::Compact => f.write_str("compact"),
             Action::Churn => f.write_str("churn"),
+            Action::Isolate(false) => f.write_str("lose the lock service"),
+            Action::Isolate(true) => f.write_str("lose the lock service and GFS"),
         }
     }
 }

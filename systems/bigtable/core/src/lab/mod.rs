@@ -73,7 +73,8 @@ impl Family<Computer> for TableStores {
             90..93 => Action::Drop(row),
             93..96 => Action::Move(row, server),
             96..98 => Action::Compact,
-            98 => Action::Split(ROWS / 2),
+            98 if random.chance(1, 3) => Action::Split(ROWS / 2),
+            98 => Action::Isolate(random.chance(1, 2)),
             _ => Action::Churn,
         };
         (node != SERVICES).then_some(Request { id, action })
@@ -118,7 +119,7 @@ impl Exhibit for Computer {
         let Tuning { memtable_bytes, cache_bytes, split_bytes, split_load, group_bytes } = lab.own;
         let settings = Settings {
             lease_seconds: 1,
-            tick: Duration::from_millis(70),
+            tick: Duration::from_millis(80),
             patience: Duration::from_secs(2),
             file_timeout: Duration::from_millis(500),
             collection_interval: Duration::from_millis(400),
@@ -162,6 +163,6 @@ impl Exhibit for Computer {
 
     /// Gives the master time to merge and to balance the tablets.
     fn scale() -> Scale {
-        Scale { faults: 12 * SECONDS, settle: 15 * SECONDS, operations: 600, max_faults: 30 }
+        Scale { faults: 12 * SECONDS, settle: 12 * SECONDS, operations: 600, max_faults: 30 }
     }
 }

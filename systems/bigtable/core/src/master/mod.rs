@@ -20,14 +20,14 @@ use model::{Moment, NodeId};
 
 use crate::compaction::Compaction;
 use crate::context::{Context, Outcome, Purpose, RETRY_TICKS};
-use crate::descriptor::{Descriptor, Folder, Session, TabletId};
+use crate::descriptor::{Folder, Session};
 use crate::format::entries::Item;
 use crate::interface::Reply;
 use crate::job::{Done, Job};
 use crate::locks::MASTER;
 use crate::log::Log;
 use crate::merger::Source;
-use crate::message::{Heartbeat, Message, Order, Ticket};
+use crate::message::{Heartbeat, Message, Order, Proposal, Ticket};
 use crate::mutant::Mutant;
 use catalog::{Catalog, ROOT, Root, Row};
 use placement::Plans;
@@ -172,14 +172,8 @@ impl Master {
     }
 
     /// Replaces a version of a tablet, if that is still the current one.
-    pub fn change(
-        &mut self,
-        session: Session,
-        id: TabletId,
-        version: u64,
-        new: Vec<Descriptor>,
-        cx: &mut Context<'_>,
-    ) {
+    pub fn change(&mut self, proposal: Proposal, cx: &mut Context<'_>) {
+        let Proposal { session, number, id, version, new } = proposal;
         if self.root.is_none() {
             return;
         }
@@ -192,7 +186,7 @@ impl Master {
         let needs_place = new.iter().any(|it| it.owner.is_none());
         // A refusal writes an empty entry, so that only the current master can send it.
         self.commit(new.into_iter().filter(|_| old.is_some()).map(Row::tablet).collect());
-        self.order(session, Order::Changed(id, version, is_applied || old.is_some()), cx);
+        self.order(session, Order::Changed(id, number, is_applied || old.is_some()), cx);
         old.into_iter().for_each(|old| self.delete_replaced(&[old], cx));
         if needs_place {
             self.place(cx);

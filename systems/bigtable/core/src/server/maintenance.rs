@@ -15,7 +15,7 @@ use crate::context::{Context, Outcome, RETRY_TICKS};
 use crate::descriptor::{Descriptor, Run, TabletId};
 use crate::log::Log;
 use crate::merger::{Merger, Source};
-use crate::message::Message;
+use crate::message::{Message, Proposal};
 use crate::mutant::Mutant;
 use crate::overview::{Compacted, CompactionKind};
 
@@ -36,7 +36,8 @@ impl Server {
             {
                 change.due = cx.ticks + RETRY_TICKS;
                 let (version, new) = (tablet.descriptor.version, change.new.clone());
-                cx.tell_master(Message::Change(self.session, id.clone(), version, new));
+                let (session, number, id) = (self.session, change.number, id.clone());
+                cx.tell_master(Message::Change(Proposal { session, number, id, version, new }));
             }
         }
         self.begin_replay(cx);
@@ -96,15 +97,15 @@ impl Server {
     pub(super) fn changed(
         &mut self,
         id: TabletId,
-        version: u64,
+        number: u64,
         is_accepted: bool,
         cx: &mut Context<'_>,
     ) {
-        let Some(tablet) = self.tablets.get_mut(&id).filter(|it| it.descriptor.version == version)
+        let Some(tablet) = self.tablets.get_mut(&id) else { return };
+        let Some(Change { kind, mut new, .. }) = tablet.change.take_if(|it| it.number == number)
         else {
             return;
         };
-        let Some(Change { kind, mut new, .. }) = tablet.change.take() else { return };
         if !is_accepted || kind == ChangeKind::Release {
             cx.effects.counters.moves += u64::from(kind == ChangeKind::Release);
             self.cache.forget(tablet.descriptor.files().map(|file| file.id));
@@ -131,6 +132,7 @@ impl Server {
             tablet.load = second.load.clone();
             self.tablets.insert(second.descriptor.id(), second);
         } else if let Some((compaction, runs)) = tablet.merging.take() {
+            tablet.cannot_merge = false;
             let inputs = &old.runs[runs.clone()];
             let bytes = inputs.iter().map(Run::bytes).sum();
             record(kind_of(&runs), &compaction, bytes, (&name, &id.1), cx);
@@ -139,7 +141,8 @@ impl Server {
     }
 
     /// Freezes memtables, the one with the oldest write first, while the active ones or their part
-    /// of the log take half of the limit. A tablet with too many runs waits for their compaction.
+    /// of the log take half of the limit. A tablet with too many runs waits for their compaction,
+    /// unless that fails: one damaged file must not stop all writes of a server.
     fn freeze_oldest(&mut self, cx: &Context<'_>) {
         let most_runs = 6 * cx.settings.merge_width.max(2);
         loop {
@@ -151,7 +154,8 @@ impl Server {
             }
             let written = self.tablets.values_mut().filter(|it| it.memtable.first.is_some());
             let Some(oldest) = written.min_by_key(|tablet| tablet.memtable.first) else { return };
-            if oldest.descriptor.runs.len() >= most_runs || !oldest.freeze(&self.log) {
+            let must_wait = oldest.descriptor.runs.len() >= most_runs && !oldest.cannot_merge;
+            if must_wait || !oldest.freeze(&self.log) {
                 return;
             }
         }
@@ -221,6 +225,7 @@ impl Tablet {
     fn advance(&mut self, log: &Log, cx: &mut Context<'_>) {
         let minor = self.minor.take_if(|it| it.failure.is_some());
         let merging = self.merging.take_if(|(it, _)| it.failure.is_some());
+        self.cannot_merge |= merging.is_some();
         if let Some(why) = minor.or(merging.map(|it| it.0)).and_then(|it| it.failure) {
             cx.warn(
                 "compaction_fails",
@@ -242,7 +247,8 @@ impl Tablet {
         }
         let rows = &self.descriptor.rows;
         self.split.take_if(|(row, _)| !rows.contains(row) || *row == rows.start);
-        self.change = self.next_change(log, cx).map(|(kind, new)| Change { kind, new, due: 0 });
+        let next = self.next_change(log, cx);
+        self.change = next.map(|(kind, new)| Change { number: cx.number(), kind, new, due: 0 });
     }
 
     fn next_change(&self, log: &Log, cx: &Context<'_>) -> Option<(ChangeKind, Vec<Descriptor>)> {

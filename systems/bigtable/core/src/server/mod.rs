@@ -122,7 +122,7 @@ impl Server {
         match order {
             Order::Schemas(version, tables) => self.learn_schemas(version, tables, cx),
             Order::Load(descriptors) => self.load(descriptors, cx),
-            Order::Changed(id, version, is_accepted) => self.changed(id, version, is_accepted, cx),
+            Order::Changed(id, number, is_accepted) => self.changed(id, number, is_accepted, cx),
             Order::Release(id) => {
                 if let Some(tablet) =
                     self.tablets.get_mut(&id).filter(|it| it.state == State::Serving)

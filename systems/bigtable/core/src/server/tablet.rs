@@ -40,6 +40,8 @@ pub struct Tablet {
     pub wants_major: bool,
     /// The tick before which no compaction begins, because one has failed.
     pub paused_until: u64,
+    /// Whether its last merging compaction has failed.
+    pub cannot_merge: bool,
     pub load: Load,
 }
 
@@ -58,6 +60,7 @@ pub enum State {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Change {
+    pub number: u64,
     pub kind: ChangeKind,
     pub new: Vec<Descriptor>,
     /// The tick at which it is sent again.
@@ -100,6 +103,7 @@ impl Tablet {
             major_at: cx.now + cx.settings.major_interval,
             wants_major: false,
             paused_until: 0,
+            cannot_merge: false,
             load: Load { since: cx.now, ..Load::default() },
         }
     }

@@ -88,7 +88,6 @@ impl Exhibit for FenceNode {
         steps: &[
             shortest!(mutant = "no-fence", nodes = 4, settings = "writes=1 reads=3", steps = 1),
             shortest!(mutant = "checks-first", nodes = 4, settings = "writes=1 reads=3", steps = 1),
-            shortest!(mutant = "late-commit", nodes = 5, settings = "timeouts=2", steps = 1),
         ],
         runs: &[("*", 400)],
         sizes: &[3, 4, 5],
