@@ -22,7 +22,8 @@ use crate::front::Front;
 use crate::protocol::backend;
 use crate::{backup, client, connection, machine_time, map, page};
 
-static EXHIBITS: LazyLock<Vec<Entry>> = LazyLock::new(spanner::lab::entries);
+static EXHIBITS: LazyLock<Vec<Entry>> =
+    LazyLock::new(|| vec![truetime::lab::COMMIT, truetime::lab::CLOCK]);
 
 /// Ranges, each with a consensus group of its own, and SQL over them on every node.
 pub struct Sharding(Settings, Limits);
