@@ -17,6 +17,8 @@
 extern crate alloc;
 
 mod gateway;
+#[cfg(feature = "lab")]
+pub mod lab;
 mod leader;
 mod message;
 mod mutant;

@@ -1,0 +1,158 @@
+//! The calls that a server makes to its node for clients and for the operator.
+
+use std::time::Duration;
+
+use model::{NodeId, NodeSet, Out, Process};
+use replica::{MemberChange, MemberError, Operation, ReplicatedCommand, ReplicatedReply, seat};
+use served::Input;
+use spanner_keys::Refusal;
+
+use super::deployment::entry;
+use super::interface::{Action, Members, Request, Response, Timer};
+use super::script::{Id, Mode, Outcome, encode};
+use super::server::Server;
+use super::session::Session;
+use crate::{Call, Overview, Reply};
+
+/// The longest time from a commit to the abort that races with it.
+const CANCEL_DELAY: Duration = Duration::from_millis(20);
+
+/// The one who waits for the reply to a call.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) enum Caller {
+    Session(Id),
+    /// A request that only needs to know whether it has succeeded.
+    Request(Id),
+    Inspection(Id, Members),
+    Nobody,
+}
+
+impl Caller {
+    /// Returns the number of the request, unless it is a transaction.
+    pub(super) fn request(&self) -> Option<Id> {
+        match self {
+            Caller::Request(id) | Caller::Inspection(id, _) => Some(*id),
+            Caller::Session(_) | Caller::Nobody => None,
+        }
+    }
+}
+
+impl Server {
+    pub(super) fn begin(&mut self, Request { id, action }: Request, out: &mut Out<Self>) {
+        let change = |change| Call::Member(Operation::Update(ReplicatedCommand::Member(change)));
+        let is_off = self.running().is_none();
+        let (caller, call) = match action {
+            Action::Join(members) => return self.empty_disk(id, Some(members), out),
+            Action::Wipe => return self.empty_disk(id, None, out),
+            Action::Rest => return self.is_resting = true,
+            Action::Run(_) if is_off => {
+                return out.indicate(Response::Ended(id, Outcome::Failed("no member".into())));
+            }
+            Action::Run(script) => {
+                self.sessions.insert(id, Session::new(id, script, self.known));
+                return self.resume(id, out);
+            }
+            Action::Advise(key, advice) => (Caller::Nobody, Call::Advise(encode(key), advice)),
+            _ if is_off => return out.indicate(Response::Answer(id, false)),
+            Action::Split(key) => {
+                (Caller::Request(id), spanner_keys::Request::Split(encode(key)).into())
+            }
+            Action::Inspect(members) => (Caller::Inspection(id, members), Call::Overview),
+            Action::Add(member) => {
+                // As a joining node does, the operator leaves the name to the new member.
+                let member = replica::Member { name: String::new(), ..entry(member) };
+                (Caller::Request(id), change(MemberChange::Add(member)))
+            }
+            Action::Remove(member) => (Caller::Request(id), change(MemberChange::Remove(member))),
+        };
+        self.call(caller, call, out);
+    }
+
+    /// Makes the next call of a transaction.
+    pub(super) fn resume(&mut self, id: Id, out: &mut Out<Self>) {
+        let Some(session) = self.sessions.get(&id) else { return };
+        if session.is_committing() && session.script.is_cancelled {
+            out.set(Timer::Cancel(id), Duration::ZERO..CANCEL_DELAY);
+        }
+        self.call(Caller::Session(id), session.call().into(), out);
+    }
+
+    pub(super) fn abort(&mut self, id: Id, out: &mut Out<Self>) {
+        self.call(Caller::Nobody, spanner_keys::Request::Abort(id).into(), out);
+    }
+
+    /// Takes the reply to a call, or `None` if its result is lost.
+    pub(super) fn take_reply(&mut self, call: u64, reply: Option<Reply>, out: &mut Out<Self>) {
+        let Some(caller) = self.calls.remove(&call) else { return };
+        match (caller, reply) {
+            (caller, Some(Reply::Later(number))) => self.call(caller, Call::Await(number), out),
+            (Caller::Session(id), Some(Reply::Keys(result))) => self.advance(id, result, out),
+            (Caller::Session(id), _) => self.advance(id, Err(Refusal::Unknown(String::new())), out),
+            (Caller::Inspection(id, members), Some(Reply::Overview(overview))) => {
+                out.indicate(Response::Answer(id, self.is_sound(&members, &overview)));
+            }
+            (Caller::Request(id) | Caller::Inspection(id, _), reply) => {
+                // The two errors show that an earlier attempt has succeeded.
+                let has_succeeded = matches!(
+                    reply,
+                    Some(
+                        Reply::Keys(Ok(_))
+                            | Reply::Member(ReplicatedReply::Changed(
+                                Ok(_) | Err(MemberError::UrlExists | MemberError::NotFound),
+                                _
+                            ))
+                    )
+                );
+                out.indicate(Response::Answer(id, has_succeeded));
+            }
+            (Caller::Nobody, _) => {}
+        }
+    }
+
+    fn call(&mut self, caller: Caller, call: Call, out: &mut Out<Self>) {
+        if self.running().is_some() {
+            self.last_call += 1;
+            let id = self.last_call;
+            self.calls.insert(id, caller);
+            self.with_node(out, |node, out| node.request(Input::Call { id, call }, out));
+        }
+    }
+
+    fn advance(
+        &mut self,
+        id: Id,
+        result: Result<spanner_keys::Response, Refusal>,
+        out: &mut Out<Self>,
+    ) {
+        let Some(session) = self.sessions.get_mut(&id) else { return };
+        let holds_locks =
+            matches!(session.script.mode, Mode::Locked(_)) && !session.is_committing();
+        let outcome = session.answer(result);
+        self.known = self.known.max(session.known);
+        let Some(outcome) = outcome else {
+            let pause = Duration::from_millis(session.script.pause.into());
+            return out.set(Timer::Resume(id), Duration::ZERO..pause);
+        };
+        self.sessions.remove(&id);
+        out.indicate(Response::Ended(id, outcome));
+        if holds_locks {
+            self.abort(id, out);
+        }
+    }
+
+    /// Returns whether the log, the clock and every range have these members, as far as they need.
+    fn is_sound(&self, members: &Members, overview: &Overview) -> bool {
+        let Some(node) = self.running() else { return false };
+        let all = Vec::from_iter(members.clone().map(NodeId));
+        let seats: NodeSet = all.iter().copied().map(seat).collect();
+        let wanted = self.deployment.settings.replication.min(all.len());
+        let has_replicas = |replicas: &[NodeId]| {
+            replicas.len() >= wanted && replicas.iter().all(|replica| all.contains(replica))
+        };
+        node.member.settled_voters() == Some(seats)
+            && node.time.voters().nodes == all
+            && node.time.is_settled()
+            && !overview.ranges.is_empty()
+            && overview.ranges.iter().all(|route| has_replicas(&route.replicas))
+    }
+}

@@ -1,0 +1,126 @@
+//! The properties of the nodes that the simulator verifies beside the responses.
+
+use std::collections::BTreeMap;
+
+use model::{Epoch, Event, Invariant, Mark, NodeId, Protocol};
+use spanner_keys::Span;
+
+use super::interface::Message;
+use super::server::Server;
+use crate::{Counts, Member, Mutant, Node, Range, RangeId};
+
+impl Protocol for Server {
+    type Mutant = Mutant;
+
+    const INVARIANTS: &'static [Invariant<Self>] =
+        &[Invariant { name: "replicas agree", holds: replicas_agree }];
+
+    const MARKS: &'static [Mark<Self>] = &[
+        Mark { name: "a range splits", seen: |_, it| has(it, |counts| counts.splits) },
+        Mark { name: "two ranges merge", seen: |_, it| has(it, |counts| counts.merges) },
+        Mark { name: "a replica moves", seen: |_, it| has(it, |counts| counts.moves) },
+        Mark { name: "a transaction is wounded", seen: |_, it| has(it, |counts| counts.wounds) },
+        Mark {
+            name: "a gateway reads its own replica",
+            seen: |_, it| has(it, |counts| counts.local_reads),
+        },
+        Mark {
+            name: "a node restarts with a prepared transaction",
+            seen: |event, it| {
+                matches!(event, Event::Start) && ranges(it).any(|it| !it.prepared.is_empty())
+            },
+        },
+        Mark {
+            name: "a split divides a prepared transaction",
+            seen: |_, it| {
+                let mut replicas = it.node.iter().flat_map(Node::replicas);
+                replicas.any(|(_, slot, range)| slot == 1 && !range.prepared.is_empty())
+            },
+        },
+        Mark {
+            name: "a member that has joined commits",
+            seen: |_, it| it.joined.is_some() && has(it, |counts| counts.commits),
+        },
+    ];
+
+    fn is_periodic(message: &Message) -> bool {
+        match message {
+            Message::Node(_, _, message) => message.is_periodic(),
+            Message::Refused(..) | Message::Synced(_) => false,
+        }
+    }
+
+    /// Without requests, every key has one range, and every range has its number of equal replicas.
+    /// No call, lock, prepared transaction or decision is left.
+    fn check_at_rest(servers: &[&Self]) -> Result<(), String> {
+        let nodes = Vec::from_iter(servers.iter().filter_map(|server| server.running()));
+        Member::check_at_rest(&Vec::from_iter(nodes.iter().map(|node| &node.member)))?;
+        let mut ranges = BTreeMap::<RangeId, (&Range, Vec<NodeId>)>::new();
+        for node in &nodes {
+            let me = node.member.id();
+            if !node.is_idle() {
+                return Err(format!("{me} still has a call, a lock or a prepared transaction."));
+            }
+            for (id, _, range) in node.replicas() {
+                let (first, holders) = ranges.entry(id).or_insert((range, Vec::new()));
+                holders.push(me);
+                if *first != range {
+                    return Err(format!("The replicas of {id} at {holders:?} still differ."));
+                }
+            }
+        }
+        let wanted = servers.first().map_or(0, |it| it.deployment.settings.replication);
+        let wanted = wanted.min(nodes.len());
+        for (id, (range, holders)) in &ranges {
+            if holders.len() != wanted {
+                return Err(format!("{id} has replicas at {holders:?}, instead of {wanted}."));
+            }
+            if range.head.is_frozen || !range.head.outcomes.decisions.is_empty() {
+                return Err(format!("{id} is still frozen, or keeps a decision."));
+            }
+        }
+        check_cover(ranges.values().map(|(range, _)| range.span()).collect())
+    }
+
+    fn is_joining(&self) -> bool {
+        self.running().is_some_and(|node| node.member.is_joining())
+    }
+
+    fn epoch(&self) -> Option<Epoch> {
+        self.running()?.member.epoch()
+    }
+}
+
+fn has(server: &Server, count: fn(&Counts) -> u64) -> bool {
+    server.node.as_ref().is_some_and(|node| count(&node.counts) > 0)
+}
+
+fn ranges(server: &Server) -> impl Iterator<Item = &Range> {
+    server.node.iter().flat_map(Node::replicas).map(|(_, _, range)| range)
+}
+
+/// Replicas that have applied the same slot have the same state.
+fn replicas_agree(servers: &[&Server]) -> Result<(), String> {
+    let mut seen = BTreeMap::new();
+    for node in servers.iter().filter_map(|server| server.node.as_ref()) {
+        let me = node.member.id();
+        for (id, slot, range) in node.replicas() {
+            let (other, first) = *seen.entry((id, slot)).or_insert((me, range));
+            if other != me && first != range {
+                return Err(format!("{other} and {me} differ in {id} after slot {slot}."));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Checks that each key is in exactly one of these spans.
+fn check_cover(mut spans: Vec<&Span>) -> Result<(), String> {
+    spans.sort();
+    let starts = spans.iter().map(|span| Some(&span.start[..])).chain([None]);
+    let ends = [Some(&[][..])].into_iter().chain(spans.iter().map(|span| span.end.as_deref()));
+    match starts.eq(ends) {
+        true => Ok(()),
+        false => Err(format!("The ranges do not divide the keys: {spans:?}.")),
+    }
+}

@@ -1,0 +1,65 @@
+//! What the program of a simulated server is started with.
+
+use model::{NodeId, NodeSet};
+use protocols_order::raft::{self, Leases, Raft};
+use replica::{Machine, Membership, Replica, Replicated, Setup, seat};
+use served::Peer;
+
+use super::interface::Members;
+use super::script::OddKeys;
+use crate::{Mutant, Node, Ordered, Registry, Settings};
+
+/// The part of a server that no restart and no wipe changes.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Deployment {
+    pub(super) address: NodeId,
+    pub(super) servers: u16,
+    pub(super) founders: u16,
+    pub(super) settings: Settings,
+    pub(super) mutant: Option<Mutant>,
+}
+
+impl Deployment {
+    /// Returns the server of a member.
+    pub(super) fn address_of(&self, member: NodeId) -> NodeId {
+        NodeId(member.0 % self.servers)
+    }
+
+    /// Returns the first node of this server, if it is a founder.
+    pub(super) fn founder(&self) -> Option<Node> {
+        let founders = NodeId::first(self.founders.into()).map(entry).collect();
+        (self.address.0 < self.founders).then(|| self.node(Setup::founder(self.address, founders)))
+    }
+
+    /// Returns the node of the last of these members, which joins the others.
+    pub(super) fn joiner(&self, members: &Members) -> Node {
+        let me = NodeId(members.end - 1);
+        let peer = |member| Peer { member, urls: entry(member).peers };
+        let others = (members.start..me.0).map(NodeId).map(peer).collect();
+        self.node(Setup::joiner(me, entry(me), others))
+    }
+
+    fn node(&self, setup: Setup) -> Node {
+        let (me, founders) = (seat(setup.me), NodeSet::first(setup.founders.len()));
+        let order = Raft::new(raft::Setup {
+            weight_of: |command: &Ordered| Replicated::<Registry>::weight(&command.body),
+            has_pre_vote: true,
+            leases: Leases::Respected,
+            saves_commit: true,
+            members: founders,
+            ..raft::Setup::new(me, founders.len())
+        });
+        let member = Membership::new(setup, Replica::new(me, founders, order));
+        Node::new::<OddKeys>(member, self.settings.clone(), !founders.is_empty(), self.mutant)
+    }
+}
+
+/// Returns the entry of a member in the directory.
+pub(super) fn entry(member: NodeId) -> replica::Member {
+    replica::Member {
+        name: member.to_string(),
+        peers: vec![format!("http://{member}:5433")],
+        clients: vec![format!("{member}:5432")],
+        is_learner: false,
+    }
+}

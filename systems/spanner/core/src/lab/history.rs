@@ -1,0 +1,101 @@
+//! The history of a run, and the search for its anomalies without timestamps.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use histories::Limits;
+use histories::transactions::{
+    self, IsolationModel, MicroOp, ReadResult, Recorder, Transactions, Workload,
+};
+use simulator::{HistoryVerdict, InterfaceEvent};
+
+use super::interface::{Action, Request, Response};
+use super::replay;
+use super::script::{Id, Mode, Outcome, REGISTERS, Script};
+
+/// The steps of the search for an order: some 20 ms. The replay has found one before, unless
+/// outcomes are unknown, so the search only has to find the anomalies among those.
+const WORK: u64 = 300_000;
+
+/// The transactions of a run.
+#[derive(Default)]
+pub(super) struct History {
+    pub(super) transactions: BTreeMap<Id, Transaction>,
+    /// The transactions in the order in which they begin and end. Each appears at most twice.
+    events: Vec<Id>,
+}
+
+pub(super) struct Transaction {
+    pub(super) script: Script,
+    /// Its outcome, which is unknown until it ends.
+    pub(super) outcome: Outcome,
+    /// The positions of its beginning and its end among the events.
+    pub(super) begun: usize,
+    pub(super) ended: usize,
+}
+
+impl History {
+    pub(super) fn observe(&mut self, event: &InterfaceEvent<Request, Response>) {
+        let position = self.events.len();
+        match event {
+            InterfaceEvent::Request(_, Request { id, action: Action::Run(script) }) => {
+                let (script, outcome) = (script.clone(), Outcome::Unknown);
+                let new = Transaction { script, outcome, begun: position, ended: usize::MAX };
+                self.transactions.insert(*id, new);
+                self.events.push(*id);
+            }
+            InterfaceEvent::Indication(_, Response::Ended(id, outcome)) => {
+                let Some(transaction) = self.transactions.get_mut(id) else { return };
+                (transaction.outcome, transaction.ended) = (outcome.clone(), position);
+                self.events.push(*id);
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks that the history is strictly serializable, in the order of its timestamps.
+    pub(super) fn check(&self) -> HistoryVerdict {
+        if let Err(why) = replay::check(self) {
+            return HistoryVerdict::Violated(why);
+        }
+        let registers = self.registers().expect("Each value is written to a key once.");
+        let limits = Limits { time: None, work: Some(WORK), ..Limits::default() };
+        let checked = transactions::check(&registers, &limits, Instant::now());
+        let mut found = checked.anomalies.iter();
+        match found.find(|it| it.anomaly.excludes(IsolationModel::STRICT_SERIALIZABLE)) {
+            Some(it) => {
+                HistoryVerdict::Violated(format!("{}: {}", it.anomaly, it.explanation.join(" ")))
+            }
+            None => HistoryVerdict::Holds,
+        }
+    }
+
+    /// Returns the history of the keys that are never removed, without the reads of past times.
+    fn registers(&self) -> Result<Transactions, histories::ReadError> {
+        let mut recorder = Recorder::new(Workload::RwRegister);
+        let keys = Vec::from_iter((0..REGISTERS).map(|key| recorder.key(&key.to_string())));
+        for (position, &id) in self.events.iter().enumerate() {
+            let Transaction { script, outcome, begun, .. } = &self.transactions[&id];
+            let seen = if let Outcome::Done { seen, .. } = outcome { &seen[..] } else { &[] };
+            let seen = seen.iter().filter(|(key, _)| *key < REGISTERS);
+            let at = position as u64 + 1;
+            match outcome {
+                _ if matches!(script.mode, Mode::Past(_)) => {}
+                _ if position == *begun => {
+                    let reads = seen.map(|(key, _)| MicroOp::Read(keys[usize::from(*key)]));
+                    let written = script.writes(id).into_keys().filter(|key| *key < REGISTERS);
+                    let writes =
+                        written.map(|key| MicroOp::Write(keys[usize::from(key)], id as i64));
+                    recorder.invoke(at, id, &Vec::from_iter(reads.chain(writes)))?;
+                }
+                Outcome::Done { .. } => {
+                    let values = seen.map(|(_, it)| ReadResult::Value(it.map(u64::cast_signed)));
+                    recorder.ok(at, id, &Vec::from_iter(values))?;
+                }
+                Outcome::Failed(_) => recorder.fail(at, id)?,
+                Outcome::Unknown | Outcome::Malformed(_) => recorder.info(at, id)?,
+            }
+        }
+        Ok(recorder.finish())
+    }
+}

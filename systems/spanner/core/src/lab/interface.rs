@@ -1,0 +1,145 @@
+//! The requests, responses, messages, timers and records of a simulated server.
+
+use std::fmt::{self, Display};
+use std::ops::Range;
+
+use model::{NodeId, Process};
+use serde::{Deserialize, Serialize};
+
+use super::script::{Id, Key, Outcome, Script};
+use crate::{Advice, Node};
+
+/// The numbers of the members. The operator adds the next one and removes the oldest, so they are
+/// consecutive. Member m runs on the server m modulo the number of servers.
+pub type Members = Range<u16>;
+
+/// A request to a server.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Request {
+    /// Its number, which no other request has.
+    pub id: Id,
+    /// What it asks for.
+    pub action: Action,
+}
+
+/// What a client or the operator asks for.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Action {
+    /// Runs a transaction.
+    Run(Script),
+    /// Begins a range at a key.
+    Split(Key),
+    /// Advises the range of a key. It has no response.
+    Advise(Key, Advice),
+    /// Asks whether the cluster has these members, and could lose one.
+    Inspect(Members),
+    /// Adds a member to the directory.
+    Add(NodeId),
+    /// Removes a member from the directory.
+    Remove(NodeId),
+    /// Empties the disk, and starts the last of these members.
+    Join(Members),
+    /// Empties the disk, and stops.
+    Wipe,
+    /// Announces that the server crashes no more, and that no requests follow. It has no response.
+    Rest,
+}
+
+/// The response to a request.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Response {
+    /// A transaction has ended.
+    Ended(Id, Outcome),
+    /// Any other request has certainly succeeded, or not.
+    Answer(Id, bool),
+}
+
+/// A message between servers.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(clippy::large_enum_variant)] // Most values are of the large variant.
+pub enum Message {
+    /// A message from the first member to the second.
+    Node(NodeId, NodeId, <Node as Process>::Message),
+    /// The first member refuses the connection of the second, which was removed.
+    Refused(NodeId, NodeId),
+    /// A server tells itself that the effect of a request is durable.
+    Synced(Id),
+}
+
+/// A timer of a server.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum Timer {
+    /// A timer of this member.
+    Node(NodeId, <Node as Process>::Timer),
+    /// A transaction makes its next call.
+    Resume(Id),
+    /// The client of a transaction aborts it.
+    Cancel(Id),
+}
+
+/// A record of a server.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(clippy::large_enum_variant)] // Most values are of the large variant.
+pub enum Record {
+    /// A record of its member.
+    Node(<Node as Process>::Record),
+    /// The disk was emptied. If there are members, it belongs to the last of them.
+    Emptied(Option<Members>),
+}
+
+impl Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "#{} ", self.id)?;
+        match &self.action {
+            Action::Run(script) => script.fmt(f),
+            Action::Split(key) => write!(f, "split {key}"),
+            Action::Advise(key, advice) => write!(f, "advise {key} to {advice}"),
+            Action::Inspect(members) => write!(f, "inspect {members:?}"),
+            Action::Add(member) => write!(f, "add {member}"),
+            Action::Remove(member) => write!(f, "remove {member}"),
+            Action::Join(members) => write!(f, "join {members:?}"),
+            Action::Wipe => f.write_str("wipe"),
+            Action::Rest => f.write_str("rest"),
+        }
+    }
+}
+
+impl Display for Response {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Response::Ended(id, outcome) => write!(f, "#{id} {outcome}"),
+            Response::Answer(id, true) => write!(f, "#{id} yes"),
+            Response::Answer(id, false) => write!(f, "#{id} no"),
+        }
+    }
+}
+
+impl Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Node(_, _, message) => message.fmt(f),
+            Message::Refused(_, member) => write!(f, "Refused {member}"),
+            Message::Synced(id) => write!(f, "Synced #{id}"),
+        }
+    }
+}
+
+impl Display for Timer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Timer::Node(_, timer) => timer.fmt(f),
+            Timer::Resume(id) => write!(f, "resume #{id}"),
+            Timer::Cancel(id) => write!(f, "cancel #{id}"),
+        }
+    }
+}
+
+impl Display for Record {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Record::Node(record) => record.fmt(f),
+            Record::Emptied(None) => f.write_str("empty disk"),
+            Record::Emptied(Some(members)) => write!(f, "empty disk of member {}", members.end - 1),
+        }
+    }
+}

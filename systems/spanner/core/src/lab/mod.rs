@@ -1,0 +1,196 @@
+//! Spanner in the lab: the served node with tiny ranges, and with clocks that drift by up to a
+//! tenth.
+//!
+//! Clients run read-write transactions, read-only transactions and reads of past times on two dozen
+//! keys. Meanwhile ranges split, merge and move, and an operator adds members, removes them and
+//! loses their disks.
+//!
+//! | what is checked | where |
+//! |---|---|
+//! | timestamps follow real time, and every transaction ends | `monitor.rs` |
+//! | every read returns the versions of its timestamp | `replay.rs` |
+//! | the values alone show no anomaly | `history.rs` |
+//! | replicas agree; at rest, no lock and no stray replica is left | `checks.rs` |
+//! | after the faults, every member commits a transaction over all keys | `clients.rs` |
+
+mod calls;
+mod checks;
+mod clients;
+mod costs;
+mod deployment;
+mod history;
+mod interface;
+mod monitor;
+mod operator;
+mod replay;
+mod script;
+mod server;
+mod session;
+
+use std::time::Duration;
+
+use exhibit::theory::Measure;
+use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
+use model::{Moment, NodeId, Random};
+use simulator::timed::SECONDS;
+use simulator::{Clocks, MAX_DRIFT_PPM, Scale, SystemModel};
+use spanner_keys::Lock;
+use truetime::Drift;
+
+use crate::{Advice, Settings};
+use clients::{FOUNDING, OperatedClients};
+use deployment::Deployment;
+use interface::{Action, Request};
+use monitor::ExternalConsistency;
+use script::{Change, KEYS, Key, Mode, Script, Step};
+pub use server::Server;
+
+/// Returns the exhibits of Spanner. The first is the served node.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<Server>(), truetime::lab::COMMIT, truetime::lab::CLOCK] }
+}
+
+/// The family of sharded maps with externally consistent transactions.
+pub struct Databases;
+
+impl Family<Server> for Databases {
+    const NAME: &'static str = "transactions";
+
+    type Parameters = ();
+    type Monitor = ExternalConsistency;
+    type Workload = OperatedClients;
+
+    fn monitor(_: &Lab<Server>) -> ExternalConsistency {
+        ExternalConsistency::default()
+    }
+
+    fn requests(_: &Lab<Server>, node: NodeId) -> Vec<Request> {
+        let (read, writes) = (vec![Step::Get(vec![0, 1])], vec![Change::Put(0), Change::Put(1)]);
+        let actions = [
+            Action::Run(Script::new(Mode::Locked(Lock::Shared), read.clone(), writes)),
+            Action::Run(Script::new(Mode::Strong, read, Vec::new())),
+            Action::Split(1),
+        ];
+        let ids = u64::from(node.0) * 10 + 1..;
+        ids.zip(actions).map(|(id, action)| Request { id, action }).collect()
+    }
+
+    fn request(lab: &Lab<Server>, _: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+        let key = random.below(KEYS.into()) as Key;
+        let member = NodeId(random.below(lab.nodes as u64 + 1) as u16);
+        let inspection = Action::Inspect(0..founders(lab));
+        let action = match random.below(100) {
+            _ if count == FOUNDING => inspection,
+            0 if lab.own.operator => inspection,
+            1..5 => Action::Split(key),
+            5..9 => Action::Advise(key, Advice::Merge),
+            9..13 => Action::Advise(key, Advice::MoveTo(member)),
+            13..17 => Action::Advise(key, Advice::LeadAt(member)),
+            _ => Action::Run(Script::draw(random)),
+        };
+        Some(Request { id: count + 1, action })
+    }
+}
+
+parameters! {
+    /// The cluster, and the settings of its nodes.
+    pub struct Tuning {
+        /// How many servers found the cluster, or all if there are fewer. The others start empty.
+        founders: u16 = 3 => [1, 9],
+        /// Whether an operator adds members, removes them and loses their disks.
+        operator: bool = true,
+        /// Whether nodes have the settings of a served one, instead of tiny ones and those below.
+        served: bool = false,
+        /// The drift that the nodes assume, in parts per million. Less lets clocks leave the bound.
+        drift: u32 = MAX_DRIFT_PPM,
+        /// Whether the time of day jumps.
+        jumps: bool = false,
+        /// The size above which a range splits, in bytes.
+        split_bytes: u64 = 600 => [100_000],
+        /// The size of a page, of a piece of a commit, and of a part of a snapshot, in bytes.
+        part_bytes: usize = 128 => [100_000],
+        /// The length of a leader's lease.
+        lease: Duration = Duration::from_secs(1) => [Duration::from_millis(400)],
+        /// The time for which an old version stays readable.
+        retention: Duration = Duration::from_secs(2) => [Duration::from_secs(1)],
+    }
+}
+
+impl Exhibit for Server {
+    type Family = Databases;
+    type Parameters = Tuning;
+
+    const CARD: Card = Card {
+        name: "spanner",
+        what: "the served Spanner, with ranges that split, merge and move, and members that change",
+        file: "systems/spanner/core/src/lib.rs",
+        source: "Corbett et al. 2012",
+        nodes: 4,
+        sizes: (1, 30),
+        ..Card::USUAL
+    };
+    /// A node has too many states. `synod check spanner-commit` explores its transactions.
+    const EXPLORED: bool = false;
+    const PINNED: Pinned =
+        Pinned { runs: &[("*", 0)], sizes: &[1, 4], sound: 8, marks_from: 5, ..Pinned::USUAL };
+
+    fn process(lab: &Lab<Self>, address: NodeId) -> Self {
+        let (servers, founders) = (lab.nodes as u16, founders(lab));
+        let (settings, mutant) = (settings(&lab.own), lab.mutant);
+        Server::new(Deployment { address, servers, founders, settings, mutant })
+    }
+
+    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        let Tuning { founders, split_bytes, part_bytes, lease, retention, .. } = lab.own;
+        let shortest = Duration::from_millis(400);
+        let counts = [("founders", founders.into()), ("split_bytes", split_bytes)];
+        let mut counts = counts.into_iter().chain([("part_bytes", part_bytes as u64)]);
+        if let Some((name, _)) = counts.find(|(_, count)| *count == 0) {
+            return Err(format!("{name} takes a number above 0"));
+        }
+        match [("lease", lease), ("retention", retention)].iter().find(|it| it.1 < shortest) {
+            Some((name, _)) => Err(format!("{name} takes at least {shortest:?}")),
+            None => settings(&lab.own).clock.check(),
+        }
+    }
+
+    /// Returns the model of consensus. All servers recover in the end, because any two of them may
+    /// be the majority of a range. Clocks are steady by default, because `chaos` draws its plans
+    /// from this model, and would move the monotonic clock too.
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        let clocks = if lab.own.jumps { Clocks::Arbitrary } else { Clocks::Steady };
+        SystemModel { core: lab.nodes, clocks, ..SystemModel::consensus(lab.nodes) }
+    }
+
+    /// The time of day is 100 s at n0, and 2 ms more at each further server.
+    fn time_of_day(_: &Lab<Self>, node: NodeId) -> Option<Moment> {
+        Some(Moment(100 * SECONDS) + Duration::from_millis(2) * node.0.into())
+    }
+
+    fn scale() -> Scale {
+        Scale { faults: 8 * SECONDS, settle: 14 * SECONDS, operations: 600, max_faults: 40 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 6, 12, 30];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
+    }
+}
+
+fn founders(lab: &Lab<Server>) -> u16 {
+    lab.own.founders.min(lab.nodes as u16)
+}
+
+fn settings(tuning: &Tuning) -> Settings {
+    if tuning.served {
+        return Settings::default();
+    }
+    let Tuning { drift, split_bytes, part_bytes, lease, retention, .. } = *tuning;
+    let tiny = Settings::tiny();
+    let clock =
+        truetime::Settings { drift: Drift(drift), lease: Duration::from_millis(500), ..tiny.clock };
+    let groups = groups::Settings { part_bytes, ..tiny.groups };
+    Settings { clock, groups, split_bytes, lease, retention, ..tiny }
+}

@@ -1,0 +1,286 @@
+//! The transactions of simulated clients, and their outcomes.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Display};
+use std::ops::Range;
+
+use bytes::Bytes;
+use model::Random;
+use serde::{Deserialize, Serialize};
+use spanner_keys::{Filters, Lock, Span, Timestamp, Write};
+
+/// The number of a request. A transaction writes its own number, so a value names its writer.
+pub type Id = u64;
+
+/// The number of a key.
+pub type Key = u16;
+
+/// The number of keys of a random run.
+pub const KEYS: Key = 24;
+
+/// The keys below this one are never removed, so each read of them names one writer.
+pub const REGISTERS: Key = 8;
+
+/// A transaction, with all that it is going to do.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Script {
+    /// The state that it reads.
+    pub mode: Mode,
+    /// Its reads, one after the other.
+    pub steps: Vec<Step>,
+    /// Its writes.
+    pub changes: Vec<Change>,
+    /// The longest pause between two of its calls, in milliseconds.
+    pub pause: u16,
+    /// Whether its client aborts it while its commit is in flight.
+    pub is_cancelled: bool,
+}
+
+/// The kind of a transaction.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Mode {
+    /// It locks what it reads, and commits.
+    Locked(Lock),
+    /// It reads the latest state without locks.
+    Strong,
+    /// It reads the state of this many milliseconds ago.
+    Past(u16),
+}
+
+/// A read of a transaction.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Step {
+    /// Reads these keys at the same time.
+    Get(Vec<Key>),
+    /// Reads the first rows of a span, page by page.
+    Scan {
+        /// The span.
+        keys: Range<Key>,
+        /// The number of rows.
+        limit: u32,
+        /// Whether it begins with the last key.
+        is_reversed: bool,
+        /// Whether a filter passes only the odd keys.
+        is_filtered: bool,
+    },
+}
+
+/// A write of a transaction.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Change {
+    /// Sets a key.
+    Put(Key),
+    /// Sets a key that has no value.
+    Insert(Key),
+    /// Removes a key.
+    Delete(Key),
+    /// Removes the keys of a span.
+    Clear(Range<Key>),
+    /// Fences a span.
+    Fence(Range<Key>),
+}
+
+/// The keys that a transaction has read, each with the writer of its value, if it had one.
+pub type Observations = Vec<(Key, Option<Id>)>;
+
+/// The end of a transaction.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Outcome {
+    /// It has succeeded.
+    Done {
+        /// Its timestamp.
+        at: Timestamp,
+        /// The time up to which it knew the fences.
+        known: Timestamp,
+        /// What it has read.
+        seen: Observations,
+    },
+    /// It has certainly had no effect, for this reason.
+    Failed(String),
+    /// It may have committed.
+    Unknown,
+    /// A response does not fit its call, as this sentence says.
+    Malformed(String),
+}
+
+/// The one filter of simulated scans.
+pub struct OddKeys;
+
+impl Filters for OddKeys {
+    fn compile(_: &[u8]) -> impl FnMut(&Bytes, &Bytes) -> bool {
+        |key, _| key.last().is_some_and(|digit| digit % 2 == 1)
+    }
+}
+
+impl Script {
+    /// Returns a transaction without pauses.
+    pub fn new(mode: Mode, steps: Vec<Step>, changes: Vec<Change>) -> Script {
+        Script { mode, steps, changes, pause: 0, is_cancelled: false }
+    }
+
+    /// Returns a transaction that needs every range, and that every lock blocks.
+    pub fn audit() -> Script {
+        let all =
+            Step::Scan { keys: 0..KEYS, limit: u32::MAX, is_reversed: false, is_filtered: false };
+        Script::new(Mode::Locked(Lock::Exclusive), vec![all], vec![Change::Put(0)])
+    }
+
+    /// Draws a transaction.
+    pub fn draw(random: &mut Random) -> Script {
+        let mode = match random.below(12) {
+            0..5 => Mode::Locked(Lock::Shared),
+            5..7 => Mode::Locked(Lock::Exclusive),
+            7..11 => Mode::Strong,
+            _ => Mode::Past(1 << random.below(13)),
+        };
+        let is_locked = matches!(mode, Mode::Locked(_));
+        let steps = random.below(3) + u64::from(!is_locked);
+        let steps = Vec::from_iter((0..steps).map(|_| draw_step(random)));
+        let count = match random.below(8) {
+            _ if !is_locked => 0,
+            0 if !steps.is_empty() => 0,
+            1 => 4 + random.below(8),
+            _ => 1 + random.below(3),
+        };
+        let mut script = Script::new(mode, steps, Vec::new());
+        for _ in 0..count {
+            let change = match draw_change(random) {
+                Change::Insert(key) if script.writes(0).contains_key(&key) => Change::Put(key),
+                change => change,
+            };
+            script.changes.push(change);
+        }
+        script.pause = [0, 0, 5, 50, 500][random.below(5) as usize];
+        script.is_cancelled = is_locked && random.chance(1, 16);
+        script
+    }
+
+    /// Returns the value that each written key has after the transaction with this number.
+    pub fn writes(&self, id: Id) -> BTreeMap<Key, Option<Id>> {
+        let mut writes = BTreeMap::new();
+        for change in &self.changes {
+            match change {
+                Change::Put(key) | Change::Insert(key) => writes.extend([(*key, Some(id))]),
+                Change::Delete(key) => writes.extend([(*key, None)]),
+                Change::Clear(keys) => writes.extend(keys.clone().map(|key| (key, None))),
+                Change::Fence(_) => {}
+            }
+        }
+        writes
+    }
+}
+
+impl Change {
+    /// Returns the write of the transaction with this number.
+    pub fn write(&self, id: Id) -> Write {
+        match self {
+            Change::Put(key) => Write::Put(encode(*key), value(id)),
+            Change::Insert(key) => Write::Insert(encode(*key), value(id)),
+            Change::Delete(key) => Write::Delete(encode(*key)),
+            Change::Clear(keys) => Write::Clear(span(keys)),
+            Change::Fence(keys) => Write::Fence(span(keys)),
+        }
+    }
+}
+
+/// Returns the bytes of a key, which sort as the numbers do.
+pub fn encode(key: Key) -> Bytes {
+    format!("{key:05}").into()
+}
+
+/// Returns the span of some keys.
+pub fn span(keys: &Range<Key>) -> Span {
+    Span { start: encode(keys.start), end: Some(encode(keys.end)) }
+}
+
+/// Returns the number in a key or a value.
+pub fn decode<T: std::str::FromStr>(bytes: &[u8]) -> Option<T> {
+    str::from_utf8(bytes).ok()?.trim_end().parse().ok()
+}
+
+/// Returns the value that a transaction writes. Sizes differ, so that ranges grow and shrink.
+fn value(id: Id) -> Bytes {
+    format!("{id:<width$}", width = (id % 5 * 10) as usize).into()
+}
+
+/// Draws a key. Half of them are among three, so that transactions conflict.
+fn draw_key(random: &mut Random) -> Key {
+    match random.chance(1, 2) {
+        true => [1, REGISTERS - 1, KEYS - 3][random.below(3) as usize],
+        false => random.below(KEYS.into()) as Key,
+    }
+}
+
+fn draw_keys(first: Key, random: &mut Random) -> Range<Key> {
+    let start = first + random.below((KEYS - first).into()) as Key;
+    start..start + 1 + random.below((KEYS - start).into()) as Key
+}
+
+fn draw_step(random: &mut Random) -> Step {
+    if random.chance(2, 3) {
+        return Step::Get((0..=random.below(3)).map(|_| draw_key(random)).collect());
+    }
+    Step::Scan {
+        keys: if random.chance(1, 3) { 0..KEYS } else { draw_keys(0, random) },
+        limit: [1, 3, 100, 100][random.below(4) as usize],
+        is_reversed: random.chance(1, 3),
+        is_filtered: random.chance(1, 6),
+    }
+}
+
+fn draw_change(random: &mut Random) -> Change {
+    let key = draw_key(random);
+    match random.below(32) {
+        0 => Change::Fence(draw_keys(0, random)),
+        1 => Change::Clear(draw_keys(REGISTERS, random)),
+        2..6 => Change::Insert(key),
+        6..13 if key >= REGISTERS => Change::Delete(key),
+        _ => Change::Put(key),
+    }
+}
+
+impl Display for Script {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.mode {
+            Mode::Locked(Lock::Shared) => f.write_str("shared")?,
+            Mode::Locked(Lock::Exclusive) => f.write_str("exclusive")?,
+            Mode::Strong => f.write_str("strong")?,
+            Mode::Past(millis) => write!(f, "{millis}ms ago")?,
+        }
+        for step in &self.steps {
+            match step {
+                Step::Get(keys) => write!(f, " get {keys:?}")?,
+                Step::Scan { keys, limit, is_reversed, is_filtered } => {
+                    let back = if *is_reversed { " back" } else { "" };
+                    let odd = if *is_filtered { " odd" } else { "" };
+                    write!(f, " scan {keys:?}{back}{odd} limit {limit}")?;
+                }
+            }
+        }
+        for change in &self.changes {
+            match change {
+                Change::Put(key) => write!(f, " put {key}")?,
+                Change::Insert(key) => write!(f, " insert {key}")?,
+                Change::Delete(key) => write!(f, " delete {key}")?,
+                Change::Clear(keys) => write!(f, " clear {keys:?}")?,
+                Change::Fence(keys) => write!(f, " fence {keys:?}")?,
+            }
+        }
+        if self.is_cancelled { f.write_str(" cancel") } else { Ok(()) }
+    }
+}
+
+impl Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Outcome::Done { at, seen, .. } => {
+                write!(f, "done at {}", at.0)?;
+                let mut rows = seen.iter().filter_map(|(key, writer)| Some((key, (*writer)?)));
+                rows.try_for_each(|(key, writer)| write!(f, " {key}=#{writer}"))
+            }
+            Outcome::Failed(why) => write!(f, "failed: {why}"),
+            Outcome::Unknown => f.write_str("unknown"),
+            Outcome::Malformed(why) => write!(f, "malformed: {why}"),
+        }
+    }
+}

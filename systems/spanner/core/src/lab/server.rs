@@ -1,0 +1,223 @@
+//! A node with what its program adds: connections to peers, and a disk that can be emptied.
+
+use std::collections::BTreeMap;
+use std::mem;
+
+use model::{Choices, Effect, NodeId, Out, Process, Random};
+use served::{Connection, Input, Output, Peers};
+use spanner_keys::Timestamp;
+
+use super::calls::Caller;
+use super::deployment::Deployment;
+use super::interface::{Members, Message, Record, Request, Response, Timer};
+use super::script::{Id, Outcome};
+use super::session::Session;
+use crate::Node;
+
+/// A simulated computer, which runs at most one member at a time.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Server {
+    pub(super) deployment: Deployment,
+    /// The members that the owner of the disk has joined, unless it is a founder.
+    pub(super) joined: Option<Members>,
+    /// The owner of the disk.
+    pub(super) node: Option<Node>,
+    pub(super) has_exited: bool,
+    peers: Peers,
+    pub(super) sessions: BTreeMap<Id, Session>,
+    /// The calls in flight, by their numbers.
+    pub(super) calls: BTreeMap<u64, Caller>,
+    pub(super) last_call: u64,
+    /// The time up to which its sessions know the fences.
+    pub(super) known: Timestamp,
+    /// Whether it drops the ceilings of TrueTime. A node saves them as long as it runs, and they
+    /// would hide any other record that it saves at rest.
+    pub(super) is_resting: bool,
+}
+
+impl Server {
+    pub(super) fn new(deployment: Deployment) -> Server {
+        Server {
+            node: deployment.founder(),
+            deployment,
+            joined: None,
+            has_exited: false,
+            peers: Peers::default(),
+            sessions: BTreeMap::new(),
+            calls: BTreeMap::new(),
+            last_call: 0,
+            known: Timestamp::default(),
+            is_resting: false,
+        }
+    }
+
+    /// Returns the node, if it runs.
+    pub(super) fn running(&self) -> Option<&Node> {
+        self.node.as_ref().filter(|_| !self.has_exited)
+    }
+
+    /// Runs a handler of the node, and then all that follows from its outputs.
+    pub(super) fn with_node(
+        &mut self,
+        out: &mut Out<Self>,
+        run: impl FnOnce(&mut Node, &mut Out<Node>),
+    ) {
+        let Some(node) = self.node.as_mut().filter(|_| !self.has_exited) else { return };
+        let mut child = Out::new(mem::replace(out.choices(), Choices::Seeded(Random::new(0))));
+        child.set_now(out.now());
+        child.set_time_of_day(out.time_of_day());
+        run(node, &mut child);
+        mem::swap(out.choices(), child.choices());
+        let me = node.member.id();
+        for output in self.carry_out(me, child, out) {
+            match output {
+                Output::Reply { id, reply } => self.take_reply(id, Some(reply), out),
+                Output::Unknown { id } => self.take_reply(id, None, out),
+                Output::Peers(Peers { members, .. }) => {
+                    let connected = members.iter().map(|peer| peer.member).collect();
+                    self.report(Connection::Connected(connected), out);
+                }
+                Output::Exit(_) => self.stop(out),
+                _ => {}
+            }
+        }
+    }
+
+    /// Passes the effects of a member on, and returns its outputs.
+    fn carry_out(
+        &mut self,
+        me: NodeId,
+        mut child: Out<Node>,
+        out: &mut Out<Self>,
+    ) -> Vec<<Node as Process>::Indication> {
+        let effects = Vec::from_iter(child.drain());
+        for effect in &effects {
+            if let Effect::Indicate(Output::Peers(peers)) = effect {
+                self.peers = peers.clone();
+            }
+        }
+        let is_peer = |to| to == me || self.peers.members.iter().any(|peer| peer.member == to);
+        let (address, mut outputs) = (|to| self.deployment.address_of(to), Vec::new());
+        for effect in effects {
+            match effect {
+                // A served node has connections only to its peers.
+                Effect::Send(to, _) | Effect::SendDurable(to, _) if !is_peer(to) => {}
+                Effect::Send(to, it) => out.send(address(to), Message::Node(me, to, it)),
+                Effect::SendDurable(to, it) => {
+                    out.send_durable(address(to), Message::Node(me, to, it));
+                }
+                Effect::Save(crate::Record::Clock(_)) if self.is_resting => {}
+                Effect::Save(record) => out.save(Record::Node(record)),
+                Effect::Set(timer, range) => out.set(Timer::Node(me, timer), range),
+                Effect::Cancel(timer) => out.cancel(Timer::Node(me, timer)),
+                Effect::Indicate(output) => outputs.push(output),
+            }
+        }
+        outputs
+    }
+
+    fn report(&mut self, connection: Connection, out: &mut Out<Self>) {
+        self.with_node(out, |node, out| node.request(Input::Connection(connection), out));
+    }
+
+    /// Ends the program. Its clients lose their connections.
+    fn stop(&mut self, out: &mut Out<Self>) {
+        self.has_exited = true;
+        for id in mem::take(&mut self.sessions).into_keys() {
+            out.indicate(Response::Ended(id, Outcome::Unknown));
+        }
+        for caller in mem::take(&mut self.calls).into_values() {
+            caller.request().into_iter().for_each(|id| out.indicate(Response::Answer(id, false)));
+        }
+    }
+
+    /// Replaces the owner of the disk, unless that was done before.
+    pub(super) fn empty_disk(&mut self, id: Id, joined: Option<Members>, out: &mut Out<Self>) {
+        if joined.is_none() || joined != self.joined {
+            self.stop(out);
+            out.save(Record::Emptied(joined.clone()));
+            self.recover(Record::Emptied(joined));
+            (self.has_exited, self.peers) = (false, Peers::default());
+            // A crash that undoes this is harmless: the new member has nothing durable either.
+            self.start(out);
+        }
+        out.send_durable(self.deployment.address, Message::Synced(id));
+    }
+
+    fn runs(&self, member: NodeId) -> bool {
+        self.running().is_some_and(|node| node.member.id() == member)
+    }
+}
+
+impl Process for Server {
+    type Request = Request;
+    type Indication = Response;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+
+    fn recover(&mut self, record: Record) {
+        match record {
+            Record::Node(it) => self.node.as_mut().expect("The disk has an owner.").recover(it),
+            Record::Emptied(joined) => {
+                self.node = joined.as_ref().map(|members| self.deployment.joiner(members));
+                self.joined = joined;
+            }
+        }
+    }
+
+    fn records(&self) -> Vec<Record> {
+        let was_emptied = self.joined.is_some() || self.node.is_none();
+        let log = self.node.iter().flat_map(Process::records).map(Record::Node);
+        was_emptied.then(|| Record::Emptied(self.joined.clone())).into_iter().chain(log).collect()
+    }
+
+    fn check_disk(&self, disk: &Self) -> Result<(), String> {
+        let Some((node, disk)) = self.node.as_ref().zip(disk.node.as_ref()) else { return Ok(()) };
+        if !self.is_resting {
+            return node.check_disk(disk);
+        }
+        let mut disk = disk.clone();
+        node.time.records().into_iter().for_each(|it| disk.recover(crate::Record::Clock(it)));
+        node.check_disk(&disk)
+    }
+
+    fn start(&mut self, out: &mut Out<Self>) {
+        self.with_node(out, Node::start);
+    }
+
+    fn request(&mut self, request: Request, out: &mut Out<Self>) {
+        self.begin(request, out);
+    }
+
+    fn message(&mut self, address: NodeId, message: Message, out: &mut Out<Self>) {
+        match message {
+            Message::Node(from, to, _) if self.peers.removed.contains(&from) && from != to => {
+                out.send(address, Message::Refused(to, from));
+            }
+            Message::Node(from, to, it) if self.runs(to) => {
+                self.with_node(out, |node, out| node.message(from, it, out));
+            }
+            Message::Refused(by, to) if self.runs(to) => {
+                self.report(Connection::RemovedBy(by), out);
+            }
+            Message::Synced(id) => out.indicate(Response::Answer(id, true)),
+            Message::Node(..) | Message::Refused(..) => {}
+        }
+    }
+
+    fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
+        match timer {
+            Timer::Node(member, it) if self.runs(member) => {
+                self.with_node(out, |node, out| node.timer(it, out));
+            }
+            Timer::Node(..) => {}
+            Timer::Resume(id) => self.resume(id, out),
+            Timer::Cancel(id) => self.abort(id, out),
+        }
+    }
+
+    fn flush(&mut self, out: &mut Out<Self>) {
+        self.with_node(out, Node::flush);
+    }
+}

@@ -1,0 +1,162 @@
+//! A transaction in progress. It makes the calls that the SQL of a served node would make.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use spanner_keys::{
+    Page, Read, Refusal, Request, Response, Scan, Span, Timestamp, Transaction, View,
+};
+
+use super::script::{Id, Key, Mode, Observations, Outcome, Script, Step, decode, encode, span};
+
+/// A script, and how far it has come.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Session {
+    id: Id,
+    pub(super) script: Script,
+    /// The view of its reads, once it has asked for the time.
+    view: Option<View>,
+    /// The time up to which it knows the fences.
+    pub(super) known: Timestamp,
+    /// The number of steps that it has completed.
+    step: usize,
+    /// The rest of the current scan, and its rows so far.
+    rest: Option<Span>,
+    rows: Vec<(Key, Id)>,
+    seen: Observations,
+}
+
+impl Session {
+    pub(super) fn new(id: Id, script: Script, known: Timestamp) -> Session {
+        let view = (script.mode == Mode::Strong).then_some(View::Strong);
+        Session { id, script, view, known, step: 0, rest: None, rows: Vec::new(), seen: Vec::new() }
+    }
+
+    /// Returns whether the next call is the commit.
+    pub(super) fn is_committing(&self) -> bool {
+        matches!(self.view, Some(View::Locked(..))) && self.step == self.script.steps.len()
+    }
+
+    /// Returns the next call.
+    pub(super) fn call(&self) -> Request {
+        let (Some(view), known) = (self.view, self.known) else { return Request::Now };
+        let reads = match (self.script.steps.get(self.step), view) {
+            (None, View::Locked(transaction, _)) => {
+                let writes = self.script.changes.iter().map(|it| it.write(self.id)).collect();
+                return Request::Commit { transaction, known, writes };
+            }
+            (None, _) => Vec::new(),
+            (Some(Step::Get(keys)), _) => keys.iter().map(|key| Read::Get(encode(*key))).collect(),
+            (Some(Step::Scan { keys, limit, is_reversed, is_filtered }), _) => {
+                vec![Read::Scan(Scan {
+                    span: self.rest.clone().unwrap_or_else(|| span(keys)),
+                    is_reversed: *is_reversed,
+                    limit: limit - self.rows.len() as u32,
+                    filter: is_filtered.then(Bytes::new),
+                })]
+            }
+        };
+        Request::Read { view, known, reads }
+    }
+
+    /// Takes the result of the last call, and returns the outcome if the transaction has ended.
+    pub(super) fn answer(&mut self, result: Result<Response, Refusal>) -> Option<Outcome> {
+        let is_committing = self.is_committing();
+        match result {
+            Ok(Response::Now(earliest, latest)) if self.view.is_none() => {
+                self.view = Some(match self.script.mode {
+                    Mode::Locked(lock) => {
+                        View::Locked(Transaction { number: self.id, age: latest }, lock)
+                    }
+                    Mode::Past(millis) => {
+                        View::At(Timestamp(earliest.0.saturating_sub(u64::from(millis) * 1_000)))
+                    }
+                    Mode::Strong => View::Strong,
+                });
+                None
+            }
+            Ok(Response::Read { at, pages }) if !is_committing => {
+                self.read(at, &pages).unwrap_or_else(|why| Some(Outcome::Malformed(why)))
+            }
+            Ok(Response::Committed(at)) if is_committing => Some(self.done(at)),
+            Ok(other) => Some(Outcome::Malformed(format!("{other:?} answers another call"))),
+            Err(Refusal::Fenced(at)) if at <= self.known => {
+                Some(Outcome::Malformed(format!("the fence at {} was known", at.0)))
+            }
+            Err(Refusal::Fenced(at)) => {
+                self.known = at;
+                is_committing.then(|| Outcome::Failed("fenced".into()))
+            }
+            Err(Refusal::Unknown(_)) if is_committing => Some(Outcome::Unknown),
+            Err(refusal) => Some(Outcome::Failed(format!("{refusal:?}"))),
+        }
+    }
+
+    fn done(&self, at: Timestamp) -> Outcome {
+        Outcome::Done { at, known: self.known, seen: self.seen.clone() }
+    }
+
+    fn read(&mut self, at: Option<Timestamp>, pages: &[Page]) -> Result<Option<Outcome>, String> {
+        match (self.view, at) {
+            (Some(View::Strong), Some(at)) => self.view = Some(View::At(at)),
+            (Some(View::At(asked)), Some(at)) if asked == at => {}
+            (Some(View::Locked(..)), None) => {}
+            (view, at) => return Err(format!("a read of {view:?} has the time {at:?}")),
+        }
+        match (self.script.steps.get(self.step).cloned(), pages) {
+            (Some(Step::Get(keys)), _) if keys.len() == pages.len() => {
+                for (key, page) in keys.into_iter().zip(pages) {
+                    match rows_of(page)?[..] {
+                        [] => self.seen.push((key, None)),
+                        [(found, writer)] if found == key => self.seen.push((key, Some(writer))),
+                        _ => return Err(format!("a read of key {key} returns {page:?}")),
+                    }
+                }
+                self.step += 1;
+            }
+            (Some(Step::Scan { keys, limit, is_reversed, is_filtered }), [page]) => {
+                self.rows.extend(rows_of(page)?);
+                self.rest.clone_from(&page.rest);
+                if self.rest.is_none() || self.rows.len() >= limit as usize {
+                    self.end_scan(keys, limit as usize, is_reversed, is_filtered)?;
+                }
+            }
+            (None, []) => {}
+            _ => return Err(format!("a read returns {} pages", pages.len())),
+        }
+        match self.view {
+            Some(View::At(at)) if self.step == self.script.steps.len() => Ok(Some(self.done(at))),
+            _ => Ok(None),
+        }
+    }
+
+    /// Notes every key that a scan has passed, also those without a value: they could be phantoms.
+    fn end_scan(
+        &mut self,
+        keys: Range<Key>,
+        limit: usize,
+        is_reversed: bool,
+        is_filtered: bool,
+    ) -> Result<(), String> {
+        let mut keys = Vec::from_iter(keys.filter(|key| !is_filtered || key % 2 == 1));
+        if is_reversed {
+            keys.reverse();
+        }
+        let (rows, mut matched) = (std::mem::take(&mut self.rows), 0);
+        for key in keys {
+            if matched == limit {
+                break;
+            }
+            let writer = rows.get(matched).filter(|row| row.0 == key).map(|row| row.1);
+            matched += usize::from(writer.is_some());
+            self.seen.push((key, writer));
+        }
+        (self.step, self.rest) = (self.step + 1, None);
+        if matched == rows.len() { Ok(()) } else { Err(format!("a scan returns {rows:?}")) }
+    }
+}
+
+fn rows_of(page: &Page) -> Result<Vec<(Key, Id)>, String> {
+    let rows = page.rows.iter().map(|(key, value)| decode(key).zip(decode(value)));
+    rows.collect::<Option<_>>().ok_or_else(|| format!("nobody has written {:?}", page.rows))
+}
