@@ -1,52 +1,41 @@
 //! Rows in responses: the chunks of `ReadRowsResponse`, and the message `Row`.
 
-use std::mem::{replace, take};
+use std::mem::take;
 
 use bigtable_rows::{Cell, Code, Error, Name, Row};
 use bytes::Bytes;
 
 use crate::wire::{Field, Reader, Writer};
 
-/// The bytes after which a message ends, and the most of a value in one chunk. Clients take
-/// messages of 4 MiB by default, and decode one message while the next arrives.
+/// The bytes of a message with several rows. A client decodes one message while the next arrives.
 const MESSAGE_BYTES: usize = 256 << 10;
 
 /// Returns rows as messages of the type `ReadRowsResponse`.
-pub fn write_chunks(rows: &[Row]) -> Vec<Vec<u8>> {
-    // The tags and lengths of a chunk take up to 16 bytes more than `Row::size` counts.
-    let mut left: usize = rows.iter().map(|row| row.size() + 16 * row.cells.len()).sum();
-    let start = |left: usize| Writer::new(left.min(MESSAGE_BYTES + (8 << 10)));
-    let (mut messages, mut out) = (Vec::new(), start(left));
-    for row in rows {
-        for (index, cell) in row.cells.iter().enumerate() {
-            let (mut rest, mut is_first) = (&cell.value[..], true);
-            while is_first || !rest.is_empty() {
-                if out.size() >= MESSAGE_BYTES {
-                    left = left.saturating_sub(out.size());
-                    messages.push(replace(&mut out, start(left)).finish());
-                }
-                let piece;
-                (piece, rest) = rest.split_at(rest.len().min(MESSAGE_BYTES));
-                out.message(1, |out| {
-                    if take(&mut is_first) {
-                        write_position(out, row, index);
-                    }
-                    out.bytes(6, piece);
-                    if !rest.is_empty() {
-                        out.int(7, cell.value.len() as i64);
-                    } else if index + 1 == row.cells.len() {
-                        out.int(9, 1);
-                    }
-                });
-            }
+///
+/// The API lets a row span messages, but Google's client for Go fails if one does.
+pub fn write_chunks(mut rows: &[Row]) -> Vec<Vec<u8>> {
+    // The tags, lengths and label of a chunk take about 24 bytes more than `Row::size` counts.
+    let size = |row: &Row| row.size() + 24 * row.cells.len();
+    let mut messages = Vec::new();
+    while let [first, later @ ..] = rows {
+        let (mut count, mut bytes) = (1, size(first));
+        while let Some(more) =
+            later.get(count - 1).map(size).filter(|it| bytes + it <= MESSAGE_BYTES)
+        {
+            (count, bytes) = (count + 1, bytes + more);
         }
+        let mut out = Writer::new(bytes);
+        for row in &rows[..count] {
+            (0..row.cells.len()).for_each(|at| out.message(1, |out| write_cell(out, row, at)));
+        }
+        messages.push(out.finish());
+        rows = &rows[count..];
     }
-    messages.extend((out.size() > 0).then(|| out.finish()));
     messages
 }
 
-/// Writes what sets a cell apart from the one before it.
-fn write_position(out: &mut Writer, row: &Row, index: usize) {
+/// Writes a chunk, without what its cell has in common with the one before it.
+fn write_cell(out: &mut Writer, row: &Row, index: usize) {
     let (cell, before) = (&row.cells[index], row.cells[..index].last());
     if before.is_none() {
         out.bytes(1, &row.key);
@@ -60,6 +49,10 @@ fn write_position(out: &mut Writer, row: &Row, index: usize) {
     out.int(4, cell.timestamp);
     if let Some(label) = &cell.label {
         out.text(5, label);
+    }
+    out.bytes(6, &cell.value);
+    if index + 1 == row.cells.len() {
+        out.int(9, 1);
     }
 }
 

@@ -1,0 +1,122 @@
+//! Filters, above all those that Google's emulator lacks.
+
+use bigtable_rows::Filter::{self, *};
+use bigtable_rows::{Cell, Code, Row};
+use model::Random;
+
+/// Returns a row from cells such as `AB2x`: family, qualifier, timestamp and value.
+fn row(cells: &'static str) -> Row {
+    let cells = cells.split(' ').map(|cell| Cell {
+        family: cell[..1].into(),
+        qualifier: cell[1..2].into(),
+        timestamp: cell[2..3].parse().unwrap(),
+        value: cell[3..].into(),
+        label: None,
+    });
+    Row { key: "k".into(), cells: cells.collect() }
+}
+
+fn output(filter: &Filter, input: Row) -> String {
+    let cells = filter.compile().unwrap().apply(input, 0).unwrap().cells;
+    let show = |Cell { family, qualifier, timestamp, value, label }: &Cell| {
+        let (qualifier, value) = (qualifier.escape_ascii(), value.escape_ascii());
+        format!("{family}{qualifier}{timestamp}{value}{}", label.as_deref().unwrap_or(""))
+    };
+    Vec::from_iter(cells.iter().map(show)).join(" ")
+}
+
+#[test]
+fn a_sink_bypasses_later_filters_as_in_googles_example() {
+    let sunk = Chain(vec![Label("-foo".into()), Sink]);
+    let both = Interleave(vec![PassAll, sunk]);
+    let filter = Chain(vec![FamilyRegex("A".into()), both, QualifierRegex("B".into())]);
+    assert_eq!(output(&filter, row("AA1w AB2x BB4z")), "AA1w-foo AB2x AB2x-foo");
+}
+
+#[test]
+fn limits_count_duplicates_and_span_families() {
+    let twice = |last| Chain(vec![Interleave(vec![PassAll, PassAll]), last]);
+    for (filter, expected) in [
+        (twice(CellsPerColumnLimit(3)), "Aa2x Aa2x Aa1y Ba1z Ba1z"),
+        (twice(CellsPerRowOffset(3)), "Aa1y Ba1z Ba1z"),
+        (CellsPerRowLimit(2), "Aa2x Aa1y"),
+        (ValueBitmask("q".into()), "Aa1y"),
+        (ValueBitmask("".into()), ""),
+        (Filter::condition(Filter::family("B"), StripValue, BlockAll), "Aa2 Aa1 Ba1"),
+        (Filter::condition(CellsPerRowOffset(3), PassAll, Filter::family("B")), "Ba1z"),
+    ] {
+        assert_eq!(output(&filter, row("Aa2x Aa1y Ba1z")), expected, "{filter:?}");
+    }
+}
+
+#[test]
+fn samples_have_their_probability_and_are_independent() {
+    let count = |filter: Filter, seed| {
+        let matcher = filter.compile().unwrap();
+        let input = |key: u32| Row { key: key.to_string().into(), ..row("Aa1x") };
+        let is_kept = |key: &u32| !matcher.apply(input(*key), seed).unwrap().cells.is_empty();
+        Vec::from_iter((0..4_000).filter(is_kept))
+    };
+    let half = || RowSample(1 << 31);
+    assert!((1_850..2_150).contains(&count(half(), 1).len()));
+    assert!((880..1_120).contains(&count(Chain(vec![half(), half()]), 1).len()));
+    assert_eq!(count(half(), 1), count(half(), 1));
+    assert_ne!(count(half(), 1), count(half(), 2));
+}
+
+#[test]
+fn filters_against_the_documentation_are_refused() {
+    let nested = |depth| (0..depth).fold(StripValue, |inner, _| Chain(vec![inner]));
+    assert!(nested(20).compile().is_ok());
+    for filter in [
+        nested(21),
+        Chain(vec![Label("a".into()), Interleave(vec![Label("b".into())])]),
+        Label("Upper".into()),
+        Label("a".repeat(16).into()),
+        Filter::condition(PassAll, Chain(vec![Sink]), PassAll),
+        FamilyRegex("(?:a)".into()),
+        CellsPerColumnLimit(0),
+        ValueRegex("a".repeat(20_481).into()),
+    ] {
+        assert_eq!(filter.compile().map(drop).map_err(|it| it.code), Err(Code::InvalidArgument));
+    }
+}
+
+#[test]
+fn a_filter_cannot_multiply_cells_without_bound() {
+    let doubling = Chain(vec![Interleave(vec![PassAll; 1_100]); 3]).compile().unwrap();
+    assert_eq!(doubling.apply(row("Aa1x"), 0).unwrap_err().code, Code::FailedPrecondition);
+}
+
+fn random_filter(random: &mut Random, depth: u64) -> Filter {
+    let kind = random.below(if depth == 0 { 8 } else { 13 });
+    let mut nested = || random_filter(random, depth - 1);
+    match kind {
+        0 => Filter::family("A"),
+        1 => Filter::column("B", b"a"),
+        2 => QualifierRegex("b".into()),
+        3 => CellsPerRowLimit(2),
+        4 => CellsPerRowOffset(1),
+        5 => CellsPerColumnLimit(1),
+        6 => ValueRegex("x".into()),
+        7 => Sink,
+        8..=10 => Chain(vec![nested(), nested()]),
+        11 => Interleave(vec![nested(), nested()]),
+        _ => Filter::condition(nested(), nested(), nested()),
+    }
+}
+
+#[test]
+fn a_column_that_is_not_needed_does_not_change_the_output() {
+    let (mut random, mut skipped) = (Random::new(1), 0);
+    for _ in 0..3_000 {
+        let filter = random_filter(&mut random, 3);
+        let Ok(matcher) = filter.compile() else { continue };
+        let whole = row("Aa2x Aa1y Ab1x Ba2y Ba1x Bb1y");
+        let mut part = whole.clone();
+        part.cells.retain(|cell| matcher.needs(&cell.family, &cell.qualifier));
+        skipped += whole.cells.len() - part.cells.len();
+        assert_eq!(output(&filter, part), output(&filter, whole), "{filter:?}");
+    }
+    assert!(skipped > 1_000);
+}

@@ -1,0 +1,6 @@
+//! The tests of the data model.
+
+mod filters;
+mod patterns;
+mod ranges;
+mod tables;
