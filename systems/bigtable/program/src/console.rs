@@ -30,7 +30,10 @@ pub fn page(node: Handle<Node>, shows_rows: bool) -> Page {
         Box::pin(async move {
             let error = |why: String| format!("<p class='error'>{}</p>", escape(&why));
             let content = match node.call(Call::Inspect, 0).await {
-                Ok(Reply::Overview(overview)) => View { overview: &overview, shows_rows }.render(),
+                Ok(Reply::Overview(mut overview)) => {
+                    overview.servers.sort_by_key(|server| server.member.node);
+                    View { overview: &overview, shows_rows }.render()
+                }
                 Ok(Reply::Response(Err(why))) => error(why.message),
                 _ => error("The master does not answer.".into()),
             };

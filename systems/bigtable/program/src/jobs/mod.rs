@@ -39,8 +39,8 @@ const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
 /// The pause between two attempts to find the database.
 const ATTACH_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The time for which the locks of another cluster may remain: a few leases of the usual length.
-const OCCUPIED_TIMEOUT: Duration = Duration::from_secs(6);
+/// The time for which the locks of another cluster may remain: two leases of the usual length.
+const OCCUPIED_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The time that a job waits for the database, and that a node which stops has to end its lease.
 const SHORT_WAIT: Duration = Duration::from_secs(1);

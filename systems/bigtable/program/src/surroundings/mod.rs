@@ -77,7 +77,9 @@ pub fn create(flags: &Bigtable, data: &Path, port: Option<u16>) -> Result<Surrou
 impl Service {
     fn program(&self) -> Result<PathBuf, Failure> {
         let missing = || self.fail(&installed::describe_missing(&format!("synod-{}", self.system)));
-        installed::system(self.system).ok_or_else(missing)
+        // The program `synod` has the commands of the store built in.
+        let built_in = || installed::synod().filter(|_| self.system == LOCKS.system);
+        installed::system(self.system).or_else(built_in).ok_or_else(missing)
     }
 
     /// Returns the flag with which a tablet server finds its nodes.

@@ -119,3 +119,15 @@ fn a_server_joins_and_replaces_the_founder_while_a_client_writes() {
     caller.expect(&values(30, last));
     tablets(&peers, "one server", |all| all.iter().all(|it| it["server"] == 1001));
 }
+
+#[test]
+fn rows_stay_linearizable_while_servers_and_the_nodes_of_both_services_fail() {
+    let folder = tempfile::tempdir().unwrap();
+    let history = folder.path().join("history").display().to_string();
+    let report = run(&["chaos", "--seed=1", "--think-time=150", "--history", &history]).unwrap();
+    assert!(report.contains("no violation"), "{report}");
+    let history = std::fs::read_to_string(history).unwrap();
+    for event in ["of GFS is paused", "of the lock service is killed", r#""f":"append""#] {
+        assert!(history.contains(event), "The history has no {event}.");
+    }
+}

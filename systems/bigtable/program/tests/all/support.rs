@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use bigtable_api::{Client, ClientOptions};
 use bigtable_rows::{Error, Mutation, Read, Request, Response, Row, RowMutation, RowSet, Schema};
@@ -77,6 +78,8 @@ pub fn run(arguments: &[&str]) -> Result<String, String> {
 /// Waits until all tablets of the table are served and meet a condition, and returns them.
 pub fn tablets(peers: &str, what: &str, holds: impl Fn(&[Value]) -> bool) -> Vec<Value> {
     wait_for(what, || {
+        // The master learns of changes at this interval, and each look costs a process.
+        std::thread::park_timeout(Duration::from_millis(100));
         let text = run(&["tablets", "t", "--json", "--contact", peers]).ok()?;
         let all = serde_json::from_str::<Value>(&text).unwrap()["tablets"].as_array()?.clone();
         (all.iter().all(|it| it["state"] == "serving") && holds(&all)).then_some(all)
