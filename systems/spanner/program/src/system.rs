@@ -2,7 +2,6 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::LazyLock;
 
 use commands::failure::Failure;
 use commands::system::{OverRaft, Replication, System, answer_member_question};
@@ -21,9 +20,6 @@ use crate::flags::{ClockSource, Spanner, ticks};
 use crate::front::Front;
 use crate::protocol::backend;
 use crate::{backup, client, connection, machine_time, map, page};
-
-static EXHIBITS: LazyLock<Vec<Entry>> =
-    LazyLock::new(|| vec![truetime::lab::COMMIT, truetime::lab::CLOCK]);
 
 /// Ranges, each with a consensus group of its own, and SQL over them on every node.
 pub struct Sharding(Settings, Limits);
@@ -81,11 +77,11 @@ impl System for Spanner {
     }
 
     fn exhibit() -> Entry {
-        EXHIBITS[0]
+        spanner::lab::entries()[0]
     }
 
     fn further_exhibits() -> &'static [Entry] {
-        &EXHIBITS[1..]
+        &spanner::lab::entries()[1..]
     }
 }
 

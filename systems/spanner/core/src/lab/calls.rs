@@ -41,6 +41,7 @@ impl Server {
     pub(super) fn begin(&mut self, Request { id, action }: Request, out: &mut Out<Self>) {
         let change = |change| Call::Member(Operation::Update(ReplicatedCommand::Member(change)));
         let is_off = self.running().is_none();
+        let is_ready = self.running().is_some_and(|node| node.member.is_ready());
         let (caller, call) = match action {
             Action::Join(members) => return self.empty_disk(id, Some(members), out),
             Action::Wipe => return self.empty_disk(id, None, out),
@@ -53,7 +54,7 @@ impl Server {
                 return self.resume(id, out);
             }
             Action::Advise(key, advice) => (Caller::Nobody, Call::Advise(encode(key), advice)),
-            _ if is_off => return out.indicate(Response::Answer(id, false)),
+            _ if !is_ready => return out.indicate(Response::Answer(id, false)),
             Action::Split(key) => {
                 (Caller::Request(id), spanner_keys::Request::Split(encode(key)).into())
             }
