@@ -10,6 +10,7 @@ import random
 import sys
 
 import psycopg
+from responses import connect, respond
 
 TABLES = ["t0", "t1", "t2"]
 COLUMNS = {
@@ -195,22 +196,8 @@ class Generator(random.Random):
         return self.choice(control), False
 
 
-def respond(db, text, is_ordered):
-    """Returns the SQLSTATE of an error, or else the tag, the types and the rows as text."""
-    result = db.pgconn.exec_(text.encode())
-    if code := result.error_field(psycopg.pq.DiagnosticField.SQLSTATE):
-        return code.decode(), result.error_message.decode()
-    fields = range(result.nfields)
-    rows = [[result.get_value(row, field) for field in fields] for row in range(result.ntuples)]
-    types = [result.ftype(field) for field in fields]
-    return (result.command_status, types, rows if is_ordered else sorted(rows, key=repr)), ""
-
-
 def main(own_port, peer_port, count=5000, seed=1):
-    own, peer = (
-        psycopg.connect(f"host=127.0.0.1 port={port} user=postgres", autocommit=True)
-        for port in (own_port, peer_port)
-    )
+    own, peer = connect(own_port), connect(peer_port)
     generator, differences, with_rows = Generator(seed), 0, 0
     first = SCHEMA + [generator.insert(table) for table in TABLES * 15]
     for number in range(-len(first), count):

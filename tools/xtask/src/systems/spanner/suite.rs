@@ -30,6 +30,7 @@ const PARTS: &[Part] = &[
         ports.iter().try_for_each(|it| python("drivers/with_sqlalchemy.py", &[*it]))
     }),
     ("jdbc", jdbc),
+    ("logic", |ports| python("logic.py", &ports)),
     ("differential", |ports| python("differential.py", &ports)),
 ];
 
