@@ -248,6 +248,10 @@ impl<M: Machine> Groups<M> {
         self.step(id, me, out, |raft, out| {
             raft.message(seat(me), raft::Message::TimeoutNow { term: raft.term() }, out);
         });
+        // The others may not have the group yet, so it soon tries again.
+        if let Some(group) = self.groups.get_mut(&id) {
+            group.election = self.now + ticks::QUIET_TICKS + 1;
+        }
     }
 }
 

@@ -99,6 +99,10 @@ impl<M: Machine> Groups<M> {
             self.offer_state(id, member, true);
         }
         let leads = !sequel.offspring.is_empty() && self.get(id).is_some_and(|it| it.is_leader);
+        if leads {
+            // The followers must learn of the split before the new group asks for their votes.
+            self.step(id, self.me, out, Process::flush);
+        }
         for (child, machine, base, origin) in sequel.offspring {
             if self.insert_offspring(child, machine, base, origin) {
                 self.step(child, self.me, out, Process::start);

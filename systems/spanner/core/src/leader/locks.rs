@@ -127,6 +127,7 @@ impl Locks {
                     .locks
                     .retain(|it| !matches!(it, (Target::Span(it), held) if is_covered(it, *held)));
                 self.spans.push((new.clone(), id, mode));
+                owner.weight = owner.locks.iter().map(|(held, _)| held.weight()).sum();
             }
         }
         owner.weight += target.weight();

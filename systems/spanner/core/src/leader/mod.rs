@@ -334,8 +334,8 @@ impl Leader {
     }
 
     /// Returns whether a transaction may take a lock. It wounds younger owners, and waits for older
-    /// ones (Rosenkrantz et al., 1978). Most waits end soon, so it wounds only after a delay, unless
-    /// a deadlock is likely.
+    /// ones (Rosenkrantz et al., 1978). Most waits end soon, so it wounds only after a delay,
+    /// unless a deadlock is likely.
     fn make_way(
         &mut self,
         (me, mode): (Contender, Lock),

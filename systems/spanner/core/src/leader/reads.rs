@@ -64,7 +64,7 @@ impl Leader {
         Progress::Answer(Answer::Read(pages, latest, claim))
     }
 
-    /// Returns whether no other leader writes at this time or before. Otherwise it asks for a lease.
+    /// Returns whether no other leader writes up to this time. Otherwise it asks for a lease.
     pub(super) fn has_lease(&mut self, at: Timestamp, now: Timestamp, cx: &Context<'_>) -> bool {
         self.needed_at = self.needed_at.max(now).max(at);
         let has_lease = at <= cx.range.head.lease.max(cx.range.head.closed);

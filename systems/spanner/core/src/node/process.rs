@@ -213,7 +213,8 @@ impl Node {
         self.take_events(out);
         self.tick_ranges(out);
         self.do_chores(out);
-        if matches!(self.stage, Stage::Stopping(end) if self.leaders.is_empty() || self.local.now >= end)
+        if let Stage::Stopping(end) = self.stage
+            && (self.leaders.is_empty() || self.local.now >= end)
         {
             self.with_member(out, |member, out| member.request(Input::Stop, out));
         }

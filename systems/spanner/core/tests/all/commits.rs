@@ -1,0 +1,220 @@
+//! Stories of locks and commits. Most run once as they should, and once with the mutant that they
+//! must catch.
+
+use spanner::Mutant;
+use spanner_keys::{Refusal, Request, Response, View};
+
+use crate::cluster::{Cluster, commit, exclusive, forwards, get, put, shared, span, value};
+
+/// Asserts that a story returns true, and false with the mutant.
+fn catches(mutant: Mutant, story: impl Fn(Cluster) -> bool) {
+    assert!(story(two_ranges(None)), "The story fails without a mutant.");
+    assert!(!story(two_ranges(Some(mutant))), "The story does not catch {mutant}.");
+}
+
+/// Returns a cluster in which n0 leads the keys before `m`, and n1 the others.
+fn two_ranges(mutant: Option<Mutant>) -> Cluster {
+    let mut cluster = Cluster::new(mutant);
+    cluster.lead("", 0);
+    cluster.split("m", 1);
+    cluster.write(2, vec![put("a", "0"), put("z", "0")]);
+    cluster.settle();
+    cluster
+}
+
+#[test]
+fn an_older_transaction_wounds_a_younger_one_across_ranges() {
+    catches(Mutant::NoWounds, |mut cluster| {
+        let (old, young) = (cluster.begin(), cluster.begin());
+        cluster.get(0, exclusive(old), "a");
+        cluster.get(2, exclusive(young), "z");
+        let mut tickets = [
+            cluster.submit(2, get(exclusive(young), "a")),
+            cluster.submit(0, get(exclusive(old), "z")),
+        ];
+        cluster.run_for(500);
+        matches!(
+            tickets.each_mut().map(|it| cluster.poll(it)),
+            [Some(Err(Refusal::Aborted(_))), Some(Ok(_))]
+        )
+    });
+}
+
+#[test]
+fn a_younger_transaction_waits_for_as_long_as_it_takes_even_for_a_key_that_a_scan_has_missed() {
+    let mut cluster = two_ranges(None);
+    let (old, young) = (cluster.begin(), cluster.begin());
+    cluster.scan(2, shared(old), forwards(span("b", "x")));
+    let mut ticket = cluster.submit(1, commit(young, vec![put("n", "phantom")]));
+    for _ in 0..20 {
+        cluster.run_for(1000);
+        assert_eq!(cluster.poll(&mut ticket), None);
+    }
+    assert!(matches!(cluster.call(2, commit(old, vec![])), Ok(Response::Committed(_))));
+    assert!(matches!(cluster.finish(ticket), Ok(Response::Committed(_))));
+}
+
+#[test]
+fn an_older_transaction_wounds_a_prepared_one_through_its_coordinator() {
+    let mut cluster = two_ranges(None);
+    let (old, young) = (cluster.begin(), cluster.begin());
+    cluster.get(0, exclusive(old), "a");
+    let ticket = cluster.submit(2, commit(young, vec![put("a", "1"), put("z", "1")]));
+    cluster.run_for(20);
+    assert_eq!(cluster.get(0, exclusive(old), "z").as_deref(), Some("0"));
+    assert!(matches!(cluster.finish(ticket), Err(Refusal::Aborted(_))));
+}
+
+#[test]
+fn the_locks_and_prepares_of_a_dead_gateway_expire() {
+    let mut cluster = two_ranges(None);
+    let transaction = cluster.begin();
+    cluster.get(2, exclusive(transaction), "a");
+    cluster.hold("n2>n0 r1 Commit n2");
+    cluster.submit(2, commit(transaction, vec![put("a", "1"), put("z", "1")]));
+    cluster.run_for(50);
+    cluster.crash(2);
+    let late = cluster.take_held();
+    cluster.write(0, vec![put("z", "2")]);
+    cluster.deliver(&late);
+    cluster.run_for(50);
+    assert_eq!(["a", "z"].map(|key| cluster.get(0, View::Strong, key).unwrap()), ["0", "2"]);
+    cluster.settle();
+}
+
+#[test]
+fn a_lock_that_is_lost_with_its_leader_aborts() {
+    catches(Mutant::IgnoresLostLocks, |mut cluster| {
+        let transaction = cluster.begin();
+        cluster.get(2, shared(transaction), "z");
+        cluster.crash(1);
+        cluster.write(0, vec![put("z", "1")]);
+        matches!(
+            cluster.call(2, commit(transaction, vec![put("a", "1")])),
+            Err(Refusal::Aborted(_))
+        )
+    });
+}
+
+#[test]
+fn locks_survive_a_split_and_a_transfer_of_the_leadership() {
+    catches(Mutant::SplitForgetsLocks, |mut cluster| {
+        let (old, young) = (cluster.begin(), cluster.begin());
+        cluster.get(2, shared(old), "z");
+        cluster.split("y", 0);
+        let mut ticket = cluster.submit(0, commit(young, vec![put("z", "2")]));
+        cluster.run_for(300);
+        let has_waited = cluster.poll(&mut ticket).is_none();
+        cluster.call(2, commit(old, vec![put("z", "1")])).is_ok() && has_waited
+    });
+}
+
+#[test]
+fn a_read_waits_for_a_transaction_that_is_prepared() {
+    for mutant in [Mutant::IgnoresPrepared, Mutant::IgnoresSafeTime] {
+        catches(mutant, |mut cluster| {
+            cluster.hold("Resolve");
+            let at = cluster.write(2, vec![put("a", "1"), put("z", "1")]);
+            let ticket = cluster.submit(
+                2,
+                get(
+                    if mutant == Mutant::IgnoresPrepared { View::Strong } else { View::At(at) },
+                    "z",
+                ),
+            );
+            cluster.run_for(100);
+            cluster.take_held();
+            value(cluster.finish(ticket)).as_deref() == Some("1")
+        });
+    }
+}
+
+#[test]
+fn a_participant_learns_the_decision_after_the_gateway_has_settled_it() {
+    catches(Mutant::ForgetsDecision, |mut cluster| {
+        cluster.hold("Resolve");
+        cluster.write(2, vec![put("a", "1"), put("z", "1")]);
+        cluster.run_for(200);
+        cluster.write(2, vec![put("b", "1")]);
+        cluster.crash(0);
+        cluster.take_held();
+        cluster.get(2, View::Strong, "z").as_deref() == Some("1")
+    });
+}
+
+#[test]
+fn a_commit_that_arrives_again_after_the_clean_up_has_no_effect() {
+    catches(Mutant::LateCommit, |mut cluster| {
+        cluster.hold("n2>n0 r1 Commit n2");
+        let request = commit(cluster.begin(), vec![put("a", "1")]);
+        let ticket = cluster.submit(2, request);
+        let copies = cluster.take_held();
+        cluster.deliver(&copies);
+        assert!(cluster.finish(ticket).is_ok());
+        cluster.write(2, vec![put("a", "2")]);
+        cluster.deliver(&copies);
+        cluster.run_for(50);
+        cluster.get(2, View::Strong, "a").as_deref() == Some("2")
+    });
+}
+
+#[test]
+fn a_commit_whose_answer_dies_with_the_leader_is_reported_as_committed() {
+    catches(Mutant::UnknownAsAborted, |mut cluster| {
+        let transaction = cluster.begin();
+        cluster.get(2, exclusive(transaction), "a");
+        cluster.hold("committed at");
+        let ticket = cluster.submit(2, commit(transaction, vec![put("a", "1")]));
+        cluster.run_for(20);
+        cluster.crash(0);
+        cluster.take_held();
+        cluster.finish(ticket).is_ok() && cluster.get(2, View::Strong, "a").as_deref() == Some("1")
+    });
+}
+
+#[test]
+fn a_new_leader_writes_after_the_lease_of_the_old_one() {
+    catches(Mutant::OverlappingLease, |mut cluster| {
+        // n0 still hears the clocks of the others, and nothing about its range.
+        cluster.get(0, View::Strong, "a");
+        ["n0>n1 Beat", "n0>n2 Beat", "n0>n1 r", "n0>n2 r", ">n0 r", ">n0 Routes"]
+            .iter()
+            .for_each(|it| cluster.hold(it));
+        cluster.write(2, vec![put("a", "1")]);
+        let mut ticket = cluster.submit(0, get(View::Strong, "a"));
+        cluster.run_for(50);
+        cluster.poll(&mut ticket).is_none()
+    });
+}
+
+#[test]
+fn no_client_sees_a_version_before_its_timestamp_has_passed() {
+    for mutant in [Mutant::NoCommitWait, Mutant::NoReadWait] {
+        catches(mutant, |mut cluster| {
+            // The next leader writes after this lease, which is in the future.
+            cluster.get(0, View::Strong, "a");
+            cluster.run_for(10);
+            cluster.crash(0);
+            let request = commit(cluster.begin(), vec![put("a", "1")]);
+            cluster.submit(2, request);
+            cluster.until("a transaction sees the write", |it| {
+                let reader = it.begin();
+                let seen = it.get(1, shared(reader), "a");
+                it.call(1, Request::Abort(reader.number)).is_ok() && seen.as_deref() == Some("1")
+            });
+            cluster.get(1, View::Strong, "a").as_deref() == Some("1")
+        });
+    }
+}
+
+#[test]
+fn without_a_majority_a_commit_is_unknown_and_a_read_unavailable() {
+    let mut cluster = two_ranges(None);
+    let request = commit(cluster.begin(), vec![put("a", "1")]);
+    cluster.isolate(&[2]);
+    let tickets = [cluster.submit(2, request), cluster.submit(2, get(View::Strong, "z"))];
+    assert!(matches!(
+        tickets.map(|it| cluster.finish(it)),
+        [Err(Refusal::Unknown(_)), Err(Refusal::Unavailable(_))]
+    ));
+}

@@ -1,0 +1,6 @@
+//! The tests of Spanner's core.
+
+mod cluster;
+mod commits;
+mod map;
+mod ranges;
