@@ -18,7 +18,7 @@
 //! 3. A recovery commits what it has replayed as a run before it serves.
 //! 4. A file is deleted only when no later change can name it.
 //!
-//! Only reads rest on clocks: a server stops reading before its lease can have ended.
+//! Only responses that log nothing rest on clocks: a server stops before its lease can have ended.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 

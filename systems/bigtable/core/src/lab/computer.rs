@@ -27,7 +27,8 @@ pub const SERVICES: NodeId = NodeId(0);
 /// The time that another thread takes for work, and in which a crash can interrupt it.
 const WORK_TIME: Range<Duration> = Duration::from_micros(100)..Duration::from_millis(30);
 
-/// The time for which a server is isolated. Its lease has a second.
+/// The time for which a server is isolated. Its lease has a second. With GFS in reach it is
+/// isolated for longer, so that its successor takes writes meanwhile.
 const ISOLATION_TIME: Range<Duration> = Duration::from_millis(900)..Duration::from_millis(1_800);
 
 /// One in so many jobs on files reports a failure. Half of those have had their effect.
@@ -181,7 +182,8 @@ impl Process for Computer {
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
         if let (Action::Isolate(has_no_files), None) = (&request.action, &self.isolation) {
             self.isolation = Some((*has_no_files, Vec::new()));
-            out.set(Timer::Isolation, ISOLATION_TIME);
+            let extra = if *has_no_files { Duration::ZERO } else { ISOLATION_TIME.end };
+            out.set(Timer::Isolation, ISOLATION_TIME.start + extra..ISOLATION_TIME.end + extra);
         }
         self.gateway.request(request);
         self.carry_out(Vec::new(), out);

@@ -236,10 +236,13 @@ impl Tablet {
         if self.change.is_some() {
             return;
         }
+        if self.wants_minor {
+            self.freeze(log);
+        }
         if self.state == State::Preparing && !self.wants_minor && self.frozen.is_none() {
             (self.state, self.merging) = (State::Leaving, None);
         }
-        if self.wants_minor || self.state == State::Leaving {
+        if self.state == State::Leaving {
             self.freeze(log);
         }
         if self.split.is_none() && self.descriptor.bytes() >= cx.settings.split_bytes {

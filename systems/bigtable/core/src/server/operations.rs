@@ -220,7 +220,9 @@ impl Server {
         self.log.append(&[Item::Drop(table, &part.start, part.end.as_deref().unwrap_or_default())]);
         // The compactions that follow free the space of a tablet that is dropped as a whole.
         tablet.wants_minor |= part == tablet.descriptor.rows;
+        let before = tablet.memtable.bytes;
         tablet.memtable.drop_rows(part, self.log.end());
+        self.used_bytes += tablet.memtable.bytes - before;
         Ok(rest)
     }
 }

@@ -17,6 +17,9 @@ use crate::overview::CompactionKind;
 /// The number of row keys from which a split by load takes its row.
 const SAMPLES: usize = 32;
 
+/// The dropped ranges above which a tablet gets a major compaction. A read tests each row for each.
+const MAX_DROPPED: usize = 32;
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Tablet {
     /// Its row in METADATA, as of the last answer of the master.
@@ -135,13 +138,31 @@ impl Tablet {
         }
     }
 
+    /// Returns whether `DropRowRange` has deleted whole files with a quarter of its bytes, or so many
+    /// ranges that they slow its reads.
+    fn has_dropped_much(&self) -> bool {
+        let runs = &self.descriptor.runs;
+        let dropped = runs
+            .iter()
+            .enumerate()
+            .flat_map(|(index, run)| run.dropped.iter().map(move |range| (&runs[..index], range)));
+        let freed = dropped.clone().take(MAX_DROPPED).flat_map(|(older, range)| {
+            let files = older.iter().flat_map(|run| &run.files);
+            files.filter(|file| file.rows.intersection(range) == file.rows).map(|file| file.share)
+        });
+        match dropped.count() {
+            0 => false,
+            count => count > MAX_DROPPED || 4 * freed.sum::<u64>() >= self.descriptor.bytes(),
+        }
+    }
+
     /// Returns the runs that should be merged: all if a major compaction is due, and otherwise the
     /// newest ones of similar size. A byte is then rewritten about once for each `width`-fold
     /// growth of its run.
     pub fn runs_to_merge(&self, cx: &Context<'_>) -> Option<Range<usize>> {
         let (runs, width) = (&self.descriptor.runs, cx.settings.merge_width.max(2));
         let is_asked = self.wants_major && !self.wants_minor && self.frozen.is_none();
-        let has_dropped = runs.iter().any(|run| !run.dropped.is_empty());
+        let has_dropped = self.has_dropped_much();
         if !runs.is_empty() && (is_asked || has_dropped || self.major_at <= cx.now) {
             return Some(0..runs.len());
         }

@@ -65,7 +65,7 @@ parameters! {
         /// The number of writes.
         writes: u8 = 1,
         /// The number of reads.
-        reads: u8 = 2,
+        reads: u8 = 3,
     }
 }
 
@@ -84,12 +84,18 @@ impl Exhibit for FenceNode {
     };
     const GROWING: &'static [&'static str] = &["writes", "reads"];
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 4, states = 1, depth = 1)],
-        steps: &[
-            shortest!(mutant = "no-fence", nodes = 4, settings = "writes=1 reads=3", steps = 1),
-            shortest!(mutant = "checks-first", nodes = 4, settings = "writes=1 reads=3", steps = 1),
+        states: &[
+            state_space!(nodes = 4, settings = "reads=2", states = 8_019, depth = 32),
+            state_space!(nodes = 4, states = 39_670, depth = 34),
         ],
-        runs: &[("*", 400)],
+        steps: &[
+            shortest!(mutant = "no-fence", nodes = 4, steps = 22),
+            shortest!(mutant = "checks-first", nodes = 4, steps = 24),
+            shortest!(mutant = "late-commit", nodes = 4, settings = "writes=2", steps = 31),
+        ],
+        // Only explorations catch the mutants that need a message to be late at one exact step.
+        runs: &[("no-fence", 20), ("checks-first", 0), ("late-commit", 0)],
+        sound: 20,
         sizes: &[3, 4, 5],
         ..Pinned::USUAL
     };

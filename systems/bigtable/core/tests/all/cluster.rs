@@ -1,0 +1,230 @@
+//! Nodes with default times, which get every message and every job's result at once.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use bigtable::lab::Services;
+use bigtable::{Call, Description, Done, Job, Node, Overview, Packet, Reply, Settings, Timer};
+use bigtable_rows::{Error, Mutation, Read, Request, Response, Row, RowMutation, Schema};
+use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
+use served::{Connection, Input, Output, Served, Work};
+
+pub struct Cluster {
+    pub services: Services,
+    pub now: Moment,
+    /// Every packet so far.
+    pub packets: Vec<(NodeId, NodeId, Packet)>,
+    pub warnings: Vec<String>,
+    pub nodes: BTreeMap<NodeId, Node>,
+    /// The node whose jobs for the lock service are lost.
+    pub isolated: Option<NodeId>,
+    settings: Settings,
+    events: VecDeque<(NodeId, Event)>,
+    timers: BTreeMap<(NodeId, Timer), Moment>,
+    leases: BTreeMap<i64, Moment>,
+    replies: BTreeMap<u64, Reply>,
+    last_call: u64,
+}
+
+enum Event {
+    Start,
+    Input(Input<Call>),
+    Packet(NodeId, Packet),
+    Timer(Timer),
+}
+
+/// Returns settings with which a few kilobytes reach every compaction, and split.
+pub fn tiny() -> Settings {
+    Settings {
+        memtable_bytes: 8_000,
+        cache_bytes: 3_000,
+        block_bytes: 200,
+        file_bytes: 600,
+        segment_bytes: 2_000,
+        page_bytes: 500,
+        split_bytes: 4_000,
+        load_interval: Duration::from_secs(1),
+        collection_interval: Duration::from_secs(1),
+        ..Settings::default()
+    }
+}
+
+impl Cluster {
+    pub fn new(nodes: usize, settings: Settings, services: Services) -> Cluster {
+        let (packets, warnings, all, events, timers, leases, replies) = Default::default();
+        let mut cluster = Cluster {
+            services,
+            now: Moment::ZERO,
+            packets,
+            warnings,
+            nodes: all,
+            isolated: None,
+            settings,
+            events,
+            timers,
+            leases,
+            replies,
+            last_call: 0,
+        };
+        NodeId::first(nodes).for_each(|node| cluster.start(node));
+        cluster
+    }
+
+    /// Returns a cluster with the table `t`, which has the family `f`.
+    pub fn with_table(nodes: usize, settings: Settings) -> Cluster {
+        let mut cluster = Cluster::new(nodes, settings, Services::default());
+        let schema = Schema::with_families(&["f"]).unwrap();
+        cluster
+            .request(Request::CreateTable { table: "t".into(), schema, splits: vec![] })
+            .unwrap();
+        cluster
+    }
+
+    pub fn start(&mut self, id: NodeId) {
+        self.nodes.insert(id, Node::new(id, Description::default(), self.settings.clone(), None));
+        self.events.push_back((id, Event::Start));
+        self.reconnect();
+    }
+
+    pub fn kill(&mut self, id: NodeId) {
+        self.nodes.remove(&id);
+        self.timers.retain(|(node, _), _| *node != id);
+        self.reconnect();
+    }
+
+    pub fn deliver(&mut self, from: NodeId, to: NodeId, packet: Packet) {
+        self.events.push_back((to, Event::Packet(from, packet)));
+    }
+
+    pub fn call_at(&mut self, node: NodeId, call: Call) -> Reply {
+        self.last_call += 1;
+        let id = self.last_call;
+        self.events.push_back((node, Event::Input(Input::Call { id, call })));
+        self.run_until(|cluster| cluster.replies.contains_key(&id));
+        self.replies.remove(&id).unwrap()
+    }
+
+    /// Calls the nodes in turn.
+    pub fn call(&mut self, call: Call) -> Reply {
+        let node = self.nodes.keys().nth(self.last_call as usize % self.nodes.len());
+        self.call_at(*node.unwrap(), call)
+    }
+
+    pub fn request(&mut self, request: Request) -> Result<Response, Error> {
+        let Reply::Response(result) = self.call(Call::Request(request)) else { panic!() };
+        result
+    }
+
+    pub fn put(&mut self, key: &str, value: &[u8]) {
+        let mutations = vec![Mutation::set("f", "", 0, value.to_vec())];
+        let entries = vec![RowMutation { key: key.to_owned().into(), mutations }];
+        let response = self.request(Request::MutateRows { table: "t".into(), entries });
+        assert_eq!(response, Ok(Response::Mutated(vec![Ok(())])));
+    }
+
+    pub fn read(&mut self, read: Read) -> Result<Vec<Row>, Error> {
+        all_pages(read, |request| self.request(request))
+    }
+
+    pub fn overview(&mut self) -> Overview {
+        let Reply::Overview(overview) = self.call(Call::Inspect) else { panic!() };
+        *overview
+    }
+
+    /// Lets the simulated time pass.
+    pub fn pass(&mut self, seconds: u64) {
+        let end = self.now + Duration::from_secs(seconds);
+        self.run_until(|cluster| cluster.now >= end);
+    }
+
+    pub fn run_until(&mut self, is_done: impl Fn(&Cluster) -> bool) {
+        let limit = self.now + Duration::from_secs(60);
+        loop {
+            while let Some((node, event)) = self.events.pop_front() {
+                self.step(node, event);
+            }
+            if is_done(self) {
+                return;
+            }
+            let (&(node, timer), &at) = self.timers.iter().min_by_key(|(_, at)| **at).unwrap();
+            assert!(at < limit, "A simulated minute has passed: {:?}", self.warnings);
+            self.timers.remove(&(node, timer));
+            self.events.push_back((node, Event::Timer(timer)));
+            self.now = at;
+            for (lease, _) in self.leases.iter().filter(|(_, end)| **end <= at) {
+                _ = self.services.execute(Job::Revoke(*lease), 0, false);
+            }
+        }
+    }
+
+    fn reconnect(&mut self) {
+        for node in self.nodes.keys() {
+            let news = Connection::Connected(self.nodes.keys().copied().collect());
+            self.events.push_back((*node, Event::Input(Input::Connection(news))));
+        }
+    }
+
+    fn step(&mut self, id: NodeId, event: Event) {
+        let Some(node) = self.nodes.get_mut(&id) else { return };
+        let mut out = Out::new(Choices::Seeded(Random::new(self.now.0)));
+        out.set_now(self.now);
+        match event {
+            Event::Start => node.start(&mut out),
+            Event::Input(input) => node.request(input, &mut out),
+            Event::Packet(from, packet) => node.message(from, packet, &mut out),
+            Event::Timer(timer) => node.timer(timer, &mut out),
+        }
+        node.flush(&mut out);
+        while let Some(mut work) = node.take_work(true) {
+            work.run();
+            node.finish_work(work, &mut out);
+            node.flush(&mut out);
+        }
+        for effect in out.drain() {
+            match effect {
+                Effect::Send(to, packet) => {
+                    self.packets.push((id, to, packet.clone()));
+                    self.deliver(id, to, packet);
+                }
+                Effect::Set(timer, span) => {
+                    _ = self.timers.insert((id, timer), self.now + span.start)
+                }
+                Effect::Indicate(Output::Notice(Reply::Run(number, job))) => {
+                    self.run(id, number, job)
+                }
+                Effect::Indicate(Output::Reply { id, reply }) => _ = self.replies.insert(id, reply),
+                Effect::Indicate(Output::Warning { event, .. }) => self.warnings.push(event),
+                Effect::Indicate(Output::Exit(_)) => self.kill(id),
+                _ => {}
+            }
+        }
+    }
+
+    fn run(&mut self, node: NodeId, number: u64, job: Job) {
+        if job.is_for_locks() && self.isolated == Some(node) {
+            return;
+        }
+        let outcome = self.services.execute(job.clone(), 0, false);
+        if let (Job::KeepAlive(lease), _) | (_, &Ok(Done::Lease(lease))) = (job, &outcome) {
+            self.leases.insert(lease, self.now + Duration::from_secs(self.settings.lease_seconds));
+        }
+        let call = Call::Finished(number, outcome);
+        self.events.push_back((node, Event::Input(Input::Call { id: 0, call })));
+    }
+}
+
+/// Returns the rows of all pages of a read.
+pub fn all_pages(
+    mut read: Read,
+    mut execute: impl FnMut(Request) -> Result<Response, Error>,
+) -> Result<Vec<Row>, Error> {
+    let mut rows = Vec::new();
+    loop {
+        let Response::Page(page) = execute(Request::ReadRows(read.clone()))? else { panic!() };
+        let has_more = read.advance(&page);
+        rows.extend(page.rows);
+        if !has_more {
+            return Ok(rows);
+        }
+    }
+}

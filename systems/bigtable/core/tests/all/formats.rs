@@ -1,0 +1,125 @@
+//! The stored formats: a kept database, damage, and any bytes.
+
+use std::path::Path;
+
+use bigtable::format::{decode_all, edits, sstable};
+use bigtable::lab::Services;
+use bigtable::{Call, Done, Job};
+use bigtable_rows::{
+    Aggregator, Change, FamilyChange, GcRule, Mutation, Read, Request, RowMutation, RowSet,
+    TimeRange,
+};
+use bytes::Bytes;
+use model::Random;
+
+use crate::cluster::{Cluster, tiny};
+
+/// The revision of the lock service, the value of its key `root`, and the files.
+type Sample = (u64, Bytes, Vec<(String, Vec<(Bytes, bool)>)>);
+
+/// Returns a database with every kind of edit and of row of METADATA, in SSTables and in logs.
+fn write_sample() -> Sample {
+    let mut cluster = Cluster::with_table(1, tiny());
+    let sum = FamilyChange::Create {
+        name: "s".into(),
+        gc: GcRule::MaxVersions(1),
+        aggregator: Some(Aggregator::Sum),
+    };
+    cluster.request(Request::ModifyFamilies { table: "t".into(), changes: vec![sum] }).unwrap();
+    for round in ["a", "b"] {
+        (0..12).for_each(|row| cluster.put(&format!("{round}{row:02}"), &[b'x'; 90]));
+        let add = Mutation::AddToCell {
+            family: "s".into(),
+            qualifier: "q".into(),
+            timestamp: 0,
+            input: 7,
+        };
+        let family = Mutation::DeleteFromFamily { family: "f".into() };
+        let column = Mutation::delete("f", "", TimeRange::default());
+        let entries = (0..).zip([add, family, column, Mutation::DeleteFromRow]).map(|(row, it)| {
+            RowMutation { key: format!("{round}0{row}").into(), mutations: vec![it] }
+        });
+        cluster
+            .request(Request::MutateRows { table: "t".into(), entries: entries.collect() })
+            .unwrap();
+        cluster
+            .request(Request::DropRowRange {
+                table: "t".into(),
+                prefix: format!("{round}1").into(),
+            })
+            .unwrap();
+        if round == "a" {
+            cluster.call(Call::Compact { table: "t".into() });
+            cluster.call(Call::Split { table: "t".into(), row: "a05".into() });
+            cluster.pass(2);
+        }
+    }
+    let root = cluster.services.execute(Job::Range("root".into()), 0, false);
+    let Ok(Done::Keys(revision, keys)) = root else { panic!() };
+    (revision, keys[0].value.clone(), cluster.services.files.into_iter().collect())
+}
+
+#[test]
+fn the_kept_database_of_version_1_is_served() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples/v1.database");
+    if std::env::var_os("SYNOD_BLESS").is_some() && !path.exists() {
+        std::fs::write(&path, postcard::to_allocvec(&write_sample()).unwrap()).unwrap();
+    }
+    let kept: Sample = postcard::from_bytes(&std::fs::read(path).unwrap()).unwrap();
+    for (revision, value, files) in [kept, write_sample()] {
+        let mut services = Services::default();
+        services.files.extend(files);
+        let put = Job::Swap { conditions: vec![], key: "root".into(), value, lease: None };
+        (0..revision).for_each(|_| _ = services.execute(put.clone(), 0, false));
+        let rows = Cluster::new(2, tiny(), services).read(Read::new("t", RowSet::all())).unwrap();
+        let keys = Vec::from_iter(rows.iter().map(|row| row.key.escape_ascii().to_string()));
+        assert_eq!(keys.join(" "), "a00 a04 a05 a06 a07 a08 a09 b00 b04 b05 b06 b07 b08 b09");
+        assert!(rows.iter().all(|row| row.cells[0].value == [b'x'; 90][..]));
+        assert!([0, 7].iter().all(|row| rows[*row].cells[1].value == 7_i64.to_be_bytes()[..]));
+    }
+}
+
+fn table(rows: u32) -> sstable::Built {
+    let mut builder = sstable::Builder::default();
+    (0..rows).for_each(|row| builder.add(&(2 * row).to_be_bytes(), &[row as u8; 50], 200));
+    builder.finish().unwrap()
+}
+
+#[test]
+fn every_flipped_byte_and_every_cut_of_an_sstable_is_noticed() {
+    let bytes = table(20).bytes;
+    assert_eq!(sstable::rows_of(&bytes).unwrap().len(), 20);
+    assert!(bytes.len() < 20 * 50, "Its blocks are compressed.");
+    for index in 0..bytes.len() {
+        let mut damaged = bytes.to_vec();
+        damaged[index] ^= 1 << (index % 8);
+        assert!(sstable::rows_of(&damaged).is_err() && sstable::rows_of(&bytes[..index]).is_err());
+    }
+}
+
+#[test]
+fn a_bloom_filter_passes_all_rows_and_few_others() {
+    let index = sstable::index_of(&table(5_000).bytes).unwrap();
+    let passed = |odd: u32| {
+        (0..5_000_u32).filter(|row| index.may_contain(&(2 * row + odd).to_be_bytes())).count()
+    };
+    assert!(passed(0) == 5_000 && passed(1) < 100, "{}", passed(1));
+}
+
+#[test]
+fn no_bytes_make_a_decoder_panic() {
+    let deletion =
+        Change::DeleteColumn { family: 1, qualifier: "q".into(), time: TimeRange::new(1, 5) };
+    let block =
+        Bytes::from_static(&[0, 1, 7, 1, b'k', 2, 0, 9, 0, 0, 0, 0, 3, 0, 0, 0, 2, 0, 0, 0]);
+    let valid = [table(3).bytes, edits::encode(&[deletion, Change::DeleteRow]), block];
+    let mut random = Random::new(1);
+    for round in 0..budget::quick_or_long(20_000, 2_000_000) {
+        let mut bytes = valid[round % 3].to_vec();
+        for _ in 0..=random.below(4) {
+            let index = random.below(bytes.len() as u64) as usize;
+            bytes[index] = [0, 1, 3, 0x80, 0xff, random.bits() as u8][random.below(6) as usize];
+        }
+        decode_all(&bytes);
+    }
+}

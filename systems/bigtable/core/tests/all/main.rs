@@ -1,0 +1,6 @@
+//! Tests of the formats, and of whole nodes. They form one program, which is linked once.
+
+mod cluster;
+mod formats;
+mod reference;
+mod servers;
