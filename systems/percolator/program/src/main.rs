@@ -1,3 +1,6 @@
-//! Transactions and observers on Bigtable.
+//! The program `synod-percolator`.
 
-fn main() {}
+fn main() -> std::process::ExitCode {
+    commands::version::set_commit(git_commit::hash!());
+    synod_percolator::main()
+}

@@ -28,6 +28,7 @@ const PURE: &[&str] = &[
     "systems/dynamo/core/",
     "systems/bayou/core/",
     "systems/mapreduce/core/",
+    "systems/percolator/core/",
     "systems/spanner/time/",
     "systems/spanner/keys/",
     "systems/spanner/core/",

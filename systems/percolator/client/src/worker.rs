@@ -1,0 +1,124 @@
+//! A worker, which runs an observer for the changes that it finds.
+
+use std::collections::{HashSet, VecDeque};
+use std::ops::ControlFlow;
+use std::pin::pin;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use percolator::worker::{Completion, Finding, Observation, Search};
+use tokio::time::sleep;
+
+use crate::client::random;
+use crate::{Change, Client, Error, Observer, Timestamp, Transaction};
+
+/// Runs one observer. Any number of workers, in any processes, share its changes.
+pub struct Worker {
+    /// The changes that this worker handles at a time.
+    pub concurrency: usize,
+    /// The longest pause between two searches that find nothing. The first is a millisecond.
+    pub poll_interval: Duration,
+    /// Whether [`Worker::run`] returns once the observer has no notifications.
+    pub stops_when_idle: bool,
+    client: Client,
+    observer: Observer,
+}
+
+/// What has become of a notification.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Outcome {
+    /// The observer's transaction has committed at this time.
+    Committed(Timestamp),
+    /// The observer has already handled the cell's version.
+    Unchanged,
+    /// Another worker has the notification.
+    Taken,
+    /// The notification stays. It is tried again at once if the error is retryable, and otherwise
+    /// when its lease ends.
+    Failed(Error),
+}
+
+impl Worker {
+    pub(crate) fn new(client: Client, observer: Observer) -> Worker {
+        let poll_interval = Duration::from_millis(50);
+        Worker { concurrency: 32, poll_interval, stops_when_idle: false, client, observer }
+    }
+
+    /// Calls `observe` for each change, in a transaction that it then commits. `report` gets each
+    /// outcome with its row, and can end the work. The row is empty if a search has failed.
+    pub async fn run(
+        &self,
+        observe: impl AsyncFn(&mut Transaction, &Change) -> Result<(), Error>,
+        mut report: impl FnMut(&Bytes, Outcome) -> ControlFlow<()>,
+    ) {
+        let (mut queue, mut active) = (VecDeque::<Bytes>::new(), HashSet::new());
+        let (mut running, mut pause) = (FuturesUnordered::new(), Duration::ZERO);
+        let mut search = pin!(self.search(pause));
+        loop {
+            while active.len() < self.concurrency.max(1)
+                && let Some(row) = queue.pop_front()
+            {
+                active.insert(row.clone());
+                let observe = &observe;
+                running.push(async move { (self.handle(row.clone(), observe).await, row) });
+            }
+            let (row, outcome) = tokio::select! {
+                Some((result, row)) = running.next() => {
+                    active.remove(&row);
+                    (row, result.unwrap_or_else(Outcome::Failed))
+                }
+                found = &mut search, if queue.is_empty() => {
+                    queue.extend(found.iter().flatten().filter(|it| !active.contains(*it)).cloned());
+                    let longer = (2 * pause).max(Duration::from_millis(1)).min(self.poll_interval);
+                    pause = if queue.is_empty() { longer } else { Duration::ZERO };
+                    search.set(self.search(pause));
+                    let may_stop = self.stops_when_idle && queue.is_empty() && active.is_empty();
+                    match found {
+                        Err(error) => (Bytes::new(), Outcome::Failed(error)),
+                        Ok(_) if may_stop && self.is_idle().await == Ok(true) => return,
+                        Ok(_) => continue,
+                    }
+                }
+            };
+            // Workers that have met would go on together, so one starts at another place (§2.4).
+            if outcome == Outcome::Taken {
+                queue.clear();
+            }
+            if report(&row, outcome).is_break() {
+                return;
+            }
+        }
+    }
+
+    /// Returns whether the observer has no notifications, not even leased ones.
+    pub async fn is_idle(&self) -> Result<bool, Error> {
+        let search = Search::new(&self.observer, 0);
+        Ok(self.client.drive(search, Duration::ZERO, |_| {}).await?.is_empty())
+    }
+
+    async fn search(&self, pause: Duration) -> Result<Vec<Bytes>, Error> {
+        if !pause.is_zero() {
+            sleep(pause).await;
+        }
+        self.client.run(Search::new(&self.observer, random() as u16)).await
+    }
+
+    async fn handle(
+        &self,
+        row: Bytes,
+        observe: &impl AsyncFn(&mut Transaction, &Change) -> Result<(), Error>,
+    ) -> Result<Outcome, Error> {
+        let observation = Observation::new(self.observer.clone(), row);
+        let (change, buffer) = match self.client.run(observation).await? {
+            Finding::Taken => return Ok(Outcome::Taken),
+            Finding::Unchanged => return Ok(Outcome::Unchanged),
+            Finding::Changed(change, buffer) => (change, buffer),
+        };
+        let mut transaction = Transaction { client: self.client.clone(), buffer };
+        observe(&mut transaction, &change).await?;
+        let completion = Completion::new(&self.observer, &change, transaction.buffer);
+        self.client.run(completion).await.map(Outcome::Committed)
+    }
+}

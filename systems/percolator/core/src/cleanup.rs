@@ -1,0 +1,203 @@
+//! What a client does with the lock of another one (Peng and Dabek 2010, §2.2).
+//!
+//! The primary decides: a transaction commits when its primary lock becomes a write record, and is
+//! rolled back when that lock is removed. Both are conditional on the lock, in one row, so exactly
+//! one of them happens. A time to live only says when a client tries the second.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bigtable_rows::{Filter, Mutation, Read, Row};
+use bytes::Bytes;
+
+use crate::layout::{self, LOCK, Lock, LockedCell, ROLLBACK, TransactionId, WRITE, Write};
+use crate::limits::PARALLEL_REQUESTS;
+use crate::task::finish;
+use crate::{Call, Context, Error, Mutant, Operation, Purpose, Replies, Step, Task, Timestamp};
+
+/// The longest pause between two looks at a live lock, in milliseconds. The first is 1.
+const MAX_PAUSE: u64 = 100;
+
+/// What has become of a transaction.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Fate {
+    /// It has committed at this time.
+    Committed(Timestamp),
+    /// It was rolled back, and will never commit.
+    RolledBack,
+    /// Its primary has no trace of it. Either it has aborted, or a collection has deleted its
+    /// record. A collection resolves all locks first, so a lock that remains is not committed.
+    Forgotten,
+    /// It still holds its primary lock.
+    Running,
+}
+
+/// What a client does about a primary lock that has not expired.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Patience {
+    /// It rolls the lock back.
+    RollBack,
+    /// It returns [`Fate::Running`].
+    Report,
+    /// It waits until the lock is gone or has expired.
+    Wait,
+}
+
+/// Finds the fate of a transaction, and rolls it back if its primary lock has expired.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Decision {
+    transaction: TransactionId,
+    patience: Patience,
+    phase: DecisionPhase,
+    /// When the owner last wrote the lock, and the milliseconds that this task has paused since.
+    /// They end the wait even if the owner's clock is far ahead.
+    watched: (u64, u64),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum DecisionPhase {
+    Idle,
+    Checking,
+    RollingBack,
+}
+
+/// Commits or removes locks, as their primaries say. Returns whether all are gone.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Cleanup {
+    /// The locks that remain, sorted by their transactions. The last is next.
+    locks: Vec<LockedCell>,
+    patience: Patience,
+    decision: Option<Decision>,
+    /// The last transaction that was decided, and its commit.
+    decided: Option<(Timestamp, Option<Timestamp>)>,
+}
+
+impl Decision {
+    /// Returns the task for a transaction.
+    pub fn new(transaction: TransactionId, patience: Patience) -> Decision {
+        Decision { transaction, patience, phase: DecisionPhase::Idle, watched: (0, 0) }
+    }
+
+    fn check(&mut self) -> Step<Fate> {
+        let TransactionId { start, primary } = &self.transaction;
+        let filter = Filter::Interleave(vec![
+            layout::lock_of(&primary.column, *start),
+            layout::versions(ROLLBACK, &primary.column, start.only()),
+            Write::filter(&primary.column, *start),
+        ]);
+        self.phase = DecisionPhase::Checking;
+        let read = Read::row(primary.table.clone(), &primary.row, filter);
+        Step::call(Purpose::CheckPrimary.read(read).at(*start))
+    }
+
+    fn judge(&mut self, row: &Row, context: Context) -> Result<Step<Fate>, Error> {
+        let first = |family| layout::family(row, family).first();
+        let lock: Lock = match (first(WRITE), first(ROLLBACK), first(LOCK)) {
+            (Some(write), ..) => return Ok(Step::Done(Fate::Committed(Timestamp::of(write)))),
+            (_, Some(_), _) => return Ok(Step::Done(Fate::RolledBack)),
+            (.., None) => return Ok(Step::Done(Fate::Forgotten)),
+            (.., Some(lock)) => layout::decode(&lock.value)?,
+        };
+        let waited = if self.watched.0 == lock.written { self.watched.1 } else { 0 };
+        let age = context.now.saturating_sub(lock.written).max(waited);
+        Ok(match self.patience {
+            Patience::Report if age < lock.ttl => Step::Done(Fate::Running),
+            Patience::Wait if age < lock.ttl => {
+                let pause = waited.clamp(1, MAX_PAUSE).min(lock.ttl - age);
+                (self.phase, self.watched) = (DecisionPhase::Idle, (lock.written, waited + pause));
+                Step::call(Call::Pause(pause))
+            }
+            _ => self.roll_back(context),
+        })
+    }
+
+    /// The record stops a late copy of the prewrite. That would lock the primary again, and its
+    /// owner could then commit although its other cells are rolled back.
+    fn roll_back(&mut self, context: Context) -> Step<Fate> {
+        let TransactionId { start, primary } = &self.transaction;
+        let mut mutations = Vec::from(layout::unlock(&primary.column, *start));
+        if !context.has(Mutant::ForgetsRollback) {
+            let column = primary.column.clone();
+            mutations.push(Mutation::set(ROLLBACK, column, start.micros(), Bytes::new()));
+        }
+        self.phase = DecisionPhase::RollingBack;
+        let lock = layout::lock_of(&primary.column, *start);
+        Step::call(Purpose::RollBackPrimary.mutate_if(primary.place(), lock, mutations).at(*start))
+    }
+}
+
+impl Task for Decision {
+    type Output = Fate;
+
+    fn step(&mut self, mut replies: Replies, context: Context) -> Result<Step<Fate>, Error> {
+        match self.phase {
+            DecisionPhase::Idle => Ok(self.check()),
+            DecisionPhase::Checking => self.judge(&replies.row()?, context),
+            DecisionPhase::RollingBack => {
+                if replies.has_matched()? || context.has(Mutant::TrustsExpiry) {
+                    return Ok(Step::Done(Fate::RolledBack));
+                }
+                // The lock was gone, perhaps because its owner has committed just now.
+                Ok(self.check())
+            }
+        }
+    }
+}
+
+impl Cleanup {
+    /// Returns the task for some locks.
+    pub fn new(mut locks: Vec<LockedCell>, patience: Patience) -> Cleanup {
+        locks.sort_by_key(|lock| lock.start);
+        Cleanup { locks, patience, decision: None, decided: None }
+    }
+
+    /// Returns the requests that resolve some locks of the decided transaction.
+    fn resolve(&mut self) -> Vec<Operation> {
+        let mut operations = Vec::new();
+        while let Some((start, commit)) = self.decided
+            && operations.len() < PARALLEL_REQUESTS
+            && let Some(LockedCell { address, lock, .. }) =
+                self.locks.pop_if(|lock| lock.start == start)
+        {
+            let write = Write { start, is_deletion: lock.is_deletion };
+            let (purpose, mutations) = match commit {
+                _ if address == lock.primary => continue,
+                Some(commit) => (Purpose::RollForward, write.commit(&address.column, commit)),
+                None => (Purpose::RollBack, layout::unlock(&address.column, start)),
+            };
+            // The condition makes a late copy harmless, and also a fate that a collection has
+            // changed from committed to forgotten.
+            let lock = layout::lock_of(&address.column, start);
+            operations.push(purpose.mutate_if(address.place(), lock, mutations.into()).at(start));
+        }
+        operations
+    }
+}
+
+impl Task for Cleanup {
+    type Output = bool;
+
+    fn step(&mut self, replies: Replies, context: Context) -> Result<Step<bool>, Error> {
+        match &mut self.decision {
+            None => replies.check()?,
+            Some(decision) => {
+                let commit = match finish!(decision, replies, context)? {
+                    Fate::Running => return Ok(Step::Done(false)),
+                    Fate::Committed(commit) => Some(commit),
+                    Fate::RolledBack | Fate::Forgotten => None,
+                };
+                self.decided = Some((decision.transaction.start, commit));
+                self.decision = None;
+            }
+        }
+        let operations = self.resolve();
+        match self.locks.last() {
+            _ if !operations.is_empty() => Ok(Step::calls(operations)),
+            None => Ok(Step::Done(true)),
+            Some(lock) => {
+                self.decision = Some(Decision::new(lock.owner(), self.patience));
+                self.step(Replies::default(), context)
+            }
+        }
+    }
+}

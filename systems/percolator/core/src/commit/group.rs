@@ -1,0 +1,153 @@
+//! The cells that one request locks or commits, and those requests.
+
+use alloc::boxed::Box;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bigtable_rows::{Filter, Mutation, Name, Read, Row};
+use bytes::Bytes;
+
+use crate::layout::{
+    self, COLLECTED, DATA, LOCK, Lock, LockedCell, ROLLBACK, TransactionId, WRITE, Write,
+};
+use crate::{Address, Context, Error, Mutant, Operation, Purpose, Timestamp, limits};
+
+/// The bytes of a group's column names, with [`COLUMN_OVERHEAD`] for each. Its filter holds each
+/// name four times, and the primary's six times: 4 × 3 + 2 × 2 KiB are below Bigtable's 20 KiB.
+const NAME_BYTES: usize = 3 << 10;
+const COLUMN_OVERHEAD: usize = 64;
+
+/// Written cells of one row.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Group {
+    pub table: Name,
+    pub row: Bytes,
+    /// At least one column, with its value or none for a deletion.
+    pub cells: Vec<(Bytes, Option<Bytes>)>,
+}
+
+/// What a client finds in a row that has refused its prewrite.
+pub enum Obstacle {
+    /// An earlier copy of the prewrite has succeeded.
+    OwnLock,
+    /// The locks of other transactions. There are none if they have gone meanwhile.
+    Locks(Vec<LockedCell>),
+}
+
+impl Group {
+    /// Divides sorted writes into groups.
+    pub fn all(writes: impl IntoIterator<Item = (Address, Option<Bytes>)>) -> Vec<Group> {
+        let (mut groups, mut names, mut values) = (Vec::<Group>::new(), 0, 0);
+        for (Address { table, row, column }, value) in writes {
+            let size = (column.len() + COLUMN_OVERHEAD, value.as_ref().map_or(0, Bytes::len));
+            (names, values) = (names + size.0, values + size.1);
+            let fits = names <= NAME_BYTES && values <= limits::VALUE_BYTES;
+            match groups.last_mut().filter(|last| fits && last.row == row && last.table == table) {
+                Some(last) => last.cells.push((column, value)),
+                None => {
+                    (names, values) = size;
+                    groups.push(Group { table, row, cells: vec![(column, value)] });
+                }
+            }
+        }
+        groups
+    }
+
+    /// Returns the first cell. That of the first group is the primary.
+    pub fn first(&self) -> Address {
+        let column = self.cells[0].0.clone();
+        Address { table: self.table.clone(), row: self.row.clone(), column }
+    }
+
+    /// Figure 6, `Prewrite`. Nothing is written if the filter matches.
+    pub fn prewrite(&self, id: &TransactionId, context: Context) -> Operation {
+        let mut mutations = Vec::new();
+        for (column, value) in &self.cells {
+            mutations.push(lock(id, column, value, context));
+            let set = |value| Mutation::set(DATA, column.clone(), id.start.micros(), value);
+            mutations.extend(value.clone().map(set));
+        }
+        let purpose =
+            if self.has_primary(id) { Purpose::PrewritePrimary } else { Purpose::PrewriteSecondary };
+        purpose.mutate_unless(self.place(), self.obstacles(id, context), mutations).at(id.start)
+    }
+
+    /// Returns the read of the cells that stop a prewrite.
+    pub fn inspect(&self, id: &TransactionId, context: Context) -> Operation {
+        let newest = vec![self.obstacles(id, context), Filter::CellsPerColumnLimit(1)];
+        let read = Read::row(self.table.clone(), &self.row, Filter::Chain(newest));
+        Purpose::Inspect.read(read).at(id.start)
+    }
+
+    /// Interprets the result of [`Group::inspect`].
+    pub fn obstacle(&self, id: &TransactionId, row: Row) -> Result<Obstacle, Error> {
+        let first = |family| layout::family(&row, family).first();
+        let locks = LockedCell::all(&self.table, core::slice::from_ref(&row))?;
+        match (first(ROLLBACK), first(WRITE), first(COLLECTED)) {
+            // One request wrote all locks of the group. If some are gone, so is the primary's.
+            _ if locks.iter().any(|lock| lock.start == id.start) => Ok(Obstacle::OwnLock),
+            (Some(_), ..) => Err(Error::RolledBack),
+            (_, Some(cell), _) => Err(Error::Conflict(Box::new(Address::of(&self.table, &row, cell)))),
+            (.., Some(_)) => Err(Error::TooOld),
+            _ => Ok(Obstacle::Locks(locks)),
+        }
+    }
+
+    /// Returns the request that extends the life of the primary lock.
+    pub fn renew(&self, id: &TransactionId, context: Context) -> Operation {
+        let (column, value) = &self.cells[0];
+        self.if_locked(Purpose::Renew, id, vec![lock(id, column, value, context)])
+    }
+
+    /// Figure 6, `Commit`. The request for the first group is the commit point.
+    pub fn commit(&self, id: &TransactionId, commit: Timestamp, context: Context) -> Operation {
+        let records = self.cells.iter().flat_map(|(column, value)| {
+            Write { start: id.start, is_deletion: value.is_none() }.commit(column, commit)
+        });
+        let purpose =
+            if self.has_primary(id) { Purpose::CommitPrimary } else { Purpose::CommitSecondary };
+        if context.has(Mutant::CommitsWithoutLock) {
+            return purpose.mutate_if(self.place(), Filter::PassAll, records.collect()).at(id.start);
+        }
+        self.if_locked(purpose, id, records.collect())
+    }
+
+    /// Returns the request that undoes the prewrite of a transaction that will never commit.
+    pub fn abort(&self, id: &TransactionId) -> Operation {
+        let mutations = self.cells.iter().flat_map(|(column, _)| layout::unlock(column, id.start));
+        Purpose::Abort.mutate(&self.table, &self.row, mutations.collect()).at(id.start)
+    }
+
+    fn if_locked(&self, purpose: Purpose, id: &TransactionId, then: Vec<Mutation>) -> Operation {
+        let lock = layout::lock_of(&self.cells[0].0, id.start);
+        purpose.mutate_if(self.place(), lock, then).at(id.start)
+    }
+
+    fn obstacles(&self, id: &TransactionId, context: Context) -> Filter {
+        let mut filters = vec![layout::collected_since(id.start)];
+        for (column, _) in &self.cells {
+            filters.push(Filter::column(LOCK, column));
+            if !context.has(Mutant::IgnoresNewerWrites) {
+                filters.push(layout::versions(WRITE, column, id.start.later()));
+            }
+        }
+        if self.has_primary(id) {
+            filters.push(layout::versions(ROLLBACK, &id.primary.column, id.start.only()));
+        }
+        Filter::Interleave(filters)
+    }
+
+    fn has_primary(&self, id: &TransactionId) -> bool {
+        self.place() == id.primary.place() && self.cells[0].0 == id.primary.column
+    }
+
+    fn place(&self) -> (&Name, &Bytes) {
+        (&self.table, &self.row)
+    }
+}
+
+fn lock(id: &TransactionId, column: &Bytes, value: &Option<Bytes>, context: Context) -> Mutation {
+    let (primary, is_deletion) = (id.primary.clone(), value.is_none());
+    let lock = Lock { primary, is_deletion, written: context.now, ttl: context.lock_ttl };
+    Mutation::set(LOCK, column.clone(), id.start.micros(), layout::encode(&lock))
+}

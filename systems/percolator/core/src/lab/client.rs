@@ -1,0 +1,182 @@
+//! A simulated client: it drives tasks over a network that loses, delays and duplicates messages.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use model::{NodeId, Out};
+
+use super::Settings;
+use super::application::{Copier, Session};
+use super::interface::{JobId, Message, Record, Request, Tag};
+use super::node::{BIGTABLE, Node};
+use crate::oracle::{Oracle, Progress};
+use crate::{Answer, Call, Context, Mutant, Replies, Reply, Step};
+
+/// The time after which a request is sent again, or given up.
+const TIMEOUT: Duration = Duration::from_millis(300);
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Client {
+    pub incarnation: u32,
+    pub is_observing: bool,
+    place: u16,
+    moves: bool,
+    resends: u8,
+    context: Context,
+    oracle: Oracle<(JobId, usize)>,
+    copier: Copier,
+    pub sessions: BTreeMap<u64, Session>,
+    waits: BTreeMap<JobId, Wait>,
+}
+
+/// The calls of a job's last step.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+struct Wait {
+    step: u32,
+    calls: Vec<(Call, Option<Reply>)>,
+    resent: u8,
+}
+
+impl Client {
+    pub fn new(me: NodeId, settings: &Settings, mutant: Option<Mutant>) -> Client {
+        Client {
+            incarnation: 0,
+            is_observing: settings.observed,
+            place: me.0.wrapping_mul(0x9e37),
+            moves: settings.moves,
+            resends: settings.resends,
+            context: Context { now: 0, lock_ttl: settings.ttl, lease: settings.lease, mutant },
+            oracle: Oracle::new(mutant),
+            copier: Copier::new(),
+            sessions: BTreeMap::new(),
+            waits: BTreeMap::new(),
+        }
+    }
+
+    pub fn start(&mut self, out: &mut Out<Node>) {
+        self.incarnation += 1;
+        out.save(Record::Incarnation(self.incarnation));
+        if self.is_observing {
+            self.resume(JobId::Worker, Replies::default(), out);
+        }
+    }
+
+    pub fn request(&mut self, request: Request, out: &mut Out<Node>) {
+        let number = request.number();
+        if !self.sessions.contains_key(&number) {
+            self.sessions.insert(number, Session::new(request, self.moves));
+            self.resume(JobId::Request(number), Replies::default(), out);
+        }
+    }
+
+    pub fn receive(&mut self, tag: Tag, reply: Reply, out: &mut Out<Node>) {
+        let is_current = self.waits.get(&tag.job).is_some_and(|wait| wait.step == tag.step);
+        if is_current && tag.incarnation == self.incarnation {
+            self.fill(tag.job, tag.index, reply, out);
+        }
+    }
+
+    /// Ends a pause, and repeats or gives up the requests that have no response.
+    pub fn time_out(&mut self, job: JobId, out: &mut Out<Node>) {
+        let Some(wait) = self.waits.get_mut(&job) else { return };
+        let gives_up = wait.resent >= self.resends;
+        wait.resent += 1;
+        for (call, reply) in wait.calls.iter_mut().filter(|(_, reply)| reply.is_none()) {
+            *reply = match call {
+                Call::Pause(_) => Some(Ok(Answer::Resumed)),
+                Call::Bigtable(_) if gives_up => {
+                    Some(Err(bigtable_rows::Error::unknown_outcome("").into()))
+                }
+                _ => None,
+            };
+        }
+        self.send(job, out);
+        self.resume_if_complete(job, out);
+    }
+
+    fn fill(&mut self, job: JobId, index: usize, reply: Reply, out: &mut Out<Node>) {
+        if let Some((_, slot)) = self.waits.get_mut(&job).and_then(|it| it.calls.get_mut(index)) {
+            slot.get_or_insert(reply);
+            self.resume_if_complete(job, out);
+        }
+    }
+
+    fn resume_if_complete(&mut self, job: JobId, out: &mut Out<Node>) {
+        let wait = self.waits.entry(job).or_default();
+        if wait.calls.is_empty() || wait.calls.iter().any(|(_, reply)| reply.is_none()) {
+            return;
+        }
+        out.cancel(job);
+        let mut replies = Vec::from_iter(wait.calls.drain(..).filter_map(|(_, reply)| reply));
+        match job {
+            JobId::Oracle => self.advance_oracle(replies.pop(), out),
+            _ => self.resume(job, replies.into(), out),
+        }
+    }
+
+    fn resume(&mut self, job: JobId, replies: Replies, out: &mut Out<Node>) {
+        let context = Context { now: out.now().0 / 1_000_000, ..self.context };
+        let step = match job {
+            JobId::Request(number) => {
+                let session = self.sessions.get_mut(&number).expect("A job has its session.");
+                session.step(replies, context)
+            }
+            _ => self.copier.step(replies, context, self.place),
+        };
+        match (step, job) {
+            (Step::Calls(calls), _) => self.begin(job, calls, out),
+            (Step::Done(indication), JobId::Request(number)) => {
+                self.sessions.remove(&number);
+                self.waits.remove(&job);
+                out.indicate(indication);
+            }
+            (Step::Done(indication), _) => {
+                out.indicate(indication);
+                self.resume(job, Replies::default(), out);
+            }
+        }
+    }
+
+    fn begin(&mut self, job: JobId, calls: Vec<Call>, out: &mut Out<Node>) {
+        let timestamp = calls.iter().position(|call| *call == Call::Timestamp);
+        let wait = self.waits.entry(job).or_default();
+        let calls = calls.into_iter().map(|call| (call, None)).collect();
+        *wait = Wait { step: wait.step + 1, calls, resent: 0 };
+        self.send(job, out);
+        if let Some(index) = timestamp {
+            self.oracle.push((job, index));
+            self.advance_oracle(None, out);
+        }
+    }
+
+    fn advance_oracle(&mut self, reply: Option<Reply>, out: &mut Out<Node>) {
+        let Progress { granted, operation } = self.oracle.advance(reply);
+        if let Some(operation) = operation {
+            self.begin(JobId::Oracle, vec![operation.into()], out);
+        }
+        for ((job, index), grant) in granted {
+            self.fill(job, index, grant.map(Answer::Grant), out);
+        }
+    }
+
+    /// Sends the open requests of a job. They wait for the record of this start, so that no later
+    /// incarnation takes their responses for its own.
+    fn send(&self, job: JobId, out: &mut Out<Node>) {
+        let (wait, incarnation) = (&self.waits[&job], self.incarnation);
+        let mut delay = None;
+        for (index, call) in wait.calls.iter().enumerate() {
+            match call {
+                (Call::Bigtable(operation), None) => {
+                    let tag = Tag { incarnation, job, step: wait.step, index };
+                    out.send_durable(BIGTABLE, Message::Request(tag, operation.clone()));
+                    delay = Some(TIMEOUT);
+                }
+                (Call::Pause(millis), None) => delay = Some(Duration::from_millis(*millis)),
+                _ => {}
+            }
+        }
+        if let Some(delay) = delay {
+            out.set(job, delay..2 * delay);
+        }
+    }
+}

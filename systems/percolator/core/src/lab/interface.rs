@@ -1,0 +1,165 @@
+//! The requests, indications, messages, records and timers of the simulated nodes.
+
+use std::fmt::{self, Display};
+
+use bigtable_rows::{Response, Row};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::bigtable::Bigtable;
+use crate::{Operation, Purpose, Timestamp, oracle};
+
+/// An operation on the list with a name.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Access {
+    Read(char),
+    /// Reads the list, and writes it with the transaction's number at its end.
+    Append(char),
+}
+
+/// A request with its number.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Request {
+    /// A transaction that accesses each list at most once.
+    Run(u64, Vec<Access>),
+    Collect(u64),
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Indication {
+    /// A transaction has committed, after reading these lists.
+    Committed(u64, Vec<(char, Vec<i64>)>),
+    Aborted(u64, String),
+    Unknown(u64),
+    /// A collection has ended, perhaps with an error.
+    Collected(u64),
+    /// The observer has committed for a row, and the version with this commit.
+    Observed(Bytes, Option<Timestamp>),
+}
+
+/// Something that a client does concurrently with others. It also names that job's timer.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum JobId {
+    Oracle,
+    Worker,
+    Request(u64),
+}
+
+/// Matches a response to its request, as a stream of gRPC does.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Tag {
+    pub incarnation: u32,
+    pub job: JobId,
+    pub step: u32,
+    pub index: usize,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Message {
+    Request(Tag, Operation),
+    Response(Tag, Purpose, Result<Response, bigtable_rows::Error>),
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Record {
+    Executed(Operation),
+    Checkpoint(Bigtable),
+    /// A client has started this often.
+    Incarnation(u32),
+}
+
+impl Access {
+    pub fn key(self) -> char {
+        let (Access::Read(key) | Access::Append(key)) = self;
+        key
+    }
+}
+
+impl Request {
+    pub fn number(&self) -> u64 {
+        let (Request::Run(number, _) | Request::Collect(number)) = self;
+        *number
+    }
+}
+
+impl Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "#{}", self.number())?;
+        let Request::Run(_, accesses) = self else { return f.write_str(" collect") };
+        accesses.iter().try_for_each(|access| match access {
+            Access::Read(key) => write!(f, " read {key}"),
+            Access::Append(key) => write!(f, " append {key}"),
+        })
+    }
+}
+
+impl Display for Indication {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Indication::Committed(number, lists) => {
+                write!(f, "#{number} committed, saw")?;
+                lists.iter().try_for_each(|(key, list)| write!(f, " {key}={list:?}"))
+            }
+            Indication::Aborted(number, why) => write!(f, "#{number} aborted: {why}"),
+            Indication::Unknown(number) => write!(f, "#{number} unknown"),
+            Indication::Collected(number) => write!(f, "#{number} collected"),
+            Indication::Observed(row, commit) => {
+                write!(f, "observed {}", row.escape_ascii())?;
+                commit.map_or(Ok(()), |commit| write!(f, " @{commit}"))
+            }
+        }
+    }
+}
+
+impl Display for JobId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            JobId::Oracle => f.write_str("oracle"),
+            JobId::Worker => f.write_str("worker"),
+            JobId::Request(number) => write!(f, "#{number}"),
+        }
+    }
+}
+
+impl Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        use Purpose::{PrewritePrimary, PrewriteSecondary};
+        let (purpose, response) = match self {
+            Message::Request(_, operation) => return operation.fmt(f),
+            Message::Response(_, _, Err(error)) => return write!(f, "{:?}", error.code),
+            Message::Response(_, purpose, Ok(response)) => (purpose, response),
+        };
+        match (purpose, response) {
+            (PrewritePrimary | PrewriteSecondary, Response::Matched(is_refused)) => {
+                f.write_str(if *is_refused { "refused" } else { "locked" })
+            }
+            (_, Response::Matched(has_effect)) => {
+                f.write_str(if *has_effect { "done" } else { "no effect" })
+            }
+            (_, Response::Row(row)) => {
+                write!(f, "up to {}", oracle::last_timestamp(row).unwrap_or(Timestamp(0)))
+            }
+            (_, Response::Page(page)) if page.rows.is_empty() => f.write_str("found nothing"),
+            (_, Response::Page(page)) => {
+                f.write_str("found")?;
+                page.rows.iter().try_for_each(|row| write_cells(f, row))
+            }
+            _ => response.fmt(f),
+        }
+    }
+}
+
+impl Display for Record {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Record::Executed(operation) => operation.fmt(f),
+            Record::Checkpoint(_) => f.write_str("tables"),
+            Record::Incarnation(count) => write!(f, "start {count}"),
+        }
+    }
+}
+
+fn write_cells(f: &mut fmt::Formatter<'_>, row: &Row) -> fmt::Result {
+    write!(f, " {}:", row.key.escape_ascii())?;
+    row.cells.iter().try_for_each(|cell| write!(f, " {}@{}", cell.family, Timestamp::of(cell)))
+}

@@ -1,0 +1,138 @@
+//! Percolator in the lab: the tasks of the client library, on the reference model of Bigtable.
+
+mod application;
+mod bigtable;
+mod client;
+mod interface;
+mod monitor;
+mod node;
+
+use checker::{Bounds, Flushing};
+use exhibit::{
+    Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, shortest, state_space,
+};
+use model::{NodeId, Random, named};
+use simulator::{Scale, SystemModel};
+
+use crate::tables::Creation;
+use application::{COPIES, LISTS};
+pub use bigtable::Bigtable;
+use client::Client;
+use interface::Access::{Append, Read};
+use interface::Request;
+use monitor::History;
+use node::{BIGTABLE, Node};
+
+/// Returns the exhibits of Percolator.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<Node>()] }
+}
+
+named! {
+    /// The requests of an exploration or a story. n1 makes the first, and n2 the others.
+    pub enum Scenario {
+        /// A transaction writes two lists, and another one reads them.
+        Reader,
+        /// Two transactions write one list.
+        Conflict,
+        /// Each of two transactions writes the list that the other one reads.
+        Skew,
+        /// A transaction writes two lists, another one writes its primary, and a collection runs.
+        Collection,
+    }
+}
+
+parameters! {
+    /// The settings of the clients.
+    pub struct Settings {
+        /// The milliseconds for which a lock lives. With 0, any client may roll it back at once.
+        ttl: u64 = 0 => [20, 700],
+        /// How often a client repeats a request before it takes the outcome for unknown.
+        resends: u8 = 1 => [0, 0, 4],
+        /// Whether each append deletes its list's row, and writes another one.
+        moves: bool = false => [true],
+        /// Whether each client runs a worker, whose observer copies the lists.
+        observed: bool = false => [true],
+        /// The milliseconds for which a worker has a notification to itself.
+        lease: u64 = 0 => [400],
+        /// The requests of explorations and stories.
+        scenario: Scenario = Scenario::Reader,
+    }
+}
+
+impl Exhibit for Node {
+    type Family = Standalone<History>;
+    type Parameters = Settings;
+
+    const CARD: Card = Card {
+        name: "percolator",
+        what: "transactions with snapshot isolation, and observers, by clients of Bigtable",
+        file: "systems/percolator/core/src/commit/mod.rs",
+        source: "Peng, Dabek 2010",
+        sizes: (2, 9),
+        ..Card::USUAL
+    };
+    const PINNED: Pinned = Pinned {
+        states: &[state_space!(nodes = 3, settings = "timeouts=0", states = 1)],
+        steps: &[shortest!(mutant = "trusts-expiry", nodes = 3, settings = "timeouts=0", steps = 1)],
+        runs: &[("*", 200)],
+        sizes: &[2, 3, 4],
+        sound: 30,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Self {
+        if node != BIGTABLE {
+            return Node::Client(Box::new(Client::new(node, &lab.own, lab.mutant)));
+        }
+        let mut bigtable = Bigtable::default();
+        let creation = Creation::new(&[LISTS, COPIES]).and_then(|task| bigtable.run(task));
+        creation.expect("An empty Bigtable takes the tables.");
+        Node::Bigtable(bigtable)
+    }
+
+    /// Bigtable must return in the end, because it stands for a replicated service.
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel { core: lab.nodes, ..SystemModel::consensus(lab.nodes) }
+    }
+
+    fn requests(lab: &Lab<Self>, node: NodeId) -> Vec<Request> {
+        let both = Request::Run(1, vec![Append('a'), Append('b')]);
+        match (lab.own.scenario, node.0) {
+            (Scenario::Skew, 1) => vec![Request::Run(1, vec![Read('b'), Append('a')])],
+            (_, 1) => vec![both],
+            (Scenario::Reader, 2) => vec![Request::Run(2, vec![Read('b'), Read('a')])],
+            (Scenario::Conflict, 2) => vec![Request::Run(2, vec![Append('b')])],
+            (Scenario::Skew, 2) => vec![Request::Run(2, vec![Read('a'), Append('b')])],
+            (Scenario::Collection, 2) => vec![Request::Run(2, vec![Append('a')]), Request::Collect(3)],
+            _ => Vec::new(),
+        }
+    }
+
+    fn request(_: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+        let mut keys = ['a', 'b', 'c'];
+        keys.rotate_left(random.below(3) as usize);
+        let keys = &keys[..1 + random.below(3) as usize];
+        let access = |&key: &char| if random.chance(2, 3) { Append(key) } else { Read(key) };
+        let run = Request::Run(count, keys.iter().map(access).collect());
+        (node != BIGTABLE).then(|| if random.chance(1, 6) { Request::Collect(count) } else { run })
+    }
+
+    fn bounds(_: &Lab<Self>) -> Bounds {
+        Bounds { flushing: Flushing::Eager, timeouts: Some(1), ..Bounds::default() }
+    }
+
+    fn quick() -> (Lab<Self>, Bounds) {
+        let lab = Lab::new(Self::CARD.nodes);
+        (lab.clone(), Bounds { timeouts: Some(0), ..Self::bounds(&lab) })
+    }
+
+    fn node_name(_: &Lab<Self>, node: NodeId) -> Option<String> {
+        Some(if node == BIGTABLE { "Bigtable" } else { "client" }.into())
+    }
+
+    fn scale() -> Scale {
+        Scale { faults: 3_000_000_000, operations: 80, ..Scale::default() }
+    }
+}

@@ -1,0 +1,307 @@
+//! Observers and their notifications (Peng and Dabek 2010, §2.4).
+//!
+//! The list of observers is a row beside the oracle's, and every timestamp comes with it. A
+//! transaction that writes an observed column thus always knows that. It writes a notification
+//! before it commits, while it holds its locks.
+//!
+//! The paper keeps notifications in a locality group, so that a scan reads nothing else. Bigtable's
+//! API has none, so they have a table of their own. The key of a notification is the observer's
+//! name, a zero byte, two bytes of a hash of the row key, and the row key.
+
+use alloc::format;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bigtable_rows::{
+    ByteRange, Cell, Filter, Mutation, Name, Read, Request, Row, RowMutation, TimeRange,
+};
+use bytes::Bytes;
+
+use crate::read::{Query, Reading};
+use crate::task::finish;
+use crate::{
+    Address, Call, Context, Error, Operation, Purpose, Replies, Step, Task, Timestamp, layout,
+    limits, oracle,
+};
+
+/// The table of notifications.
+pub const TABLE: &str = "percolator-notifications";
+
+/// The family of notifications. Their timestamps are those of the commits.
+pub(crate) const NOTIFY: &str = "notify";
+/// The family of workers' leases. Their timestamps are the times of day at which they end.
+pub(crate) const LEASE: &str = "lease";
+/// The only column of those two families.
+pub(crate) const COLUMN: &[u8] = b"row";
+
+/// The family, and the row, of the list of observers. Each column is an observer's name.
+pub(crate) const OBSERVERS: &str = "observers";
+
+/// The timestamps of an entry of that list, before and after the existing cells are notified. A
+/// late copy of the first write thus cannot undo the second.
+const ANNOUNCED: Timestamp = Timestamp(1);
+const READY: Timestamp = Timestamp(2);
+
+/// The notifications of one request. With keys of 4 KiB, they take 4 MiB.
+const NOTIFICATIONS_PER_REQUEST: usize = 1_000;
+
+/// The name of some code that runs when a column changes.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Observer {
+    /// The name. Workers that use the same name share the work.
+    pub name: Name,
+    /// The observed table.
+    pub table: Name,
+    /// The observed column.
+    pub column: Bytes,
+}
+
+/// An entry of the list of observers.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Listed {
+    /// The observer.
+    pub observer: Observer,
+    /// Whether the cells that existed before it have been notified.
+    pub is_ready: bool,
+}
+
+/// Registers an observer, and notifies it of the cells that exist. It may be repeated, and goes on
+/// where a client has died.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Registration {
+    observer: Observer,
+    phase: Phase,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+enum Phase {
+    Idle,
+    Describing,
+    Listing,
+    Adding,
+    Announcing,
+    Stamping,
+    Reading(Timestamp, Reading),
+    Notifying(Timestamp, Option<Query>),
+    Finishing,
+}
+
+/// Reads the list of observers.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ObserverListing {
+    has_begun: bool,
+}
+
+/// Removes an observer and its notifications. Its acknowledgements stay.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Removal {
+    /// The requests that are not sent yet. The last is next.
+    unsent: Vec<Operation>,
+}
+
+impl Observer {
+    /// Returns the observer of a column.
+    pub fn new(name: &str, table: &str, column: impl AsRef<[u8]>) -> Result<Observer, Error> {
+        limits::check_name(name, "an observer")?;
+        limits::check_name(table, "a table")?;
+        layout::check_column(column.as_ref())?;
+        let column = Bytes::copy_from_slice(column.as_ref());
+        Ok(Observer { name: name.into(), table: table.into(), column })
+    }
+
+    /// Returns the cell of a row that says which version the observer has last handled.
+    pub(crate) fn acknowledgement(&self, row: &Bytes) -> Address {
+        Address::new(&self.table, row, [b"\0ack/", self.name.as_bytes()].concat())
+    }
+
+    /// Returns the query for the observed cells and the acknowledgements of some rows.
+    pub(crate) fn query(&self, rows: ByteRange) -> Query {
+        let acknowledgement = self.acknowledgement(&Bytes::new()).column;
+        Query::rows(&self.table, rows).columns(&[&self.column, &acknowledgement])
+    }
+
+    /// Returns the key of a row's notification. The hash is FNV-1a, folded to 16 bits.
+    pub(crate) fn notification_key(&self, row: &[u8]) -> Bytes {
+        let mix = |hash: u32, byte: &u8| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193);
+        let hash = row.iter().fold(0x811c_9dc5, mix);
+        [&prefix(&self.name)[..], &((hash ^ hash >> 16) as u16).to_be_bytes(), row].concat().into()
+    }
+
+    fn notification(&self, row: &[u8], commit: Timestamp) -> RowMutation {
+        let mutations = vec![Mutation::set(NOTIFY, COLUMN, commit.micros(), Bytes::new())];
+        RowMutation { key: self.notification_key(row), mutations }
+    }
+
+    fn entry(&self, state: Timestamp) -> Vec<Mutation> {
+        let value = layout::encode(&(&self.table, &self.column));
+        vec![Mutation::set(OBSERVERS, entry_column(&self.name), state.micros(), value)]
+    }
+}
+
+impl Registration {
+    /// Returns the task for an observer.
+    pub fn new(observer: Observer) -> Registration {
+        Registration { observer, phase: Phase::Idle }
+    }
+
+    fn enter(&mut self, phase: Phase, call: impl Into<Call>) -> Result<Step<()>, Error> {
+        self.phase = phase;
+        Ok(Step::call(call))
+    }
+
+    /// Returns the request that writes the observer's entry, if it exists or else if it does not.
+    fn write_entry(&self, state: Timestamp) -> Operation {
+        let (table, row) = (oracle::TABLE.into(), Bytes::from_static(OBSERVERS.as_bytes()));
+        let exists = Filter::column(OBSERVERS, self.observer.name.as_bytes());
+        let write = if state == READY { Purpose::mutate_if } else { Purpose::mutate_unless };
+        write(Purpose::Register, (&table, &row), exists, self.observer.entry(state))
+    }
+
+    fn compare(&mut self, listed: &[Listed]) -> Result<Step<()>, Error> {
+        match listed.iter().find(|it| it.observer.name == self.observer.name) {
+            None => {
+                limits::check(listed.len() + 1, limits::OBSERVERS, "observers")?;
+                self.enter(Phase::Adding, self.write_entry(ANNOUNCED))
+            }
+            Some(Listed { observer, .. }) if *observer != self.observer => {
+                Err(Error::Invalid(format!(
+                    "The observer {} observes the column {} of {}. Use another name.",
+                    observer.name,
+                    observer.column.escape_ascii(),
+                    observer.table
+                )))
+            }
+            Some(Listed { is_ready: true, .. }) => Ok(Step::Done(())),
+            Some(_) => self.enter(Phase::Announcing, oracle::announce_observers()),
+        }
+    }
+}
+
+impl Task for Registration {
+    type Output = ();
+
+    fn step(&mut self, mut replies: Replies, context: Context) -> Result<Step<()>, Error> {
+        match &mut self.phase {
+            Phase::Idle => {
+                let describe = Request::GetTable { table: self.observer.table.clone() };
+                self.enter(Phase::Describing, Purpose::Administer.send(describe))
+            }
+            Phase::Describing | Phase::Adding => {
+                replies.check().and_then(|()| self.enter(Phase::Listing, list()))
+            }
+            Phase::Listing => self.compare(&registrations(&replies.row()?)?),
+            // Every later commit notifies the observer, and this snapshot sees all earlier ones.
+            Phase::Announcing => {
+                replies.check().and_then(|()| self.enter(Phase::Stamping, Call::Timestamp))
+            }
+            Phase::Stamping => {
+                let all = self.observer.query(ByteRange::default());
+                self.phase = Phase::Notifying(replies.grant()?.timestamp, Some(all));
+                self.step(Replies::default(), context)
+            }
+            Phase::Reading(snapshot, reading) => {
+                let (snapshot, page) = (*snapshot, finish!(reading, replies, context)?);
+                let rows = page.cells.chunk_by(|a, b| a.row == b.row);
+                let entries = rows.map(|row| self.observer.notification(&row[0].row, snapshot));
+                let operations = in_requests(entries.collect(), snapshot);
+                self.phase = Phase::Notifying(snapshot, page.rest);
+                if operations.is_empty() {
+                    return self.step(Replies::default(), context);
+                }
+                Ok(Step::calls(operations))
+            }
+            Phase::Notifying(snapshot, rest) => {
+                replies.check()?;
+                let Some(query) = rest.take() else {
+                    return self.enter(Phase::Finishing, self.write_entry(READY));
+                };
+                self.phase = Phase::Reading(*snapshot, Reading::new(query, *snapshot));
+                self.step(Replies::default(), context)
+            }
+            Phase::Finishing => replies.check().map(Step::Done),
+        }
+    }
+}
+
+impl Task for ObserverListing {
+    type Output = Vec<Listed>;
+
+    fn step(&mut self, mut replies: Replies, _: Context) -> Result<Step<Vec<Listed>>, Error> {
+        if core::mem::replace(&mut self.has_begun, true) {
+            return registrations(&replies.row()?).map(Step::Done);
+        }
+        Ok(Step::call(list()))
+    }
+}
+
+impl Removal {
+    /// Returns the task for the observer with a name.
+    pub fn new(name: &str) -> Result<Removal, Error> {
+        limits::check_name(name, "an observer")?;
+        let entry = vec![Mutation::delete(OBSERVERS, entry_column(name), TimeRange::default())];
+        let row = Bytes::from_static(OBSERVERS.as_bytes());
+        let notifications = Request::DropRowRange { table: TABLE.into(), prefix: prefix(name) };
+        let unsent = vec![
+            Purpose::Register.send(notifications),
+            oracle::announce_observers(),
+            Purpose::Register.mutate(oracle::TABLE, &row, entry),
+        ];
+        Ok(Removal { unsent })
+    }
+}
+
+impl Task for Removal {
+    type Output = ();
+
+    fn step(&mut self, replies: Replies, _: Context) -> Result<Step<()>, Error> {
+        replies.check()?;
+        Ok(self.unsent.pop().map_or(Step::Done(()), Step::call))
+    }
+}
+
+/// Returns the bytes with which the keys of an observer's notifications begin.
+pub(crate) fn prefix(name: &str) -> Bytes {
+    bigtable_rows::successor(name.as_bytes())
+}
+
+/// Returns the requests that notify the observers of some cells, which commit at a time.
+pub(crate) fn notify_all<'a>(
+    observers: &[Observer],
+    cells: impl Iterator<Item = (&'a Name, &'a Bytes, &'a Bytes)>,
+    commit: Timestamp,
+) -> Vec<Operation> {
+    let entries = cells.flat_map(|(table, row, column)| {
+        let concerned = observers.iter().filter(move |it| it.column == column && it.table == *table);
+        concerned.map(move |observer| observer.notification(row, commit))
+    });
+    in_requests(entries.collect(), commit)
+}
+
+/// Returns the read of the list of observers.
+pub(crate) fn list() -> Operation {
+    let newest = Filter::CellsPerColumnLimit(1);
+    Purpose::Register.read(Read::row(oracle::TABLE, OBSERVERS.as_bytes(), newest))
+}
+
+/// Interprets the result of [`list`].
+pub(crate) fn registrations(row: &Row) -> Result<Vec<Listed>, Error> {
+    let parse = |cell: &Cell| {
+        let name = str::from_utf8(&cell.qualifier).map_err(|_| layout::foreign_cell())?.into();
+        let (table, column) = layout::decode(&cell.value)?;
+        let is_ready = Timestamp::of(cell) == READY;
+        Ok(Listed { observer: Observer { name, table, column }, is_ready })
+    };
+    layout::family(row, OBSERVERS).iter().map(parse).collect()
+}
+
+fn entry_column(name: &str) -> Bytes {
+    Bytes::copy_from_slice(name.as_bytes())
+}
+
+fn in_requests(entries: Vec<RowMutation>, commit: Timestamp) -> Vec<Operation> {
+    let request = |part: &[RowMutation]| {
+        let request = Request::MutateRows { table: TABLE.into(), entries: part.to_vec() };
+        Purpose::Notify.send(request).at(commit)
+    };
+    entries.chunks(NOTIFICATIONS_PER_REQUEST).map(request).collect()
+}

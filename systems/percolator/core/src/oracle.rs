@@ -1,0 +1,165 @@
+//! The timestamp oracle (Peng and Dabek 2010, §2.3): a counter in one row of Bigtable.
+//!
+//! Bigtable replicates the row and makes each increment durable, so the oracle never goes back and
+//! needs no server. A client has one increment in flight. The requests that arrive meanwhile form
+//! the next batch.
+//!
+//! A timestamp must be larger than all that anybody had when it was requested. Otherwise a snapshot
+//! could miss a commit that is below it, and see it on a later read. So a request never joins an
+//! increment in flight, and a client keeps no timestamps for later.
+
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::mem::take;
+use core::ops::Range;
+
+use bigtable_rows::{Request, Response, Row, Rule};
+use bytes::Bytes;
+
+use crate::layout::foreign_cell;
+use crate::observer::{self, Observer};
+use crate::task::unexpected;
+use crate::{Error, Mutant, Operation, Purpose, Replies, Reply, Timestamp};
+
+/// The table of the oracle and of the list of observers.
+pub const TABLE: &str = "percolator-oracle";
+
+pub(crate) const COUNTERS: &str = "counters";
+const ROW: &[u8] = b"oracle";
+const TIMESTAMP: &[u8] = b"timestamp";
+/// Counts the changes to the list of observers.
+const GENERATION: &[u8] = b"generation";
+
+/// A timestamp, with the observers that a commit at that time must notify.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Grant {
+    /// The timestamp.
+    pub timestamp: Timestamp,
+    /// At least the observers that were registered before it.
+    pub observers: Arc<[Observer]>,
+}
+
+/// One client's part of the oracle. A `Waiter` tells the driver who has asked.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Oracle<Waiter> {
+    waiting: Vec<Waiter>,
+    batch: Vec<Waiter>,
+    /// The timestamps of the batch, and the new generation, while the list of observers is read.
+    listing: Option<(Range<u64>, u64)>,
+    generation: u64,
+    observers: Arc<[Observer]>,
+    /// Always empty, except in a mutant.
+    spare: Range<u64>,
+    keeps_spare: bool,
+}
+
+/// What the driver of an [`Oracle`] does next.
+pub struct Progress<Waiter> {
+    /// The replies to requests for timestamps.
+    pub granted: Vec<(Waiter, Result<Grant, Error>)>,
+    /// A request to send. Each of its executions takes new timestamps, so it may be repeated.
+    pub operation: Option<Operation>,
+}
+
+impl<Waiter> Oracle<Waiter> {
+    /// Returns an oracle at which nobody waits.
+    pub fn new(mutant: Option<Mutant>) -> Self {
+        Oracle {
+            waiting: Vec::new(),
+            batch: Vec::new(),
+            listing: None,
+            generation: 0,
+            observers: Arc::default(),
+            spare: 0..0,
+            keeps_spare: mutant == Some(Mutant::KeepsTimestamps),
+        }
+    }
+
+    /// Adds a request to the next batch.
+    pub fn push(&mut self, waiter: Waiter) {
+        self.waiting.push(waiter);
+    }
+
+    /// Takes the reply to the last operation, if that has arrived, and starts the next batch.
+    pub fn advance(&mut self, reply: Option<Reply>) -> Progress<Waiter> {
+        let mut granted = Vec::new();
+        match reply.map(|reply| self.receive(vec![reply].into())) {
+            None => {}
+            Some(Ok(None)) => return Progress { granted, operation: Some(observer::list()) },
+            Some(Ok(Some(mut timestamps))) => {
+                let batch = take(&mut self.batch).into_iter().zip(&mut timestamps);
+                granted.extend(batch.map(|(waiter, number)| (waiter, Ok(self.grant(number)))));
+                self.spare = if timestamps.is_empty() { 0..0 } else { timestamps };
+            }
+            Some(Err(error)) => {
+                granted.extend(self.batch.drain(..).map(|waiter| (waiter, Err(error.clone()))));
+            }
+        }
+        while !self.waiting.is_empty()
+            && let Some(number) = self.spare.next()
+        {
+            granted.push((self.waiting.remove(0), Ok(self.grant(number))));
+        }
+        if !self.batch.is_empty() || self.waiting.is_empty() {
+            return Progress { granted, operation: None };
+        }
+        self.batch = take(&mut self.waiting);
+        Progress { granted, operation: Some(increment(Purpose::Timestamps, self.amount(), 0)) }
+    }
+
+    fn amount(&self) -> u64 {
+        self.batch.len() as u64 + u64::from(self.keeps_spare)
+    }
+
+    fn grant(&self, number: u64) -> Grant {
+        Grant { timestamp: Timestamp(number), observers: self.observers.clone() }
+    }
+
+    /// Returns the timestamps of the batch, unless the list of observers must be read first.
+    fn receive(&mut self, mut replies: Replies) -> Result<Option<Range<u64>>, Error> {
+        if let Some((timestamps, generation)) = self.listing.take() {
+            let registrations = observer::registrations(&replies.row()?)?;
+            self.observers = registrations.into_iter().map(|it| it.observer).collect();
+            self.generation = generation;
+            return Ok(Some(timestamps));
+        }
+        let Response::Row(row) = replies.response()? else { return Err(unexpected()) };
+        let (last, generation) = (counter(&row, TIMESTAMP)?, counter(&row, GENERATION)?);
+        if !(self.amount()..=Timestamp::MAX.0).contains(&last) {
+            return Err(foreign_cell());
+        }
+        let timestamps = last + 1 - self.amount()..last + 1;
+        if generation == self.generation {
+            return Ok(Some(timestamps));
+        }
+        self.listing = Some((timestamps, generation));
+        Ok(None)
+    }
+}
+
+/// Returns the request that makes every client read the list of observers before its next commit.
+pub(crate) fn announce_observers() -> Operation {
+    increment(Purpose::Register, 0, 1)
+}
+
+/// Returns the last timestamp of a batch, given the row with which the oracle responds.
+pub fn last_timestamp(row: &Row) -> Option<Timestamp> {
+    counter(row, TIMESTAMP).ok().map(Timestamp)
+}
+
+fn increment(purpose: Purpose, timestamps: u64, generations: u64) -> Operation {
+    let rule = |(qualifier, amount): (&'static [u8], u64)| Rule::Increment {
+        family: COUNTERS.into(),
+        qualifier: qualifier.into(),
+        amount: amount as i64,
+    };
+    let rules = [(TIMESTAMP, timestamps), (GENERATION, generations)].map(rule).into();
+    let key = Bytes::from_static(ROW);
+    purpose.send(Request::ReadModifyWriteRow { table: TABLE.into(), key, rules })
+}
+
+fn counter(row: &Row, qualifier: &[u8]) -> Result<u64, Error> {
+    let cell = row.column(COUNTERS, qualifier).first().ok_or_else(unexpected)?;
+    Ok(u64::from_be_bytes(cell.value[..].try_into().map_err(|_| unexpected())?))
+}

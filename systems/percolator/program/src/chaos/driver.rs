@@ -1,0 +1,154 @@
+//! Gives the clients of `chaos` their transactions and their faults, and records what they report.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Display};
+use std::sync::mpsc::{self, Receiver};
+use std::sync::{Mutex, MutexGuard};
+use std::thread;
+use std::time::Duration;
+
+use children::{Output, Process};
+use model::Random;
+use serde_json::{Value, json};
+use table::{Column, Table};
+
+use super::child::Order;
+
+/// The keys that are in use at a time, and the transactions after which the oldest is replaced.
+const KEYS: u64 = 5;
+const TRANSACTIONS_PER_KEY: u64 = 25;
+
+/// The requests of a transaction that meets no lock: two timestamps, three reads, and for two rows
+/// a prewrite and a commit. Three more reach the clean-up of others' locks.
+const STEPS: u64 = 12;
+
+/// The settings and the results of a run.
+pub struct Campaign {
+    /// The arguments of a client's process.
+    pub arguments: Vec<String>,
+    pub prefix: String,
+    pub transactions: u64,
+    pub seed: u64,
+    /// The time for which a client stands still. Its locks expire meanwhile.
+    pub stall: Duration,
+    pub record: Mutex<Record>,
+}
+
+/// What has happened.
+#[derive(Default)]
+pub struct Record {
+    /// The history, in lines of JSON.
+    pub lines: String,
+    /// The number of events of each type.
+    events: BTreeMap<String, u64>,
+    /// The kills and the stalls at each kind of request.
+    faults: BTreeMap<String, [u64; 2]>,
+}
+
+/// A client's process, and what it prints.
+struct Running(Process, Receiver<Output>);
+
+impl Campaign {
+    /// Runs all transactions.
+    pub fn run(self, clients: u64) -> Result<Record, String> {
+        let campaign = &self;
+        thread::scope(|scope| {
+            let start = |client| scope.spawn(move || campaign.drive(client, clients));
+            let drivers = Vec::from_iter((0..clients).map(start));
+            drivers.into_iter().try_for_each(|it| it.join().expect("A driver does not panic."))
+        })?;
+        Ok(std::mem::take(&mut self.record()))
+    }
+
+    fn drive(&self, first: u64, clients: u64) -> Result<(), String> {
+        let mut random = Random::child(self.seed, &first.to_string());
+        let (mut process, mut running) = (first, None);
+        while let Some(order) = self.invoke(process, &mut random) {
+            let mut client = running.take().map_or_else(|| self.start(), Ok)?;
+            client.0.write(json!(order).to_string().into());
+            let mut event = client.next_event()?;
+            if let Some(step) = event["before"].as_str() {
+                let fault = random.below(3);
+                self.record().faults.entry(step.into()).or_default()[usize::from(fault == 0)] += 1;
+                if fault == 0 {
+                    _ = client.1.recv_timeout(self.stall);
+                    client.0.write(Vec::new());
+                    event = client.next_event()?;
+                } else {
+                    if fault == 1 {
+                        // The kill races with the request.
+                        client.0.write(Vec::new());
+                        _ = client.1.recv_timeout(Duration::from_micros(random.below(500)));
+                    }
+                    client.0.kill();
+                    self.record().push(process, json!({ "type": "info", "error": "killed" }));
+                    process += clients;
+                    continue;
+                }
+            }
+            self.record().push(process, event);
+            running = Some(client);
+        }
+        Ok(())
+    }
+
+    /// Draws the next transaction and records its invocation, unless there are enough.
+    fn invoke(&self, process: u64, random: &mut Random) -> Option<Order> {
+        let mut record = self.record();
+        let number = Some(record.count("invoke")).filter(|it| *it < self.transactions)?;
+        let draw = |index| {
+            let key = number / TRANSACTIONS_PER_KEY + random.below(KEYS);
+            (key, random.chance(1, 2).then_some(3 * number + index))
+        };
+        let operations = (0..3).map(draw).collect();
+        let stops_after = random.chance(1, 3).then(|| random.below(STEPS) as i64);
+        let order = Order { prefix: self.prefix.clone(), operations, stops_after };
+        record.push(process, json!({ "type": "invoke", "value": order.describe() }));
+        Some(order)
+    }
+
+    fn start(&self) -> Result<Running, String> {
+        let (sender, outputs) = mpsc::channel();
+        let spawn = |program: std::path::PathBuf| {
+            Process::spawn(&program, &self.arguments, move |output| _ = sender.send(output))
+        };
+        let process = std::env::current_exe().and_then(spawn);
+        Ok(Running(process.map_err(|error| format!("cannot start a client: {error}"))?, outputs))
+    }
+
+    fn record(&self) -> MutexGuard<'_, Record> {
+        self.record.lock().expect("A driver does not panic.")
+    }
+}
+
+impl Running {
+    fn next_event(&self) -> Result<Value, String> {
+        match self.1.recv().map_err(|error| error.to_string())? {
+            Output::Line(line) => serde_json::from_str(&line).map_err(|error| error.to_string()),
+            Output::Exited(exit) => Err(format!("a client has ended: {exit}")),
+        }
+    }
+}
+
+impl Record {
+    fn push(&mut self, process: u64, mut event: Value) {
+        *self.events.entry(event["type"].as_str().unwrap_or_default().into()).or_default() += 1;
+        (event["process"], event["f"]) = (process.into(), "txn".into());
+        self.lines += &format!("{event}\n");
+    }
+
+    fn count(&self, kind: &str) -> u64 {
+        self.events.get(kind).copied().unwrap_or(0)
+    }
+}
+
+impl Display for Record {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [committed, failed, unknown] = ["ok", "fail", "info"].map(|kind| self.count(kind));
+        writeln!(f, "{committed} committed, {failed} aborted, {unknown} with unknown outcome\n")?;
+        let counts = ["killed", "stalled"].map(|title| Column::right(title, 8));
+        let mut table = Table::new([Column::left("at the request", 0), counts[0], counts[1]]);
+        self.faults.iter().for_each(|(step, [kills, stalls])| table.push([step, kills, stalls]));
+        table.fmt(f)
+    }
+}

@@ -1,0 +1,134 @@
+//! `create`, `observers`, `locks` and `collect`.
+
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use bytes::Bytes;
+use clap::{Args, value_parser};
+use commands::print::{print_line, print_notice};
+use percolator_client::{Client, Collected, Error, Listed, LockedCell};
+
+use crate::words;
+
+/// The time between two lines about the progress of a collection.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+
+#[derive(Args)]
+pub struct Create {
+    /// The tables; those that exist stay as they are. Without any, all are listed
+    tables: Vec<String>,
+}
+
+#[derive(Args)]
+pub struct Observers {
+    /// Remove this observer and its notifications. Stop its workers first
+    #[arg(long, value_name = "NAME")]
+    remove: Option<String>,
+}
+
+#[derive(Args)]
+pub struct Locks {
+    /// The tables; all by default
+    tables: Vec<String>,
+}
+
+#[derive(Args)]
+pub struct Collect {
+    /// The seconds that running transactions have to finish. The command takes a timestamp, waits
+    /// for this time, and then deletes what only older transactions could read
+    #[arg(long, value_name = "SECONDS", default_value_t = 60,
+        value_parser = value_parser!(u64).range(..=365 * 86_400))]
+    grace: u64,
+    /// Begin again after each collection, also after one that fails
+    #[arg(long)]
+    repeat: bool,
+}
+
+impl Create {
+    pub async fn run(self, client: Client) -> Result<(), Error> {
+        if self.tables.is_empty() {
+            client.tables().await?.into_iter().for_each(print_line);
+            return Ok(());
+        }
+        let names = Vec::from_iter(self.tables.iter().map(String::as_str));
+        let created = client.create_tables(&names).await?;
+        for name in names {
+            let is_new = created.iter().any(|new| **new == *name);
+            print_line(format!("{name} {}", if is_new { "created" } else { "exists" }));
+        }
+        Ok(())
+    }
+}
+
+impl Observers {
+    pub async fn run(self, client: Client) -> Result<(), Error> {
+        let all = client.observers().await?;
+        if let Some(name) = self.remove {
+            // A removal that was interrupted has no entry any more, and must still finish.
+            client.remove_observer(&name).await?;
+            if !all.iter().any(|listed| *listed.observer.name == name) {
+                return Err(Error::Invalid(format!("There is no observer {name}.")));
+            }
+            return Ok(());
+        }
+        for Listed { observer, is_ready } in all {
+            let state = if is_ready { "" } else { " (its first worker has not finished starting)" };
+            let column = words::name(&observer.column);
+            print_line(format!("{} observes {} {column}{state}", observer.name, observer.table));
+        }
+        Ok(())
+    }
+}
+
+impl Locks {
+    pub async fn run(mut self, client: Client) -> Result<(), Error> {
+        if self.tables.is_empty() {
+            self.tables.extend(client.tables().await?.iter().map(ToString::to_string));
+        }
+        for table in &self.tables {
+            let mut next = Some(Bytes::new());
+            while let Some(first) = next {
+                let locks;
+                (locks, next) = client.locks(table, first).await?;
+                let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+                for LockedCell { address, start, lock } in locks {
+                    let age = now.saturating_sub(Duration::from_millis(lock.written)).as_secs_f64();
+                    let primary = lock.primary;
+                    print_line(format!("{address} start={start} primary={primary} age={age:.1}s"));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Collect {
+    pub async fn run(self, client: Client) -> Result<(), Error> {
+        loop {
+            match self.collect(&client).await {
+                result if !self.repeat => return result,
+                result => result.unwrap_or_else(print_notice),
+            }
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+    }
+
+    async fn collect(&self, client: &Client) -> Result<(), Error> {
+        let before = client.timestamp().await?;
+        if self.grace > 0 {
+            print_notice(format!("waiting {} s for transactions older than {before}", self.grace));
+            tokio::time::sleep(Duration::from_secs(self.grace)).await;
+        }
+        let describe = |Collected { locks, rows }| {
+            format!("collected before {before}: {locks} locks resolved, {rows} rows cleaned")
+        };
+        let mut shown = Instant::now();
+        let show = |so_far| {
+            if shown.elapsed() > PROGRESS_INTERVAL {
+                shown = Instant::now();
+                print_notice(describe(so_far) + " so far");
+            }
+        };
+        print_line(describe(client.collect(before, show).await?));
+        Ok(())
+    }
+}

@@ -1,0 +1,70 @@
+//! The commands that use a running Bigtable.
+
+mod bench;
+mod cells;
+mod connection;
+mod maintenance;
+mod up;
+mod worker;
+
+use clap::{Args, Subcommand};
+use commands::failure::Failure;
+use commands::program::runtime;
+
+pub use bench::Bench;
+pub use connection::{Connection, fail};
+pub use up::{LocalBigtable, Up};
+
+#[derive(Subcommand)]
+pub enum ClientCommand {
+    /// Create tables with transactions, or list them
+    Create(Connected<maintenance::Create>),
+    /// Print the value of a cell; the exit code is 1 if it has none
+    Get(Connected<cells::Get>),
+    /// Print the cells of one snapshot of a table
+    Scan(Connected<cells::Scan>),
+    /// Run statements in one transaction
+    #[command(after_help = format!("{}\n\n{}", crate::statement::HELP, cells::EXAMPLES))]
+    Transaction(Connected<cells::Statements>),
+    /// Run an observer for each change of a column
+    #[command(after_help = format!("{}\n\n{}", worker::HELP, crate::statement::HELP))]
+    Worker(Connected<worker::Work>),
+    /// List the observers, or remove one
+    Observers(Connected<maintenance::Observers>),
+    /// List the locks of commits that are running or have died
+    Locks(Connected<maintenance::Locks>),
+    /// Resolve the locks of dead clients, and delete old versions
+    Collect(Connected<maintenance::Collect>),
+}
+
+// A command's own arguments, and those of the connection.
+#[derive(Args)]
+pub struct Connected<T: Args> {
+    #[command(flatten)]
+    own: T,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+impl ClientCommand {
+    pub fn run(self) -> Result<(), Failure> {
+        runtime()?.block_on(async {
+            match self {
+                ClientCommand::Create(it) => it.own.run(it.connection.client()?).await.map_err(fail),
+                ClientCommand::Get(it) => it.own.run(it.connection.client()?).await,
+                ClientCommand::Scan(it) => it.own.run(it.connection.client()?).await.map_err(fail),
+                ClientCommand::Transaction(it) => {
+                    it.own.run(it.connection.client()?).await.map_err(fail)
+                }
+                ClientCommand::Worker(it) => it.own.run(&it.connection).await,
+                ClientCommand::Observers(it) => {
+                    it.own.run(it.connection.client()?).await.map_err(fail)
+                }
+                ClientCommand::Locks(it) => it.own.run(it.connection.client()?).await.map_err(fail),
+                ClientCommand::Collect(it) => {
+                    it.own.run(it.connection.client()?).await.map_err(fail)
+                }
+            }
+        })
+    }
+}

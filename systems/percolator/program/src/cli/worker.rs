@@ -1,0 +1,99 @@
+//! `worker`: runs an observer.
+
+use std::ffi::OsString;
+use std::ops::ControlFlow;
+use std::os::unix::ffi::OsStrExt;
+use std::time::Duration;
+
+use bytes::Bytes;
+use clap::{Args, value_parser};
+use commands::failure::Failure;
+use commands::print::{print_notice, print_or_continue};
+use percolator_client::{Change, Client, Error, Observer, Outcome, Settings, Transaction};
+
+use super::{Connection, fail};
+use crate::{duplicates, external, words};
+
+pub const HELP: &str = "\
+The first worker of an observer registers it, and notifies it of all cells of its column. Further
+workers with the same name share the changes. Each commit prints the row and the timestamp.
+
+  synod-percolator worker index documents contents --duplicates duplicates
+  synod-percolator worker edits documents contents --run ./count-words.sh
+
+A program runs once for each change, with TABLE, ROW and COLUMN in its environment. It prints
+statements, and reads their results from standard input. They commit if it exits with the code 0.";
+
+#[derive(Args)]
+pub struct Work {
+    /// The name of the observer
+    name: String,
+    /// The observed table
+    table: String,
+    /// The observed column
+    column: OsString,
+    /// The observer: a command of the shell
+    #[arg(long, value_name = "COMMAND", required_unless_present = "duplicates")]
+    run: Option<String>,
+    /// The observer: keep an index of the rows with equal values in this table
+    #[arg(long, value_name = "TABLE", conflicts_with = "run")]
+    duplicates: Option<String>,
+    /// The changes that this worker handles at a time
+    #[arg(long, default_value_t = 16, value_parser = value_parser!(u16).range(1..=256))]
+    concurrency: u16,
+    /// The seconds after which an observer is stopped. Its change is then tried again, as is one
+    /// whose observer has failed or whose worker has died
+    #[arg(long, value_name = "SECONDS", default_value_t = 10,
+        value_parser = value_parser!(u64).range(1..=86_400))]
+    lease: u64,
+    /// End when no change is left, or at the first failure
+    #[arg(long)]
+    until_idle: bool,
+}
+
+impl Work {
+    pub async fn run(self, connection: &Connection) -> Result<(), Failure> {
+        let lease = Duration::from_secs(self.lease);
+        let client = Client::new(connection.servers()?, Settings { lease, ..connection.settings() });
+        let observer = Observer::new(&self.name, &self.table, self.column.as_bytes());
+        let observer = observer.map_err(fail)?;
+        let mut worker = client.observe(observer.clone()).await.map_err(fail)?;
+        (worker.concurrency, worker.stops_when_idle) = (self.concurrency.into(), self.until_idle);
+        let observe = async |transaction: &mut Transaction, change: &Change| {
+            let run = self.observe(&observer, transaction, change);
+            let why = || format!("The observer has run for {lease:?}. Raise --lease.");
+            tokio::time::timeout(lease, run).await.unwrap_or_else(|_| Err(Error::Invalid(why())))
+        };
+        let mut result = Ok(());
+        let report = |row: &Bytes, outcome| {
+            match outcome {
+                Outcome::Committed(at) => print_or_continue(format!("{} {at}", words::name(row))),
+                Outcome::Failed(error) if !error.is_retryable() => {
+                    let place = if row.is_empty() { "search".into() } else { words::name(row) };
+                    if self.until_idle {
+                        result = Err(Failure::new(format!("{place}: {error}")));
+                        return ControlFlow::Break(());
+                    }
+                    print_notice(format!("{place}: {error}"));
+                }
+                _ => {}
+            }
+            ControlFlow::Continue(())
+        };
+        worker.run(observe, report).await;
+        result
+    }
+
+    async fn observe(
+        &self,
+        observer: &Observer,
+        transaction: &mut Transaction,
+        change: &Change,
+    ) -> Result<(), Error> {
+        match (&self.duplicates, &self.run) {
+            (Some(index), _) => duplicates::update(transaction, (&self.table, index), change).await,
+            (None, Some(command)) => external::run(command, observer, transaction, change).await,
+            (None, None) => unreachable!("The parser demands an observer."),
+        }
+    }
+}
