@@ -100,7 +100,8 @@ impl Client {
                 Ok(output) => transaction.commit().await.map(|commit| (output, commit)),
                 Err(error) => Err(error),
             };
-            if attempt >= self.0.settings.attempts || !result.as_ref().is_err_and(Error::is_retryable)
+            if attempt >= self.0.settings.attempts
+                || !result.as_ref().is_err_and(Error::is_retryable)
             {
                 return result;
             }

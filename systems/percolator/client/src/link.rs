@@ -91,6 +91,8 @@ fn table_of(request: &mut Request) -> &mut Name {
         MutateRows { table, .. } | CheckAndMutateRow { table, .. } => table,
         ReadModifyWriteRow { table, .. } | DropRowRange { table, .. } => table,
         CreateTable { table, .. } | GetTable { table } | DeleteTable { table } => table,
-        SampleRowKeys { table } | ModifyFamilies { table, .. } | ProtectTable { table, .. } => table,
+        SampleRowKeys { table } | ModifyFamilies { table, .. } | ProtectTable { table, .. } => {
+            table
+        }
     }
 }

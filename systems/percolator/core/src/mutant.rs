@@ -27,7 +27,5 @@ named! {
         ClearsNewNotifications,
         /// An observer's transaction does not write its acknowledgement.
         SkipsAcknowledgement,
-        /// A worker that finds a cell deleted does not stop slower runs that still saw its value.
-        MissesDeletion,
     }
 }

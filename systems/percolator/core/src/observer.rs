@@ -271,7 +271,8 @@ pub(crate) fn notify_all<'a>(
     commit: Timestamp,
 ) -> Vec<Operation> {
     let entries = cells.flat_map(|(table, row, column)| {
-        let concerned = observers.iter().filter(move |it| it.column == column && it.table == *table);
+        let concerned =
+            observers.iter().filter(move |it| it.column == column && it.table == *table);
         concerned.map(move |observer| observer.notification(row, commit))
     });
     in_requests(entries.collect(), commit)

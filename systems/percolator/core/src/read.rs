@@ -140,7 +140,8 @@ impl Reading {
             }
         }
         let rows = page.resume.map(|start| ByteRange { start, end: self.query.rows.end.clone() });
-        let rest = rows.filter(|it| !it.is_empty()).map(|rows| Query { rows, ..self.query.clone() });
+        let rest =
+            rows.filter(|it| !it.is_empty()).map(|rows| Query { rows, ..self.query.clone() });
         Ok(Step::Done(Entries { cells, rest }))
     }
 }

@@ -145,7 +145,12 @@ impl Observation {
         Purpose::Claim.mutate_if((&TABLE.into(), &key), unleased(context), lease)
     }
 
-    fn compare(&mut self, snapshot: Timestamp, cells: &[Entry], context: Context) -> Option<Finding> {
+    fn compare(
+        &mut self,
+        snapshot: Timestamp,
+        cells: &[Entry],
+        context: Context,
+    ) -> Option<Finding> {
         let acknowledgement = self.observer.acknowledgement(&self.row);
         let find = |column: &Bytes| cells.iter().find(|cell| cell.column == column);
         let (cell, handled) = (find(&self.observer.column), find(&acknowledgement.column));
@@ -154,7 +159,7 @@ impl Observation {
         let is_changed = version.as_ref() != handled.map(|handled| &handled.value);
         // A cell that is absent now may have had a value for which a slower run has not committed
         // yet. That run must fail, because no notification would be left to undo its work.
-        let must_fence = version.is_none() && !context.has(Mutant::MissesDeletion);
+        let must_fence = version.is_none();
         let mut transaction = Transaction::new(snapshot);
         if (is_changed || must_fence) && !context.has(Mutant::SkipsAcknowledgement) {
             transaction.writes.insert(acknowledgement, version);

@@ -59,7 +59,12 @@ enum Command {
 pub fn main() -> ExitCode {
     introduce::<Program>();
     exhibit::register(percolator::lab::entries().to_vec());
-    STORIES.register(&[]);
+    STORIES.register(&[
+        ("percolator/dead-client", include_str!("../../stories/dead-client.story")),
+        ("percolator/slow-client", include_str!("../../stories/slow-client.story")),
+        ("percolator/late-prewrite", include_str!("../../stories/late-prewrite.story")),
+        ("percolator/write-skew", include_str!("../../stories/write-skew.story")),
+    ]);
     let program: Program = parse(std::env::args_os().collect());
     finish(program.command.run(), asks_for_json())
 }

@@ -67,8 +67,11 @@ impl Group {
             let set = |value| Mutation::set(DATA, column.clone(), id.start.micros(), value);
             mutations.extend(value.clone().map(set));
         }
-        let purpose =
-            if self.has_primary(id) { Purpose::PrewritePrimary } else { Purpose::PrewriteSecondary };
+        let purpose = if self.has_primary(id) {
+            Purpose::PrewritePrimary
+        } else {
+            Purpose::PrewriteSecondary
+        };
         purpose.mutate_unless(self.place(), self.obstacles(id, context), mutations).at(id.start)
     }
 
@@ -87,7 +90,9 @@ impl Group {
             // One request wrote all locks of the group. If some are gone, so is the primary's.
             _ if locks.iter().any(|lock| lock.start == id.start) => Ok(Obstacle::OwnLock),
             (Some(_), ..) => Err(Error::RolledBack),
-            (_, Some(cell), _) => Err(Error::Conflict(Box::new(Address::of(&self.table, &row, cell)))),
+            (_, Some(cell), _) => {
+                Err(Error::Conflict(Box::new(Address::of(&self.table, &row, cell))))
+            }
             (.., Some(_)) => Err(Error::TooOld),
             _ => Ok(Obstacle::Locks(locks)),
         }
@@ -107,7 +112,9 @@ impl Group {
         let purpose =
             if self.has_primary(id) { Purpose::CommitPrimary } else { Purpose::CommitSecondary };
         if context.has(Mutant::CommitsWithoutLock) {
-            return purpose.mutate_if(self.place(), Filter::PassAll, records.collect()).at(id.start);
+            return purpose
+                .mutate_if(self.place(), Filter::PassAll, records.collect())
+                .at(id.start);
         }
         self.if_locked(purpose, id, records.collect())
     }

@@ -31,8 +31,9 @@ pub struct Commit {
     groups: Arc<[Group]>,
     /// The number of groups for which a prewrite was sent.
     attempted: usize,
-    /// The time of day at which the primary lock was last written, once the client holds it.
-    renewed: Option<u64>,
+    holds_primary: bool,
+    /// The time of day in the primary lock.
+    renewed: u64,
     phase: Phase,
 }
 
@@ -65,7 +66,7 @@ impl Commit {
     /// Returns the task for a transaction.
     pub fn new(transaction: Transaction) -> Commit {
         let (start, groups) = (transaction.start(), Group::all(transaction.writes).into());
-        Commit { start, groups, attempted: 0, renewed: None, phase: Phase::Idle }
+        Commit { start, groups, attempted: 0, holds_primary: false, renewed: 0, phase: Phase::Idle }
     }
 
     fn id(&self) -> TransactionId {
@@ -128,13 +129,16 @@ impl Commit {
         let id = self.id();
         let step = Step::calls(indexes.iter().map(|&it| self.groups[it].prewrite(&id, context)));
         self.phase = Phase::Prewriting(indexes);
+        if !self.holds_primary {
+            self.renewed = context.now;
+        }
         step
     }
 
     /// Goes on after all attempted groups are locked. The primary is locked before all others, so
     /// a client that meets a lock and finds no primary lock knows that it was there and has gone.
     fn lock_further_groups(&mut self, context: Context) -> Step<Timestamp> {
-        self.renewed.get_or_insert(context.now);
+        self.holds_primary = true;
         let further = self.attempted..self.groups.len().min(self.attempted + PARALLEL_REQUESTS);
         if further.is_empty() {
             self.phase = Phase::Stamping;
@@ -155,7 +159,7 @@ impl Commit {
         if blocked.is_empty() {
             return Ok(self.lock_further_groups(context));
         }
-        let patience = if self.renewed.is_none() { Patience::Wait } else { Patience::Report };
+        let patience = if self.holds_primary { Patience::Report } else { Patience::Wait };
         self.phase = Phase::Cleaning(blocked, locks.clone(), Cleanup::new(locks, patience));
         self.prepare(Replies::default(), context)
     }
@@ -163,9 +167,9 @@ impl Commit {
     /// Adds a renewal of the primary lock to the calls of a step, after a third of its life.
     fn renew_lock(&mut self, calls: &mut Vec<Call>, context: Context) {
         let is_preparing = !matches!(self.phase, Phase::Committing(_) | Phase::Aborting(..));
-        let is_due = |renewed: u64| context.now.abs_diff(renewed) > context.lock_ttl / 3;
-        if is_preparing && context.lock_ttl > 0 && self.renewed.is_some_and(is_due) {
-            self.renewed = Some(context.now);
+        let is_due = context.now.abs_diff(self.renewed) > context.lock_ttl / 3;
+        if is_preparing && context.lock_ttl > 0 && self.holds_primary && is_due {
+            self.renewed = context.now;
             calls.push(self.groups[0].renew(&self.id(), context).into());
         }
     }
@@ -182,7 +186,7 @@ impl Commit {
 
     fn abort(&mut self, error: Error, context: Context) -> Next {
         // A prewrite of the primary that was refused has left nothing to remove.
-        if self.renewed.is_none() && error.is_retryable() {
+        if !self.holds_primary && error.is_retryable() {
             return Err(error);
         }
         self.phase = Phase::Aborting(error, Vec::new());

@@ -63,12 +63,17 @@ impl Session {
             }
             Phase::Stamping => Transaction::new(replies.grant()?.timestamp),
             Phase::Reading(transaction, reading) => {
-                let (page, mut transaction) = (finish!(reading, replies, context)?, transaction.clone());
+                let (page, mut transaction) =
+                    (finish!(reading, replies, context)?, transaction.clone());
                 self.access(&page, &mut transaction)?;
                 transaction
             }
-            Phase::Committing(task) => return finish!(task, replies, context).map(|_| Step::Done(())),
-            Phase::Collecting(task) => return finish!(task, replies, context).map(|_| Step::Done(())),
+            Phase::Committing(task) => {
+                return finish!(task, replies, context).map(|_| Step::Done(()));
+            }
+            Phase::Collecting(task) => {
+                return finish!(task, replies, context).map(|_| Step::Done(()));
+            }
         };
         self.phase = match (&self.request, self.next_access()) {
             (Request::Collect(_), _) => Phase::Collecting(Collection::new(transaction.start())),

@@ -6,7 +6,9 @@ use bigtable_rows::{Response, Tables};
 use serde::{Deserialize, Serialize};
 
 use crate::oracle::Oracle;
-use crate::{Answer, Call, Context, Error, Operation, Purpose, Replies, Reply, Step, Task, Timestamp};
+use crate::{
+    Answer, Call, Context, Error, Operation, Purpose, Replies, Reply, Step, Task, Timestamp,
+};
 
 /// Tables in memory.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]

@@ -43,6 +43,8 @@ named! {
     }
 }
 
+exhibit::words!(Scenario);
+
 parameters! {
     /// The settings of the clients.
     pub struct Settings {
@@ -74,11 +76,23 @@ impl Exhibit for Node {
         ..Card::USUAL
     };
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 3, settings = "timeouts=0", states = 1)],
-        steps: &[shortest!(mutant = "trusts-expiry", nodes = 3, settings = "timeouts=0", steps = 1)],
-        runs: &[("*", 200)],
-        sizes: &[2, 3, 4],
-        sound: 30,
+        states: &[state_space!(nodes = 3, settings = "timeouts=0", states = 3_135)],
+        steps: &[shortest!(mutant = "trusts-expiry", nodes = 3, settings = "timeouts=0", steps = 33)],
+        runs: &[
+            ("keeps-timestamps", 20),
+            ("ignores-locks", 50),
+            ("ignores-newer-writes", 10),
+            ("commits-without-lock", 10),
+            ("trusts-expiry", 0),
+            ("forgets-rollback", 100),
+            ("unknown-is-failure", 200),
+            ("collects-past-locks", 250),
+            ("collects-silently", 150),
+            ("clears-new-notifications", 250),
+            ("skips-acknowledgement", 50),
+        ],
+        sizes: &[4],
+        sound: 80,
         ..Pinned::USUAL
     };
 
@@ -105,7 +119,9 @@ impl Exhibit for Node {
             (Scenario::Reader, 2) => vec![Request::Run(2, vec![Read('b'), Read('a')])],
             (Scenario::Conflict, 2) => vec![Request::Run(2, vec![Append('b')])],
             (Scenario::Skew, 2) => vec![Request::Run(2, vec![Read('a'), Append('b')])],
-            (Scenario::Collection, 2) => vec![Request::Run(2, vec![Append('a')]), Request::Collect(3)],
+            (Scenario::Collection, 2) => {
+                vec![Request::Run(2, vec![Append('a')]), Request::Collect(3)]
+            }
             _ => Vec::new(),
         }
     }

@@ -15,7 +15,8 @@ use super::interface::{Access, Indication, Request};
 use crate::Timestamp;
 
 /// A transaction sees all that have committed before it began.
-const EXPECTED: IsolationModel = IsolationModel { level: Level::Snapshot, strength: Strength::Strong };
+const EXPECTED: IsolationModel =
+    IsolationModel { level: Level::Snapshot, strength: Strength::Strong };
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct History {
@@ -41,7 +42,9 @@ impl Monitor<Request, Indication> for History {
         self.events.push(match indication {
             Indication::Committed(number, lists) => Event::Committed(*number, lists.clone()),
             Indication::Aborted(number, _) => Event::Aborted(*number),
-            Indication::Observed(row, Some(commit)) if !self.observed.insert((row.clone(), *commit)) => {
+            Indication::Observed(row, Some(commit))
+                if !self.observed.insert((row.clone(), *commit)) =>
+            {
                 let row = row.escape_ascii();
                 return Err(format!("The observer commits twice for {row} @{commit}."));
             }

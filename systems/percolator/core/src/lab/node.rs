@@ -59,7 +59,8 @@ impl Process for Node {
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
         match (self, message) {
             (Node::Bigtable(bigtable), Message::Request(tag, operation)) => {
-                let response = Message::Response(tag, operation.purpose, bigtable.execute(&operation));
+                let response =
+                    Message::Response(tag, operation.purpose, bigtable.execute(&operation));
                 if !operation.request.is_read_only() {
                     out.save(Record::Executed(operation));
                 }
@@ -82,7 +83,8 @@ impl Process for Node {
 impl Protocol for Node {
     type Mutant = Mutant;
 
-    const INVARIANTS: &'static [Invariant<Self>] = &[Invariant { name: "Atomicity", holds: is_atomic }];
+    const INVARIANTS: &'static [Invariant<Self>] =
+        &[Invariant { name: "Atomicity", holds: is_atomic }];
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark { name: "a commit succeeds", seen: |it, _| had_effect(it, Purpose::CommitPrimary) },
@@ -91,7 +93,10 @@ impl Protocol for Node {
             seen: |it, _| had_effect(it, Purpose::RollBackPrimary),
         },
         Mark { name: "a lock is rolled back", seen: |it, _| had_effect(it, Purpose::RollBack) },
-        Mark { name: "a lock is rolled forward", seen: |it, _| had_effect(it, Purpose::RollForward) },
+        Mark {
+            name: "a lock is rolled forward",
+            seen: |it, _| had_effect(it, Purpose::RollForward),
+        },
         Mark { name: "versions are collected", seen: |it, _| had_effect(it, Purpose::Collect) },
         Mark { name: "a notification is cleared", seen: |it, _| had_effect(it, Purpose::Clear) },
     ];
@@ -133,6 +138,8 @@ fn is_atomic(nodes: &[&Node]) -> Result<(), String> {
 }
 
 fn had_effect(event: &Event<Node>, wanted: Purpose) -> bool {
-    let Event::Message(_, Message::Response(_, purpose, Ok(response))) = event else { return false };
+    let Event::Message(_, Message::Response(_, purpose, Ok(response))) = event else {
+        return false;
+    };
     *purpose == wanted && *response != Response::Matched(false)
 }

@@ -1,14 +1,13 @@
 //! A client of `chaos`, in a process of its own. It talks to its parent in lines of JSON.
 
 use std::io::stdin;
-use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
 
 use commands::failure::Failure;
 use commands::print::print_line;
 use commands::program::runtime;
-use percolator_client::{Address, Client, Error, Operation, Settings};
+use model::Random;
+use percolator_client::{Address, Client, Error, Operation, Purpose, Settings};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -24,8 +23,8 @@ pub struct Order {
     pub prefix: String,
     /// Each key, with the element to append, or none for a read.
     pub operations: Vec<(u64, Option<u64>)>,
-    /// The number of requests after which the client stops, until its parent sends a line.
-    pub stops_after: Option<i64>,
+    /// Chooses the requests before which the client stops, until its parent sends a line.
+    pub seed: u64,
 }
 
 impl Order {
@@ -40,11 +39,17 @@ impl Order {
 
 /// Executes orders until standard input ends.
 pub fn run(connection: &Connection) -> Result<(), Failure> {
-    let remaining = Arc::new(AtomicI64::new(-1));
-    let counter = remaining.clone();
+    let random = Arc::new(Mutex::new(Random::new(0)));
+    let shared = random.clone();
     // The process has one thread, so all of it stands still while this function waits.
     let stop = move |operation: &Operation| {
-        if counter.fetch_sub(1, Relaxed) == 0 {
+        // Frequent requests are chosen more rarely, so that each kind has its share.
+        let odds = match operation.purpose {
+            Purpose::Timestamps | Purpose::Read | Purpose::CheckPrimary => 100,
+            Purpose::PrewritePrimary => 30,
+            _ => 8,
+        };
+        if shared.lock().is_ok_and(|mut random| random.chance(1, odds)) {
             print_line(json!({ "type": "stopped", "before": operation.purpose.to_string() }));
             next_line();
         }
@@ -55,10 +60,12 @@ pub fn run(connection: &Connection) -> Result<(), Failure> {
         while let Some(line) = next_line() {
             let order: Order = serde_json::from_str(&line)
                 .map_err(|error| Failure::new(format!("this is not an order: {error}")))?;
-            remaining.store(order.stops_after.unwrap_or(-1), Relaxed);
+            *random.lock().expect("No thread panics.") = Random::new(order.seed);
             print_line(match execute(&client, &order).await {
                 Ok(results) => json!({ "type": "ok", "value": results }),
-                Err(error @ Error::Unknown(_)) => json!({ "type": "info", "error": error.to_string() }),
+                Err(error @ Error::Unknown(_)) => {
+                    json!({ "type": "info", "error": error.to_string() })
+                }
                 Err(error @ (Error::Corrupt(_) | Error::Invalid(_))) => {
                     return Err(Failure::new(error.to_string()));
                 }

@@ -18,10 +18,6 @@ use super::child::Order;
 const KEYS: u64 = 5;
 const TRANSACTIONS_PER_KEY: u64 = 25;
 
-/// The requests of a transaction that meets no lock: two timestamps, three reads, and for two rows
-/// a prewrite and a commit. Three more reach the clean-up of others' locks.
-const STEPS: u64 = 12;
-
 /// The settings and the results of a run.
 pub struct Campaign {
     /// The arguments of a client's process.
@@ -66,30 +62,36 @@ impl Campaign {
         while let Some(order) = self.invoke(process, &mut random) {
             let mut client = running.take().map_or_else(|| self.start(), Ok)?;
             client.0.write(json!(order).to_string().into());
-            let mut event = client.next_event()?;
-            if let Some(step) = event["before"].as_str() {
-                let fault = random.below(3);
-                self.record().faults.entry(step.into()).or_default()[usize::from(fault == 0)] += 1;
-                if fault == 0 {
-                    _ = client.1.recv_timeout(self.stall);
-                    client.0.write(Vec::new());
-                    event = client.next_event()?;
-                } else {
-                    if fault == 1 {
-                        // The kill races with the request.
-                        client.0.write(Vec::new());
-                        _ = client.1.recv_timeout(Duration::from_micros(random.below(500)));
-                    }
-                    client.0.kill();
-                    self.record().push(process, json!({ "type": "info", "error": "killed" }));
-                    process += clients;
-                    continue;
-                }
+            if let Some(event) = self.follow(&mut client, &mut random)? {
+                self.record().push(process, event);
+                running = Some(client);
+            } else {
+                client.0.kill();
+                self.record().push(process, json!({ "type": "info", "error": "killed" }));
+                process += clients;
             }
-            self.record().push(process, event);
-            running = Some(client);
         }
         Ok(())
+    }
+
+    /// Returns the outcome of a transaction, or none when its client is to be killed.
+    fn follow(&self, client: &mut Running, random: &mut Random) -> Result<Option<Value>, String> {
+        loop {
+            let event = client.next_event()?;
+            let Some(step) = event["before"].as_str() else { return Ok(Some(event)) };
+            let is_stall = random.chance(1, 2);
+            self.record().faults.entry(step.into()).or_default()[usize::from(is_stall)] += 1;
+            if !is_stall {
+                if random.chance(1, 2) {
+                    // The kill races with the request.
+                    client.0.write(Vec::new());
+                    _ = client.1.recv_timeout(Duration::from_micros(random.below(500)));
+                }
+                return Ok(None);
+            }
+            _ = client.1.recv_timeout(self.stall);
+            client.0.write(Vec::new());
+        }
     }
 
     /// Draws the next transaction and records its invocation, unless there are enough.
@@ -101,8 +103,7 @@ impl Campaign {
             (key, random.chance(1, 2).then_some(3 * number + index))
         };
         let operations = (0..3).map(draw).collect();
-        let stops_after = random.chance(1, 3).then(|| random.below(STEPS) as i64);
-        let order = Order { prefix: self.prefix.clone(), operations, stops_after };
+        let order = Order { prefix: self.prefix.clone(), operations, seed: random.bits() };
         record.push(process, json!({ "type": "invoke", "value": order.describe() }));
         Some(order)
     }

@@ -64,13 +64,15 @@ impl Chaos {
         if self.connection.bigtable.is_empty() {
             let (data, base_port) = (folder.path().into(), free_ports(3));
             let flags = UpFlags { nodes: 3, data, base_port, json: true, with_parent: true };
-            self.connection.bigtable = bigtable.insert(LocalBigtable::start(&flags)?).servers.clone();
+            self.connection.bigtable =
+                bigtable.insert(LocalBigtable::start(&flags)?).servers.clone();
             arguments.push(format!("--bigtable={}", self.connection.bigtable.join(",")));
         }
         let record = runtime()?.block_on(self.record(arguments))?;
         let written = self.history.as_ref().map_or(Ok(()), |path| file::write(path, &record.lines));
         let expected = IsolationModel { level: Level::Snapshot, strength: Strength::Strong };
-        let report = verify_against(&record.lines, Workload::ListAppend, expected, &Limits::default());
+        let report =
+            verify_against(&record.lines, Workload::ListAppend, expected, &Limits::default());
         let report = report.map_err(|error| Failure::new(error.to_string()))?;
         print_line(format!("{record}\n{report}"));
         conclude(report.exit_code(), written)

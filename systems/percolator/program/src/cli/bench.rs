@@ -93,7 +93,8 @@ impl Bench {
     }
 
     async fn cost(&self, client: &Client) -> Result<Figures, Failure> {
-        let (bigtable, instance) = (self.connection.servers()?, self.connection.settings().instance);
+        let (bigtable, instance) =
+            (self.connection.servers()?, self.connection.settings().instance);
         let table = bigtable_rows::Name::from(format!("{instance}/tables/plain"));
         let schema = Schema::with_families(&["data"]).map_err(|error| fail(error.into()))?;
         let create = Request::CreateTable { table: table.clone(), schema, splits: Vec::new() };
@@ -203,14 +204,15 @@ impl Bench {
         rate: Option<u64>,
         operation: impl AsyncFn(u64) -> Result<(), Error>,
     ) -> Measurement {
-        let (round, count) = (Round::new(rate, WARM_UP, Duration::from_secs(self.seconds)), Cell::new(0));
+        let (round, count) =
+            (Round::new(rate, WARM_UP, Duration::from_secs(self.seconds)), Cell::new(0));
         let client = async |_| {
             while let Some(from) = round.next().await {
                 let result = operation(count.replace(count.get() + 1)).await;
                 round.record(from, result.map_err(|error| error.to_string()));
             }
         };
-        join_all((0..self.clients).map(|number| client(number))).await;
+        join_all((0..self.clients).map(client)).await;
         round.finish()
     }
 }

@@ -70,7 +70,8 @@ impl Get {
 impl Scan {
     pub async fn run(self, client: Client) -> Result<(), Error> {
         let bytes = |text: Option<OsString>| text.map(|it| Bytes::from(it.into_encoded_bytes()));
-        let range = ByteRange { start: bytes(self.from).unwrap_or_default(), end: bytes(self.before) };
+        let range =
+            ByteRange { start: bytes(self.from).unwrap_or_default(), end: bytes(self.before) };
         let rows = ByteRange::prefix(&bytes(self.prefix).unwrap_or_default()).intersection(&range);
         let mut query = Query::rows(&self.table, rows);
         if let Some(column) = bytes(self.column) {

@@ -50,7 +50,9 @@ impl ClientCommand {
     pub fn run(self) -> Result<(), Failure> {
         runtime()?.block_on(async {
             match self {
-                ClientCommand::Create(it) => it.own.run(it.connection.client()?).await.map_err(fail),
+                ClientCommand::Create(it) => {
+                    it.own.run(it.connection.client()?).await.map_err(fail)
+                }
                 ClientCommand::Get(it) => it.own.run(it.connection.client()?).await,
                 ClientCommand::Scan(it) => it.own.run(it.connection.client()?).await.map_err(fail),
                 ClientCommand::Transaction(it) => {

@@ -54,7 +54,8 @@ pub struct Work {
 impl Work {
     pub async fn run(self, connection: &Connection) -> Result<(), Failure> {
         let lease = Duration::from_secs(self.lease);
-        let client = Client::new(connection.servers()?, Settings { lease, ..connection.settings() });
+        let client =
+            Client::new(connection.servers()?, Settings { lease, ..connection.settings() });
         let observer = Observer::new(&self.name, &self.table, self.column.as_bytes());
         let observer = observer.map_err(fail)?;
         let mut worker = client.observe(observer.clone()).await.map_err(fail)?;

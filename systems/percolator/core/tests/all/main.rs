@@ -1,0 +1,8 @@
+//! Tests of the core. They form one program, which is linked once.
+
+mod format;
+mod observers;
+mod support;
+mod transactions;
+
+pinned::tests!(percolator::lab::entries());

@@ -1,0 +1,5 @@
+//! Tests of the program, on a server with Bigtable's reference model. They form one program.
+
+mod commands;
+mod support;
+mod workers;
