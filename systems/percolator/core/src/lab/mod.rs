@@ -76,8 +76,16 @@ impl Exhibit for Node {
         ..Card::USUAL
     };
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 3, settings = "timeouts=0", states = 3_135)],
-        steps: &[shortest!(mutant = "trusts-expiry", nodes = 3, settings = "timeouts=0", steps = 33)],
+        states: &[
+            state_space!(nodes = 3, settings = "timeouts=0", states = 3_135),
+            state_space!(nodes = 3, settings = "timeouts=0 scenario=conflict", states = 11_012),
+        ],
+        steps: &[shortest!(
+            mutant = "trusts-expiry",
+            nodes = 3,
+            settings = "timeouts=0",
+            steps = 33
+        )],
         runs: &[
             ("keeps-timestamps", 20),
             ("ignores-locks", 50),
