@@ -1,6 +1,7 @@
 //! The served systems.
 
 mod bayou;
+pub mod bigtable;
 mod dynamo;
 mod etcd;
 mod gfs;
@@ -18,6 +19,7 @@ pub const SYSTEMS: &[System] = &[
     bayou::SYSTEM,
     gfs::SYSTEM,
     mapreduce::SYSTEM,
+    bigtable::SYSTEM,
     spanner::SYSTEM,
 ];
 

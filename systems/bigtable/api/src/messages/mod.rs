@@ -24,7 +24,7 @@ pub const ALL_INSTANCES: &str = "projects/-/instances/-";
 /// Passes bytes to every decoder, and executes the requests among them on a small table.
 #[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
-    use bigtable_rows::{Mutation, Request, RowMutation, Schema, Tables};
+    use bigtable_rows::{Filter, Mutation, Read, Request, RowMutation, Schema, Tables};
     let (bytes, mut tables) = (Bytes::copy_from_slice(bytes), Tables::default());
     let table = || "projects/p/instances/i/tables/t".into();
     let schema = Schema::with_families(&["f"]).unwrap_or_default();
@@ -37,5 +37,7 @@ pub fn fuzz(bytes: &[u8]) {
             _ = responses::decode(&request, std::slice::from_ref(&bytes));
         }
     }
+    let read = Read::row(table(), b"a", Filter::ValueRegex(bytes.clone()));
+    _ = tables.execute(&Request::ReadRows(read), 0);
     _ = chunks::RowReader::default().push(&bytes);
 }

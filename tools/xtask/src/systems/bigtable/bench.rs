@@ -1,0 +1,171 @@
+//! The benchmarks of the paper (Chang et al. 2006, §7), with values of 1,000 random bytes.
+//!
+//! The load comes from Google's stubs for Go, in `systems/bigtable/conformance/load.go`.
+
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow};
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::servers::{Servers, go_program};
+use crate::measure::{Benchmark, Contender, Round, Samples};
+use crate::process::{Run, command, resident_mib};
+
+/// The loads that follow the batched writes, which fill the table.
+const LOADS: [&str; 6] = [
+    "sequential-reads",
+    "random-reads",
+    "cached-reads",
+    "scans",
+    "sequential-writes",
+    "random-writes",
+];
+
+/// All benchmarks.
+pub const ALL: &[Benchmark] = &[
+    Benchmark {
+        name: "rates",
+        about: "batched writes and the paper's six benchmarks on 128 MiB, beside the emulator",
+        has_peer: true,
+        round: rates,
+    },
+    Benchmark {
+        name: "large",
+        about: "the same on 960 MiB, which is ten times the memory limit of all servers",
+        has_peer: false,
+        round: large,
+    },
+    Benchmark {
+        name: "recovery",
+        about: "the longest write while one of three tablet servers is killed, on 128 MiB",
+        has_peer: false,
+        round: recovery,
+    },
+    Benchmark {
+        name: "growth",
+        about: "writes, reads and scans of 128 MiB with 1, 3 and 5 tablet servers",
+        has_peer: false,
+        round: growth,
+    },
+];
+
+/// The size of a load.
+struct Load {
+    generator: PathBuf,
+    rows: u64,
+    seconds: u64,
+}
+
+impl Load {
+    fn new(round: &Round, usual_mib: u64) -> Result<Load> {
+        let rows = (round.size.mib.unwrap_or(usual_mib) << 20) / 1_000;
+        Ok(Load { generator: go_program()?, rows, seconds: round.size.seconds })
+    }
+
+    /// Returns the rows a second, and the seconds of the longest call.
+    fn run(&self, addresses: &str, kind: &str) -> Result<(f64, f64)> {
+        let words = format!("load {addresses} {kind} {} {}", self.rows, self.seconds);
+        let output = command(&self.generator, &words).read()?;
+        let (rate, longest) = output.trim().split_once(' ').context("the load has no result")?;
+        Ok((rate.parse()?, longest.parse()?))
+    }
+
+    /// Fills the table, and returns the rates of that and of the loads that are chosen.
+    fn rates(
+        &self,
+        round: &Round,
+        servers: &Servers,
+        kinds: &[&str],
+    ) -> Result<Vec<(String, f64)>> {
+        let chosen = kinds.iter().filter(|kind| round.size.includes(kind));
+        let measure = |kind: &&str| Ok((kind.to_string(), self.run(&servers.addresses(), kind)?.0));
+        ["batched-writes"].iter().chain(chosen).map(measure).collect()
+    }
+}
+
+fn start(contender: &Contender) -> Result<Servers> {
+    match contender.is_peer {
+        true => Servers::emulator(&contender.program),
+        false => Servers::up(&contender.program, 3, ""),
+    }
+}
+
+fn rates(round: &Round, samples: &mut Samples) -> Result<()> {
+    let load = Load::new(round, 128)?;
+    for contender in &round.contenders {
+        for (kind, rate) in load.rates(round, &start(contender)?, &LOADS)? {
+            samples.add(contender.name, &kind, "rows/s", rate);
+        }
+    }
+    Ok(())
+}
+
+fn large(round: &Round, samples: &mut Samples) -> Result<()> {
+    let load = Load::new(round, 960)?;
+    // A server takes no limit below 16 MiB.
+    let limit = (load.rows * 1_000 / 30).max(16 << 20);
+    for contender in &round.contenders {
+        let servers = Servers::up(&contender.program, 3, &format!("--memory-bytes={limit}"))?;
+        let mut add =
+            |point: &str, figure, value| samples.add(contender.name, point, figure, value);
+        for (kind, rate) in load.rates(round, &servers, &LOADS)? {
+            add(&kind, "rows/s", rate);
+        }
+        let sum = |name| servers.gauge(name).map(|all| all.iter().sum::<f64>());
+        let stored = sum("logged_bytes")? + sum("flushed_bytes")? + sum("compacted_bytes")?;
+        add("write amplification", "bytes to GFS : written", stored / sum("written_bytes")?);
+        let resident = servers.pids.iter().map(|pid| resident_mib(*pid));
+        let most = resident.collect::<Result<Vec<_>>>()?.into_iter().fold(0.0, f64::max);
+        add("memory of a server", "MiB allowed", (limit as f64 / 1_048_576.0).round());
+        add("memory of a server", "MiB resident", most);
+    }
+    Ok(())
+}
+
+/// Kills each server in a cluster of its own, so the master is among them.
+fn recovery(round: &Round, samples: &mut Samples) -> Result<()> {
+    let load = Load { seconds: 2, ..Load::new(round, 128)? };
+    for (contender, victim) in round.contenders.iter().flat_map(|it| [0, 1, 2].map(|n| (it, n))) {
+        let point = format!("n{victim} is killed");
+        if !round.size.includes(&point) {
+            continue;
+        }
+        let servers = start(contender)?;
+        load.run(&servers.addresses(), "batched-writes")?;
+        let survivor = servers.address((victim + 1) % 3);
+        let pid = Pid::from_raw(servers.pids[victim].try_into()?).context("no such process")?;
+        let (_, longest) = thread::scope(|scope| {
+            let writes = scope.spawn(|| load.run(&survivor, "random-writes"));
+            thread::park_timeout(Duration::from_secs(1));
+            kill_process(pid, Signal::KILL)?;
+            writes.join().map_err(|_| anyhow!("the load has panicked"))?
+        })?;
+        // The scan fails if a row is lost.
+        load.run(&survivor, "scans")?;
+        samples.add(contender.name, &point, "longest write, s", longest);
+    }
+    Ok(())
+}
+
+fn growth(round: &Round, samples: &mut Samples) -> Result<()> {
+    let load = Load::new(round, 128)?;
+    for (contender, nodes) in round.contenders.iter().flat_map(|it| [1, 3, 5].map(|n| (it, n))) {
+        let servers = Servers::up(&contender.program, nodes, "")?;
+        for (kind, rate) in load.rates(round, &servers, &["random-reads", "scans"])? {
+            samples.add(contender.name, &format!("{kind}, {nodes} servers"), "rows/s", rate);
+        }
+    }
+    Ok(())
+}
+
+/// Runs every load, for profile-guided optimisation.
+pub fn train(program: &Path, profiles: &Path) -> Result<()> {
+    let (load, mut up) =
+        (Load { generator: go_program()?, rows: 50_000, seconds: 1 }, command(program, "up"));
+    up.env("LLVM_PROFILE_FILE", profiles);
+    let servers = Servers::up_with(up, 3)?;
+    let mut kinds = ["batched-writes"].into_iter().chain(LOADS);
+    kinds.try_for_each(|kind| load.run(&servers.addresses(), kind).map(drop))
+}
