@@ -25,7 +25,7 @@ pub const LOCAL: Layout = Layout { prefix: "/usr/local", zsh: "site-functions" }
 pub const DEBIAN: Layout = Layout { prefix: "/usr", zsh: "vendor-completions" };
 
 /// The beginnings of the paths that go to `share/doc/synod`.
-const DOCUMENTS: [&str; 13] = [
+const DOCUMENTS: &[&str] = &[
     "README.md",
     "ARCHITECTURE.md",
     "CANON.md",

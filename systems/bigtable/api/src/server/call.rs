@@ -12,7 +12,7 @@ use h2::RecvStream;
 use http::request::Parts;
 use tokio::time::{Instant, timeout};
 
-use super::headers::{self, Features};
+use super::headers;
 use super::responder::Responder;
 use super::{ARRIVAL_TIMEOUT, SMALL_PAGE_BYTES, Shared};
 use crate::budget::Claim;
@@ -60,7 +60,8 @@ async fn execute(
     drop(message);
     let messages = match (request, &shape) {
         (Some(Request::ReadRows(read)), Shape::Rows { has_stats }) => {
-            return read_rows(shared, read, Features::of(&head.headers)?, *has_stats, out).await;
+            let has_progress = headers::takes_last_scanned_row(&head.headers)?;
+            return read_rows(shared, read, has_progress, *has_stats, out).await;
         }
         (Some(request), _) => {
             if matches!(request, Request::ReadModifyWriteRow { .. }) {
@@ -110,15 +111,10 @@ async fn receive(
 async fn read_rows(
     shared: &Shared,
     mut read: Read,
-    features: Features,
+    has_progress: bool,
     has_stats: bool,
     out: &mut Responder,
 ) -> Result<(), Error> {
-    if read.is_reversed && !features.has_reverse_scans {
-        let message =
-            "A reverse scan needs the flag reverse_scans in the header bigtable-features.";
-        return Err(Error::unimplemented(message));
-    }
     let (started, mut stats) = (has_stats.then(Instant::now), [0; 4]);
     read.seed = RandomState::new().hash_one(0);
     let first = read.rows.take_first(RANGES_IN_REQUEST, read.is_reversed);
@@ -133,7 +129,7 @@ async fn read_rows(
         }
         let is_last = read.limit == 0 || read.rows.is_empty();
         let mut messages = write_chunks(&page.rows);
-        if let Some(key) = page.last_dropped.filter(|_| features.has_last_scanned_row && !is_last) {
+        if let Some(key) = page.last_dropped.filter(|_| has_progress && !is_last) {
             messages.push(encode(|out| out.bytes(2, &key)));
         }
         drop(page.rows);

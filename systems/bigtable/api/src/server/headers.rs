@@ -56,21 +56,12 @@ pub fn has_gzip(headers: &HeaderMap) -> Result<bool, Error> {
     }
 }
 
-/// The features of a client that change how a read is answered. The others permit what Synod never
-/// sends.
-#[derive(Clone, Copy, Default)]
-pub struct Features {
-    pub has_reverse_scans: bool,
-    pub has_last_scanned_row: bool,
-}
-
-impl Features {
-    pub fn of(headers: &HeaderMap) -> Result<Features, Error> {
-        let Some(value) = headers.get(&FEATURES) else { return Ok(Features::default()) };
-        let text = value.as_bytes().split(|byte| *byte == b'=').next().unwrap_or_default();
-        let refuse = |_| Error::invalid("bigtable-features must be in Base64 for URLs.");
-        let flags = Bytes::from(URL_SAFE_NO_PAD.decode(text).map_err(refuse)?);
-        let flag = |number| Reader::new(&flags).find(number)?.map_or(Ok(false), Field::flag);
-        Ok(Features { has_reverse_scans: flag(1)?, has_last_scanned_row: flag(4)? })
-    }
+/// Returns whether the client has the feature flag `last_scanned_row_responses`. The other flags
+/// permit what Synod never sends, or what only a client that knows it asks for.
+pub fn takes_last_scanned_row(headers: &HeaderMap) -> Result<bool, Error> {
+    let Some(value) = headers.get(&FEATURES) else { return Ok(false) };
+    let text = value.as_bytes().split(|byte| *byte == b'=').next().unwrap_or_default();
+    let refuse = |_| Error::invalid("bigtable-features must be in Base64 for URLs.");
+    let flags = Bytes::from(URL_SAFE_NO_PAD.decode(text).map_err(refuse)?);
+    Reader::new(&flags).find(4)?.map_or(Ok(false), Field::flag)
 }

@@ -92,7 +92,6 @@ fn refused_calls() -> Vec<(&'static str, Vec<u8>, Code)> {
         ("ExecuteQuery", vec![], Unimplemented),
         ("ReadRows", for_table(field(15, "future")), Unimplemented),
         ("ReadRows", for_table(field(9, "view")), Unimplemented),
-        ("ReadRows", for_table([56, 1]), Unimplemented),
         ("ReadRows", for_table(field(3, [104, 0])), InvalidArgument),
         ("ReadRows", for_table(field(3, deep)), InvalidArgument),
         ("ReadRows", for_table(inverted), InvalidArgument),
@@ -112,6 +111,8 @@ async fn what_is_not_obeyed_is_refused() {
         assert_eq!(raw.call(method, &message).await, Err(code), "call {index}");
     }
     assert_eq!(raw.call("ReadRows", &for_table(field(5, "profile"))).await, Ok(vec![]));
+    // A reverse scan needs no feature flag.
+    assert_eq!(raw.call("ReadRows", &for_table([56, 1])).await, Ok(vec![]));
 }
 
 #[tokio::test]

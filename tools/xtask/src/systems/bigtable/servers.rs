@@ -58,11 +58,12 @@ impl Servers {
         let mut parent = up.arg(folder.path().join("data")).stdout(Stdio::piped()).start()?;
         let output = parent.child.stdout.take().context("`up` has no output")?;
         let (mut lines, mut pids) = (BufReader::new(output).lines(), vec![0; nodes.into()]);
-        loop {
+        let mut serving = 0;
+        while serving < nodes {
             let line = lines.next().context("`up` has ended before it was ready")??;
             let event: Value = serde_json::from_str(&line).unwrap_or_default();
             match (event["event"].as_str(), event["node"].as_u64(), event["pid"].as_u64()) {
-                (Some("ready"), ..) => break,
+                (Some("serving"), ..) => serving += 1,
                 (Some("listening"), Some(node), Some(pid)) => pids[node as usize] = pid,
                 _ => {}
             }
