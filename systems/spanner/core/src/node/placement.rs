@@ -35,7 +35,10 @@ impl Node {
         let Some(mut voters) = group.voters().filter(|_| leader.is_serving()) else { return };
         let advice = leader.advice.take_if(|advice| *advice != Advice::Merge);
         self.upkeep.moving.remove(&id);
-        match self.next_step(id, &voters, &members, advice) {
+        // Leaders that all correct the same small difference at once would overshoot, and then
+        // correct that in step for ever. So each ignores a random part of it.
+        let slack = 1 + u64::from(out.choose(self.statuses.len().max(1) as u32));
+        match self.next_step(id, &voters, &members, advice, slack) {
             None => return,
             Some(Step::Add(node)) => {
                 self.counts.moves += 1;
@@ -69,6 +72,7 @@ impl Node {
         voters: &[NodeId],
         members: &[NodeId],
         advice: Option<Advice>,
+        slack: u64,
     ) -> Option<Step> {
         let (me, settings) = (self.local.me, &self.local.settings);
         let successors = voters.iter().copied().filter(|node| {
@@ -105,7 +109,7 @@ impl Node {
         let is_calm = settings.is_balancing && voters.iter().all(|node| self.is_usable(*node));
         if let Some(candidate) = candidates.min_by_key(|node| self.status(*node).replicas) {
             let most = voters.iter().map(|node| self.status(*node).replicas).max()?;
-            let is_uneven = most > self.status(candidate).replicas + 1;
+            let is_uneven = most > self.status(candidate).replicas + slack;
             if voters.len() < wanted
                 || voters.iter().any(|node| self.is_lost(*node))
                 || (is_calm && is_uneven && self.upkeep.moving.len() < MAX_MOVES)
@@ -113,7 +117,8 @@ impl Node {
                 return Some(Step::Add(candidate));
             }
         }
-        let is_uneven = |node: &NodeId| self.status(me).leaders > self.status(*node).leaders + 1;
+        let is_uneven =
+            |node: &NodeId| self.status(me).leaders > self.status(*node).leaders + slack;
         successor.filter(|node| settings.is_balancing && is_uneven(node)).map(Step::HandOver)
     }
 
