@@ -1,6 +1,6 @@
 //! The table of locks of one range. Only its leader has it (§2.1).
 
-use alloc::collections::BTreeMap;
+use alloc::collections::btree_map::{BTreeMap, Entry};
 use alloc::vec::Vec;
 use core::ops::Bound::{Excluded, Included, Unbounded};
 
@@ -141,8 +141,7 @@ impl Locks {
         self.spans.retain(|(_, holder, _)| *holder != id);
         for (target, _) in owner.locks {
             if let Target::Key(key) = target
-                && let alloc::collections::btree_map::Entry::Occupied(mut entry) =
-                    self.keys.entry(key)
+                && let Entry::Occupied(mut entry) = self.keys.entry(key)
             {
                 entry.get_mut().retain(|(holder, _)| *holder != id);
                 if entry.get().is_empty() {

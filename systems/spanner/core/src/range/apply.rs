@@ -1,7 +1,7 @@
 //! The execution of a range's log.
 
 use alloc::collections::VecDeque;
-use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 use groups::Machine;
@@ -136,7 +136,7 @@ impl Range {
         self.head.outcomes.record(commit, at);
         let count = if at.is_some() { prepared.pieces.len().min(1) } else { prepared.pieces.len() };
         for piece in prepared.pieces.drain(..count) {
-            self.prepared_bytes -= Arc::as_ref(&piece).weight() as u64;
+            self.prepared_bytes -= piece.weight() as u64;
             at.inspect(|at| self.write(&piece, *at));
         }
         if prepared.pieces.is_empty() {
@@ -149,9 +149,8 @@ impl Range {
     fn write(&mut self, writes: &Writes, at: Timestamp) {
         self.versions.write(&writes.changes, at);
         let head = &mut self.head;
-        let mark = |span: &Span| Mark { span: span.clone(), at };
-        head.clears.extend(writes.clears.iter().map(mark));
-        head.fences.extend(writes.fences.iter().map(mark));
+        writes.clears.iter().for_each(|span| mark(&mut head.clears, span, at));
+        writes.fences.iter().for_each(|span| mark(&mut head.fences, span, at));
         head.changed = head.changed.max(at);
         if at <= head.horizon {
             // The transaction was in doubt for long, and the collection has passed its keys.
@@ -176,9 +175,19 @@ impl Range {
         if head.sweep.is_none() {
             head.clears.retain(|clear| clear.at > head.horizon);
             let old = head.fences.iter().filter(|fence| fence.at <= head.horizon);
-            let old = alloc::vec::Vec::from_iter(old.cloned());
+            let old = Vec::from_iter(old.cloned());
             head.fences
                 .retain(|it| !old.iter().any(|by| by.at > it.at && by.span.covers(&it.span)));
         }
     }
+}
+
+/// Adds a mark. It joins those of the same commit that it touches: a large commit has a part of
+/// its span in each piece, and every read passes all marks.
+fn mark(marks: &mut Vec<Mark>, span: &Span, at: Timestamp) {
+    let reaches = |one: &Span, other: &Span| one.end.as_ref().is_none_or(|end| other.start <= end);
+    let touches = |it: &mut Mark| it.at == at && reaches(&it.span, span) && reaches(span, &it.span);
+    let mut joined = span.clone();
+    marks.extract_if(.., touches).for_each(|it| joined.widen(&it.span));
+    marks.push(Mark { span: joined, at });
 }
