@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::Message;
 
-/// A message below this size is sent at once. A thousand of them fill half of the peer's queue.
+/// A message below this size need not wait. A thousand of them fill half of the peer's queue.
 const SMALL_BYTES: usize = 4 << 10;
 
 /// The bytes in flight below which another large message may leave.
@@ -46,8 +46,12 @@ struct Link {
 impl Links {
     /// Sends a message, or queues it until the deadline.
     pub fn send(&mut self, to: NodeId, message: Message, deadline: Moment) {
+        // The platform drops what follows a message that fills the peer's queue by itself.
+        let is_full = self.links.get(&to).is_some_and(|link| link.bytes() >= 2 * WINDOW_BYTES);
         match message.size() {
-            ..SMALL_BYTES => self.ready.push((to, Packet(Content::Message(None, message)))),
+            ..SMALL_BYTES if !is_full => {
+                self.ready.push((to, Packet(Content::Message(None, message))))
+            }
             size => {
                 self.links.entry(to).or_default().queue.push_back((size, deadline, message));
                 self.pump(to);
@@ -84,13 +88,19 @@ impl Links {
 
     fn pump(&mut self, to: NodeId) {
         let Some(link) = self.links.get_mut(&to) else { return };
-        while link.in_flight.values().map(|(size, _)| size).sum::<usize>() < WINDOW_BYTES
+        while link.bytes() < WINDOW_BYTES
             && let Some((size, deadline, message)) = link.queue.pop_front()
         {
             self.last_number += 1;
             link.in_flight.insert(self.last_number, (size, deadline));
             self.ready.push((to, Packet(Content::Message(Some(self.last_number), message))));
         }
+    }
+}
+
+impl Link {
+    fn bytes(&self) -> usize {
+        self.in_flight.values().map(|(size, _)| size).sum()
     }
 }
 

@@ -30,8 +30,8 @@ pub struct Router {
     /// The calls with something to send, which wait for a location or for the next retry.
     waiting: Vec<u64>,
     attempts: BTreeMap<Ticket, Attempt>,
-    /// The ticket of the question for each table's locations, and its deadline.
-    locating: BTreeMap<Name, (Ticket, Moment)>,
+    /// The ticket of the question for each table's locations, its deadline and its master.
+    locating: BTreeMap<Name, (Ticket, Moment, Session)>,
     tables: BTreeMap<Name, TableId>,
     /// The end and the server of each known tablet.
     locations: BTreeMap<TabletId, (Option<Bytes>, Session)>,
@@ -108,7 +108,8 @@ impl Router {
 
     /// Gives up the attempts that can have no answer any more, or have had none for too long.
     pub fn expire(&mut self, cx: &mut Context<'_>) {
-        self.locating.retain(|_, (_, deadline)| cx.now < *deadline);
+        self.locating
+            .retain(|_, (_, deadline, master)| cx.now < *deadline && can_reach(*master, cx));
         let is_lost = |it: &Attempt| it.deadline <= cx.now || !can_reach(it.server, cx);
         let lost = self.attempts.iter().filter(|(_, attempt)| is_lost(attempt));
         for ticket in Vec::from_iter(lost.map(|(ticket, _)| *ticket)) {
@@ -321,7 +322,8 @@ impl Router {
     fn locate(&mut self, table: &Name, place: Place, cx: &mut Context<'_>) {
         if let Some(master) = reachable_master(cx).filter(|_| !self.locating.contains_key(table)) {
             let ticket = cx.number();
-            self.locating.insert(table.clone(), (ticket, cx.now + 3 * cx.settings.tick));
+            self.locating
+                .insert(table.clone(), (ticket, cx.now + cx.settings.patience / 4, master));
             cx.tell(master, Message::Ask(ticket, master, Question::Locate(table.clone(), place)));
         }
     }

@@ -4,3 +4,5 @@ mod cluster;
 mod formats;
 mod reference;
 mod servers;
+
+pinned::tests!(bigtable::lab::entries());
