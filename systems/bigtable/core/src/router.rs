@@ -41,7 +41,7 @@ pub struct Router {
 pub struct Task {
     /// The call. The entries of a batch are taken out of it.
     call: Call,
-    /// A number from the time of its arrival. Only a later question can show that its table is gone.
+    /// A number from the time of its arrival. Only a later question shows that its table is gone.
     since: u64,
     deadline: Moment,
     /// The entries that are not in flight, and the results of those that have one.

@@ -44,8 +44,8 @@ pub enum Action {
     Compact,
     /// Creates another table, writes to it, and deletes it.
     Churn,
-    /// Cuts the server off from the lock service until its lease has ended. If this is true, its jobs
-    /// on GFS also wait until then.
+    /// Cuts the server off from the lock service until its lease has ended. If this is true, its
+    /// jobs on GFS also wait until then.
     Isolate(bool),
 }
 

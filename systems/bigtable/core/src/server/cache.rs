@@ -1,4 +1,4 @@
-//! The block cache (§6). It holds blocks after decompression, and indexes with their Bloom filters.
+//! The block cache (§6). It holds decompressed blocks, and indexes with their Bloom filters.
 
 use alloc::collections::{BTreeMap, VecDeque};
 

@@ -138,8 +138,8 @@ impl Tablet {
         }
     }
 
-    /// Returns whether `DropRowRange` has deleted whole files with a quarter of its bytes, or so many
-    /// ranges that they slow its reads.
+    /// Returns whether `DropRowRange` has deleted whole files with a quarter of its bytes, or so
+    /// many ranges that they slow its reads.
     fn has_dropped_much(&self) -> bool {
         let runs = &self.descriptor.runs;
         let dropped = runs

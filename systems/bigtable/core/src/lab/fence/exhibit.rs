@@ -50,7 +50,10 @@ impl Protocol for FenceNode {
     const MARKS: &'static [Mark<Self>] = &[
         Mark {
             name: "a write is replayed",
-            seen: |event, _| matches!(event, Event::Message(_, Message::Records(_, it)) if !it.0.is_empty()),
+            seen: |event, _| match event {
+                Event::Message(_, Message::Records(_, records)) => !records.0.is_empty(),
+                _ => false,
+            },
         },
         Mark {
             name: "a server learns that it has lost its lock",

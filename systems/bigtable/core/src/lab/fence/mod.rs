@@ -2,8 +2,8 @@
 //!
 //! The tablet is a set of numbers. `M` is the lock service and the master with METADATA. `G` is GFS
 //! with the commit logs. A server that gets a request takes the lock if that is free, replays the
-//! last owner's log, and commits the result. A lock may end at any moment. This model has no clocks,
-//! so a read asks for the lock where a served node relies on its lease.
+//! last owner's log, and commits the result. A lock may end at any moment. This model has no
+//! clocks, so a read asks for the lock where a served node relies on its lease.
 
 mod exhibit;
 mod wire;
