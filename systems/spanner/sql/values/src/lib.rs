@@ -1,4 +1,34 @@
 //! PostgreSQL's types, values, functions and expressions.
+//!
+//! A [`Value`] does not know its exact [`Type`]: the planner does, and chooses casts and functions
+//! by it. Text is UTF-8, and is ordered by code points, as in the locale `C.UTF-8`.
+mod aggregate;
+mod binary;
+mod calendar;
+mod cast;
+mod deparse;
 mod error;
+mod expr;
+mod functions;
+mod interval;
+mod numeric;
+pub mod stored;
+mod text;
+mod types;
+mod value;
 
+pub use aggregate::{Accumulator, AggregateKind};
+pub use calendar::{UNIX_EPOCH, Zone};
+pub use cast::{Coercion, cast, fit};
+pub use deparse::{Deparser, is_reserved, quote_literal, quote_name};
 pub use error::{Error, Report, Result, code};
+pub use expr::{Comparison, Effect, Environment, Evaluator, Expr, Names, Stop};
+pub use functions::{Body, Function, Volatility, like_prefix, overloads};
+pub use interval::Interval;
+pub use numeric::Numeric;
+pub use text::parse_bool;
+pub use types::{Category, Type};
+pub use value::{Row, Value};
+
+/// The size of the largest value, in bytes. A row must fit a message between nodes.
+pub const MAX_VALUE_BYTES: usize = 64 << 20;

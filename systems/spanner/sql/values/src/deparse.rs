@@ -1,0 +1,112 @@
+//! Prints expressions as SQL. The catalog stores this text, so it must parse as the same expression.
+
+use crate::{Environment, Expr, Type, Value};
+
+/// The keywords that cannot name a column.
+const RESERVED: &str = " all analyse analyze and any array as asc asymmetric authorization binary \
+    both case cast check collate collation column concurrently constraint create cross \
+    current_catalog current_date current_role current_schema current_time current_timestamp \
+    current_user default deferrable desc distinct do else end except false fetch for foreign \
+    freeze from full grant group having ilike in initially inner intersect into is isnull join \
+    lateral leading left like limit localtime localtimestamp natural not notnull null offset on \
+    only or order outer overlaps placing primary references returning right select session_user \
+    similar some symmetric table tablesample then to trailing true union unique user using \
+    variadic verbose when where window with ";
+
+/// The keywords that can name a column, and that PostgreSQL quotes all the same.
+const QUOTED: &str = "between bigint bit boolean char character coalesce dec decimal exists \
+    extract float greatest grouping inout int integer interval least national nchar none \
+    normalize nullif numeric out overlay position precision real row setof smallint substring \
+    time timestamp treat trim values varchar";
+
+/// Returns whether a word in lower case is a keyword that cannot name a column.
+pub fn is_reserved(word: &str) -> bool {
+    static WORDS: std::sync::LazyLock<Vec<&str>> =
+        std::sync::LazyLock::new(|| RESERVED.split_whitespace().collect());
+    WORDS.binary_search(&word).is_ok()
+}
+
+/// Quotes a name if it needs quotes.
+pub fn quote_name(name: &str) -> String {
+    let is_plain = name.starts_with(|first| matches!(first, 'a'..='z' | '_'))
+        && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
+    if is_plain && !is_reserved(name) && !QUOTED.split(' ').any(|word| word == name) {
+        return name.into();
+    }
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// Quotes a string.
+pub fn quote_literal(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
+/// Prints expressions over one row.
+pub struct Deparser<'a> {
+    /// Formats constants.
+    pub environment: &'a Environment,
+    /// The quoted names of the columns.
+    pub columns: &'a [String],
+}
+
+impl Deparser<'_> {
+    /// Returns the text of an expression, with parentheses around every operator.
+    pub fn text(&self, expr: &Expr) -> String {
+        let list = |separator: &str| {
+            expr.arguments().iter().map(|it| self.text(it)).collect::<Vec<_>>().join(separator)
+        };
+        match expr {
+            Expr::Constant(value, ty) => self.constant(value, *ty),
+            Expr::Column(index) => self.columns.get(*index).cloned().unwrap_or(format!("#{index}")),
+            Expr::Parameter(index) => format!("${}", index + 1),
+            Expr::Outer(slot) => format!("outer{slot}"),
+            Expr::Call(function, arguments) => match (function.name, arguments.len()) {
+                (name @ ("current_timestamp" | "current_date" | "localtimestamp"), 0)
+                | (name @ ("localtime" | "current_user"), 0) => name.to_uppercase(),
+                (name, _) if name.starts_with(char::is_alphabetic) => {
+                    format!("{}({})", quote_name(name), list(", "))
+                }
+                (name, 1) => format!("({name} {})", list("")),
+                (name, _) => format!("({})", list(&format!(" {name} "))),
+            },
+            Expr::Compare(how, _) => format!("({})", list(&format!(" {} ", how.symbol()))),
+            Expr::Any(how, ..) => format!("({}))", list(&format!(" {} ANY (", how.symbol()))),
+            Expr::Distinct(_) => format!("({})", list(" IS DISTINCT FROM ")),
+            Expr::And(_) => format!("({})", list(" AND ")),
+            Expr::Or(_) => format!("({})", list(" OR ")),
+            Expr::Not(inner) => match &**inner {
+                Expr::IsNull(tested) => format!("({} IS NOT NULL)", self.text(tested)),
+                _ => format!("(NOT {})", list("")),
+            },
+            Expr::IsNull(_) => format!("({} IS NULL)", list("")),
+            Expr::Case(parts) => {
+                let part = |pair: &[Expr]| match pair {
+                    [test, result] => format!(" WHEN {} THEN {}", self.text(test), self.text(result)),
+                    _ => format!(" ELSE {}", self.text(&pair[0])),
+                };
+                format!("CASE{} END", parts.chunks(2).map(part).collect::<String>())
+            }
+            Expr::Coalesce(_) => format!("COALESCE({})", list(", ")),
+            Expr::Array(ty, none) if none.is_empty() => format!("'{{}}'::{}[]", ty.format(-1)),
+            Expr::Array(..) => format!("ARRAY[{}]", list(", ")),
+            Expr::Cast(_, ty, _) => format!("({})::{}", list(""), ty.format(-1)),
+            Expr::Fit(ty, modifier, true, _) => format!("({})::{}", list(""), ty.format(*modifier)),
+            Expr::Fit(..) => list(""),
+            Expr::Subquery(number, _) => format!("(SubPlan {})", number + 1),
+        }
+    }
+
+    fn constant(&self, value: &Value, ty: Type) -> String {
+        let text = ty.output(value, self.environment);
+        let is_unsigned = text.starts_with(|first: char| first.is_ascii_digit());
+        match (value, ty) {
+            (Value::Null, Type::Unknown) => "NULL".into(),
+            (Value::Null, _) => format!("NULL::{}", ty.format(-1)),
+            (Value::Bool(truth), _) => truth.to_string(),
+            (_, Type::Int4) if is_unsigned => text,
+            (_, Type::Numeric) if is_unsigned && text.contains('.') => text,
+            (_, Type::Unknown) => quote_literal(&text),
+            _ => format!("{}::{}", quote_literal(&text), ty.format(-1)),
+        }
+    }
+}

@@ -1,0 +1,346 @@
+//! Expressions whose names and types are resolved, and their evaluation.
+//!
+//! Evaluation never waits. At a subquery or a function of the session it stops, and names the
+//! [`Effect`] that it needs. The caller performs it, and evaluates the expression again with the
+//! results so far. So a branch that is not taken has no effect, and every effect happens once.
+
+use std::cmp::Ordering;
+use std::sync::Arc;
+
+use crate::functions::{Body, Function, Volatility};
+use crate::{Error, Result, Type, Value, Zone, cast, fit};
+
+/// An operation and its arguments.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Expr {
+    /// A value.
+    Constant(Value, Type),
+    /// A column of the current row.
+    Column(usize),
+    /// A parameter of the statement, from 0.
+    Parameter(usize),
+    /// A value that an enclosing query has put in this slot.
+    Outer(usize),
+    /// A function or an operator.
+    Call(&'static Function, Vec<Expr>),
+    /// A comparison of two values of the same kind.
+    Compare(Comparison, Box<[Expr; 2]>),
+    /// A comparison of a value with any element of an array. The flag says that it is sorted.
+    Any(Comparison, bool, Box<[Expr; 2]>),
+    /// IS DISTINCT FROM.
+    Distinct(Box<[Expr; 2]>),
+    /// AND.
+    And(Vec<Expr>),
+    /// OR.
+    Or(Vec<Expr>),
+    /// NOT.
+    Not(Box<Expr>),
+    /// IS NULL.
+    IsNull(Box<Expr>),
+    /// Pairs of a condition and a result, and then the result of ELSE.
+    Case(Vec<Expr>),
+    /// COALESCE.
+    Coalesce(Vec<Expr>),
+    /// An array with elements of this type.
+    Array(Type, Vec<Expr>),
+    /// A cast from one type to another.
+    Cast(Type, Type, Box<Expr>),
+    /// The modifier of a type. The flag says that the cast is explicit.
+    Fit(Type, i32, bool, Box<Expr>),
+    /// The subquery with this number, and the values that it takes from the current row.
+    Subquery(usize, Vec<Expr>),
+}
+
+/// An operator of comparison.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[expect(missing_docs)]
+pub enum Comparison {
+    Equal,
+    NotEqual,
+    Less,
+    LessOrEqual,
+    Greater,
+    GreaterOrEqual,
+}
+
+impl Comparison {
+    /// The operators, in the order of their numbers.
+    pub const ALL: [Self; 6] =
+        [Self::Equal, Self::NotEqual, Self::Less, Self::LessOrEqual, Self::Greater, Self::GreaterOrEqual];
+
+    /// Returns its symbol.
+    pub fn symbol(self) -> &'static str {
+        ["=", "<>", "<", "<=", ">", ">="][self as usize]
+    }
+
+    /// Returns the operator for swapped arguments.
+    pub fn mirror(self) -> Self {
+        Self::ALL[[0, 1, 4, 5, 2, 3][self as usize]]
+    }
+
+    /// Returns the operator with the opposite result.
+    pub fn negate(self) -> Self {
+        Self::ALL[[1, 0, 5, 4, 3, 2][self as usize]]
+    }
+
+    /// Compares two values. The result is NULL if either is.
+    pub fn apply(self, left: &Value, right: &Value) -> Value {
+        if left.is_null() || right.is_null() {
+            return Value::Null;
+        }
+        Value::Bool(match left.cmp(right) {
+            Ordering::Less => matches!(self, Self::NotEqual | Self::Less | Self::LessOrEqual),
+            Ordering::Equal => matches!(self, Self::Equal | Self::LessOrEqual | Self::GreaterOrEqual),
+            Ordering::Greater => matches!(self, Self::NotEqual | Self::Greater | Self::GreaterOrEqual),
+        })
+    }
+}
+
+/// The names that the types `regclass`, `regtype` and `regnamespace` stand for.
+pub trait Names: Send + Sync {
+    /// Returns the OID of a name.
+    fn find(&self, ty: Type, name: &str) -> Result<u32>;
+    /// Returns the name of an OID.
+    fn name(&self, ty: Type, oid: u32) -> Option<String>;
+}
+
+/// The facts that stay the same during a statement.
+#[derive(Clone)]
+pub struct Environment {
+    /// The session's time zone.
+    pub zone: Zone,
+    /// The result of `now()`.
+    pub transaction_start: i64,
+    /// The catalog.
+    pub names: Arc<dyn Names>,
+}
+
+/// Work that an expression cannot do by itself.
+#[derive(Debug)]
+pub enum Effect {
+    /// Runs a subquery with these arguments.
+    Subquery(usize, Vec<Value>),
+    /// Calls a function of the session.
+    Call(&'static Function, Vec<Value>),
+}
+
+/// The reason why an evaluation has no value.
+#[derive(Debug)]
+pub enum Stop {
+    /// It has failed.
+    Failed(Error),
+    /// It needs the result of an effect.
+    Needs(Box<Effect>),
+}
+
+impl From<Error> for Stop {
+    fn from(error: Error) -> Stop {
+        Stop::Failed(error)
+    }
+}
+
+/// One attempt to evaluate expressions.
+pub struct Evaluator<'a> {
+    /// The facts of the statement.
+    pub environment: &'a Environment,
+    /// The current row.
+    pub row: &'a [Value],
+    /// The values of [`Expr::Parameter`].
+    pub parameters: &'a [Value],
+    /// The values of [`Expr::Outer`].
+    pub slots: &'a [Value],
+    /// The results of the subqueries that run once, by their numbers.
+    pub known: &'a [Option<Value>],
+    /// The results of the effects of earlier attempts, in order.
+    pub results: &'a [Value],
+}
+
+impl<'a> Evaluator<'a> {
+    /// Prepares to evaluate expressions that depend only on a row.
+    pub fn new(environment: &'a Environment, row: &'a [Value]) -> Self {
+        Evaluator { environment, row, parameters: &[], slots: &[], known: &[], results: &[] }
+    }
+
+    /// Evaluates an expression.
+    pub fn evaluate(&mut self, expr: &Expr) -> Result<Value, Stop> {
+        let get = |values: &[Value], index: &usize| values.get(*index).cloned().unwrap_or_default();
+        Ok(match expr {
+            Expr::Constant(value, _) => value.clone(),
+            Expr::Column(index) => get(self.row, index),
+            Expr::Parameter(index) => get(self.parameters, index),
+            Expr::Outer(slot) => get(self.slots, slot),
+            Expr::Call(function, arguments) => self.call(function, arguments)?,
+            Expr::Compare(how, pair) => how.apply(&self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?),
+            Expr::Any(how, is_sorted, pair) => {
+                any(*how, *is_sorted, &self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?)
+            }
+            Expr::Distinct(pair) => (self.evaluate(&pair[0])? != self.evaluate(&pair[1])?).into(),
+            Expr::And(terms) => self.connect(terms, false)?,
+            Expr::Or(terms) => self.connect(terms, true)?,
+            Expr::Not(inner) => match self.evaluate(inner)? {
+                Value::Bool(truth) => Value::Bool(!truth),
+                _ => Value::Null,
+            },
+            Expr::IsNull(inner) => self.evaluate(inner)?.is_null().into(),
+            Expr::Case(parts) => {
+                for pair in parts.chunks(2) {
+                    if pair.len() == 1 || self.evaluate(&pair[0])?.is_true() {
+                        return self.evaluate(&pair[pair.len() - 1]);
+                    }
+                }
+                Value::Null
+            }
+            Expr::Coalesce(choices) => {
+                let mut values = choices.iter().map(|choice| self.evaluate(choice));
+                values.find(|value| !matches!(value, Ok(Value::Null))).unwrap_or(Ok(Value::Null))?
+            }
+            Expr::Array(_, elements) => self.all(elements)?.into(),
+            Expr::Cast(from, to, inner) => cast(&self.evaluate(inner)?, *from, *to, self.environment)?,
+            Expr::Fit(ty, modifier, is_explicit, inner) => {
+                fit(self.evaluate(inner)?, *ty, *modifier, *is_explicit)?
+            }
+            Expr::Subquery(number, arguments) => match self.known.get(*number) {
+                Some(Some(value)) => value.clone(),
+                _ => {
+                    let effect = Effect::Subquery(*number, self.all(arguments)?);
+                    self.replay(effect)?
+                }
+            },
+        })
+    }
+
+    /// Evaluates expressions in order.
+    pub fn all(&mut self, exprs: &[Expr]) -> Result<Vec<Value>, Stop> {
+        let mut values = Vec::with_capacity(exprs.len());
+        for expr in exprs {
+            values.push(self.evaluate(expr)?);
+        }
+        Ok(values)
+    }
+
+    fn call(&mut self, function: &'static Function, arguments: &[Expr]) -> Result<Value, Stop> {
+        let (pair, list);
+        let values: &[Value] = if let [left, right] = arguments {
+            pair = [self.evaluate(left)?, self.evaluate(right)?];
+            &pair
+        } else {
+            list = self.all(arguments)?;
+            &list
+        };
+        match function.body {
+            _ if function.is_strict && values.iter().any(Value::is_null) => Ok(Value::Null),
+            Body::Scalar(_) => Ok(function.apply(values, self.environment)?),
+            _ => self.replay(Effect::Call(function, values.to_vec())),
+        }
+    }
+
+    fn connect(&mut self, terms: &[Expr], decisive: bool) -> Result<Value, Stop> {
+        let mut result = Value::Bool(!decisive);
+        for term in terms {
+            match self.evaluate(term)? {
+                Value::Bool(truth) if truth == decisive => return Ok(Value::Bool(truth)),
+                Value::Null => result = Value::Null,
+                _ => {}
+            }
+        }
+        Ok(result)
+    }
+
+    fn replay(&mut self, effect: Effect) -> Result<Value, Stop> {
+        self.results.split_off_first().cloned().ok_or_else(|| Stop::Needs(Box::new(effect)))
+    }
+}
+
+fn any(how: Comparison, is_sorted: bool, value: &Value, array: &Value) -> Value {
+    let elements = array.elements();
+    if elements.is_empty() || value.is_null() {
+        return if elements.is_empty() && !array.is_null() { false.into() } else { Value::Null };
+    }
+    let (is_found, has_null) = if is_sorted && how == Comparison::Equal {
+        (elements.binary_search(value).is_ok(), elements[elements.len() - 1].is_null())
+    } else {
+        (elements.iter().any(|it| how.apply(value, it).is_true()), elements.contains(&Value::Null))
+    };
+    if is_found || !has_null { is_found.into() } else { Value::Null }
+}
+
+/// Matches the arguments of an expression, for shared and for mutable references.
+macro_rules! arguments {
+    ($expr:expr, $one:path, $($reference:tt)*) => {
+        match $expr {
+            Expr::Constant(..) | Expr::Column(_) | Expr::Parameter(_) | Expr::Outer(_) => $($reference)* [],
+            Expr::Call(_, list) | Expr::And(list) | Expr::Or(list) | Expr::Case(list) => list,
+            Expr::Coalesce(list) | Expr::Array(_, list) | Expr::Subquery(_, list) => list,
+            Expr::Compare(_, pair) | Expr::Any(_, _, pair) | Expr::Distinct(pair) => $($reference)* pair[..],
+            Expr::Not(inner) | Expr::IsNull(inner) => $one(inner),
+            Expr::Cast(_, _, inner) | Expr::Fit(_, _, _, inner) => $one(inner),
+        }
+    };
+}
+
+impl Expr {
+    /// Returns the direct arguments.
+    pub fn arguments(&self) -> &[Expr] {
+        arguments!(self, std::slice::from_ref, &)
+    }
+
+    /// Returns the direct arguments, to change them.
+    pub fn arguments_mut(&mut self) -> &mut [Expr] {
+        arguments!(self, std::slice::from_mut, &mut)
+    }
+
+    /// Returns whether the expression or any part of it passes a test.
+    pub fn contains(&self, test: &mut dyn FnMut(&Expr) -> bool) -> bool {
+        test(self) || self.arguments().iter().any(|argument| argument.contains(test))
+    }
+
+    /// Returns the columns that it reads.
+    pub fn columns(&self) -> Vec<usize> {
+        let mut columns = Vec::new();
+        self.contains(&mut |part| {
+            if let Expr::Column(index) = part {
+                columns.push(*index);
+            }
+            false
+        });
+        columns
+    }
+
+    /// Replaces each column.
+    pub fn substitute(&mut self, replace: &dyn Fn(usize) -> Expr) {
+        match self {
+            Expr::Column(index) => *self = replace(*index),
+            _ => self.arguments_mut().iter_mut().for_each(|argument| argument.substitute(replace)),
+        }
+    }
+
+    /// Returns how much the result can vary for the same row. It does not look into subqueries.
+    pub fn volatility(&self) -> Volatility {
+        let is_fixed = |ty: &Type| {
+            let base = ty.element().unwrap_or(*ty);
+            base != Type::TimestampTz && (base == Type::Oid || !base.is_oid())
+        };
+        let is_time = |ty: &Type| ty.element().unwrap_or(*ty).category().0 == 'D';
+        let own = match self {
+            Expr::Call(function, _) => function.volatility,
+            Expr::Parameter(_) | Expr::Outer(_) | Expr::Subquery(..) => Volatility::Stable,
+            Expr::Cast(from, to, _) if !is_fixed(from) || !is_fixed(to) => Volatility::Stable,
+            Expr::Cast(from, to, _) if is_time(to) && !is_time(from) => Volatility::Stable,
+            _ => Volatility::Immutable,
+        };
+        self.arguments().iter().map(Expr::volatility).fold(own, Ord::max)
+    }
+
+    /// Returns the conjunction of terms, or `None` if there is none.
+    pub fn all_of(mut terms: Vec<Expr>) -> Option<Expr> {
+        if terms.len() > 1 { Some(Expr::And(terms)) } else { terms.pop() }
+    }
+
+    /// Splits a conjunction into its terms.
+    pub fn into_terms(self) -> Vec<Expr> {
+        match self {
+            Expr::And(terms) => terms.into_iter().flat_map(Expr::into_terms).collect(),
+            other => vec![other],
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! The functions and operators, by name and signature as in `pg_proc`.
+
+mod arrays;
+mod math;
+mod patterns;
+mod session;
+mod strings;
+mod times;
+
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+pub use patterns::like_prefix;
+
+use crate::cast::single;
+use crate::{AggregateKind, Environment, MAX_VALUE_BYTES, Result, Type, Value, fail};
+
+/// One overload of a function or an operator.
+#[derive(Debug)]
+pub struct Function {
+    /// Its name or symbol.
+    pub name: &'static str,
+    /// The types of its arguments.
+    pub arguments: Vec<Type>,
+    /// Whether the last argument may repeat.
+    pub is_variadic: bool,
+    /// The type of its result.
+    pub result: Type,
+    /// Whether a NULL argument makes the result NULL.
+    pub is_strict: bool,
+    /// How much its result can vary.
+    pub volatility: Volatility,
+    /// Its code.
+    pub body: Body,
+}
+
+/// How much the result of a function can vary for the same arguments.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Volatility {
+    /// Never.
+    Immutable,
+    /// Between statements.
+    Stable,
+    /// At every call.
+    Volatile,
+}
+
+type Scalar = fn(&[Value], &Environment) -> Result<Value>;
+type Series = Box<dyn Iterator<Item = Result<Value>> + Send>;
+
+/// The code of a function.
+#[derive(Clone, Copy, Debug)]
+pub enum Body {
+    /// It returns one value.
+    Scalar(Scalar),
+    /// It returns rows of one column.
+    Set(fn(&[Value], &Environment) -> Result<Series>),
+    /// It combines rows.
+    Aggregate(AggregateKind),
+    /// It depends on the position of a row in its window.
+    Window,
+    /// The session implements it.
+    Session,
+}
+
+impl PartialEq for Function {
+    fn eq(&self, other: &Function) -> bool {
+        std::ptr::eq(self, other)
+    }
+}
+
+impl Function {
+    /// Calls a scalar function, and checks that the result fits its type.
+    pub(crate) fn apply(&self, arguments: &[Value], environment: &Environment) -> Result<Value> {
+        let Body::Scalar(body) = self.body else { return Ok(Value::Null) };
+        match body(arguments, environment)? {
+            Value::Int(number) => self.result.check_int(number),
+            Value::Float(number) if self.result == Type::Float4 => single(number),
+            value => check_size(value.size()).map(|()| value),
+        }
+    }
+}
+
+/// Returns the functions or operators with this name.
+pub fn overloads(name: &str) -> &'static [Function] {
+    static ALL: LazyLock<Registry> = LazyLock::new(|| {
+        let mut all = Registry::default();
+        let parts = [arrays::add, math::add, patterns::add, session::add, strings::add, times::add];
+        parts.iter().for_each(|add| add(&mut all));
+        all
+    });
+    ALL.0.get(name).map_or(&[], Vec::as_slice)
+}
+
+#[derive(Default)]
+struct Registry(HashMap<&'static str, Vec<Function>>);
+
+impl Registry {
+    /// Adds overloads under each of several names. Signatures look like `int4 int4: int4`, and are
+    /// separated by commas. The words `stable`, `volatile`, `nullable` and `variadic` may follow.
+    fn define(&mut self, names: &'static str, signatures: &str, body: Body) {
+        let parse = |name| Type::from_name(if name == "any" { "anyelement" } else { name });
+        for (name, signature) in names.split(' ').flat_map(|it| signatures.split(',').map(move |signature| (it, signature))) {
+            let (arguments, rest) = signature.split_once(": ").expect("It has a result.");
+            let arguments = arguments.split_whitespace().map(parse).collect::<Option<_>>();
+            let volatility = match () {
+                () if rest.contains("volatile") => Volatility::Volatile,
+                () if rest.contains("stable") || signature.contains("timestamptz") => Volatility::Stable,
+                () if matches!(body, Body::Session) => Volatility::Stable,
+                () => Volatility::Immutable,
+            };
+            self.0.entry(name).or_default().push(Function {
+                name,
+                arguments: arguments.expect("The types exist."),
+                is_variadic: rest.contains("variadic"),
+                result: rest.split(' ').next().and_then(parse).expect("The type exists."),
+                is_strict: !rest.contains("nullable"),
+                volatility,
+                body,
+            });
+        }
+    }
+
+    fn add(&mut self, names: &'static str, signatures: &str, body: Scalar) {
+        self.define(names, signatures, Body::Scalar(body));
+    }
+}
+
+/// Refuses a value of this many bytes if it is too large.
+fn check_size(bytes: usize) -> Result<()> {
+    if bytes > MAX_VALUE_BYTES {
+        fail!(LIMIT_EXCEEDED, "a value would exceed the limit of {MAX_VALUE_BYTES} bytes");
+    }
+    Ok(())
+}

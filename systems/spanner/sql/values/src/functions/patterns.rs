@@ -1,0 +1,159 @@
+//! LIKE and regular expressions.
+
+use std::cell::RefCell;
+
+use regex_automata::meta::Regex;
+use regex_automata::util::syntax;
+
+use super::strings::lower;
+use super::{Registry, check_size};
+use crate::{Error, Result, Value, error, fail};
+
+const TEST: &str = "text text: bool, bpchar text: bool, name text: bool";
+
+pub(super) fn add(all: &mut Registry) {
+    all.add("~~", TEST, |a, _| Ok(like(a[0].text(), a[1].text())?.into()));
+    all.add("!~~", TEST, |a, _| Ok((!like(a[0].text(), a[1].text())?).into()));
+    all.add("~~*", TEST, |a, _| Ok(like(&fold(&a[0]), &fold(&a[1]))?.into()));
+    all.add("!~~*", TEST, |a, _| Ok((!like(&fold(&a[0]), &fold(&a[1]))?).into()));
+    all.add("like_escape", "text text: text", |a, _| like_escape(a[0].text(), a[1].text()));
+    all.add("~", TEST, |a, _| Ok(is_match(a, false)?.into()));
+    all.add("!~", TEST, |a, _| Ok((!is_match(a, false)?).into()));
+    all.add("~*", TEST, |a, _| Ok(is_match(a, true)?.into()));
+    all.add("!~*", TEST, |a, _| Ok((!is_match(a, true)?).into()));
+    all.add("substring", "text text: text", |a, _| {
+        with_regex(without_choice(a[1].text())?, false, |regex| {
+            let found = regex.captures_iter(a[0].text()).next();
+            let span = found.and_then(|it| it.get_group(usize::from(it.group_len() > 1)));
+            Ok(span.map(|span| &a[0].text()[span.range()]).into())
+        })
+    });
+    all.add("regexp_replace", "text text text: text, text text text text: text", |a, _| replace(a));
+}
+
+/// Returns the text with which every match of a LIKE pattern begins.
+pub fn like_prefix(pattern: &str) -> &str {
+    &pattern[..pattern.find(['%', '_', '\\']).unwrap_or(pattern.len())]
+}
+
+fn fold(value: &Value) -> String {
+    value.text().chars().map(lower).collect()
+}
+
+/// Matches a pattern. After a mismatch only the last `%` needs to take one more character.
+fn like(text: &str, pattern: &str) -> Result<bool> {
+    /// Backtracking takes at most the product of the lengths. This many steps take a second.
+    const MAX_STEPS: usize = 1 << 28;
+    let (mut text, mut pattern, mut retry) = (text.chars(), pattern.chars(), None);
+    for _ in 0..MAX_STEPS {
+        let is_same = match pattern.next() {
+            Some('%') if pattern.as_str().is_empty() => return Ok(true),
+            Some('%') => {
+                retry = Some((text.clone(), pattern.clone()));
+                continue;
+            }
+            None if text.as_str().is_empty() => return Ok(true),
+            Some(_) if text.as_str().is_empty() => return Ok(false),
+            None => false,
+            Some('_') => text.next().is_some(),
+            Some('\\') if pattern.as_str().is_empty() => {
+                fail!(ESCAPE_SEQUENCE, "LIKE pattern must not end with escape character")
+            }
+            Some('\\') => text.next() == pattern.next(),
+            expected => text.next() == expected,
+        };
+        if !is_same {
+            let Some((start, rest)) = &mut retry else { return Ok(false) };
+            start.next();
+            (text, pattern) = (start.clone(), rest.clone());
+        }
+    }
+    fail!(TOO_COMPLEX, "a LIKE pattern needs more than {MAX_STEPS} steps")
+}
+
+/// Rewrites a pattern so that its escape character is the backslash.
+fn like_escape(pattern: &str, escape: &str) -> Result<Value> {
+    if escape.chars().count() > 1 {
+        fail!(ESCAPE_SEQUENCE, "invalid escape string");
+    }
+    let (mut text, mut rest) = (String::new(), pattern.chars());
+    while let Some(it) = rest.next() {
+        if escape.starts_with(it) {
+            text.push('\\');
+            text.extend(rest.next());
+        } else {
+            text.extend(std::iter::repeat_n(it, 1 + usize::from(it == '\\')));
+        }
+    }
+    Ok(text.into())
+}
+
+fn is_match(arguments: &[Value], ignores_case: bool) -> Result<bool> {
+    with_regex(arguments[1].text(), ignores_case, |regex| Ok(regex.is_match(arguments[0].text())))
+}
+
+/// PostgreSQL takes the longest alternative, and the library the first. So a function that
+/// returns the matched text refuses a pattern in which the two could differ.
+fn without_choice(pattern: &str) -> Result<&str> {
+    if ["|", "*?", "+?", "??", "}?"].iter().any(|part| pattern.replace("\\|", "").contains(part)) {
+        return Err(Error::unsupported("an alternative or a lazy quantifier in this function"));
+    }
+    Ok(pattern)
+}
+
+/// Calls a function with a compiled pattern. Each thread keeps the last few.
+fn with_regex<T>(pattern: &str, ignores_case: bool, apply: impl FnOnce(&Regex) -> Result<T>) -> Result<T> {
+    thread_local!(static RECENT: RefCell<Vec<(String, bool, Regex)>> = const { RefCell::new(Vec::new()) });
+    RECENT.with_borrow_mut(|recent| {
+        if let Some(found) = recent.iter().find(|it| it.0 == pattern && it.1 == ignores_case) {
+            return apply(&found.2);
+        }
+        recent.truncate(7);
+        recent.insert(0, (pattern.into(), ignores_case, compile(pattern, ignores_case)?));
+        apply(&recent[0].2)
+    })
+}
+
+fn compile(pattern: &str, ignores_case: bool) -> Result<Regex> {
+    let mut rest = pattern.chars();
+    while let Some(it) = rest.next() {
+        // These have another meaning in PostgreSQL, or none in the library.
+        let is_foreign = match it {
+            '\\' => rest.next().is_some_and(|next| {
+                "<>".contains(next) || next.is_alphanumeric() && !"dDsSwWnrtfvA".contains(next)
+            }),
+            '(' => rest.as_str().starts_with('?') && !rest.as_str().starts_with("?:"),
+            _ => false,
+        };
+        if is_foreign {
+            return Err(Error::unsupported(format!("the regular expression \"{pattern}\"")));
+        }
+    }
+    let options = syntax::Config::new().case_insensitive(ignores_case).dot_matches_new_line(true);
+    let built = Regex::builder().syntax(options).build(pattern);
+    built.map_err(|_| error!(REGULAR_EXPRESSION, "invalid regular expression: \"{pattern}\""))
+}
+
+fn replace(arguments: &[Value]) -> Result<Value> {
+    let (text, flags) = (arguments[0].text(), arguments.get(3).map_or("", Value::text));
+    if flags.contains(|flag| flag != 'g' && flag != 'i') {
+        return Err(Error::unsupported("a flag other than g and i"));
+    }
+    with_regex(without_choice(arguments[1].text())?, flags.contains('i'), |regex| {
+        let (mut result, mut end) = (String::new(), 0);
+        for found in regex.captures_iter(text).take(if flags.contains('g') { usize::MAX } else { 1 }) {
+            let group = |index| found.get_group(index).map_or(0..0, |span| span.range());
+            result += &text[end..group(0).start];
+            end = group(0).end;
+            let mut rest = arguments[2].text().chars().peekable();
+            while let Some(it) = rest.next() {
+                match rest.next_if(|next| it == '\\' && matches!(next, '1'..='9' | '&' | '\\')) {
+                    None | Some('\\') => result.push(it),
+                    Some(digit) => result += &text[group(digit.to_digit(10).unwrap_or(0) as usize)],
+                }
+                check_size(result.len())?;
+            }
+        }
+        Ok((result + &text[end..]).into())
+    })
+}

@@ -1,0 +1,202 @@
+//! The types, with PostgreSQL's names and OIDs.
+
+use std::fmt::{self, Display};
+
+/// A type. Its modifier, such as the length of a `varchar`, travels beside it as in PostgreSQL.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[expect(missing_docs, reason = "they have PostgreSQL's names")]
+pub enum Type {
+    Bool,
+    Int2,
+    Int4,
+    Int8,
+    Float4,
+    Float8,
+    Numeric,
+    Text,
+    Varchar,
+    Bpchar,
+    Name,
+    /// The one-byte type `"char"` of the catalog.
+    Letter,
+    Bytea,
+    Date,
+    Time,
+    Timestamp,
+    TimestampTz,
+    Interval,
+    Uuid,
+    Oid,
+    Regclass,
+    Regtype,
+    Regnamespace,
+    Int2Vector,
+    OidVector,
+    /// Only the result of a function has this type.
+    Json,
+    Void,
+    /// A quoted literal or a parameter whose type is not yet known.
+    Unknown,
+    /// Any type, in the signature of a function.
+    Any,
+    /// An array of one dimension.
+    Array(&'static Type),
+}
+
+/// A group of types that convert to each other.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Category(pub char);
+
+/// A type, its name in `pg_type`, its name in SQL, its OID, its array's OID, size and category.
+type Entry = (Type, &'static str, &'static str, u32, u32, i16, char);
+
+static TYPES: &[Entry] = &[
+    (Type::Int4, "int4", "integer", 23, 1007, 4, 'N'),
+    (Type::Text, "text", "text", 25, 1009, -1, 'S'),
+    (Type::Int8, "int8", "bigint", 20, 1016, 8, 'N'),
+    (Type::Bool, "bool", "boolean", 16, 1000, 1, 'B'),
+    (Type::Int2, "int2", "smallint", 21, 1005, 2, 'N'),
+    (Type::Float4, "float4", "real", 700, 1021, 4, 'N'),
+    (Type::Float8, "float8", "double precision", 701, 1022, 8, 'N'),
+    (Type::Numeric, "numeric", "numeric", 1700, 1231, -1, 'N'),
+    (Type::Varchar, "varchar", "character varying", 1043, 1015, -1, 'S'),
+    (Type::Bpchar, "bpchar", "character", 1042, 1014, -1, 'S'),
+    (Type::Name, "name", "name", 19, 1003, 64, 'S'),
+    (Type::Letter, "char", "\"char\"", 18, 1002, 1, 'Z'),
+    (Type::Bytea, "bytea", "bytea", 17, 1001, -1, 'U'),
+    (Type::Date, "date", "date", 1082, 1182, 4, 'D'),
+    (Type::Time, "time", "time without time zone", 1083, 1183, 8, 'D'),
+    (Type::Timestamp, "timestamp", "timestamp without time zone", 1114, 1115, 8, 'D'),
+    (Type::TimestampTz, "timestamptz", "timestamp with time zone", 1184, 1185, 8, 'D'),
+    (Type::Interval, "interval", "interval", 1186, 1187, 16, 'T'),
+    (Type::Uuid, "uuid", "uuid", 2950, 2951, 16, 'U'),
+    (Type::Oid, "oid", "oid", 26, 1028, 4, 'N'),
+    (Type::Regclass, "regclass", "regclass", 2205, 2210, 4, 'N'),
+    (Type::Regtype, "regtype", "regtype", 2206, 2211, 4, 'N'),
+    (Type::Regnamespace, "regnamespace", "regnamespace", 4089, 4090, 4, 'N'),
+    (Type::Int2Vector, "int2vector", "int2vector", 22, 1006, -1, 'A'),
+    (Type::OidVector, "oidvector", "oidvector", 30, 1013, -1, 'A'),
+    (Type::Json, "json", "json", 114, 199, -1, 'U'),
+    (Type::Void, "void", "void", 2278, 0, 4, 'P'),
+    (Type::Unknown, "unknown", "unknown", 705, 0, -2, 'X'),
+    (Type::Any, "anyelement", "anyelement", 2283, 2277, 4, 'P'),
+];
+
+impl Type {
+    /// Returns every type that is not an array.
+    pub fn all() -> impl Iterator<Item = Type> {
+        TYPES.iter().map(|entry| entry.0)
+    }
+
+    /// Finds a type by its name in `pg_type`.
+    pub fn from_name(name: &str) -> Option<Type> {
+        match name.strip_prefix('_') {
+            Some(element) => Self::from_name(element)?.array(),
+            None => TYPES.iter().find(|entry| entry.1 == name).map(|entry| entry.0),
+        }
+    }
+
+    /// Finds a type by its OID.
+    pub fn from_oid(oid: u32) -> Option<Type> {
+        let array = || TYPES.iter().find(|entry| entry.4 == oid)?.0.array();
+        TYPES.iter().find(|entry| entry.3 == oid).map(|entry| entry.0).or_else(array)
+    }
+
+    /// Returns the type of arrays of this type, if there is one.
+    pub fn array(self) -> Option<Type> {
+        let entry = self.entry();
+        (self.element().is_none() && entry.4 != 0).then_some(Type::Array(&entry.0))
+    }
+
+    /// Returns the type of the elements of an array or a vector.
+    pub fn element(self) -> Option<Type> {
+        match self {
+            Type::Array(element) => Some(*element),
+            Type::Int2Vector => Some(Type::Int2),
+            Type::OidVector => Some(Type::Oid),
+            _ => None,
+        }
+    }
+
+    /// Returns the subscript of the first element of an array or a vector.
+    pub fn lower_bound(self) -> i64 {
+        i64::from(matches!(self, Type::Array(_)))
+    }
+
+    /// Returns the OID.
+    pub fn oid(self) -> u32 {
+        if let Type::Array(_) = self { self.entry().4 } else { self.entry().3 }
+    }
+
+    /// Returns the size in bytes, or a negative number if it varies.
+    pub fn size(self) -> i16 {
+        if let Type::Array(_) = self { -1 } else { self.entry().5 }
+    }
+
+    /// Returns the name in `pg_type`.
+    pub fn name(self) -> String {
+        format!("{}{}", if let Type::Array(_) = self { "_" } else { "" }, self.entry().1)
+    }
+
+    /// Returns the category.
+    pub fn category(self) -> Category {
+        Category(if let Type::Array(_) = self { 'A' } else { self.entry().6 })
+    }
+
+    /// Returns whether conversions within its category prefer this type.
+    pub fn is_preferred(self) -> bool {
+        use Type::*;
+        matches!(self, Bool | Float8 | Oid | Text | TimestampTz | Interval)
+    }
+
+    /// Returns whether it is `smallint`, `integer` or `bigint`.
+    pub fn is_integer(self) -> bool {
+        matches!(self, Type::Int2 | Type::Int4 | Type::Int8)
+    }
+
+    /// Returns whether its values are OIDs.
+    pub fn is_oid(self) -> bool {
+        matches!(self, Type::Oid | Type::Regclass | Type::Regtype | Type::Regnamespace)
+    }
+
+    /// Returns whether it is `text`, `varchar`, `char` or `name`.
+    pub fn is_string(self) -> bool {
+        matches!(self, Type::Text | Type::Varchar | Type::Bpchar | Type::Name)
+    }
+
+    /// Returns whether its values can be compared.
+    pub fn is_ordered(self) -> bool {
+        !matches!(self.element().unwrap_or(self), Type::Json | Type::Void)
+    }
+
+    /// Returns the name in SQL with a modifier, as `format_type` does.
+    pub fn format(self, modifier: i32) -> String {
+        match self {
+            Type::Array(element) => format!("{}[]", element.format(modifier)),
+            Type::Bpchar if modifier < 0 => "bpchar".into(),
+            _ if modifier < 0 => self.to_string(),
+            Type::Varchar | Type::Bpchar => format!("{self}({})", modifier - 4),
+            Type::Numeric => {
+                let (precision, scale) = Self::precision_and_scale(modifier);
+                format!("numeric({precision},{scale})")
+            }
+            _ => self.to_string().replacen(" with", &format!("({modifier}) with"), 1),
+        }
+    }
+
+    /// Decodes the modifier of a `numeric`.
+    pub fn precision_and_scale(modifier: i32) -> (i32, i32) {
+        ((modifier - 4) >> 16, (((modifier - 4) & 0x7ff) ^ 1024) - 1024)
+    }
+
+    fn entry(self) -> &'static Entry {
+        let base = if let Type::Array(element) = self { *element } else { self };
+        TYPES.iter().find(|entry| entry.0 == base).expect("Every type is in the table.")
+    }
+}
+
+impl Display for Type {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.entry().2, if let Type::Array(_) = self { "[]" } else { "" })
+    }
+}

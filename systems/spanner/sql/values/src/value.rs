@@ -1,0 +1,183 @@
+//! Values and their order.
+
+use std::cmp::Ordering;
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+
+use crate::{Interval, Numeric};
+
+/// The values of one row.
+pub type Row = Vec<Value>;
+
+/// A value. Its order is that of `ORDER BY`: NULL is last, and equals itself.
+#[derive(Clone, Debug, Default)]
+pub enum Value {
+    /// NULL.
+    #[default]
+    Null,
+    /// A boolean.
+    Bool(bool),
+    /// An integer, an OID, days since 2000, or microseconds since 2000 or since midnight.
+    Int(i64),
+    /// A `double precision`, or a `real` converted to one.
+    Float(f64),
+    /// A `numeric`.
+    Numeric(Arc<Numeric>),
+    /// A string.
+    Text(Arc<str>),
+    /// A `char(n)`, whose trailing spaces do not count in comparisons.
+    Padded(Arc<str>),
+    /// A `bytea` or a `uuid`.
+    Bytes(Arc<[u8]>),
+    /// An interval.
+    Interval(Interval),
+    /// An array.
+    Array(Arc<[Value]>),
+}
+
+/// The accessors return a default for a value of another kind, so a wrong filter cannot panic.
+impl Value {
+    /// Returns whether it is NULL.
+    pub fn is_null(&self) -> bool {
+        matches!(self, Value::Null)
+    }
+
+    /// Returns whether it is true, and so neither false nor NULL.
+    pub fn is_true(&self) -> bool {
+        matches!(self, Value::Bool(true))
+    }
+
+    /// Returns the integer.
+    pub fn int(&self) -> i64 {
+        if let Value::Int(number) = self { *number } else { 0 }
+    }
+
+    /// Returns the floating-point number.
+    pub fn float(&self) -> f64 {
+        if let Value::Float(number) = self { *number } else { 0.0 }
+    }
+
+    /// Returns the `numeric`.
+    pub fn numeric(&self) -> &Numeric {
+        static NAN: Numeric = Numeric::NaN;
+        if let Value::Numeric(number) = self { number } else { &NAN }
+    }
+
+    /// Returns the string, with any padding.
+    pub fn text(&self) -> &str {
+        if let Value::Text(text) | Value::Padded(text) = self { text } else { "" }
+    }
+
+    /// Returns the bytes of a `bytea`, a `uuid` or a string.
+    pub fn bytes(&self) -> &[u8] {
+        if let Value::Bytes(bytes) = self { bytes } else { self.text().as_bytes() }
+    }
+
+    /// Returns the interval.
+    pub fn interval(&self) -> Interval {
+        if let Value::Interval(interval) = self { *interval } else { Interval::default() }
+    }
+
+    /// Returns the elements of an array.
+    pub fn elements(&self) -> &[Value] {
+        if let Value::Array(elements) = self { elements } else { &[] }
+    }
+
+    /// Estimates the bytes of memory that it holds.
+    pub fn size(&self) -> usize {
+        size_of::<Value>()
+            + match self {
+                Value::Numeric(number) => 64 + number.size(),
+                Value::Text(_) | Value::Padded(_) | Value::Bytes(_) => 16 + self.bytes().len(),
+                Value::Array(elements) => 16 + elements.iter().map(Value::size).sum::<usize>(),
+                _ => 0,
+            }
+    }
+
+    /// Returns the bits of a float, such that their order as integers is SQL's.
+    pub(crate) fn float_key(number: f64) -> u64 {
+        let bits = if number.is_nan() { f64::NAN.abs() } else { number + 0.0 }.to_bits();
+        if bits >> 63 == 0 { bits | 1 << 63 } else { !bits }
+    }
+}
+
+impl Ord for Value {
+    fn cmp(&self, other: &Self) -> Ordering {
+        use Value::*;
+        match (self, other) {
+            (Int(a), Int(b)) => a.cmp(b),
+            (Text(a), Text(b)) => a.cmp(b),
+            (Bool(a), Bool(b)) => a.cmp(b),
+            (Float(a), Float(b)) => Value::float_key(*a).cmp(&Value::float_key(*b)),
+            (Numeric(a), Numeric(b)) => a.compare(b),
+            (Padded(a), Padded(b)) => a.trim_end_matches(' ').cmp(b.trim_end_matches(' ')),
+            (Bytes(a), Bytes(b)) => a.cmp(b),
+            (Interval(a), Interval(b)) => a.span().cmp(&b.span()),
+            (Array(a), Array(b)) => a.cmp(b),
+            _ => self.is_null().cmp(&other.is_null()),
+        }
+    }
+}
+
+impl PartialOrd for Value {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Value {
+    fn eq(&self, other: &Self) -> bool {
+        std::mem::discriminant(self) == std::mem::discriminant(other) && self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for Value {}
+
+impl Hash for Value {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        match self {
+            Value::Null => state.write_u8(0),
+            Value::Bool(truth) => truth.hash(state),
+            Value::Int(number) => number.hash(state),
+            Value::Float(number) => Value::float_key(*number).hash(state),
+            Value::Numeric(number) => number.key().hash(state),
+            Value::Text(text) => text.hash(state),
+            Value::Padded(text) => text.trim_end_matches(' ').hash(state),
+            Value::Bytes(bytes) => bytes.hash(state),
+            Value::Interval(interval) => interval.span().hash(state),
+            Value::Array(elements) => elements.hash(state),
+        }
+    }
+}
+
+macro_rules! conversions {
+    ($($name:ident: $from:ty => $value:expr;)*) => {$(
+        impl From<$from> for Value {
+            fn from($name: $from) -> Value {
+                $value
+            }
+        }
+    )*};
+}
+
+conversions! {
+    truth: bool => Value::Bool(truth);
+    number: i64 => Value::Int(number);
+    number: i32 => Value::Int(number.into());
+    number: u32 => Value::Int(number.into());
+    number: usize => Value::Int(number as i64);
+    number: f64 => Value::Float(number);
+    number: Numeric => Value::Numeric(Arc::new(number));
+    text: &str => Value::Text(text.into());
+    text: &String => Value::Text(text.as_str().into());
+    text: String => Value::Text(text.into());
+    bytes: Vec<u8> => Value::Bytes(bytes.into());
+    interval: Interval => Value::Interval(interval);
+    elements: Vec<Value> => Value::Array(elements.into());
+}
+
+impl<T: Into<Value>> From<Option<T>> for Value {
+    fn from(option: Option<T>) -> Value {
+        option.map_or(Value::Null, Into::into)
+    }
+}
