@@ -1,1 +1,15 @@
 //! The grammar of PostgreSQL's dialect of SQL.
+//!
+//! The tree holds only what Spanner obeys. The parser refuses other clauses of PostgreSQL with
+//! 0A000, and bounds the depth of the tree, so that every later step can recurse over it.
+pub mod ast;
+mod definition;
+mod expression;
+mod lexer;
+mod parser;
+mod query;
+mod statement;
+mod types;
+
+pub use lexer::{Template, template};
+pub use parser::{MAX_DEPTH, parse, parse_expression, parse_name, parse_type};

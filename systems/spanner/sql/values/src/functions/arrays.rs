@@ -8,7 +8,6 @@ pub(super) fn add(all: &mut Registry) {
         Ok(a.iter().rev().filter(|it| !it.is_null()).max().cloned().unwrap_or_default())
     });
     all.add("least", "any: any variadic nullable", |a, _| Ok(a.iter().min().cloned().unwrap_or_default()));
-    all.add("nullif", "any bool: any nullable", |a, _| Ok((!a[1].is_true()).then(|| a[0].clone()).into()));
     all.add("array_element", "_anyelement int4: any", |a, _| Ok(element(a, 1)));
     all.add("array_element", "int2vector int4: int2, oidvector int4: oid", |a, _| Ok(element(a, 0)));
     all.add("cardinality", "_anyelement: int4", |a, _| Ok(a[0].elements().len().into()));

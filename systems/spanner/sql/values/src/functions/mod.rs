@@ -46,7 +46,8 @@ pub enum Volatility {
 }
 
 type Scalar = fn(&[Value], &Environment) -> Result<Value>;
-type Series = Box<dyn Iterator<Item = Result<Value>> + Send>;
+/// The rows of a function.
+pub type Series = Box<dyn Iterator<Item = Result<Value>> + Send>;
 
 /// The code of a function.
 #[derive(Clone, Copy, Debug)]
@@ -57,8 +58,6 @@ pub enum Body {
     Set(fn(&[Value], &Environment) -> Result<Series>),
     /// It combines rows.
     Aggregate(AggregateKind),
-    /// It depends on the position of a row in its window.
-    Window,
     /// The session implements it.
     Session,
 }

@@ -22,8 +22,7 @@ const SESSION: &[(&str, &str)] = &[
     ("pg_get_expr", "text oid: text, text oid bool: text"),
     ("pg_get_serial_sequence", "text text: text"),
     ("pg_table_is_visible", "oid: bool"),
-    ("obj_description", "oid: text, oid name: text"),
-    ("col_description", "oid int4: text"),
+    ("pg_backend_pid", ": int4"),
 ];
 
 pub(super) fn add(all: &mut Registry) {
@@ -44,6 +43,7 @@ fn add_catalog(all: &mut Registry) {
     all.add("pg_encoding_to_char", "int4: name", |a, _| {
         Ok(if a[0].int() == 6 { "UTF8" } else { "" }.into())
     });
+    all.add("pg_collation_is_visible", "oid: bool", |_, _| Ok(true.into()));
     all.add("pg_is_in_recovery", ": bool stable", |_, _| Ok(false.into()));
     all.add("pg_type_is_visible", "oid: bool", |a, _| {
         Ok(Type::from_oid(a[0].int() as u32).map(|_| true).into())
@@ -62,7 +62,9 @@ fn add_catalog(all: &mut Registry) {
     all.add("to_regtype", "text: regtype stable", |a, environment| {
         Ok(environment.names.find(Type::Regtype, a[0].text()).ok().into())
     });
-    // There are no triggers, statistics, publications or partitions, so no OID is one of them.
+    // There are no comments, triggers, statistics, publications or partitions.
+    all.add("obj_description", "oid: text, oid name: text", |_, _| Ok(Value::Null));
+    all.add("col_description", "oid int4: text", |_, _| Ok(Value::Null));
     all.add("pg_get_triggerdef", "oid: text, oid bool: text", |_, _| Ok(Value::Null));
     all.add("pg_get_statisticsobjdef_columns", "oid: text", |_, _| Ok(Value::Null));
     all.add("pg_relation_is_publishable", "regclass: bool", |_, _| Ok(false.into()));
@@ -94,7 +96,4 @@ fn add_aggregates(all: &mut Registry) {
     ] {
         all.define(names, signatures, Body::Aggregate(kind));
     }
-    all.define("row_number rank dense_rank", ": int8", Body::Window);
-    all.define("lag lead", "any: any, any int4: any, any int4 any: any", Body::Window);
-    all.define("first_value last_value", "any: any", Body::Window);
 }

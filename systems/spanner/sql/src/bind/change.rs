@@ -1,0 +1,228 @@
+//! INSERT, UPDATE and DELETE, and the rules that every row of a table obeys.
+
+use std::sync::Arc;
+
+use spanner_syntax::ast::{self, Alias, ChangeKind, Expr as Syntax};
+use spanner_values::{Expr, Result, Type, Value, error, fail};
+
+use super::{Binder, Field};
+use crate::catalog::{Key, Relation, Table};
+use crate::plan::{Plan, Query, Tree};
+
+/// A table, with its stored expressions bound over its rows.
+pub struct Rules {
+    pub table: Arc<Table>,
+    pub indexes: Vec<IndexRule>,
+    pub checks: Vec<Expr>,
+    pub defaults: Vec<Expr>,
+    pub is_referenced: bool,
+}
+
+#[derive(Clone)]
+pub struct IndexRule {
+    pub name: String,
+    pub number: u8,
+    pub is_unique: bool,
+    pub keys: Vec<Expr>,
+    pub types: Vec<Type>,
+    pub predicate: Option<Expr>,
+}
+
+pub struct Change {
+    pub rules: Rules,
+    /// For INSERT it returns the given values. Otherwise each row begins with a row of the table
+    /// and its key.
+    pub source: Arc<Plan>,
+    pub action: Action,
+    pub returning: Vec<Expr>,
+}
+
+pub enum Action {
+    /// The expressions make a row of the table from a row of the source.
+    Insert(Vec<Expr>, Option<Conflict>),
+    Update(Vec<(usize, Expr)>),
+    Delete,
+}
+
+/// ON CONFLICT. Its expressions read the existing row, its key, and the excluded row.
+pub struct Conflict {
+    /// The positions of the indexes in the rules.
+    pub arbiters: Vec<usize>,
+    pub assignments: Vec<(usize, Expr)>,
+    pub filter: Option<Expr>,
+}
+
+impl Binder<'_> {
+    pub fn rules(&mut self, table: &Arc<Table>) -> Result<Rules> {
+        self.note_use(&Relation::Table(table.clone()));
+        // A sequence in a default is dropped only with a change of the table.
+        let reads_catalog = self.reads_catalog;
+        let checks = table.checks.iter().map(|it| Ok(self.stored(table, &it.text)?.expr)).collect::<Result<_>>()?;
+        let defaults = (0..table.columns.len()).map(|it| self.default(table, it)).collect::<Result<_>>()?;
+        let is_referenced = self.catalog.foreign_keys().any(|it| it.1.parent == table.oid);
+        self.reads_catalog = reads_catalog;
+        Ok(Rules { table: table.clone(), indexes: self.index_rules(table)?, checks, defaults, is_referenced })
+    }
+
+    pub(super) fn index_rules(&mut self, table: &Table) -> Result<Vec<IndexRule>> {
+        let mut rules = Vec::new();
+        for index in &table.indexes {
+            let key = |(key, _): &(Key, u8)| match key {
+                Key::Column(column) => Ok((Expr::Column(*column), table.columns[*column].ty())),
+                Key::Expression(text) => self.stored(table, text).map(|it| (it.expr, it.ty)),
+            };
+            let (keys, types) = index.keys.iter().map(key).collect::<Result<_>>()?;
+            let predicate = index.predicate.as_ref().map(|it| self.stored(table, it)).transpose()?.map(|it| it.expr);
+            let (name, number, is_unique) = (index.name.clone(), index.number, index.is_unique);
+            rules.push(IndexRule { name, number, is_unique, keys, types, predicate });
+        }
+        Ok(rules)
+    }
+
+    pub fn change(&mut self, change: &ast::Change) -> Result<(Change, Vec<Field>)> {
+        let table = self.catalog.find_table(&change.table)?;
+        let alias = Alias { name: change.alias.clone().unwrap_or(table.name.clone()), columns: Vec::new() };
+        let rules = self.rules(table)?;
+        self.takes_locks = true;
+        self.with(&change.with)?;
+        let (source, action, fields) = match &change.kind {
+            ChangeKind::Insert(insert) => {
+                let (source, row) = self.insert(&rules, insert)?;
+                let conflict = insert.conflict.as_ref().map(|it| self.within(|binder| binder.conflict(&rules, &alias, it)));
+                let fields = self.within(|it| it.add_table(table, &alias).and_then(|_| it.returning(change)))?;
+                (source, Action::Insert(row, conflict.transpose()?), fields)
+            }
+            ChangeKind::Update(_, from, filter) | ChangeKind::Delete(from, filter) => self.within(|binder| {
+                let mut trees = vec![binder.stored_table(table, &alias, Some(true))?];
+                binder.level().used.fill(true);
+                trees.extend(binder.tables(from)?);
+                let from = Tree::Inner(trees, binder.filter(filter.as_ref(), "WHERE")?);
+                let action = match &change.kind {
+                    ChangeKind::Update(assignments, ..) => Action::Update(binder.assignments(&rules, assignments)?),
+                    _ => Action::Delete,
+                };
+                let fields = binder.returning(change)?;
+                Ok((Query::plan_rows(from, &binder.level().used)?, action, fields))
+            })?,
+        };
+        let returning = fields.iter().map(|it| it.value.expr.clone()).collect();
+        Ok((Change { rules, source: source.into(), action, returning }, fields))
+    }
+
+    fn default(&mut self, table: &Table, column: usize) -> Result<Expr> {
+        let column = &table.columns[column];
+        match &column.default {
+            Some(text) => self.stored(table, text).and_then(|it| self.assign(it, column)),
+            None => Ok(Expr::Constant(Value::Null, column.ty())),
+        }
+    }
+
+    fn returning(&mut self, change: &ast::Change) -> Result<Vec<Field>> {
+        self.level().clause = Some("RETURNING");
+        let fields = self.items(&change.returning)?.into_iter();
+        fields.map(|it| Ok(Field { value: self.settle(it.value)?, ..it })).collect()
+    }
+
+    fn stored_value(&mut self, rules: &Rules, column: usize, expr: &Syntax, may_override: bool) -> Result<Expr> {
+        if let Syntax::Default = expr {
+            return Ok(rules.defaults[column].clone());
+        }
+        check_identity(&rules.table, column, may_override)?;
+        self.expr(expr).and_then(|it| self.assign(it, &rules.table.columns[column]))
+    }
+
+    fn assignments(&mut self, rules: &Rules, all: &[(String, Syntax)]) -> Result<Vec<(usize, Expr)>> {
+        self.level().clause = Some("UPDATE");
+        let mut assignments: Vec<(usize, Expr)> = Vec::new();
+        for (name, expr) in all {
+            let column = rules.table.column(name)?;
+            if assignments.iter().any(|it| it.0 == column) {
+                fail!(SYNTAX, "multiple assignments to same column \"{name}\"");
+            }
+            assignments.push((column, self.stored_value(rules, column, expr, false)?));
+        }
+        Ok(assignments)
+    }
+
+    fn insert(&mut self, rules: &Rules, insert: &ast::Insert) -> Result<(Plan, Vec<Expr>)> {
+        let (table, query) = (&rules.table, &insert.source);
+        let columns = table.column_list(&insert.columns)?;
+        let check_count = |count: usize| match count.cmp(&columns.len()) {
+            std::cmp::Ordering::Greater => fail!(SYNTAX, "INSERT has more expressions than target columns"),
+            std::cmp::Ordering::Less if !insert.columns.is_empty() => fail!(SYNTAX, "INSERT has more target columns than expressions"),
+            _ => Ok(count),
+        };
+        let is_plain = query.with.is_empty() && query.order.is_empty() && query.limit.is_none() && query.offset.is_none();
+        let (source, count) = match &query.body {
+            ast::Body::Values(rows) if is_plain && rows.iter().all(|it| it.len() == rows[0].len()) => {
+                let count = check_count(rows[0].len())?;
+                let row = |row: &Vec<Syntax>| {
+                    row.iter().zip(&columns).map(|(it, column)| self.stored_value(rules, *column, it, insert.overrides_identity)).collect()
+                };
+                (Plan::Values(rows.iter().map(row).collect::<Result<_>>()?), count)
+            }
+            _ => {
+                let bound = self.query(query)?;
+                let count = check_count(bound.fields.len())?;
+                let plan = self.adapted(bound, &mut |binder, index, typed| {
+                    check_identity(table, columns[index], insert.overrides_identity)?;
+                    binder.assign(typed, &table.columns[columns[index]])
+                })?;
+                (plan, count)
+            }
+        };
+        Ok((source, rules.row_from(&columns[..count])))
+    }
+
+    fn conflict(&mut self, rules: &Rules, alias: &Alias, conflict: &ast::Conflict) -> Result<Conflict> {
+        self.add_table(&rules.table, alias)?;
+        let keys = conflict.keys.iter().map(|it| Ok(self.expr(&it.expr)?.expr)).collect::<Result<Vec<_>>>()?;
+        let terms = self.filter(conflict.predicate.as_ref(), "WHERE")?;
+        let is_arbiter = |index: &IndexRule| match &conflict.constraint {
+            Some(name) => index.name == *name,
+            None if keys.is_empty() => true,
+            None => {
+                let mut needed = index.predicate.iter().cloned().flat_map(Expr::into_terms);
+                index.keys.iter().all(|it| keys.contains(it)) && keys.iter().all(|it| index.keys.contains(it)) && needed.all(|it| terms.contains(&it))
+            }
+        };
+        let arbiters: Vec<_> = (0..rules.indexes.len()).filter(|it| rules.indexes[*it].is_unique && is_arbiter(&rules.indexes[*it])).collect();
+        match (&conflict.constraint, keys.is_empty()) {
+            (Some(name), _) if arbiters.is_empty() => fail!(UNDEFINED_OBJECT, "constraint \"{name}\" for table \"{}\" does not exist", rules.table.name),
+            (None, false) if arbiters.is_empty() => fail!(COLUMN_REFERENCE, "there is no unique or exclusion constraint matching the ON CONFLICT specification"),
+            (None, true) if !conflict.assignments.is_empty() => fail!(SYNTAX, "ON CONFLICT DO UPDATE requires inference specification or constraint name"),
+            _ => {}
+        }
+        self.add_table(&rules.table, &Alias { name: "excluded".into(), columns: Vec::new() })?;
+        let assignments = self.assignments(rules, &conflict.assignments)?;
+        Ok(Conflict { arbiters, assignments, filter: Expr::all_of(self.filter(conflict.filter.as_ref(), "WHERE")?) })
+    }
+}
+
+impl Action {
+    pub fn name(&self) -> &'static str {
+        match self {
+            Action::Insert(..) => "Insert",
+            Action::Update(_) => "Update",
+            Action::Delete => "Delete",
+        }
+    }
+}
+
+impl Rules {
+    /// Returns the expressions that make a row from the values of some columns.
+    pub fn row_from(&self, columns: &[usize]) -> Vec<Expr> {
+        let mut row = self.defaults.clone();
+        columns.iter().enumerate().for_each(|(index, column)| row[*column] = Expr::Column(index));
+        row
+    }
+}
+
+fn check_identity(table: &Table, column: usize, may_override: bool) -> Result<()> {
+    let column = &table.columns[column];
+    if column.identity == Some('a') && !may_override {
+        let error = error!(GENERATED_ALWAYS, "column \"{}\" can only be set to DEFAULT", column.name);
+        return Err(error.with_hint("In an INSERT, use OVERRIDING SYSTEM VALUE to override."));
+    }
+    Ok(())
+}

@@ -1,0 +1,208 @@
+//! The FROM clause.
+
+use std::ops::Range;
+
+use spanner_syntax::ast::{self, Alias, JoinCondition, JoinKind};
+use spanner_values::{Body, Comparison, Error, Expr, Result, Type, fail};
+
+use super::{Binder, Field, Typed};
+use crate::catalog::{Column, Relation, Table, View};
+use crate::plan::{Plan, Source, Tree};
+use crate::system;
+
+/// The most tables of one FROM clause. The planner's work grows with their cube.
+const MAX_TABLES: usize = 100;
+
+impl Binder<'_> {
+    pub(super) fn tables(&mut self, from: &[ast::From]) -> Result<Vec<Tree>> {
+        from.iter().map(|item| self.deeper(|it| it.item(item))).collect()
+    }
+
+    /// Adds a table's names. The column after its own holds the key of the row.
+    pub(super) fn add_table(&mut self, table: &Table, alias: &Alias) -> Result<Range<usize>> {
+        let limit = self.widths.iter().find(|it| it.0 == table.oid).map_or(usize::MAX, |it| it.1);
+        let fields = stored_fields(table.oid, &table.columns[..limit.min(table.columns.len())]);
+        let columns = self.add_fields(alias, fields, table.columns.len() + 1)?;
+        if let Some(key) = table.primary_key().and_then(|it| it.columns()) {
+            self.level().keys.push((key.iter().map(|it| columns.start + it).collect(), columns.clone()));
+        }
+        Ok(columns)
+    }
+
+    pub(super) fn stored_table(&mut self, table: &std::sync::Arc<Table>, alias: &Alias, locking: Option<bool>) -> Result<Tree> {
+        self.note_use(&Relation::Table(table.clone()));
+        let indexes = self.index_rules(table)?;
+        let source = Source::Table { table: table.clone(), indexes, is_exclusive: locking == Some(true) };
+        Ok(Tree::Leaf { source, columns: self.add_table(table, alias)?, captures: Vec::new() })
+    }
+
+    /// Adds fields whose expressions are their columns within a part of the wide row.
+    pub(super) fn add_fields(&mut self, alias: &Alias, mut fields: Vec<Field>, width: usize) -> Result<Range<usize>> {
+        rename(&mut fields, alias)?;
+        let level = self.level();
+        if level.tables.iter().any(|it| it.0 == alias.name) {
+            fail!(DUPLICATE_ALIAS, "table name \"{}\" specified more than once", alias.name);
+        } else if level.tables.len() == MAX_TABLES {
+            fail!(TOO_COMPLEX, "a FROM clause may have at most {MAX_TABLES} tables");
+        }
+        let offset = level.used.len();
+        fields.iter_mut().for_each(|it| it.value.expr.substitute(&|column| Expr::Column(offset + column)));
+        // Every part has a column, by which the planner tells it from the others.
+        level.used.resize(offset + width.max(1), false);
+        level.fields.extend(fields.iter().cloned());
+        level.tables.push((alias.name.clone(), fields));
+        Ok(offset..level.used.len())
+    }
+
+    fn leaf(&mut self, alias: &Alias, fields: Vec<Field>, source: Source, captures: Vec<(usize, Expr)>) -> Result<Tree> {
+        let width = fields.len();
+        Ok(Tree::Leaf { source, columns: self.add_fields(alias, numbered(fields), width)?, captures })
+    }
+
+    fn item(&mut self, item: &ast::From) -> Result<Tree> {
+        let named = |name: &str| Alias { name: name.into(), columns: Vec::new() };
+        match item {
+            ast::From::Table(name, alias) => self.relation(name, alias.as_ref().unwrap_or(&named(&name.name))),
+            ast::From::Query(query, is_lateral, alias) => {
+                let level = self.level();
+                let hidden = (!is_lateral).then(|| (std::mem::take(&mut level.tables), std::mem::take(&mut level.fields)));
+                let (bound, captures, _) = self.capturing(|it| it.settled_query(query))?;
+                if let Some(names) = hidden {
+                    (self.level().tables, self.level().fields) = names;
+                }
+                self.leaf(alias, bound.fields, Source::Query(bound.query.into()), captures)
+            }
+            ast::From::Function(call, has_ordinality, alias) => {
+                let (typed, captures, _) = self.capturing(|it| it.within(|it| it.scalar_call(call)))?;
+                if let Expr::Call(spanner_values::Function { body: Body::Aggregate(_), .. }, _) = typed.expr {
+                    fail!(GROUPING, "aggregate functions are not allowed in functions in FROM");
+                }
+                let alias = alias.clone().unwrap_or(named(&call.name.name));
+                let plan = Plan::Expand { input: Plan::Values(vec![Vec::new()]).into(), calls: vec![typed.expr.clone()], is_numbered: *has_ordinality };
+                let mut fields = vec![Field::new(&alias.name, typed)];
+                fields.extend(has_ordinality.then(|| Field::new("ordinality", Typed::constant(0, Type::Int8))));
+                self.leaf(&alias, fields, Source::Plan(plan.into()), captures)
+            }
+            ast::From::Join(kind, pair, condition) => self.join(*kind, pair, condition),
+        }
+    }
+
+    fn relation(&mut self, name: &ast::Name, alias: &Alias) -> Result<Tree> {
+        for depth in (0..self.levels.len()).rev().filter(|_| name.schema.is_none()) {
+            if let Some(common) = self.levels[depth].common.iter_mut().rfind(|it| it.name == name.name) {
+                common.references += 1;
+                let (common, innermost) = (common.clone(), self.levels.len() - 1);
+                self.levels[depth..innermost].iter_mut().for_each(|it| it.is_correlated |= common.is_correlated);
+                return self.leaf(alias, common.fields, Source::Plan(common.plan), Vec::new());
+            }
+        }
+        if let Some(table) = system::find(name.schema.as_deref(), &name.name) {
+            self.reads_catalog = true;
+            let fields = stored_fields(table.oid, &table.columns());
+            return self.leaf(alias, fields, Source::Plan(Plan::System(table).into()), Vec::new());
+        }
+        let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| it == "pg_catalog" || it == "information_schema");
+        match self.catalog.find(name) {
+            Ok((Relation::Table(table), oid)) if table.oid == oid => {
+                let locking = self.levels.iter().filter_map(|it| it.locking).max();
+                self.stored_table(table, alias, locking)
+            }
+            Ok((relation @ Relation::View(view), _)) => {
+                self.note_use(relation);
+                self.view(view, alias)
+            }
+            Ok(_) => Err(Error::unsupported("reading a sequence or an index as a table")),
+            Err(_) if is_system => Err(Error::unsupported(format!("the system table {}", name.name))),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Binds a view's query, which sees no name of the statement.
+    fn view(&mut self, view: &View, alias: &Alias) -> Result<Tree> {
+        let Some(ast::Statement::Query(query)) = spanner_syntax::parse(&view.text)?.pop() else {
+            fail!(DATA_CORRUPTED, "the view \"{}\" has no query", view.name);
+        };
+        let levels = std::mem::replace(&mut self.levels, vec![Default::default()]);
+        let widths = std::mem::replace(&mut self.widths, view.uses.clone());
+        let bound = self.settled_query(&query);
+        (self.levels, self.widths) = (levels, widths);
+        let source = Source::Query(bound.map_err(|mut it| { it.position = None; it })?.query.into());
+        self.leaf(alias, stored_fields(view.oid, &view.columns), source, Vec::new())
+    }
+
+    fn join(&mut self, kind: JoinKind, pair: &[ast::From; 2], condition: &JoinCondition) -> Result<Tree> {
+        let (first_table, first_field) = (self.level().tables.len(), self.level().fields.len());
+        let left = self.deeper(|it| it.item(&pair[0]))?;
+        let middle = self.level().fields.len();
+        let right = self.deeper(|it| it.item(&pair[1]))?;
+        let fields = &self.level().fields;
+        let terms = match condition {
+            JoinCondition::On(expr) => {
+                // The condition sees only the two sides.
+                let tables: Vec<_> = self.level().tables.drain(..first_table).collect();
+                let fields: Vec<_> = self.level().fields.drain(..first_field).collect();
+                let terms = self.filter(Some(expr), "JOIN conditions")?;
+                self.level().tables.splice(..0, tables);
+                self.level().fields.splice(..0, fields);
+                terms
+            }
+            JoinCondition::Using(names) => self.merge(kind, names, first_field, middle)?,
+            JoinCondition::Natural => {
+                let names = fields[first_field..middle].iter().map(|it| it.name.clone());
+                let names: Vec<_> = names.filter(|name| fields[middle..].iter().any(|it| it.name == *name)).collect();
+                self.merge(kind, &names, first_field, middle)?
+            }
+        };
+        Ok(match kind {
+            JoinKind::Inner => Tree::Inner(vec![left, right], terms),
+            JoinKind::Right => Tree::Outer { is_full: false, pair: [right, left].into(), terms },
+            _ => Tree::Outer { is_full: kind == JoinKind::Full, pair: [left, right].into(), terms },
+        })
+    }
+
+    /// Merges the columns of USING, and returns their equalities.
+    fn merge(&mut self, kind: JoinKind, names: &[String], start: usize, middle: usize) -> Result<Vec<Expr>> {
+        let (mut right, mut left) = (self.level().fields.split_off(middle), self.level().fields.split_off(start));
+        let (mut terms, depth) = (Vec::new(), self.levels.len() - 1);
+        for name in names {
+            let mut take = |fields: &mut Vec<Field>, side| {
+                let mut found = fields.extract_if(.., |it| it.name == *name);
+                match (found.next(), found.next()) {
+                    (Some(field), None) => Ok(self.reach(depth, field).value),
+                    (None, _) => fail!(UNDEFINED_COLUMN, "column \"{name}\" specified in USING clause does not exist in {side} table"),
+                    _ => fail!(AMBIGUOUS_COLUMN, "common column name \"{name}\" appears more than once in {side} table"),
+                }
+            };
+            let (a, b) = (take(&mut left, "left")?, take(&mut right, "right")?);
+            terms.push(self.compare(Comparison::Equal, a.clone(), b.clone())?);
+            let (mut both, ty, modifier) = self.unify(vec![a, b], "JOIN/USING")?;
+            let expr = if kind == JoinKind::Full { Expr::Coalesce(both) } else { both.remove(usize::from(kind == JoinKind::Right)) };
+            self.level().fields.push(Field::new(name, Typed { expr, ty, modifier }));
+        }
+        self.level().fields.extend(left.into_iter().chain(right));
+        Ok(terms)
+    }
+}
+
+pub(super) fn rename(fields: &mut [Field], alias: &Alias) -> Result<()> {
+    if alias.columns.len() > fields.len() {
+        fail!(COLUMN_REFERENCE, "table \"{}\" has {} columns available but {} columns specified", alias.name, fields.len(), alias.columns.len());
+    }
+    fields.iter_mut().zip(&alias.columns).for_each(|(field, name)| field.name = name.clone());
+    Ok(())
+}
+
+/// Makes each field read the column at its own position.
+pub(super) fn numbered(mut fields: Vec<Field>) -> Vec<Field> {
+    fields.iter_mut().enumerate().for_each(|(index, field)| field.value.expr = Expr::Column(index));
+    fields
+}
+
+fn stored_fields(oid: u32, columns: &[Column]) -> Vec<Field> {
+    let field = |(index, column): (usize, &Column)| Field {
+        name: column.name.clone(),
+        value: Typed { expr: Expr::Column(index), ty: column.ty(), modifier: column.modifier },
+        origin: (oid, index as i16 + 1),
+    };
+    columns.iter().enumerate().filter(|it| !it.1.is_dropped).map(field).collect()
+}

@@ -1,0 +1,233 @@
+//! Resolves the names and types of a statement, and has it planned.
+//!
+//! All tables of one FROM clause share one wide row, in which each has its own columns. So the
+//! planner can join them in any order without renumbering an expression.
+
+mod call;
+mod change;
+mod expression;
+mod from;
+mod query;
+mod select;
+mod types;
+
+use std::sync::Arc;
+
+pub use change::{Action, Change, Conflict, IndexRule, Rules};
+use spanner_syntax::{MAX_DEPTH, ast};
+use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
+
+use crate::catalog::{Catalog, Relation, Table};
+use crate::plan::{Aggregate, Plan, Subquery};
+
+/// The most parts of one statement, with its views. BETWEEN and CASE repeat their operands.
+const MAX_PARTS: usize = 4_000_000;
+
+/// An expression with its type.
+#[derive(Clone, Debug)]
+pub struct Typed {
+    pub expr: Expr,
+    pub ty: Type,
+    pub modifier: i32,
+}
+
+/// A column of a result, or one that a name can refer to.
+#[derive(Clone, Debug)]
+pub struct Field {
+    pub name: String,
+    pub value: Typed,
+    /// The OID of its table and its number there, or zeros.
+    pub origin: (u32, i16),
+}
+
+/// The names of one query.
+#[derive(Default)]
+struct Level {
+    /// The fields of each table, by its alias.
+    tables: Vec<(String, Vec<Field>)>,
+    /// The fields that need no qualifier, in the order of `*`.
+    fields: Vec<Field>,
+    /// For each column of the wide row, whether an expression reads it.
+    used: Vec<bool>,
+    /// The columns of each table's primary key, and all its columns.
+    keys: Vec<(Vec<usize>, std::ops::Range<usize>)>,
+    aggregates: Vec<Aggregate>,
+    /// The clause that is being bound, if it allows no aggregate.
+    clause: Option<&'static str>,
+    /// The calls that return rows, if the clause allows them.
+    sets: Option<Vec<Expr>>,
+    /// The slots through which the subquery that is being bound reads this query's row.
+    captures: Vec<(usize, Expr)>,
+    /// Whether the subquery that is being bound reads anything outside itself.
+    is_correlated: bool,
+    common: Vec<CommonTable>,
+    locking: Option<bool>,
+}
+
+#[derive(Clone)]
+struct CommonTable {
+    name: String,
+    fields: Vec<Field>,
+    plan: Arc<Plan>,
+    /// Whether its rows depend on an enclosing query or on a recursion.
+    is_correlated: bool,
+    references: usize,
+}
+
+pub struct Binder<'a> {
+    pub catalog: &'a Catalog,
+    pub environment: &'a Environment,
+    /// The types of the parameters, as far as they are known.
+    pub parameters: Vec<Type>,
+    pub subqueries: Vec<Subquery>,
+    pub slots: usize,
+    pub relations: Vec<Relation>,
+    pub reads_catalog: bool,
+    /// Whether the plan has a constant that depends on the time or the time zone.
+    pub is_transient: bool,
+    pub takes_locks: bool,
+    levels: Vec<Level>,
+    /// Within a view, the number of columns that each table had when it was created.
+    widths: Vec<(u32, usize)>,
+    depth: usize,
+    parts: usize,
+}
+
+impl<'a> Binder<'a> {
+    pub fn new(catalog: &'a Catalog, environment: &'a Environment) -> Self {
+        Binder {
+            catalog,
+            environment,
+            parameters: Vec::new(),
+            subqueries: Vec::new(),
+            slots: 0,
+            relations: Vec::new(),
+            reads_catalog: false,
+            is_transient: false,
+            takes_locks: false,
+            levels: vec![Level { clause: Some("this clause"), ..Level::default() }],
+            widths: Vec::new(),
+            depth: 0,
+            parts: 0,
+        }
+    }
+
+    /// Binds an expression of a table's definition, over a row of that table.
+    pub fn over_table(&mut self, table: &Table, expr: &ast::Expr) -> Result<Typed> {
+        let (typed, count) = (self.within(|binder| {
+            binder.add_table(table, &ast::Alias { name: table.name.clone(), columns: Vec::new() })?;
+            binder.expr(expr)
+        })?, self.subqueries.len());
+        if count > 0 && typed.expr.contains(&mut |it| matches!(it, Expr::Subquery(..))) {
+            fail!(UNSUPPORTED, "cannot use subquery in the definition of a table");
+        }
+        Ok(typed)
+    }
+
+    /// Binds the stored text of such an expression.
+    pub fn stored(&mut self, table: &Table, text: &str) -> Result<Typed> {
+        self.over_table(table, &spanner_syntax::parse_expression(text)?)
+    }
+
+    fn level(&mut self) -> &mut Level {
+        self.levels.last_mut().expect("The outermost level stays.")
+    }
+
+    /// Binds something with names of its own.
+    fn within<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        self.levels.push(Level { clause: Some("this clause"), ..Level::default() });
+        let result = self.deeper(bind);
+        self.levels.pop();
+        result
+    }
+
+    fn deeper<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        (self.depth, self.parts) = (self.depth + 1, self.parts + 1);
+        if self.depth > 2 * MAX_DEPTH || self.parts > MAX_PARTS {
+            fail!(TOO_COMPLEX, "the statement is too complex: divide it");
+        }
+        let result = bind(self);
+        self.depth -= 1;
+        result
+    }
+
+    /// Copies an operand that the plan repeats, and counts its parts.
+    fn repeat(&mut self, operand: &Typed) -> Result<Typed> {
+        if operand.expr.volatility() == spanner_values::Volatility::Volatile {
+            return Err(spanner_values::Error::unsupported("a volatile operand in this place"));
+        }
+        operand.expr.contains(&mut |_| {
+            self.parts += 1;
+            false
+        });
+        self.deeper(|_| Ok(operand.clone()))
+    }
+
+    /// Binds a subquery. Returns the values that it takes from the current row, and whether it
+    /// depends on anything outside itself.
+    fn capturing<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<(T, Vec<(usize, Expr)>, bool)> {
+        let bound = bind(self)?;
+        let level = self.level();
+        Ok((bound, std::mem::take(&mut level.captures), std::mem::take(&mut level.is_correlated)))
+    }
+
+    fn note_use(&mut self, relation: &Relation) {
+        if !self.relations.iter().any(|it| it.oid() == relation.oid()) {
+            self.relations.push(relation.clone());
+        }
+    }
+
+    /// Finds a column in the innermost query that has it.
+    fn column(&mut self, table: Option<&str>, name: &str) -> Result<Field> {
+        for depth in (0..self.levels.len()).rev() {
+            let level = &self.levels[depth];
+            let fields = match table.map(|table| level.tables.iter().find(|it| it.0 == table)) {
+                Some(Some((_, fields))) => fields,
+                Some(None) => continue,
+                None => &level.fields,
+            };
+            let mut found = fields.iter().filter(|field| field.name == name);
+            match (found.next(), found.next(), table) {
+                (Some(field), None, _) => return Ok(self.reach(depth, field.clone())),
+                (Some(_), Some(_), _) => fail!(AMBIGUOUS_COLUMN, "column reference \"{name}\" is ambiguous"),
+                (None, _, Some(table)) => fail!(UNDEFINED_COLUMN, "column {table}.{name} does not exist"),
+                (None, _, None) => {}
+            }
+        }
+        if self.levels.iter().any(|level| table.is_none() && level.tables.iter().any(|it| it.0 == name)) {
+            return Err(spanner_values::Error::unsupported("a whole row as a value"));
+        }
+        Err(match table {
+            Some(table) => error!(UNDEFINED_TABLE, "missing FROM-clause entry for table \"{table}\""),
+            None => error!(UNDEFINED_COLUMN, "column \"{name}\" does not exist"),
+        })
+    }
+
+    /// Makes a field of the query at some depth readable in the innermost one.
+    fn reach(&mut self, depth: usize, mut field: Field) -> Field {
+        let (innermost, level) = (self.levels.len() - 1, &mut self.levels[depth]);
+        field.value.expr.columns().into_iter().for_each(|column| level.used[column] = true);
+        if depth < innermost {
+            level.captures.push((self.slots, std::mem::replace(&mut field.value.expr, Expr::Outer(self.slots))));
+            self.slots += 1;
+            self.levels[depth..innermost].iter_mut().for_each(|level| level.is_correlated = true);
+        }
+        field
+    }
+}
+
+impl Typed {
+    pub fn new(expr: Expr, ty: Type) -> Typed {
+        Typed { expr, ty, modifier: -1 }
+    }
+
+    pub fn constant(value: impl Into<Value>, ty: Type) -> Typed {
+        Typed::new(Expr::Constant(value.into(), ty), ty)
+    }
+}
+
+impl Field {
+    pub fn new(name: &str, value: Typed) -> Field {
+        Field { name: name.into(), value, origin: (0, 0) }
+    }
+}

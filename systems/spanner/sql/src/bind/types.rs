@@ -1,0 +1,213 @@
+//! Conversion of types, as chapter 10 of PostgreSQL's manual describes it.
+
+use spanner_values::{Coercion, Comparison, Error, Evaluator, Expr, Function, Result, Type, Volatility, error, fail};
+
+use super::{Binder, Typed};
+use crate::catalog::Column;
+
+impl Binder<'_> {
+    /// Converts an expression to a type for which it has a cast.
+    pub fn convert(&mut self, typed: Typed, to: Type) -> Result<Expr> {
+        Ok(match (typed.expr, typed.ty) {
+            (expr, from) if from == to => expr,
+            (Expr::Constant(value, _), Type::Unknown) if value.is_null() => Expr::Constant(value, to),
+            (Expr::Constant(value, _), Type::Unknown) => {
+                let is_named = value.text().contains(char::is_alphabetic);
+                let base = to.element().unwrap_or(to);
+                self.is_transient |= base == Type::TimestampTz || base.category().0 == 'D' && is_named;
+                self.reads_catalog |= base == Type::Regclass && value.text().parse::<u32>().is_err();
+                Expr::Constant(to.parse(value.text(), self.environment)?, to)
+            }
+            (Expr::Parameter(index), Type::Unknown) => {
+                if ![Type::Unknown, to].contains(&std::mem::replace(&mut self.parameters[index], to)) {
+                    fail!(AMBIGUOUS_PARAMETER, "inconsistent types deduced for parameter ${}", index + 1);
+                }
+                Expr::Parameter(index)
+            }
+            (expr, from) => self.fold(Expr::Cast(from, to, expr.into()), to),
+        })
+    }
+
+    /// Converts an argument of a clause or an operator.
+    pub fn require(&mut self, typed: Typed, to: Type, place: &str) -> Result<Expr> {
+        if !typed.ty.converts(to, Coercion::Assignment) {
+            fail!(TYPE_MISMATCH, "argument of {place} must be type {to}, not type {}", typed.ty);
+        }
+        self.convert(typed, to)
+    }
+
+    /// Converts a value that is stored in a column.
+    pub fn assign(&mut self, typed: Typed, column: &Column) -> Result<Expr> {
+        let ty = column.ty();
+        if !typed.ty.converts(ty, Coercion::Assignment) {
+            let error = error!(TYPE_MISMATCH, "column \"{}\" is of type {ty} but expression is of type {}", column.name, typed.ty);
+            return Err(error.with_hint("You will need to rewrite or cast the expression."));
+        }
+        let expr = self.convert(typed, ty)?;
+        Ok(if column.modifier < 0 { expr } else { Expr::Fit(ty, column.modifier, false, expr.into()) })
+    }
+
+    pub fn cast(&mut self, typed: Typed, (ty, modifier): (Type, i32)) -> Result<Typed> {
+        if !typed.ty.converts(ty, Coercion::Explicit) {
+            fail!(CANNOT_COERCE, "cannot cast type {} to {ty}", typed.ty);
+        }
+        let expr = self.convert(typed, ty)?;
+        let expr = if modifier < 0 { expr } else { self.fold(Expr::Fit(ty, modifier, true, expr.into()), ty) };
+        Ok(Typed { expr, ty, modifier })
+    }
+
+    /// Gives a literal of unknown type the type text.
+    pub fn settle(&mut self, typed: Typed) -> Result<Typed> {
+        if typed.ty == Type::Unknown { self.cast(typed, (Type::Text, -1)) } else { Ok(typed) }
+    }
+
+    /// Computes an operation on constants now. One that fails may stand in a branch never taken.
+    pub(super) fn fold(&self, expr: Expr, ty: Type) -> Expr {
+        let is_constant = expr.arguments().iter().all(|it| matches!(it, Expr::Constant(..)));
+        let value = (is_constant && expr.volatility() == Volatility::Immutable)
+            .then(|| Evaluator::new(self.environment, &[]).evaluate(&expr).ok());
+        value.flatten().filter(|it| it.size() < 1 << 20).map_or(expr, |value| Expr::Constant(value, ty))
+    }
+
+    /// Converts the branches of a construct to their common type.
+    pub(super) fn unify(&mut self, all: Vec<Typed>, construct: &str) -> Result<(Vec<Expr>, Type, i32)> {
+        let ty = common_type(all.iter().map(|it| it.ty), construct)?;
+        let modifier = all.first().map(|it| it.modifier).filter(|first| all.iter().all(|it| it.ty == ty && it.modifier == *first));
+        let exprs = all.into_iter().map(|typed| self.convert(typed, ty)).collect::<Result<_>>()?;
+        Ok((exprs, ty, modifier.unwrap_or(-1)))
+    }
+
+    /// Converts an operand of a comparison. A column stays bare if it can, so its index applies.
+    pub(super) fn comparable(&mut self, typed: Typed, ty: Type) -> Result<Expr> {
+        if typed.ty.is_stored_as(ty) { Ok(typed.expr) } else { self.convert(typed, ty) }
+    }
+
+    pub(super) fn compare(&mut self, how: Comparison, left: Typed, right: Typed) -> Result<Expr> {
+        let ty = comparison_type(left.ty, how.symbol(), right.ty)?;
+        Ok(Expr::Compare(how, [self.comparable(left, ty)?, self.comparable(right, ty)?].into()))
+    }
+}
+
+/// Returns the type in which two values are compared.
+pub fn comparison_type(left: Type, symbol: &str, right: Type) -> Result<Type> {
+    use Type::*;
+    let is_number = |ty: Type| ty.category().0 == 'N' && !ty.is_oid();
+    let found = match (left, right) {
+        (Unknown | Varchar, Unknown | Varchar) => Some(Text),
+        (Unknown, known) | (known, Unknown) => Some(if known.is_oid() { Oid } else { known }),
+        _ if left == right => Some(left),
+        (Bpchar, Varchar) | (Varchar, Bpchar) => Some(Bpchar),
+        _ if [left, right].iter().all(|it| it.is_string() || *it == Letter) => Some(Text),
+        _ if left.is_string() || right.is_string() => None,
+        (Float4, other) | (other, Float4) if is_number(other) => Some(Float8),
+        _ if left.converts(right, Coercion::Implicit) => Some(right),
+        _ => right.converts(left, Coercion::Implicit).then_some(left),
+    };
+    found.filter(|ty| ty.is_ordered()).ok_or_else(|| undefined(symbol, &[left, right]))
+}
+
+/// Returns the type of a UNION, a CASE or the like (section 10.5).
+pub fn common_type(types: impl Iterator<Item = Type> + Clone, construct: &str) -> Result<Type> {
+    let converts = |from: Type, to| from.converts(to, Coercion::Implicit);
+    let mut best = Type::Unknown;
+    for ty in types.clone().filter(|ty| *ty != Type::Unknown) {
+        if best != Type::Unknown && best.category() != ty.category() {
+            fail!(TYPE_MISMATCH, "{construct} types {best} and {ty} cannot be matched");
+        } else if best == Type::Unknown || !best.is_preferred() && converts(best, ty) && !converts(ty, best) {
+            best = ty;
+        }
+    }
+    match types.into_iter().find(|ty| !converts(*ty, best)) {
+        Some(ty) => fail!(CANNOT_COERCE, "{construct} could not convert type {ty} to {best}"),
+        None => Ok(if best == Type::Unknown { Type::Text } else { best }),
+    }
+}
+
+/// A function, and the types of its arguments and its result in one call.
+pub type Overload = (&'static Function, Vec<Type>, Type);
+
+/// Chooses among the overloads of a function or an operator (sections 10.2 and 10.3).
+pub fn choose(name: &str, given: &[Type]) -> Result<Overload> {
+    let mut all: Vec<Overload> = spanner_values::overloads(name).iter().filter_map(|it| instantiate(it, given)).collect();
+    let mut keep_best = |score: &dyn Fn(&Overload) -> usize| {
+        let best = all.iter().map(score).max();
+        all.retain(|it| Some(score(it)) == best);
+    };
+    let count = |it: &Overload, test: &dyn Fn(Type, Type) -> bool| {
+        given.iter().zip(&it.1).filter(|(from, to)| test(**from, **to)).count()
+    };
+    if let ([Type::Unknown, known] | [known, Type::Unknown], true) = (given, is_operator(name)) {
+        keep_best(&|it| usize::from(it.1 == [*known, *known]));
+    }
+    keep_best(&|it| count(it, &|from, to| from == to));
+    keep_best(&|it| count(it, &|from, to| from == to || to.is_preferred() && from.category() == to.category()));
+    keep_best(&|it| count(it, &|from, to| from == Type::Unknown && to.is_string()));
+    let unknown = |it: &Overload| {
+        let types = given.iter().zip(&it.1).filter(|pair| *pair.0 == Type::Unknown);
+        types.map(|pair| pair.1.category()).collect::<Vec<_>>()
+    };
+    if all.iter().all(|it| unknown(it) == unknown(&all[0])) {
+        let score = |it: &Overload| count(it, &|from, to| from == Type::Unknown && to.is_preferred());
+        let best = all.iter().map(score).max();
+        all.retain(|it| Some(score(it)) == best);
+    }
+    match all.len() {
+        0 => Err(undefined(name, given)),
+        1 => Ok(all.remove(0)),
+        _ => fail!(AMBIGUOUS_FUNCTION, "{} is not unique", signature(name, given)),
+    }
+}
+
+fn instantiate(function: &'static Function, given: &[Type]) -> Option<Overload> {
+    let declared = &function.arguments;
+    if given.len() < declared.len() || given.len() > declared.len() && !function.is_variadic {
+        return None;
+    }
+    let declared = |index: usize| declared[index.min(declared.len() - 1)];
+    let mut elements = Vec::new();
+    for (index, ty) in given.iter().enumerate().filter(|it| *it.1 != Type::Unknown) {
+        match declared(index) {
+            Type::Any => elements.push(*ty),
+            Type::Array(Type::Any) => elements.push(ty.element()?),
+            _ => {}
+        }
+    }
+    if elements.is_empty() && function.arguments.contains(&Type::Array(&Type::Any)) {
+        return None;
+    }
+    let element = common_type(elements.into_iter(), "").ok()?;
+    let resolve = |ty| match ty {
+        Type::Any => Some(element),
+        Type::Array(Type::Any) => element.array(),
+        ty => Some(ty),
+    };
+    let types = (0..given.len()).map(|index| resolve(declared(index))).collect::<Option<Vec<_>>>()?;
+    let fits = given.iter().zip(&types).all(|(from, to)| from.converts(*to, Coercion::Implicit));
+    fits.then_some((function, types, resolve(function.result)?))
+}
+
+fn is_operator(name: &str) -> bool {
+    !name.starts_with(|first: char| first.is_alphabetic() || first == '_')
+}
+
+fn signature(name: &str, types: &[Type]) -> String {
+    let names: Vec<_> = types.iter().map(Type::to_string).collect();
+    match &names[..] {
+        [left, right] if is_operator(name) => format!("operator {left} {name} {right}"),
+        [only] if is_operator(name) => format!("operator {name} {only}"),
+        _ => format!("function {name}({})", names.join(", ")),
+    }
+}
+
+/// PostgreSQL may well have a function whose name is unknown here, so that is 0A000.
+fn undefined(name: &str, types: &[Type]) -> Error {
+    if spanner_values::overloads(name).is_empty() && comparison(name).is_none() {
+        return Error::unsupported(signature(name, types));
+    }
+    let error = error!(UNDEFINED_FUNCTION, "{} does not exist", signature(name, types));
+    error.with_hint("You might need to add explicit type casts.")
+}
+
+pub fn comparison(symbol: &str) -> Option<Comparison> {
+    Comparison::ALL.into_iter().find(|it| it.symbol() == symbol)
+}

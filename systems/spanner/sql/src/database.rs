@@ -1,0 +1,125 @@
+//! The state that the sessions of one node share.
+
+use std::collections::HashMap;
+use std::ops::Deref;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use spanner_values::Result;
+
+use crate::session::Prepared;
+use crate::store::{Budget, Snapshot};
+use crate::{Limits, Map, Session};
+
+/// The most templates of a node. A template has at most 2 KB, and its plan about 20 times that.
+const MAX_TEMPLATES: usize = 2000;
+
+/// SQL on one node. Its clones share the caches.
+#[derive(Clone)]
+pub struct Database(Arc<Shared>);
+
+pub struct Shared {
+    pub(crate) map: Arc<dyn Map>,
+    pub(crate) limits: Limits,
+    snapshot: Mutex<Snapshot>,
+    /// The statement of each template, or `None` if its literals cannot be parameters.
+    templates: Mutex<HashMap<String, Option<Arc<Prepared>>>>,
+    transactions: AtomicU64,
+    memory: Arc<AtomicUsize>,
+    last_row: AtomicU64,
+    /// Tells this process's row identifiers from those of any other.
+    instance: u64,
+}
+
+impl Database {
+    /// Creates the database of a node.
+    pub fn new(map: Arc<dyn Map>, limits: Limits) -> Self {
+        Database(Arc::new(Shared {
+            instance: map.random(),
+            map,
+            limits,
+            snapshot: Mutex::default(),
+            templates: Mutex::default(),
+            transactions: AtomicU64::new(1),
+            memory: Arc::default(),
+            last_row: AtomicU64::new(0),
+        }))
+    }
+
+    /// Starts a session with the parameters of a StartupMessage.
+    pub fn connect(&self, parameters: &[(String, String)]) -> Result<Session> {
+        Session::new(self, parameters)
+    }
+
+    /// Returns a transaction with an unused number.
+    pub fn begin(&self) -> spanner_keys::Transaction {
+        spanner_keys::Transaction { number: self.transactions.fetch_add(1, Relaxed), age: self.map.now() }
+    }
+
+    /// Names the table or index of a key, as far as this node knows it, and the rest in hexadecimal.
+    pub fn describe_key(&self, key: &[u8]) -> String {
+        let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+        let Some((oid, rest)) = key.split_first_chunk() else { return hex(key) };
+        let (catalog, oid) = (self.snapshot().catalog, u32::from_be_bytes(*oid));
+        let index = catalog.indexes().find(|(table, it)| table.oid == oid && rest.first() == Some(&it.number));
+        let relation = catalog.relations.get(&oid).map(|it| it.identity().0);
+        let name = index.map(|it| it.1.name.as_str()).or(relation).or((oid == 0).then_some("catalog"));
+        let name = name.map_or(oid.to_string(), String::from);
+        match rest {
+            [] | [_] => name,
+            [_, 1, size @ 0x80..=0x88, digits @ ..] if digits.len() == usize::from(size - 0x80) && index.is_some() => {
+                format!("{name}/{}", digits.iter().fold(0u64, |sum, it| sum << 8 | u64::from(*it)))
+            }
+            _ => format!("{name}/{}", hex(&rest[1..])),
+        }
+    }
+
+    pub(crate) fn snapshot(&self) -> Snapshot {
+        lock(&self.snapshot).clone()
+    }
+
+    /// Keeps a committed catalog, if it is newer than the node's.
+    pub(crate) fn publish(&self, fresh: &Snapshot) {
+        let mut own = lock(&self.snapshot);
+        if fresh.catalog.header == own.catalog.header {
+            own.known = own.known.max(fresh.known);
+        } else if fresh.known > own.known {
+            *own = fresh.clone();
+        }
+    }
+
+    pub(crate) fn template(&self, text: &str) -> Option<Option<Arc<Prepared>>> {
+        lock(&self.templates).get(text).cloned()
+    }
+
+    pub(crate) fn keep_template(&self, text: String, statement: Option<Arc<Prepared>>) {
+        let mut templates = lock(&self.templates);
+        if templates.len() >= MAX_TEMPLATES {
+            templates.clear();
+        }
+        templates.insert(text, statement);
+    }
+
+    pub(crate) fn budget(&self, limit: usize) -> Budget {
+        Budget::new(limit, &self.memory, self.limits.node_bytes)
+    }
+
+    /// Appends a unique identifier for a row without a primary key. They grow with time.
+    pub(crate) fn append_row_identifier(&self, key: &mut Vec<u8>) {
+        self.last_row.fetch_max(self.map.now().0 << 8, Relaxed);
+        key.extend(self.last_row.fetch_add(1, Relaxed).to_be_bytes());
+        key.extend(self.instance.to_be_bytes());
+    }
+}
+
+impl Deref for Database {
+    type Target = Shared;
+
+    fn deref(&self) -> &Shared {
+        &self.0
+    }
+}
+
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,226 @@
+//! Runs plans. Operators pull batches of rows, and ask for no more than their reader wants.
+
+mod foreign;
+mod group;
+mod join;
+mod operator;
+mod scan;
+mod sequence;
+mod write;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+pub use operator::Operator;
+pub use sequence::{Sequences, encode_state, state_key};
+use spanner_values::{Comparison, Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop, UNIX_EPOCH, Value, fail};
+pub use write::{RowChange, duplicate_error};
+
+use crate::plan::{Subquery, SubqueryKind};
+use crate::settings::Settings;
+use crate::store::{Budget, PAGE_ROWS, Transaction};
+use crate::{Task, system};
+
+/// The state of a session that statements use.
+pub struct Context {
+    pub transaction: Transaction,
+    pub settings: Settings,
+    /// The settings that stay after a commit: those without SET LOCAL.
+    pub lasting: Settings,
+    pub environment: Environment,
+    pub statement_start: i64,
+    pub is_read_only: bool,
+    pub sequences: Sequences,
+    pub notices: Vec<(&'static str, Report)>,
+    pub frame: Frame,
+    /// The rows since the last pause.
+    pub work: usize,
+}
+
+/// The state of one running statement.
+pub struct Frame {
+    pub parameters: Vec<Value>,
+    pub budget: Budget,
+    subqueries: Arc<[Subquery]>,
+    slots: Vec<Value>,
+    known: Vec<Option<Value>>,
+    /// The rows of each query of WITH so far, and the operator for the rest.
+    tables: HashMap<usize, (Vec<Row>, Option<Operator>)>,
+    /// The rows of the subqueries of the kind `HasRow` that run once.
+    row_sets: HashMap<usize, Vec<Row>>,
+}
+
+impl Frame {
+    pub fn new(database: &crate::Database, subqueries: Arc<[Subquery]>, slots: usize, parameters: Vec<Value>) -> Frame {
+        Frame {
+            parameters,
+            budget: database.budget(database.limits.statement_bytes),
+            slots: vec![Value::Null; slots],
+            known: vec![None; subqueries.len()],
+            subqueries,
+            tables: HashMap::new(),
+            row_sets: HashMap::new(),
+        }
+    }
+}
+
+impl Context {
+    /// Evaluates expressions over a row, and performs their effects.
+    pub async fn evaluate(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
+        let mut values = Vec::with_capacity(exprs.len());
+        for expr in exprs {
+            values.push(match self.attempt(expr, row, &[]) {
+                Ok(value) => value,
+                Err(stop) => self.resume(expr, row, stop).await?,
+            });
+        }
+        Ok(values)
+    }
+
+    pub async fn passes(&mut self, terms: &[Expr], row: &[Value]) -> Result<bool> {
+        for term in terms {
+            let value = match self.attempt(term, row, &[]) {
+                Ok(value) => value,
+                Err(stop) => self.resume(term, row, stop).await?,
+            };
+            if !value.is_true() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Counts rows. After about a millisecond of them, it lets other sessions run.
+    pub async fn tick(&mut self, rows: usize) -> Result<()> {
+        self.work += rows;
+        if self.work >= 2 * PAGE_ROWS {
+            self.work = 0;
+            self.transaction.pause(Duration::ZERO).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the node's time, in microseconds since 2000.
+    pub fn clock(&self) -> i64 {
+        self.transaction.database.map.now().0 as i64 + UNIX_EPOCH
+    }
+
+    pub fn notify(&mut self, severity: &'static str, code: &'static str, message: String) {
+        self.notices.push((severity, Report { code, message, ..Report::default() }));
+    }
+
+    pub fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> Result<()> {
+        self.settings.set(name, value)?;
+        self.environment.zone = self.settings.zone().clone();
+        if is_local { Ok(()) } else { self.lasting.set(name, value) }
+    }
+
+    pub fn show(&self, name: &str) -> Result<String> {
+        if name.eq_ignore_ascii_case("transaction_read_only") {
+            return Ok(if self.is_read_only { "on" } else { "off" }.into());
+        }
+        self.settings.get(name)
+    }
+
+    fn attempt(&self, expr: &Expr, row: &[Value], results: &[Value]) -> Result<Value, Stop> {
+        let Frame { parameters, slots, known, .. } = &self.frame;
+        Evaluator { environment: &self.environment, row, parameters, slots, known, results }.evaluate(expr)
+    }
+
+    fn resume<'a>(&'a mut self, expr: &'a Expr, row: &'a [Value], mut stop: Stop) -> Task<'a, Result<Value>> {
+        Box::pin(async move {
+            let mut results = Vec::new();
+            loop {
+                match stop {
+                    Stop::Failed(error) => return Err(error),
+                    Stop::Needs(effect) => match *effect {
+                        Effect::Call(function, arguments) => results.push(self.call(function, &arguments).await?),
+                        Effect::Subquery(number, arguments) => results.extend(self.subquery(number, &arguments).await?),
+                    },
+                }
+                match self.attempt(expr, row, &results) {
+                    Ok(value) => return Ok(value),
+                    Err(next) => stop = next,
+                }
+            }
+        })
+    }
+
+    /// Runs a subquery. It returns `None` if it has made the result known for all rows.
+    async fn subquery(&mut self, number: usize, arguments: &[Value]) -> Result<Option<Value>> {
+        let all = self.frame.subqueries.clone();
+        let Subquery { kind, plan, slots, is_correlated } = &all[number];
+        slots.iter().zip(arguments).for_each(|(slot, value)| self.frame.slots[*slot] = value.clone());
+        let most = match kind {
+            SubqueryKind::Exists => 1,
+            SubqueryKind::Scalar => 2,
+            _ => usize::MAX,
+        };
+        let held = self.frame.budget.used;
+        let rows = match self.frame.row_sets.remove(&number) {
+            Some(rows) => rows,
+            None => Operator::new(plan).collect(self, most).await?,
+        };
+        if *is_correlated {
+            self.frame.budget.shrink(held);
+        }
+        let column = || rows.iter().map(|row| row[0].clone());
+        let value = match kind {
+            SubqueryKind::Exists => (!rows.is_empty()).into(),
+            SubqueryKind::Scalar if rows.len() > 1 => fail!(CARDINALITY, "more than one row returned by a subquery used as an expression"),
+            SubqueryKind::Scalar => column().next().into(),
+            SubqueryKind::Array => column().collect::<Vec<_>>().into(),
+            SubqueryKind::Set => Vec::from_iter(column().collect::<std::collections::BTreeSet<_>>()).into(),
+            SubqueryKind::HasRow => {
+                let (value, count) = (has_row(&rows, &arguments[slots.len()..]), rows.len());
+                self.frame.row_sets.extend((!is_correlated).then_some((number, rows)));
+                return self.tick(count / 16).await.map(|()| Some(value));
+            }
+        };
+        Ok(if *is_correlated { Some(value) } else { self.frame.known[number].replace(value).and(None) })
+    }
+
+    async fn call(&mut self, function: &Function, arguments: &[Value]) -> Result<Value> {
+        let map = self.transaction.database.map.clone();
+        Ok(match (function.name, arguments) {
+            ("nextval" | "currval" | "lastval" | "setval", _) => self.sequence_call(function.name, arguments).await?.into(),
+            ("random", _) => ((map.random() >> 11) as f64 / (1u64 << 53) as f64).into(),
+            ("gen_random_uuid", _) => {
+                let mut bytes = [map.random().to_be_bytes(), map.random().to_be_bytes()].concat();
+                (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x40, bytes[8] & 0x3f | 0x80);
+                bytes.into()
+            }
+            ("clock_timestamp", _) => self.clock().into(),
+            ("statement_timestamp", _) => self.statement_start.into(),
+            ("pg_sleep", [seconds]) => {
+                let time = Duration::try_from_secs_f64(seconds.float().clamp(0.0, 1e8)).unwrap_or_default();
+                self.transaction.pause(time).await.map(|()| "".into())?
+            }
+            ("current_setting", [name, Value::Bool(true)]) => self.show(&name.text().to_lowercase()).ok().into(),
+            ("current_setting", [name, ..]) => self.show(&name.text().to_lowercase())?.into(),
+            ("set_config", [name, value, is_local]) => {
+                let name = name.text().to_lowercase();
+                if name.starts_with("spanner.") || name == "transaction_read_only" {
+                    fail!(UNSUPPORTED, "set_config cannot change \"{name}\": use SET");
+                }
+                self.set(&name, Some(value.text()), is_local.is_true())?;
+                self.show(&name)?.into()
+            }
+            (name, _) => system::call(name, arguments, &self.transaction.snapshot.catalog, &self.settings)?,
+        })
+    }
+}
+
+fn has_row(rows: &[Row], wanted: &[Value]) -> Value {
+    let mut result = Value::Bool(false);
+    for row in rows {
+        let mut tests = row.iter().zip(wanted).map(|(a, b)| Comparison::Equal.apply(a, b));
+        if tests.clone().all(|it| it.is_true()) {
+            return true.into();
+        } else if tests.all(|it| it != Value::Bool(false)) {
+            result = Value::Null;
+        }
+    }
+    result
+}

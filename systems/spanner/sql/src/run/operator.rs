@@ -1,0 +1,277 @@
+//! A running plan.
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+
+use spanner_syntax::ast::SetOperator;
+use spanner_values::{Body, Expr, Result, Row, Series, Value, fail};
+
+use super::Context;
+use super::join::JoinState;
+use super::scan::ScanState;
+use crate::Task;
+use crate::plan::Plan;
+use crate::store::PAGE_ROWS;
+
+/// A node of a plan with its state. Each kind of node uses some of the fields.
+pub struct Operator {
+    plan: Arc<Plan>,
+    pub(super) inputs: Vec<Operator>,
+    /// The rows that are ready.
+    pub(super) output: VecDeque<Row>,
+    pub(super) is_done: bool,
+    pub(super) has_started: bool,
+    pub(super) scan: ScanState,
+    pub(super) join: Option<Box<JoinState>>,
+    /// The rows returned so far, or the rows that LIMIT still allows.
+    count: usize,
+    skipped: usize,
+    seen: HashMap<Row, usize>,
+    /// The rows of the current round of a recursion, or the row that is being expanded.
+    held: Vec<Row>,
+    series: Vec<Series>,
+}
+
+impl Operator {
+    pub fn new(plan: &Arc<Plan>) -> Operator {
+        Operator {
+            plan: plan.clone(),
+            inputs: Vec::new(),
+            output: VecDeque::new(),
+            is_done: false,
+            has_started: false,
+            scan: ScanState::default(),
+            join: None,
+            count: 0,
+            skipped: 0,
+            seen: HashMap::new(),
+            held: Vec::new(),
+            series: Vec::new(),
+        }
+    }
+
+    pub fn of_rows(rows: Vec<Row>) -> Operator {
+        static EMPTY: std::sync::LazyLock<Arc<Plan>> = std::sync::LazyLock::new(|| Plan::Values(Vec::new()).into());
+        Operator { output: rows.into(), is_done: true, ..Operator::new(&EMPTY) }
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.is_done
+    }
+
+    /// Returns at most `want` rows, and none only at the end.
+    pub fn next<'a>(&'a mut self, context: &'a mut Context, want: usize) -> Task<'a, Result<Vec<Row>>> {
+        Box::pin(async move {
+            let (plan, want) = (self.plan.clone(), want.clamp(1, PAGE_ROWS));
+            if !self.has_started {
+                self.inputs = plan.inputs().iter().map(Operator::new).collect();
+            }
+            while self.output.is_empty() && !self.is_done {
+                self.step(&plan, context, want).await?;
+                self.has_started = true;
+                context.tick(self.output.len().clamp(1, PAGE_ROWS) / 2 + 1).await?;
+            }
+            Ok(self.output.drain(..want.min(self.output.len())).collect())
+        })
+    }
+
+    /// Returns at most this many rows, and counts their memory.
+    pub async fn collect(&mut self, context: &mut Context, most: usize) -> Result<Vec<Row>> {
+        let mut rows = Vec::new();
+        while rows.len() < most {
+            let batch = self.next(context, most - rows.len()).await?;
+            if batch.is_empty() {
+                break;
+            }
+            batch.iter().try_for_each(|row| context.frame.budget.take_row(row))?;
+            rows.extend(batch);
+        }
+        Ok(rows)
+    }
+
+    /// Computes all remaining rows now, so that later writes do not change them.
+    pub async fn complete(&mut self, context: &mut Context) -> Result<()> {
+        self.output = self.collect(context, usize::MAX).await?.into();
+        Ok(())
+    }
+
+    /// Returns the next rows of the first input, and notes its end.
+    pub(super) async fn pull(&mut self, context: &mut Context, want: usize) -> Result<Vec<Row>> {
+        let rows = self.inputs[0].next(context, want).await?;
+        self.is_done = rows.is_empty();
+        Ok(rows)
+    }
+
+    fn step<'a>(&'a mut self, plan: &'a Plan, context: &'a mut Context, want: usize) -> Task<'a, Result<()>> {
+        match plan {
+            Plan::Scan(scan) => Box::pin(self.scan(scan, context, want)),
+            Plan::Join(join) => Box::pin(self.join(join, context, want)),
+            Plan::Group(_, grouping, width) => Box::pin(self.group(grouping, *width, context)),
+            Plan::Sort(_, keys, kept) => Box::pin(self.sort(keys, kept, context)),
+            Plan::Expand { calls, is_numbered, .. } => Box::pin(self.expand(calls, *is_numbered, context, want)),
+            Plan::Limit(_, counts) => Box::pin(self.limit(counts, context, want)),
+            Plan::Set(operator, is_all, _) => Box::pin(self.set(*operator, *is_all, context, want)),
+            Plan::Recursive { slot, is_all, pair } => Box::pin(self.recurse(*slot, *is_all, &pair[1], context, want)),
+            Plan::Values(_) | Plan::System(_) | Plan::Working(_) | Plan::Shared(..) => Box::pin(self.produce(plan, context, want)),
+            _ => Box::pin(self.transform(plan, context, want)),
+        }
+    }
+
+    async fn produce(&mut self, plan: &Plan, context: &mut Context, want: usize) -> Result<()> {
+        match plan {
+            Plan::Values(rows) => {
+                for (index, row) in rows.iter().enumerate().skip(self.count).take(want) {
+                    context.sequences.expected = rows.len() - index;
+                    self.output.push_back(context.evaluate(row, &[]).await?);
+                }
+                context.sequences.expected = 1;
+                self.is_done = self.count + want >= rows.len();
+            }
+            Plan::System(table) => {
+                self.output = table.rows(&context.transaction.snapshot.catalog, &context.settings).into();
+                self.is_done = true;
+            }
+            Plan::Shared(slot, _) | Plan::Working(slot) => {
+                let (mut rows, mut rest) = context.frame.tables.remove(slot).unwrap_or_else(|| (Vec::new(), self.inputs.pop()));
+                if let Some(rest) = rest.as_mut().filter(|_| rows.len() == self.count) {
+                    rows.extend(rest.collect(context, want).await?);
+                }
+                self.output.extend(rows.iter().skip(self.count).take(want).cloned());
+                self.is_done = self.output.is_empty();
+                context.frame.tables.insert(*slot, (rows, rest));
+            }
+            _ => self.is_done = true,
+        }
+        self.count += self.output.len();
+        Ok(())
+    }
+
+    async fn transform(&mut self, plan: &Plan, context: &mut Context, want: usize) -> Result<()> {
+        // A selective filter asks for more rows each time, so it needs few calls.
+        let is_selective = matches!(plan, Plan::Filter(..) | Plan::Distinct(..));
+        let rows = self.pull(context, if is_selective { want.max(self.count) } else { want }).await?;
+        self.count += rows.len();
+        let mut bytes = 0;
+        for mut row in rows {
+            match plan {
+                Plan::Widen(_, offset, width) => {
+                    row.splice(..0, std::iter::repeat_n(Value::Null, *offset));
+                    row.resize(*width, Value::Null);
+                }
+                Plan::Filter(_, condition) if !context.passes(std::slice::from_ref(condition), &row).await? => continue,
+                Plan::Project(_, exprs) => {
+                    row = context.evaluate(exprs, &row).await?;
+                    bytes += row.iter().map(Value::size).sum::<usize>();
+                    context.frame.budget.check(bytes)?;
+                }
+                Plan::Distinct(_, columns) => {
+                    let key = columns.as_ref().map_or_else(|| row.clone(), |it| it.iter().map(|it| row[*it].clone()).collect());
+                    if !self.is_new(key, context)? {
+                        continue;
+                    }
+                }
+                _ => {}
+            }
+            self.output.push_back(row);
+        }
+        Ok(())
+    }
+
+    /// Counts a row, and returns whether it is the first of its value.
+    fn is_new(&mut self, row: Row, context: &mut Context) -> Result<bool> {
+        if let Some(count) = self.seen.get_mut(&row) {
+            *count += 1;
+            return Ok(false);
+        }
+        context.frame.budget.take_row(&row)?;
+        Ok(self.seen.insert(row, 1).is_none())
+    }
+
+    async fn limit(&mut self, counts: &[Expr], context: &mut Context, want: usize) -> Result<()> {
+        if !self.has_started {
+            (self.count, self.skipped) = limit_and_offset(counts, context).await?;
+        }
+        self.is_done = self.count == 0;
+        if !self.is_done {
+            let rows = self.pull(context, want.min(self.count).saturating_add(self.skipped)).await?;
+            let skipped = self.skipped.min(rows.len());
+            self.output.extend(rows.into_iter().skip(skipped));
+            (self.count, self.skipped) = (self.count - self.output.len(), self.skipped - skipped);
+        }
+        Ok(())
+    }
+
+    async fn set(&mut self, operator: SetOperator, is_all: bool, context: &mut Context, want: usize) -> Result<()> {
+        if operator == SetOperator::Union {
+            self.output = self.pull(context, want).await?.into();
+            if self.is_done {
+                self.inputs.remove(0);
+                self.is_done = self.inputs.is_empty();
+            }
+            return Ok(());
+        } else if !self.has_started {
+            for row in self.inputs[1].collect(context, usize::MAX).await? {
+                *self.seen.entry(row).or_default() += 1;
+            }
+        }
+        for row in self.pull(context, PAGE_ROWS).await? {
+            let count = self.seen.get_mut(&row).filter(|count| **count > 0);
+            let is_matched = count.map(|count| *count -= usize::from(is_all)).is_some();
+            self.output.extend((is_matched == (operator == SetOperator::Intersect)).then_some(row));
+        }
+        Ok(())
+    }
+
+    async fn recurse(&mut self, slot: usize, is_all: bool, step: &Arc<Plan>, context: &mut Context, want: usize) -> Result<()> {
+        for row in self.pull(context, want).await? {
+            if is_all || self.is_new(row.clone(), context)? {
+                context.frame.budget.take_row(&row)?;
+                self.held.push(row.clone());
+                self.output.push_back(row);
+            }
+        }
+        if self.is_done && !self.held.is_empty() {
+            context.frame.tables.insert(slot, (std::mem::take(&mut self.held), None));
+            (self.inputs[0], self.is_done) = (Operator::new(step), false);
+        }
+        Ok(())
+    }
+
+    async fn expand(&mut self, calls: &[Expr], is_numbered: bool, context: &mut Context, want: usize) -> Result<()> {
+        if self.series.is_empty() {
+            (self.held, self.count) = (self.pull(context, 1).await?, 0);
+            let Some(row) = self.held.first() else { return Ok(()) };
+            for call in calls {
+                let series: Series = match call {
+                    Expr::Call(spanner_values::Function { body: Body::Set(body), .. }, arguments) => {
+                        let arguments = context.evaluate(arguments, row).await?;
+                        let has_null = arguments.contains(&Value::Null);
+                        if has_null { Box::new(std::iter::empty()) } else { body(&arguments, &context.environment)? }
+                    }
+                    _ => Box::new(context.evaluate(std::slice::from_ref(call), row).await?.into_iter().map(Ok)),
+                };
+                self.series.push(Box::new(series.fuse()));
+            }
+        }
+        while self.output.len() < want {
+            let values = self.series.iter_mut().map(|it| it.next().transpose()).collect::<Result<Vec<_>>>()?;
+            if values.iter().all(Option::is_none) {
+                self.series.clear();
+                break;
+            }
+            self.count += 1;
+            let added = values.into_iter().map(Value::from).chain(is_numbered.then(|| self.count.into()));
+            self.output.push_back(self.held[0].iter().cloned().chain(added).collect());
+        }
+        Ok(())
+    }
+}
+
+pub(super) async fn limit_and_offset(counts: &[Expr], context: &mut Context) -> Result<(usize, usize)> {
+    match context.evaluate(counts, &[]).await?[..] {
+        [Value::Int(..0), _] => fail!(INVALID_LIMIT, "LIMIT must not be negative"),
+        [_, Value::Int(..0)] => fail!(INVALID_OFFSET, "OFFSET must not be negative"),
+        [Value::Int(limit), ref offset] => Ok((limit as usize, offset.int() as usize)),
+        ref others => Ok((usize::MAX, others.last().map_or(0, Value::int) as usize)),
+    }
+}

@@ -1,0 +1,213 @@
+//! Turns statements into plans, and keeps each plan as long as its catalog is current.
+
+use std::sync::{Arc, Mutex};
+
+use spanner_syntax::ast::{Control, Statement};
+use spanner_values::{Expr, Result, Type, fail};
+
+use super::execute::{Arguments, Portal};
+use super::{Session, check_count};
+use crate::Column;
+use crate::bind::{Binder, Change, Field, Typed};
+use crate::catalog::{Catalog, Relation};
+use crate::database::lock;
+use crate::plan::{Explanation, Plan, Subquery};
+
+/// A parsed statement. The sessions of a node may share it.
+pub struct Prepared {
+    pub(super) statement: Option<Statement>,
+    declared: Vec<Type>,
+    compiled: Mutex<Option<Arc<Compiled>>>,
+}
+
+/// A statement, and the plan by which the client knows its parameters and columns.
+#[derive(Clone)]
+pub struct Described {
+    pub prepared: Arc<Prepared>,
+    pub compiled: Arc<Compiled>,
+}
+
+pub struct Compiled {
+    pub catalog: Arc<Catalog>,
+    pub relations: Vec<Relation>,
+    pub reads_catalog: bool,
+    pub takes_locks: bool,
+    pub subqueries: Arc<[Subquery]>,
+    pub slots: usize,
+    pub parameters: Vec<Type>,
+    pub fields: Option<Vec<Field>>,
+    pub work: Work,
+}
+
+pub enum Work {
+    Query(Arc<Plan>),
+    CopyOut(Arc<Plan>, Vec<Field>),
+    Change(Box<Change>),
+    /// The statement needs no plan.
+    Direct,
+}
+
+impl Prepared {
+    pub(super) fn new(statement: Option<Statement>, declared: Vec<Type>) -> Arc<Prepared> {
+        Arc::new(Prepared { statement, declared, compiled: Mutex::default() })
+    }
+}
+
+impl Compiled {
+    pub fn columns(&self, formats: &[bool]) -> Option<Vec<Column>> {
+        let column = |(index, Field { name, value, origin }): (usize, &Field)| Column {
+            name: name.clone(),
+            table: origin.0,
+            number: origin.1,
+            type_oid: value.ty.oid(),
+            type_size: value.ty.size(),
+            type_modifier: value.modifier,
+            format: formats.get(index).copied().unwrap_or(false).into(),
+        };
+        Some(self.fields.as_ref()?.iter().enumerate().map(column).collect())
+    }
+
+    pub fn types(&self) -> Vec<Type> {
+        self.fields.iter().flatten().map(|it| it.value.ty).collect()
+    }
+}
+
+impl Session {
+    /// Parses one statement, or finds it among those of the node.
+    pub(super) fn cached(&self, text: &str, types: Vec<Type>) -> Result<Arc<Prepared>> {
+        let key = (text.len() <= 2048).then(|| format!("\0{types:?}{text}"));
+        if let Some(Some(found)) = key.as_ref().and_then(|key| self.database.template(key)) {
+            return Ok(found);
+        }
+        let mut statements = spanner_syntax::parse(text)?;
+        if statements.len() > 1 {
+            fail!(SYNTAX, "cannot insert multiple commands into a prepared statement");
+        }
+        let prepared = Prepared::new(statements.pop(), types);
+        key.into_iter().for_each(|key| self.database.keep_template(key, Some(prepared.clone())));
+        Ok(prepared)
+    }
+
+    /// Returns a portal with a shared plan, if the text's literals work as parameters. Otherwise
+    /// the text runs as it is, which also reports any error at its true position.
+    pub(super) fn templated(&mut self, text: &str) -> Option<Portal> {
+        let template = spanner_syntax::template(text)?;
+        let prepared = self.database.template(&template.text).unwrap_or_else(|| {
+            let statements = spanner_syntax::parse(&template.text).ok().filter(|it| it.len() == 1);
+            let prepared = statements.map(|mut it| Prepared::new(it.pop(), template.literals.iter().map(|it| it.0).collect()));
+            self.database.keep_template(template.text, prepared.clone());
+            prepared
+        })?;
+        self.open(&prepared).ok()?;
+        let compiled = self.compile(&prepared).ok()?;
+        let arguments = Arguments::Literals(template.literals.into_iter().map(|it| it.1).collect());
+        arguments.values(&compiled, &self.context.environment).ok()?;
+        Some(Portal::new(prepared, arguments))
+    }
+
+    pub(super) async fn prepare(&mut self, name: &str, prepared: Arc<Prepared>, must_be_current: bool) -> Result<()> {
+        if !name.is_empty() && self.statements.contains_key(name) {
+            fail!(DUPLICATE_STATEMENT, "prepared statement \"{name}\" already exists");
+        }
+        check_count(self.statements.len(), "prepared statements")?;
+        let described = self.describe(prepared, must_be_current).await?;
+        self.statements.insert(name.into(), described);
+        Ok(())
+    }
+
+    pub(super) async fn describe(&mut self, prepared: Arc<Prepared>, must_be_current: bool) -> Result<Described> {
+        self.open(&prepared)?;
+        let compiled = match self.compile(&prepared) {
+            Ok(compiled) if !must_be_current || compiled.relations.is_empty() => compiled,
+            _ => {
+                self.context.transaction.refresh(Default::default()).await?;
+                self.compile(&prepared)?
+            }
+        };
+        Ok(Described { prepared, compiled })
+    }
+
+    pub(super) fn compile(&mut self, prepared: &Prepared) -> Result<Arc<Compiled>> {
+        let catalog = self.context.transaction.snapshot.catalog.clone();
+        self.context.environment.names = catalog.clone();
+        if let Some(compiled) = lock(&prepared.compiled).as_ref().filter(|it| Arc::ptr_eq(&it.catalog, &catalog)) {
+            return Ok(compiled.clone());
+        }
+        let mut binder = Binder::new(&catalog, &self.context.environment);
+        binder.parameters = prepared.declared.clone();
+        let (work, fields) = match &prepared.statement {
+            Some(Statement::Control(control)) => (Work::Direct, self.control_fields(control)),
+            Some(statement) => plan(&mut binder, statement)?,
+            None => (Work::Direct, None),
+        };
+        let is_reusable = !binder.is_transient && !matches!(work, Work::Direct);
+        let settle = |ty: &Type| if *ty == Type::Unknown { Type::Text } else { *ty };
+        let compiled = Arc::new(Compiled {
+            catalog: catalog.clone(),
+            relations: binder.relations,
+            reads_catalog: binder.reads_catalog || binder.parameters.contains(&Type::Regclass),
+            takes_locks: binder.takes_locks,
+            subqueries: binder.subqueries.into(),
+            slots: binder.slots,
+            parameters: binder.parameters.iter().map(settle).collect(),
+            fields,
+            work,
+        });
+        *lock(&prepared.compiled) = is_reusable.then(|| compiled.clone());
+        Ok(compiled)
+    }
+
+    fn control_fields(&self, control: &Control) -> Option<Vec<Field>> {
+        match control {
+            Control::Show(name) if name == "all" => Some(vec![text_field("name"), text_field("setting")]),
+            Control::Show(name) => Some(vec![text_field(name)]),
+            Control::Execute(name, _) => self.statements.get(name)?.compiled.fields.clone(),
+            Control::Fetch(name, _) => self.portals.get(name)?.described()?.fields.clone(),
+            _ => None,
+        }
+    }
+}
+
+fn plan(binder: &mut Binder, statement: &Statement) -> Result<(Work, Option<Vec<Field>>)> {
+    Ok(match statement {
+        Statement::Query(query) | Statement::CopyOut(query, _) => {
+            let bound = binder.settled_query(query)?;
+            let (plan, fields) = (bound.query.into_plan()?.into(), bound.fields);
+            match statement {
+                Statement::Query(_) => (Work::Query(plan), Some(fields)),
+                _ => (Work::CopyOut(plan, fields), None),
+            }
+        }
+        Statement::Change(change) => {
+            let (change, fields) = binder.change(change)?;
+            (Work::Change(change.into()), Some(fields).filter(|it| !it.is_empty()))
+        }
+        Statement::Explain(inner) => {
+            let mut explanation = Explanation { environment: binder.environment, lines: Vec::new() };
+            match plan(binder, inner)?.0 {
+                Work::Query(plan) => explanation.add(&plan, 0),
+                Work::Change(change) => {
+                    explanation.node(&format!("{} on {}", change.action.name(), change.rules.table.name), 0);
+                    explanation.add(&change.source, 1);
+                }
+                _ => {}
+            }
+            for (index, subquery) in binder.subqueries.iter().enumerate() {
+                explanation.node(&format!("SubPlan {}", index + 1), 0);
+                explanation.add(&subquery.plan, 1);
+            }
+            (binder.takes_locks, binder.reads_catalog) = (false, true);
+            let rows = explanation.lines.into_iter().map(|line| vec![Expr::Constant(line.into(), Type::Text)]);
+            (Work::Query(Plan::Values(rows.collect()).into()), Some(vec![text_field("QUERY PLAN")]))
+        }
+        _ => {
+            binder.takes_locks = matches!(statement, Statement::Define(..) | Statement::CopyIn(..));
+            binder.reads_catalog = !matches!(statement, Statement::Define(..));
+            (Work::Direct, None)
+        }
+    })
+}
+
+fn text_field(name: &str) -> Field {
+    Field::new(name, Typed::constant("", Type::Text))
+}

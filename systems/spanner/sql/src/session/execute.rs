@@ -1,0 +1,326 @@
+//! Runs a portal, and repeats its statement after a conflict or a change of the catalog.
+//!
+//! Rows are held back until they fill a packet. Until then the client has seen nothing, so the
+//! statement can begin again.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use spanner_keys::Timestamp;
+use spanner_syntax::ast::Statement;
+use spanner_values::{Environment, Error, Result, Row, Type, Value, code, fail};
+
+use super::Session;
+use super::compile::{Compiled, Prepared, Work};
+use super::control::Block;
+use crate::bind::Action;
+use crate::copy::Format;
+use crate::run::{Frame, Operator};
+use crate::store::Mode;
+use crate::{Client, Column, Message};
+
+const PACKET_BYTES: usize = 64 << 10;
+/// A statement keeps its age, so it wins long before this many attempts.
+const MAX_ATTEMPTS: u64 = 200;
+
+pub struct Portal {
+    prepared: Arc<Prepared>,
+    arguments: Arguments,
+    /// Whether each column is binary.
+    pub formats: Vec<bool>,
+    running: Option<Running>,
+}
+
+pub enum Arguments {
+    /// The values of parameters, and the plan that the client was told of.
+    Values(Vec<Value>, Arc<Compiled>),
+    /// The texts of a template's literals.
+    Literals(Vec<String>),
+}
+
+struct Running {
+    rows: Operator,
+    /// The state of the statement while its portal is suspended.
+    frame: Option<Frame>,
+    types: Vec<Type>,
+    copy: Option<Format>,
+    /// The command tag, and whether the number of rows follows it.
+    tag: (String, bool),
+}
+
+/// The messages of one execution.
+pub struct Output<'a> {
+    pub client: &'a mut dyn Client,
+    /// Whether the rows follow a RowDescription.
+    describes: bool,
+    pub limit: usize,
+    /// The verb of the command tag, if it is not the statement's own.
+    pub verb: Option<&'static str>,
+    columns: Option<Vec<Column>>,
+    copy_columns: Option<u16>,
+    is_copy: bool,
+    bytes: Vec<u8>,
+    ends: Vec<usize>,
+    /// Whether the client has seen anything of this execution.
+    pub has_sent: bool,
+}
+
+impl Portal {
+    pub fn new(prepared: Arc<Prepared>, arguments: Arguments) -> Portal {
+        Portal { prepared, arguments, formats: Vec::new(), running: None }
+    }
+
+    pub fn described(&self) -> Option<&Arc<Compiled>> {
+        if let Arguments::Values(_, compiled) = &self.arguments { Some(compiled) } else { None }
+    }
+}
+
+impl Arguments {
+    pub fn values(&self, compiled: &Compiled, environment: &Environment) -> Result<Vec<Value>> {
+        match self {
+            Arguments::Values(values, told) if std::ptr::eq(&**told, compiled) || (&told.parameters, told.types()) == (&compiled.parameters, compiled.types()) => {
+                Ok(values.clone())
+            }
+            Arguments::Values(..) => fail!(UNSUPPORTED, "cached plan must not change result type"),
+            Arguments::Literals(texts) if texts.len() < compiled.parameters.len() => {
+                fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", compiled.parameters.len())
+            }
+            Arguments::Literals(texts) => compiled.parameters.iter().zip(texts).map(|(ty, text)| ty.parse(text, environment)).collect(),
+        }
+    }
+}
+
+impl<'a> Output<'a> {
+    pub fn new(client: &'a mut dyn Client, describes: bool, limit: usize) -> Self {
+        let (bytes, ends) = (Vec::new(), Vec::new());
+        Output { client, describes, limit, verb: None, columns: None, copy_columns: None, is_copy: false, bytes, ends, has_sent: false }
+    }
+
+    pub fn describe(&mut self, compiled: &Compiled) {
+        self.columns = self.describes.then(|| compiled.columns(&[])).flatten();
+    }
+
+    pub fn add_row(&mut self, row: &[Value], types: &[Type], formats: &[bool], environment: &Environment) {
+        self.bytes.extend((types.len() as u16).to_be_bytes());
+        for (index, (value, ty)) in row.iter().zip(types).enumerate() {
+            ty.write_field(value, formats.get(index) == Some(&true), environment, &mut self.bytes);
+        }
+        self.ends.push(self.bytes.len());
+    }
+
+    fn add_line(&mut self, format: &Format, fields: &[Option<String>]) {
+        format.write(fields, &mut self.bytes);
+        self.ends.push(self.bytes.len());
+    }
+
+    fn release(&mut self) {
+        self.columns.take().inspect(|columns| self.client.send(Message::Columns(columns)));
+        self.copy_columns.take().inspect(|count| self.client.send(Message::CopyOut(*count)));
+        let mut start = 0;
+        for end in self.ends.drain(..) {
+            let bytes = &self.bytes[std::mem::replace(&mut start, end)..end];
+            self.client.send(if self.is_copy { Message::CopyData(bytes) } else { Message::Row(bytes) });
+        }
+        self.bytes.clear();
+        self.has_sent = true;
+    }
+}
+
+impl Session {
+    /// Runs a portal, and sends its rows and its end.
+    pub(super) async fn run(&mut self, portal: &mut Portal, output: &mut Output<'_>, is_last: bool) -> Result<()> {
+        let tag = self.advance(portal, output, is_last).await?;
+        for (severity, notice) in std::mem::take(&mut self.context.notices) {
+            if severity == "WARNING" || self.context.settings.shows_notices() {
+                output.client.send(Message::Notice(severity, &notice));
+            }
+        }
+        output.release();
+        if output.is_copy {
+            output.client.send(Message::CopyDone);
+        }
+        output.client.send(match tag.as_deref() {
+            None => Message::Suspended,
+            Some("") => Message::Empty,
+            Some(tag) => Message::Complete(tag),
+        });
+        Ok(())
+    }
+
+    /// Returns the command tag, or `None` if the portal is suspended.
+    pub(super) async fn advance(&mut self, portal: &mut Portal, output: &mut Output<'_>, is_last: bool) -> Result<Option<String>> {
+        let prepared = portal.prepared.clone();
+        self.open(&prepared)?;
+        let timeout = self.context.settings.statement_timeout();
+        self.context.transaction.deadline = timeout.map(|it| Timestamp(self.database.map.now().0 + it.as_micros() as u64));
+        let result = match &prepared.statement {
+            None => Ok(Some(String::new())),
+            Some(Statement::Control(control)) => self.control(control, portal, output, is_last).await.map(Some),
+            Some(_) if portal.running.is_some() => self.stream(portal, output).await,
+            Some(statement) => self.repeat(statement, portal, output, is_last).await,
+        };
+        self.context.frame = Frame::new(&self.database, Arc::default(), 0, Vec::new());
+        self.context.sequences.release(&self.context.transaction.snapshot.catalog);
+        if self.block == Block::Fresh {
+            self.block = Block::Implicit;
+        }
+        if is_last && matches!(result, Ok(Some(_))) {
+            self.end_implicit().await?;
+        }
+        result
+    }
+
+    async fn repeat(&mut self, statement: &Statement, portal: &mut Portal, output: &mut Output<'_>, is_last: bool) -> Result<Option<String>> {
+        let is_single = is_last && self.block == Block::Fresh;
+        if !matches!(statement, Statement::Query(_)) && !self.portals.is_empty() {
+            Box::pin(self.complete_portals()).await?;
+        }
+        let transaction = &mut self.context.transaction;
+        transaction.buffer.set_keeps_undo(!is_single, !self.savepoints.is_empty());
+        let (mark, used, had_locks, mode) = (transaction.buffer.mark(), transaction.used.len(), transaction.has_locks, transaction.mode);
+        for attempt in 1.. {
+            let error = match self.attempt(statement, portal, output, is_single).await {
+                Err(error) if !output.has_sent && attempt < MAX_ATTEMPTS => error,
+                outcome => return outcome,
+            };
+            (portal.running, output.bytes, output.ends) = (None, Vec::new(), Vec::new());
+            self.context.notices.clear();
+            let transaction = &mut self.context.transaction;
+            transaction.buffer.roll_back(mark);
+            transaction.used.truncate(used);
+            transaction.mode = mode;
+            if error.code == code::SERIALIZATION && !had_locks {
+                transaction.restart();
+                transaction.catch_up()?;
+                transaction.pause(Duration::from_millis(attempt / 4)).await?;
+            } else if !self.has_newer_catalog(&error).await {
+                return Err(error);
+            }
+        }
+        fail!(INTERNAL, "a statement has too many attempts")
+    }
+
+    /// Returns whether an error may be due to an outdated catalog, which is now replaced.
+    async fn has_newer_catalog(&mut self, error: &Error) -> bool {
+        let transaction = &mut self.context.transaction;
+        let is_final = ["08", "25", "5", "72", code::COMPLETION_UNKNOWN].iter().any(|it| error.code.starts_with(it));
+        if is_final || transaction.is_lost || transaction.base.is_some() {
+            return false;
+        }
+        let is_refreshed = transaction.refresh(Timestamp::default()).await.is_ok();
+        let names: Arc<dyn spanner_values::Names> = transaction.snapshot.catalog.clone();
+        if !is_refreshed || Arc::ptr_eq(&names, &self.context.environment.names) {
+            return false;
+        } else if !transaction.has_locks {
+            // A commit that has failed has used up the transaction's number.
+            transaction.restart();
+        }
+        true
+    }
+
+    async fn attempt(&mut self, statement: &Statement, portal: &mut Portal, output: &mut Output<'_>, is_single: bool) -> Result<Option<String>> {
+        let mut compiled = self.compile(&portal.prepared)?;
+        if compiled.reads_catalog || self.context.transaction.snapshot.known == Timestamp(0) && !compiled.relations.is_empty() {
+            self.context.transaction.refresh(Timestamp::default()).await?;
+            compiled = self.compile(&portal.prepared)?;
+        }
+        let (context, parameters) = { let values = portal.arguments.values(&compiled, &self.context.environment)?; (&mut self.context, values) };
+        if compiled.takes_locks && (context.is_read_only || context.transaction.mode != Mode::Locking) {
+            fail!(READ_ONLY, "cannot execute this statement in a read-only transaction");
+        } else if !compiled.takes_locks && context.transaction.mode == Mode::Locking && (is_single || context.is_read_only && !context.transaction.has_locks && context.transaction.buffer.is_empty()) {
+            context.transaction.mode = Mode::Strong;
+        }
+        compiled.relations.iter().for_each(|it| context.transaction.note_use(it));
+        context.frame = Frame::new(&self.database, compiled.subqueries.clone(), compiled.slots, parameters);
+        let reads = context.transaction.reads;
+        output.describe(&compiled);
+        let running = self.start(statement, &compiled, output, is_single).await?;
+        let is_query = matches!(compiled.work, Work::Query(_) | Work::CopyOut(..));
+        portal.running = Some(running);
+        let tag = if is_query { self.stream(portal, output).await? } else { None };
+        // No fence has vouched for the plan of a statement that has touched no data.
+        let transaction = &mut self.context.transaction;
+        if transaction.reads == reads && !compiled.relations.is_empty() && !compiled.reads_catalog && (is_query || transaction.buffer.is_empty()) {
+            transaction.refresh(Timestamp::default()).await?;
+        }
+        if is_single && (compiled.takes_locks || tag.is_some()) {
+            self.commit().await?;
+        }
+        if is_query { Ok(tag) } else { self.stream(portal, output).await }
+    }
+
+    async fn start(&mut self, statement: &Statement, compiled: &Compiled, output: &mut Output<'_>, is_single: bool) -> Result<Running> {
+        let (mut rows, mut types, mut copy) = (Operator::of_rows(Vec::<Row>::new()), compiled.types(), None);
+        let tag = match (&compiled.work, statement) {
+            (Work::CopyOut(plan, fields), Statement::CopyOut(_, options)) => {
+                let format = copy.insert(Format::new(options)?);
+                (output.is_copy, output.copy_columns, output.limit) = (true, Some(fields.len() as u16), usize::MAX);
+                if format.has_header {
+                    output.add_line(format, &fields.iter().map(|it| Some(it.name.clone())).collect::<Vec<_>>());
+                }
+                (rows, types) = (Operator::new(plan), fields.iter().map(|it| it.value.ty).collect());
+                ("COPY".into(), true)
+            }
+            (Work::Query(plan), _) => {
+                rows = Operator::new(plan);
+                if let Statement::Explain(_) = statement { ("EXPLAIN".into(), false) } else { ("SELECT".into(), true) }
+            }
+            (Work::Change(change), _) => {
+                let (count, returned) = self.context.change(change, is_single).await?;
+                rows = Operator::of_rows(returned);
+                let oid = if let Action::Insert(..) = change.action { " 0" } else { "" };
+                (format!("{}{oid} {count}", change.action.name().to_uppercase()), false)
+            }
+            (_, Statement::CopyIn(table, columns, options)) => {
+                (format!("COPY {}", Box::pin(self.copy_in(table, columns, options, output, is_single)).await?), false)
+            }
+            _ => (Box::pin(self.context.utility(statement)).await?, false),
+        };
+        Ok(Running { rows, frame: None, types, copy, tag })
+    }
+
+    async fn stream(&mut self, portal: &mut Portal, output: &mut Output<'_>) -> Result<Option<String>> {
+        let Some(running) = &mut portal.running else { return Ok(Some(String::new())) };
+        let (context, mut count) = (&mut self.context, 0);
+        if let Some(frame) = running.frame.take() {
+            context.frame = frame;
+        }
+        let mut is_done = false;
+        while count < output.limit && !is_done {
+            let rows = running.rows.next(context, output.limit - count).await?;
+            (count, is_done) = (count + rows.len(), rows.is_empty());
+            for row in rows {
+                let text = |(value, ty): (&Value, &Type)| (!value.is_null()).then(|| ty.output(value, &context.environment));
+                match &running.copy {
+                    Some(format) => output.add_line(format, &row.iter().zip(&running.types).map(text).collect::<Vec<_>>()),
+                    None => output.add_row(&row, &running.types, &portal.formats, &context.environment),
+                }
+                if output.bytes.len() >= PACKET_BYTES {
+                    output.release();
+                    output.client.flush().await?;
+                }
+            }
+        }
+        if !is_done {
+            running.frame = Some(std::mem::replace(&mut context.frame, Frame::new(&self.database, Arc::default(), 0, Vec::new())));
+        }
+        Ok(match (output.verb, &running.tag) {
+            (Some(verb), _) => Some(format!("{verb} {count}")),
+            _ if !is_done => None,
+            (_, (tag, true)) => Some(format!("{tag} {count}")),
+            (_, (tag, false)) => Some(tag.clone()),
+        })
+    }
+
+    /// Computes the remaining rows of suspended portals, which must not see later writes.
+    async fn complete_portals(&mut self) -> Result<()> {
+        for running in self.portals.values_mut().filter_map(|it| it.running.as_mut()) {
+            if let Some(frame) = running.frame.as_mut().filter(|_| !running.rows.is_complete()) {
+                std::mem::swap(frame, &mut self.context.frame);
+                running.rows.complete(&mut self.context).await?;
+                std::mem::swap(frame, &mut self.context.frame);
+            }
+        }
+        Ok(())
+    }
+}

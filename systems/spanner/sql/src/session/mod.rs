@@ -1,0 +1,285 @@
+//! A session: the messages of PostgreSQL's protocol, as methods.
+
+mod compile;
+mod control;
+mod copy_in;
+mod execute;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
+use std::time::Duration;
+
+use bytes::Bytes;
+pub use compile::Prepared;
+use compile::{Compiled, Described};
+use control::{Block, Savepoint};
+use execute::{Arguments, Output, Portal};
+use spanner_keys::Timestamp;
+use spanner_values::{Environment, Error, Result, Type, Value, error, fail};
+
+use crate::database::lock;
+use crate::run::{Context, Frame};
+use crate::settings::Settings;
+use crate::store::{Signal, Transaction};
+use crate::{Client, Column, Database, Message, Status};
+
+/// The most prepared statements, portals or savepoints of a session.
+const MAX_NAMED: usize = 10_000;
+
+/// The state of one connection. Dropping it aborts its transaction.
+pub struct Session {
+    database: Database,
+    context: Context,
+    block: Block,
+    /// The settings from before the transaction.
+    committed: Settings,
+    savepoints: Vec<Savepoint>,
+    statements: HashMap<String, Described>,
+    portals: HashMap<String, Portal>,
+    /// The settings that the client knows.
+    reported: Option<Settings>,
+    /// The past time that the session reads.
+    read_timestamp: Option<Timestamp>,
+    commit_timestamp: Option<Timestamp>,
+    /// The age of a transaction that has lost a conflict. The next one keeps it.
+    inherited_age: Option<Timestamp>,
+}
+
+/// Cancels the statement that a session is running.
+#[derive(Clone)]
+pub struct Canceller(Arc<Signal>);
+
+impl Canceller {
+    /// Makes the current statement fail with 57014. It has no effect on an idle session.
+    pub fn cancel(&self) {
+        self.0.is_raised.store(true, SeqCst);
+        lock(&self.0.waker).take().into_iter().for_each(std::task::Waker::wake);
+    }
+}
+
+impl Session {
+    pub(crate) fn new(database: &Database, parameters: &[(String, String)]) -> Result<Session> {
+        let (settings, transaction) = (Settings::new(parameters)?, Transaction::new(database, &Arc::default()));
+        let context = Context {
+            environment: Environment { zone: settings.zone().clone(), transaction_start: 0, names: transaction.snapshot.catalog.clone() },
+            transaction,
+            settings: settings.clone(),
+            lasting: settings.clone(),
+            statement_start: 0,
+            is_read_only: false,
+            sequences: Default::default(),
+            notices: Vec::new(),
+            frame: Frame::new(database, Arc::default(), 0, Vec::new()),
+            work: 0,
+        };
+        Ok(Session {
+            database: database.clone(),
+            context,
+            block: Block::Closed,
+            committed: settings,
+            savepoints: Vec::new(),
+            statements: HashMap::new(),
+            portals: HashMap::new(),
+            reported: None,
+            read_timestamp: None,
+            commit_timestamp: None,
+            inherited_age: None,
+        })
+    }
+
+    /// Runs a simple query. Its statements are one transaction, unless they say otherwise.
+    pub async fn query(&mut self, text: &str, client: &mut dyn Client) -> Result<()> {
+        self.start_message();
+        let result = self.run_query(text, client).await;
+        self.settle(result)
+    }
+
+    /// Prepares a statement. A type's OID of 0 asks for inference.
+    pub async fn parse(&mut self, name: &str, text: &str, types: &[u32]) -> Result<()> {
+        self.start_message();
+        let result = async {
+            let find = |oid: &u32| match oid {
+                0 => Ok(Type::Unknown),
+                _ => Type::from_oid(*oid).filter(|it| *it != Type::Any).ok_or_else(|| Error::unsupported(format!("the type with OID {oid}"))),
+            };
+            let prepared = self.cached(text, types.iter().map(find).collect::<Result<_>>()?)?;
+            // The columns of `*` must be current, since the client is about to learn them.
+            self.prepare(name, prepared, !name.is_empty() || text.contains('*')).await
+        }
+        .await;
+        self.settle(result)
+    }
+
+    /// Makes a portal from a statement and its parameters. A format is 0 for text, 1 for binary.
+    pub async fn bind(&mut self, portal: &str, statement: &str, formats: &[i16], values: &[Option<Bytes>], result_formats: &[i16]) -> Result<()> {
+        let result = self.statement(statement).and_then(|described| {
+            self.open(&described.prepared)?;
+            let types = &described.compiled.parameters;
+            if values.len() != types.len() {
+                fail!(PROTOCOL_VIOLATION, "bind message supplies {} parameters, but prepared statement \"{statement}\" requires {}", values.len(), types.len());
+            }
+            let (formats, environment) = (expand(formats, values.len())?, &self.context.environment);
+            let decode = |((value, ty), is_binary): ((&Option<Bytes>, &Type), bool)| match value {
+                None => Ok(Value::Null),
+                Some(bytes) if is_binary => ty.parse_binary(bytes, environment),
+                Some(bytes) => ty.parse(Type::decode_utf8(bytes)?, environment),
+            };
+            let values = values.iter().zip(types).zip(formats).map(decode).collect::<Result<_>>()?;
+            let mut new = Portal::new(described.prepared, Arguments::Values(values, described.compiled.clone()));
+            new.formats = described.compiled.fields.as_ref().map_or(Ok(Vec::new()), |it| expand(result_formats, it.len()))?;
+            self.add_portal(portal, new)
+        });
+        self.settle(result)
+    }
+
+    /// Returns the OIDs of a statement's parameters, and its columns if it returns rows.
+    pub fn describe_statement(&mut self, name: &str) -> Result<(Vec<u32>, Option<Vec<Column>>)> {
+        let describe = |it: &Compiled| (it.parameters.iter().map(|ty| ty.oid()).collect(), it.columns(&[]));
+        let result = self.statement(name).map(|it| describe(&it.compiled));
+        self.settle(result)
+    }
+
+    /// Returns the columns of a portal, if it returns rows.
+    pub fn describe_portal(&mut self, name: &str) -> Result<Option<Vec<Column>>> {
+        let found = self.portals.get(name).map(|it| it.described().and_then(|compiled| compiled.columns(&it.formats)));
+        self.settle(found.ok_or_else(|| undefined_portal(name)))
+    }
+
+    /// Runs a portal for at most `max_rows` rows, or for all if that is 0. `is_last` says that Sync
+    /// follows, so a statement outside a transaction can commit, and be repeated after a conflict.
+    pub async fn execute(&mut self, portal: &str, max_rows: u32, is_last: bool, client: &mut dyn Client) -> Result<()> {
+        self.start_message();
+        let Some(mut taken) = self.portals.remove(portal) else { return self.settle(Err(undefined_portal(portal))) };
+        let limit = if max_rows == 0 { usize::MAX } else { max_rows as usize };
+        let result = self.run(&mut taken, &mut Output::new(client, false, limit), is_last).await;
+        if result.is_ok() && self.block != Block::Closed {
+            self.portals.insert(portal.into(), taken);
+        }
+        self.settle(result)
+    }
+
+    /// Forgets a prepared statement, if it exists.
+    pub fn close_statement(&mut self, name: &str) {
+        self.statements.remove(name);
+    }
+
+    /// Forgets a portal, if it exists.
+    pub fn close_portal(&mut self, name: &str) {
+        self.portals.remove(name);
+    }
+
+    /// Commits the implicit transaction.
+    pub async fn sync(&mut self) -> Result<()> {
+        let result = self.end_implicit().await;
+        self.settle(result)
+    }
+
+    /// Fails the transaction, as any error does.
+    pub fn fail(&mut self) {
+        match self.block {
+            Block::Explicit | Block::Failed if !self.savepoints.is_empty() => self.block = Block::Failed,
+            Block::Explicit | Block::Failed => {
+                self.close(false);
+                self.block = Block::Failed;
+            }
+            _ => self.close(false),
+        }
+    }
+
+    /// Returns the status for ReadyForQuery.
+    pub fn status(&self) -> Status {
+        match self.block {
+            Block::Explicit => Status::InTransaction,
+            Block::Failed => Status::Failed,
+            _ => Status::Idle,
+        }
+    }
+
+    /// Returns the settings for which the client needs a ParameterStatus.
+    pub fn changed_parameters(&mut self) -> Vec<(&'static str, String)> {
+        let settings = &self.context.settings;
+        if self.reported.as_ref().is_some_and(|it| it.is_same(settings)) {
+            return Vec::new();
+        }
+        let known = self.reported.replace(settings.clone()).map_or(Vec::new(), |it| it.reported());
+        settings.reported().into_iter().filter(|it| !known.contains(it)).collect()
+    }
+
+    /// Returns a handle with which another task cancels statements.
+    pub fn canceller(&self) -> Canceller {
+        Canceller(self.context.transaction.signal.clone())
+    }
+
+    /// Returns how long the session may stay idle, if it is in a transaction and has a limit.
+    pub fn idle_timeout(&self) -> Option<Duration> {
+        self.context.settings.idle_timeout().filter(|_| self.status() != Status::Idle)
+    }
+
+    async fn run_query(&mut self, text: &str, client: &mut dyn Client) -> Result<()> {
+        if let Some(mut portal) = self.templated(text) {
+            self.run(&mut portal, &mut Output::new(client, true, usize::MAX), true).await?;
+            return self.end_implicit().await;
+        }
+        let statements = spanner_syntax::parse(text)?;
+        let count = statements.len();
+        if count == 0 {
+            client.send(Message::Empty);
+        }
+        for (index, statement) in statements.into_iter().enumerate() {
+            let mut portal = Portal::new(Prepared::new(Some(statement), Vec::new()), Arguments::Literals(Vec::new()));
+            self.run(&mut portal, &mut Output::new(client, true, usize::MAX), index + 1 == count).await?;
+        }
+        self.end_implicit().await
+    }
+
+    fn start_message(&mut self) {
+        self.context.transaction.signal.is_raised.store(false, SeqCst);
+        self.context.statement_start = self.context.clock();
+        self.context.transaction.deadline = None;
+    }
+
+    fn settle<T>(&mut self, result: Result<T>) -> Result<T> {
+        if let Err(error) = &result {
+            self.inherited_age = (error.code == crate::code::SERIALIZATION).then_some(self.context.transaction.id.age);
+            self.context.notices.clear();
+            self.fail();
+        }
+        result
+    }
+
+    fn statement(&self, name: &str) -> Result<Described> {
+        let missing = || error!(UNDEFINED_STATEMENT, "prepared statement \"{name}\" does not exist");
+        self.statements.get(name).cloned().ok_or_else(missing)
+    }
+
+    fn add_portal(&mut self, name: &str, portal: Portal) -> Result<()> {
+        if !name.is_empty() && self.portals.contains_key(name) {
+            fail!(DUPLICATE_CURSOR, "cursor \"{name}\" already exists");
+        }
+        check_count(self.portals.len(), "portals")?;
+        self.portals.insert(name.into(), portal);
+        Ok(())
+    }
+}
+
+fn check_count(count: usize, what: &str) -> Result<()> {
+    if count >= MAX_NAMED {
+        fail!(LIMIT_EXCEEDED, "a session may have at most {MAX_NAMED} {what}");
+    }
+    Ok(())
+}
+
+fn undefined_portal(name: &str) -> Error {
+    error!(UNDEFINED_CURSOR, "portal \"{name}\" does not exist")
+}
+
+/// Returns whether each of several values is binary.
+fn expand(formats: &[i16], count: usize) -> Result<Vec<bool>> {
+    match formats {
+        _ if formats.iter().any(|it| !(0..=1).contains(it)) => fail!(INVALID_PARAMETER, "unsupported format code"),
+        [] | [_] => Ok(vec![formats == [1]; count]),
+        _ if formats.len() == count => Ok(formats.iter().map(|it| *it == 1).collect()),
+        _ => fail!(PROTOCOL_VIOLATION, "bind message has {} formats for {count} values", formats.len()),
+    }
+}

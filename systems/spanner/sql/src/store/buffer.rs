@@ -1,0 +1,171 @@
+//! The writes of a transaction, which stay in its session until it commits.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+use bytes::Bytes;
+use spanner_keys::{Span, Write};
+use spanner_values::{Result, Value, error};
+
+use super::prefix_span;
+
+/// The memory of a buffered write beside its key and value: its place in the tree and the log.
+const ENTRY_BYTES: usize = 160;
+
+/// Counts memory against a limit of its own, and against the limit of the node.
+pub struct Budget {
+    pub used: usize,
+    limit: usize,
+    node: Arc<AtomicUsize>,
+    node_limit: usize,
+}
+
+impl Budget {
+    pub fn new(limit: usize, node: &Arc<AtomicUsize>, node_limit: usize) -> Budget {
+        Budget { used: 0, limit, node: node.clone(), node_limit }
+    }
+
+    pub fn take(&mut self, bytes: usize) -> Result<()> {
+        self.used += bytes;
+        let (owner, limit) = match self.node.fetch_add(bytes, Relaxed) + bytes {
+            _ if self.used > self.limit => ("one statement or transaction", self.limit),
+            total if total > self.node_limit => ("all sessions of a node", self.node_limit),
+            _ => return Ok(()),
+        };
+        let error = error!(OUT_OF_MEMORY, "{owner} may hold at most {limit} bytes");
+        Err(error.with_hint("Divide the work into smaller parts."))
+    }
+
+    /// Checks that there is room for memory that is held only briefly.
+    pub fn check(&mut self, bytes: usize) -> Result<()> {
+        if bytes < 1 << 20 {
+            return Ok(());
+        }
+        let (held, result) = (self.used, self.take(bytes));
+        self.shrink(held);
+        result
+    }
+
+    pub fn take_row(&mut self, row: &[Value]) -> Result<()> {
+        self.take(40 + row.iter().map(Value::size).sum::<usize>())
+    }
+
+    /// Releases all but this many bytes.
+    pub fn shrink(&mut self, kept: usize) {
+        self.node.fetch_sub(self.used.saturating_sub(kept), Relaxed);
+        self.used = self.used.min(kept);
+    }
+}
+
+impl Drop for Budget {
+    fn drop(&mut self) {
+        self.shrink(0);
+    }
+}
+
+#[derive(Clone)]
+pub struct Pending {
+    /// `None` deletes the key.
+    pub value: Option<Bytes>,
+    /// Whether the commit must check that the key has no value.
+    must_be_new: bool,
+}
+
+/// A state to which a buffer can return.
+#[derive(Clone, Copy, Default)]
+pub struct Mark {
+    undo: usize,
+    cleared: usize,
+    bytes: usize,
+}
+
+pub struct Buffer {
+    pending: BTreeMap<Bytes, Pending>,
+    /// The prefixes of the tables and indexes whose stored keys are gone.
+    cleared: Vec<Vec<u8>>,
+    undo: Vec<(Bytes, Option<Pending>)>,
+    /// Whether a mark other than the empty state is in use.
+    keeps_undo: bool,
+    budget: Budget,
+}
+
+impl Buffer {
+    pub fn new(budget: Budget) -> Buffer {
+        Buffer { pending: BTreeMap::new(), cleared: Vec::new(), undo: Vec::new(), keeps_undo: false, budget }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.pending.is_empty() && self.cleared.is_empty()
+    }
+
+    pub fn get(&self, key: &[u8]) -> Option<&Pending> {
+        self.pending.get(key)
+    }
+
+    pub fn is_cleared(&self, key: &[u8]) -> bool {
+        self.cleared.iter().any(|prefix| key.starts_with(prefix))
+    }
+
+    pub fn range(&self, span: &Span) -> impl DoubleEndedIterator<Item = (&Bytes, &Pending)> + use<'_> {
+        let end = span.end.as_ref().map_or(Bound::Unbounded, |end| Bound::Excluded(end.max(&span.start)));
+        self.pending.range::<Bytes, _>((Bound::Included(&span.start), end))
+    }
+
+    /// Sets or deletes a key. With `must_be_new`, the commit fails if the map has the key.
+    pub fn write(&mut self, key: Bytes, value: Option<Bytes>, must_be_new: bool) -> Result<()> {
+        self.budget.take(ENTRY_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len))?;
+        let must_be_new = must_be_new && !self.pending.contains_key(&key) && !self.is_cleared(&key);
+        let logged = self.keeps_undo.then(|| key.clone());
+        let old = self.pending.insert(key, Pending { value, must_be_new });
+        self.undo.extend(logged.map(|key| (key, old)));
+        Ok(())
+    }
+
+    /// Removes every key of a table or an index.
+    pub fn clear(&mut self, prefix: &[u8]) {
+        let keys: Vec<Bytes> = self.range(&prefix_span(prefix)).map(|it| it.0.clone()).collect();
+        for key in keys {
+            let old = self.pending.remove(&key);
+            self.undo.extend(self.keeps_undo.then_some((key, old)));
+        }
+        self.cleared.push(prefix.into());
+    }
+
+    /// Prepares for a statement. Without savepoints, no mark of an earlier statement is in use.
+    pub fn set_keeps_undo(&mut self, keeps_undo: bool, has_savepoints: bool) {
+        self.keeps_undo = keeps_undo;
+        if !has_savepoints {
+            self.undo.clear();
+        }
+    }
+
+    pub fn mark(&self) -> Mark {
+        Mark { undo: self.undo.len(), cleared: self.cleared.len(), bytes: self.budget.used }
+    }
+
+    pub fn roll_back(&mut self, mark: Mark) {
+        if mark.bytes == 0 {
+            self.pending.clear();
+        }
+        for (key, old) in self.undo.drain(mark.undo.min(self.undo.len())..).rev() {
+            match old {
+                Some(old) => self.pending.insert(key, old),
+                None => self.pending.remove(&key),
+            };
+        }
+        self.cleared.truncate(mark.cleared);
+        self.budget.shrink(mark.bytes);
+    }
+
+    /// Appends the writes of a commit.
+    pub fn append_to(&self, writes: &mut Vec<Write>) {
+        writes.extend(self.cleared.iter().map(|prefix| Write::Clear(prefix_span(prefix))));
+        writes.extend(self.pending.iter().map(|(key, pending)| match pending.value.clone() {
+            Some(value) if pending.must_be_new => Write::Insert(key.clone(), value),
+            Some(value) => Write::Put(key.clone(), value),
+            None => Write::Delete(key.clone()),
+        }));
+    }
+}

@@ -1,0 +1,128 @@
+//! Reads that see the map through the transaction's own writes.
+
+use bytes::Bytes;
+use spanner_keys::{Lock, Page, Read, Scan, Span};
+use spanner_values::Result;
+
+use super::Transaction;
+
+/// A key and its value.
+pub type Entry = (Bytes, Bytes);
+
+/// The most rows or keys of one call. They take about a millisecond to process.
+pub const PAGE_ROWS: usize = 1024;
+
+/// A read in progress. It stays within one index.
+#[derive(Clone)]
+pub enum Cursor {
+    Key(Bytes),
+    Scan(Scan),
+    Done,
+}
+
+impl Cursor {
+    pub fn scan(span: Span, is_reversed: bool, filter: Option<Bytes>) -> Cursor {
+        if span.end.as_ref().is_some_and(|end| *end <= span.start) {
+            return Cursor::Done;
+        }
+        Cursor::Scan(Scan { span, is_reversed, limit: 1, filter })
+    }
+
+    pub fn is_done(&self) -> bool {
+        matches!(self, Cursor::Done)
+    }
+}
+
+/// Returns the first key after all keys with a prefix.
+pub fn after_prefix(prefix: &[u8]) -> Option<Bytes> {
+    let last = prefix.iter().rposition(|byte| *byte != 0xff)?;
+    Some([&prefix[..last], &[prefix[last] + 1]].concat().into())
+}
+
+pub fn prefix_span(prefix: &[u8]) -> Span {
+    Span { start: Bytes::copy_from_slice(prefix), end: after_prefix(prefix) }
+}
+
+impl Transaction {
+    /// Advances every cursor by one page, in at most one call. A page can be empty before the end.
+    pub async fn fetch(&mut self, cursors: &mut [Cursor], limit: usize, lock: Lock) -> Result<Vec<Vec<Entry>>> {
+        let limit = limit.clamp(1, PAGE_ROWS);
+        let (mut reads, mut parts) = (Vec::new(), Vec::new());
+        for cursor in &*cursors {
+            match cursor {
+                Cursor::Key(key) if self.is_stored(key) => reads.push(Read::Get(key.clone())),
+                Cursor::Scan(scan) => {
+                    let span = self.next_part(scan, limit);
+                    if !self.buffer.is_cleared(&span.start) {
+                        reads.push(Read::Scan(Scan { span: span.clone(), limit: limit as u32, ..scan.clone() }));
+                    }
+                    parts.push(span);
+                }
+                _ => {}
+            }
+        }
+        let pages = if reads.is_empty() { Vec::new() } else { self.read(reads, lock).await? };
+        let (mut pages, mut parts) = (pages.into_iter(), parts.into_iter());
+        let advance = |cursor: &mut Cursor| match std::mem::replace(cursor, Cursor::Done) {
+            Cursor::Key(key) if self.is_stored(&key) => pages.next().unwrap_or_default().rows,
+            Cursor::Key(key) => {
+                Vec::from_iter(self.buffer.get(&key).and_then(|it| it.value.clone()).map(|it| (key, it)))
+            }
+            Cursor::Scan(scan) => {
+                let page = if self.buffer.is_cleared(&scan.span.start) { None } else { pages.next() };
+                let rows;
+                (rows, *cursor) = self.merge(scan, parts.next().unwrap_or_default(), page.unwrap_or_default());
+                rows
+            }
+            Cursor::Done => Vec::new(),
+        };
+        Ok(cursors.iter_mut().map(advance).collect())
+    }
+
+    /// Reads keys, and returns their values in the same order.
+    pub async fn get_all(&mut self, keys: &[Bytes], lock: Lock) -> Result<Vec<Option<Bytes>>> {
+        let mut values = Vec::with_capacity(keys.len());
+        for keys in keys.chunks(PAGE_ROWS) {
+            let mut cursors: Vec<_> = keys.iter().cloned().map(Cursor::Key).collect();
+            let pages = self.fetch(&mut cursors, 1, lock).await?;
+            values.extend(pages.into_iter().map(|mut page| page.pop().map(|entry| entry.1)));
+        }
+        Ok(values)
+    }
+
+    /// Returns whether only the map knows the value of a key.
+    fn is_stored(&self, key: &[u8]) -> bool {
+        self.buffer.get(key).is_none() && !self.buffer.is_cleared(key)
+    }
+
+    /// Returns the first part of a scan's span that has at most `limit` buffered writes.
+    fn next_part(&self, scan: &Scan, limit: usize) -> Span {
+        let (mut part, mut pending) = (scan.span.clone(), self.buffer.range(&scan.span));
+        if !scan.is_reversed {
+            part.end = pending.nth(limit).map(|it| it.0.clone()).or(part.end);
+        } else if let Some((key, _)) = pending.nth_back(limit - 1) {
+            part.start = key.clone();
+        }
+        part
+    }
+
+    /// Applies the buffered writes to a page, and returns the cursor for the rest.
+    fn merge(&self, scan: Scan, mut covered: Span, page: Page) -> (Vec<Entry>, Cursor) {
+        let Scan { span: mut rest, is_reversed, filter, .. } = scan;
+        if is_reversed {
+            covered.start = page.rest.and_then(|it| it.end).unwrap_or(covered.start);
+            rest.end = Some(covered.start.clone());
+        } else {
+            covered.end = page.rest.map(|it| it.start).or(covered.end);
+            rest.start = covered.end.clone().unwrap_or_default();
+        }
+        let mut rows = page.rows;
+        if self.buffer.range(&covered).next().is_some() {
+            rows.retain(|(key, _)| self.buffer.get(key).is_none());
+            let pending = self.buffer.range(&covered);
+            rows.extend(pending.filter_map(|(key, it)| Some((key.clone(), it.value.clone()?))));
+            rows.sort_by(|a, b| if is_reversed { b.0.cmp(&a.0) } else { a.0.cmp(&b.0) });
+        }
+        (rows, Cursor::scan(rest, is_reversed, filter))
+    }
+}

@@ -1,0 +1,13 @@
+//! A session's access to the map: its transaction, its buffered writes, and its reads.
+
+mod buffer;
+mod cursor;
+mod filter;
+mod memory;
+mod transaction;
+
+pub use buffer::{Budget, Mark};
+pub use cursor::{Cursor, Entry, PAGE_ROWS, after_prefix, prefix_span};
+pub use filter::{RowFilters, encode_filter};
+pub use memory::MemoryMap;
+pub use transaction::{Mode, Signal, Snapshot, Transaction, refusal_error};

@@ -1,0 +1,318 @@
+//! A transaction's calls to the map, and the catalog that it sees.
+//!
+//! Invariant: `known` advances only to a catalog in which every relation in `used` is unchanged.
+//! So the map's fences refuse every read and write that was planned with an outdated definition.
+
+use std::future::poll_fn;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+use std::task::{Poll, Waker};
+use std::time::Duration;
+
+use bytes::Bytes;
+use spanner_keys::{Lock, Page, Read, Refusal, Request, Response, Scan, Timestamp, View, Write};
+use spanner_values::{Error, Result, error, fail};
+
+use super::buffer::Buffer;
+use super::{PAGE_ROWS, prefix_span};
+use crate::catalog::{self, Catalog, HEADER_KEY, Header, Relation};
+use crate::database::lock;
+use crate::{Database, Task};
+
+/// A catalog, and a time up to which it has every change.
+#[derive(Clone, Default)]
+pub struct Snapshot {
+    pub catalog: Arc<Catalog>,
+    pub known: Timestamp,
+}
+
+/// How a transaction reads.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Mode {
+    Locking,
+    /// Without locks, at the time that its first read returns.
+    Strong,
+    At(Timestamp),
+}
+
+/// Cancels the statement that a session is running.
+#[derive(Default)]
+pub struct Signal {
+    pub is_raised: AtomicBool,
+    pub waker: Mutex<Option<Waker>>,
+}
+
+pub struct Transaction {
+    pub database: Database,
+    pub signal: Arc<Signal>,
+    /// The time at which the statement times out.
+    pub deadline: Option<Timestamp>,
+    pub id: spanner_keys::Transaction,
+    pub mode: Mode,
+    pub snapshot: Snapshot,
+    /// The committed catalog, once the transaction has locked it in order to change it.
+    pub base: Option<Arc<Catalog>>,
+    pub used: Vec<Relation>,
+    pub buffer: Buffer,
+    pub has_locks: bool,
+    /// Whether it has lost its locks, so that it cannot go on.
+    pub is_lost: bool,
+    /// The number of reads that have checked the fences.
+    pub reads: u64,
+}
+
+impl Transaction {
+    pub fn new(database: &Database, signal: &Arc<Signal>) -> Transaction {
+        Transaction {
+            database: database.clone(),
+            signal: signal.clone(),
+            deadline: None,
+            id: database.begin(),
+            mode: Mode::Locking,
+            snapshot: database.snapshot(),
+            base: None,
+            used: Vec::new(),
+            buffer: Buffer::new(database.budget(database.limits.transaction_bytes)),
+            has_locks: false,
+            is_lost: false,
+            reads: 0,
+        }
+    }
+
+    /// Releases the locks, and goes on under a new number with the same age.
+    pub fn restart(&mut self) {
+        if std::mem::take(&mut self.has_locks) {
+            self.database.map.abort(self.id.number);
+        }
+        if self.base.take().is_some() {
+            self.snapshot = self.database.snapshot();
+        }
+        (self.id.number, self.is_lost) = (self.database.begin().number, false);
+    }
+
+    pub fn note_use(&mut self, relation: &Relation) {
+        if self.base.is_none() && !self.used.iter().any(|it| it.oid() == relation.oid()) {
+            self.used.push(relation.clone());
+        }
+    }
+
+    /// Moves to the node's catalog, if the transaction may.
+    pub fn catch_up(&mut self) -> Result<()> {
+        let is_fixed = self.base.is_some() || matches!(self.mode, Mode::At(_));
+        if is_fixed { Ok(()) } else { self.adopt(self.database.snapshot()) }
+    }
+
+    /// Reads the current catalog, with every change up to a time.
+    pub async fn refresh(&mut self, at_least: Timestamp) -> Result<()> {
+        if self.base.is_some() {
+            return Ok(());
+        }
+        let view = if let Mode::At(time) = self.mode { View::At(time) } else { View::Strong };
+        let mut fresh = self.load(view).await?;
+        if view == View::Strong && fresh.known < at_least {
+            fresh = self.load(View::At(at_least)).await?;
+        }
+        self.database.publish(&fresh);
+        self.adopt(fresh)
+    }
+
+    /// Locks the catalog until the transaction ends. No fence can follow, so it knows them all.
+    pub async fn lock_catalog(&mut self) -> Result<()> {
+        if self.base.is_none() {
+            let catalog = self.load(View::Locked(self.id, Lock::Exclusive)).await?.catalog;
+            self.adopt(Snapshot { catalog: catalog.clone(), known: Timestamp(u64::MAX) })?;
+            self.base = Some(catalog);
+        }
+        Ok(())
+    }
+
+    pub(super) async fn read(&mut self, reads: Vec<Read>, lock: Lock) -> Result<Vec<Page>> {
+        loop {
+            let view = match self.mode {
+                Mode::Locking => View::Locked(self.id, lock),
+                Mode::Strong => View::Strong,
+                Mode::At(time) => View::At(time),
+            };
+            match self.call_read(view, self.snapshot.known, reads.clone()).await? {
+                Ok((at, pages)) => {
+                    if let (Mode::Strong, Some(time)) = (self.mode, at) {
+                        self.mode = Mode::At(time);
+                    }
+                    self.reads += 1;
+                    return Ok(pages);
+                }
+                Err(Refusal::Fenced(time)) if time > self.snapshot.known => self.refresh(time).await?,
+                Err(refusal) => return Err(refusal_error(refusal)),
+            }
+        }
+    }
+
+    /// Commits. It returns the time of the commit, if there were writes.
+    pub async fn commit(&mut self) -> Result<Result<Option<Timestamp>, Refusal>> {
+        self.check_alive()?;
+        let _ = self.catch_up();
+        loop {
+            let mut writes = self.catalog_writes();
+            let changes_catalog = !writes.is_empty();
+            self.buffer.append_to(&mut writes);
+            let has_writes = !writes.is_empty();
+            let had_locks = std::mem::take(&mut self.has_locks);
+            if !has_writes && !had_locks {
+                return Ok(Ok(None));
+            }
+            let request = Request::Commit { transaction: self.id, known: self.snapshot.known, writes };
+            match self.database.map.call(request).await {
+                Ok(Response::Committed(known)) => {
+                    if changes_catalog {
+                        self.database.publish(&Snapshot { catalog: self.snapshot.catalog.clone(), known });
+                    }
+                    return Ok(Ok(has_writes.then_some(known)));
+                }
+                Ok(_) => fail!(COMPLETION_UNKNOWN, "the response to a commit is not a commit"),
+                Err(Refusal::Fenced(time)) if time > self.snapshot.known => {
+                    self.refresh(time).await?;
+                    if had_locks {
+                        return Ok(Err(Refusal::Fenced(time)));
+                    }
+                }
+                // A transaction that has read nothing can simply try again.
+                Err(Refusal::Aborted(_)) if !had_locks => self.pause(Duration::from_millis(1)).await?,
+                Err(refusal) => return Ok(Err(refusal)),
+            }
+            self.restart();
+        }
+    }
+
+    /// Waits, or with a zero time lets other sessions run. It fails if the statement is cancelled.
+    pub async fn pause(&self, time: Duration) -> Result<()> {
+        self.race(self.database.map.sleep(time)).await
+    }
+
+    /// Waits for a task, unless the statement is cancelled or times out first.
+    pub async fn race<T>(&self, mut task: Task<'_, T>) -> Result<T> {
+        let map = &self.database.map;
+        let left = self.deadline.map(|deadline| deadline.0.saturating_sub(map.now().0));
+        let mut timer = left.map(|micros| map.sleep(Duration::from_micros(micros)));
+        poll_fn(|context| {
+            *lock(&self.signal.waker) = Some(context.waker().clone());
+            let reason = if self.signal.is_raised.swap(false, SeqCst) {
+                "user request"
+            } else if left == Some(0) {
+                "statement timeout"
+            } else if let Poll::Ready(result) = task.as_mut().poll(context) {
+                return Poll::Ready(Ok(result));
+            } else if timer.as_mut().is_some_and(|it| it.as_mut().poll(context).is_ready()) {
+                "statement timeout"
+            } else {
+                return Poll::Pending;
+            };
+            Poll::Ready(Err(error!(CANCELED, "canceling statement due to {reason}")))
+        })
+        .await
+    }
+
+    fn check_alive(&self) -> Result<()> {
+        if self.is_lost { Err(refusal_error(Refusal::Aborted("it has lost its locks".into()))) } else { Ok(()) }
+    }
+
+    async fn call_read(
+        &mut self,
+        view: View,
+        known: Timestamp,
+        reads: Vec<Read>,
+    ) -> Result<Result<(Option<Timestamp>, Vec<Page>), Refusal>> {
+        self.check_alive()?;
+        let is_locking = matches!(view, View::Locked(..));
+        self.has_locks |= is_locking;
+        let outcome = self.race(self.database.map.call(Request::Read { view, known, reads })).await;
+        if is_locking && matches!(outcome, Err(_) | Ok(Err(Refusal::Aborted(_)))) {
+            self.database.map.abort(self.id.number);
+            self.is_lost = true;
+        }
+        match outcome? {
+            Ok(Response::Read { at, pages }) => Ok(Ok((at, pages))),
+            Ok(_) => fail!(INTERNAL, "the response to a read is not a read"),
+            Err(refusal) => Ok(Err(refusal)),
+        }
+    }
+
+    /// Reads the header, and the rest of the catalog only if no copy has that header.
+    async fn load(&mut self, mut view: View) -> Result<Snapshot> {
+        let all = Timestamp(u64::MAX);
+        let read = self.call_read(view, all, vec![Read::Get(Bytes::from_static(HEADER_KEY))]);
+        let (at, pages) = read.await?.map_err(refusal_error)?;
+        let entry = pages.first().and_then(|page| page.rows.first());
+        let header: Header = entry.map_or(Ok(Header::default()), |it| catalog::decode(&it.1))?;
+        let known = if let View::At(time) = view { time } else { at.unwrap_or_default() };
+        let copies = [self.snapshot.catalog.clone(), self.database.snapshot().catalog];
+        if let Some(catalog) = copies.into_iter().find(|copy| copy.header == header) {
+            return Ok(Snapshot { catalog, known });
+        }
+        view = if view == View::Strong { View::At(known) } else { view };
+        let (mut entries, mut rest) = (Vec::new(), Some(prefix_span(HEADER_KEY)));
+        while let Some(span) = rest {
+            let scan = Scan { span, is_reversed: false, limit: PAGE_ROWS as u32, filter: None };
+            let (_, mut pages) = self.call_read(view, all, vec![Read::Scan(scan)]).await?.map_err(refusal_error)?;
+            let page = pages.pop().unwrap_or_default();
+            entries.extend(page.rows);
+            rest = page.rest;
+        }
+        Ok(Snapshot { catalog: Arc::new(Catalog::decode(&entries)?), known })
+    }
+
+    fn adopt(&mut self, fresh: Snapshot) -> Result<()> {
+        if Arc::ptr_eq(&fresh.catalog, &self.snapshot.catalog) {
+            self.snapshot.known = self.snapshot.known.max(fresh.known);
+            return Ok(());
+        }
+        let is_changed = |it: &&Relation| fresh.catalog.relations.get(&it.oid()) != Some(it);
+        if let Some(changed) = self.used.iter().find(is_changed) {
+            let reason = format!("the definition of \"{}\" has changed", changed.identity().0);
+            return Err(refusal_error(Refusal::Aborted(reason)));
+        }
+        self.snapshot = fresh;
+        Ok(())
+    }
+
+    /// Returns the changed definitions, and a fence over each changed table.
+    fn catalog_writes(&self) -> Vec<Write> {
+        let (own, mut writes) = (&self.snapshot.catalog, Vec::new());
+        let Some(base) = self.base.as_ref().filter(|base| base.header != own.header) else { return writes };
+        for (oid, old) in &base.relations {
+            let new = own.relations.get(oid);
+            if new != Some(old) && matches!(old, Relation::Table(_)) {
+                writes.push(Write::Fence(prefix_span(&oid.to_be_bytes())));
+            }
+            writes.extend(new.is_none().then(|| Write::Delete(catalog::relation_key(*oid))));
+        }
+        let changed = own.relations.iter().filter(|(oid, new)| base.relations.get(oid) != Some(new));
+        writes.extend(changed.map(|(oid, new)| Write::Put(catalog::relation_key(*oid), catalog::encode(new))));
+        writes.push(Write::Put(Bytes::from_static(HEADER_KEY), catalog::encode(&own.header)));
+        writes
+    }
+}
+
+impl Drop for Transaction {
+    fn drop(&mut self) {
+        if self.has_locks {
+            self.database.map.abort(self.id.number);
+        }
+    }
+}
+
+pub fn refusal_error(refusal: Refusal) -> Error {
+    let conflict = |reason: &str| {
+        let error = error!(SERIALIZATION, "could not serialize access: {reason}");
+        error.with_hint("The transaction might succeed if retried.")
+    };
+    match refusal {
+        Refusal::Aborted(reason) => conflict(&reason),
+        Refusal::Fenced(_) => conflict("the definition of a table has changed"),
+        Refusal::Exists(_) => error!(UNIQUE, "duplicate key value violates a unique constraint"),
+        Refusal::TooOld(_) => error!(SNAPSHOT_TOO_OLD, "snapshot too old: its versions were collected"),
+        Refusal::TooLarge(limit) => error!(LIMIT_EXCEEDED, "{limit}"),
+        Refusal::Unavailable(reason) => error!(CANNOT_CONNECT, "{reason}").with_hint("Try again, or try another node."),
+        Refusal::Unknown(reason) => error!(COMPLETION_UNKNOWN, "the outcome of the commit is unknown: {reason}")
+            .with_hint("Check whether the transaction has committed before you repeat it."),
+    }
+}

@@ -1,0 +1,359 @@
+//! Expressions, with the precedence of table 4.2 of PostgreSQL's manual.
+
+use spanner_values::{Result, Type};
+
+use crate::ast::{Call, Expr, Name, Order};
+use crate::lexer::Token;
+use crate::parser::Parser;
+
+const OR: u8 = 1;
+const AND: u8 = 2;
+const NOT: u8 = 3;
+const IS: u8 = 4;
+const COMPARISON: u8 = 5;
+const LIKE: u8 = 6;
+const OTHER: u8 = 7;
+const SUM: u8 = 8;
+const PRODUCT: u8 = 9;
+const POWER: u8 = 10;
+const AT: u8 = 11;
+const SIGN: u8 = 12;
+const CAST: u8 = 13;
+
+const WITHOUT_PARENTHESES: &str = "current_timestamp current_date localtimestamp localtime \
+    current_user session_user user current_role current_catalog current_schema";
+
+impl Parser<'_> {
+    pub fn expr(&mut self) -> Result<Expr> {
+        self.above(0)
+    }
+
+    /// Parses an expression that a column's constraint, or IN within POSITION, can follow.
+    pub fn restricted_expr(&mut self) -> Result<Expr> {
+        self.above(LIKE)
+    }
+
+    pub fn exprs(&mut self) -> Result<Vec<Expr>> {
+        self.list(Self::expr)
+    }
+
+    pub fn order(&mut self) -> Result<Order> {
+        let expr = self.expr()?;
+        let is_descending = self.choose(&[("asc", false), ("desc", true)]).unwrap_or(false);
+        let nulls = self.choose(&[("nulls first", true), ("nulls last", false)]);
+        Ok(Order { expr, is_descending, has_nulls_first: nulls.unwrap_or(is_descending) })
+    }
+
+    pub fn order_by(&mut self) -> Result<Vec<Order>> {
+        Ok(self.after("order by", |it| it.list(Self::order))?.unwrap_or_default())
+    }
+
+    /// Parses an expression whose operators bind more tightly than a level.
+    fn above(&mut self, level: u8) -> Result<Expr> {
+        self.nested(|parser| {
+            let (mut left, mut previous) = (parser.prefix()?, 0);
+            while let Some(next) = parser.precedence().filter(|next| *next > level) {
+                if next == COMPARISON && previous == next {
+                    return Err(parser.unexpected());
+                }
+                parser.deepen()?;
+                (left, previous) = (parser.infix(left, next)?, next);
+            }
+            Ok(left)
+        })
+    }
+
+    fn precedence(&self) -> Option<u8> {
+        let is_any = |distance, words: &[&str]| words.iter().any(|word| self.is_at(distance, word));
+        Some(match self.peek() {
+            Token::Operator("=" | "<" | ">" | "<=" | ">=" | "<>" | "!=") => COMPARISON,
+            Token::Operator("+" | "-") => SUM,
+            Token::Operator("*" | "/" | "%") => PRODUCT,
+            Token::Operator("^") => POWER,
+            Token::Operator(_) => OTHER,
+            Token::Punctuation("::" | "[") => CAST,
+            token if !matches!(token, Token::Word(_)) => return None,
+            _ if self.is("or") => OR,
+            _ if self.is("and") => AND,
+            _ if is_any(0, &["is", "isnull", "notnull"]) => IS,
+            _ if is_any(self.is("not").into(), &["between", "in", "like", "ilike", "similar"]) => LIKE,
+            _ if self.is("operator (") => OTHER,
+            _ if self.is("at time zone") || self.is("collate") => AT,
+            _ => return None,
+        })
+    }
+
+    fn infix(&mut self, left: Expr, level: u8) -> Result<Expr> {
+        let position = self.position();
+        Ok(match level {
+            OR | AND => {
+                let mut terms = vec![left];
+                while self.eat(if level == OR { "or" } else { "and" }) {
+                    terms.push(self.above(level)?);
+                }
+                if level == OR { Expr::Or(terms) } else { Expr::And(terms) }
+            }
+            IS => self.test(left)?,
+            LIKE => self.membership(left)?,
+            AT if self.eat("at time zone") => call("timezone", vec![self.above(AT)?, left]),
+            AT => self.collation().map(|()| left)?,
+            CAST if self.eat("::") => Expr::Cast(left.into(), self.type_name()?),
+            CAST => {
+                let index = self.expect("[").and_then(|()| self.expr())?;
+                if self.is(":") {
+                    return Err(self.refuse("a slice of an array"));
+                }
+                self.expect("]").map(|()| Expr::Subscript([left, index].into()))?
+            }
+            _ => {
+                let is_qualified = self.eat("operator ( pg_catalog .");
+                let &Token::Operator(symbol) = self.peek() else { return Err(self.unexpected()) };
+                self.next += 1;
+                if is_qualified {
+                    self.expect(")")?;
+                }
+                self.operand(if symbol == "!=" { "<>" } else { symbol }, left, level, position)?
+            }
+        })
+    }
+
+    /// Accepts the collations that order by code points, as every comparison does.
+    pub fn collation(&mut self) -> Result<()> {
+        self.expect("collate")?;
+        self.eat("pg_catalog .");
+        match self.label()?.as_str() {
+            "default" | "C" | "POSIX" | "ucs_basic" => Ok(()),
+            other => Err(self.refuse(&format!("the collation \"{other}\""))),
+        }
+    }
+
+    fn operand(&mut self, symbol: &str, left: Expr, level: u8, position: u32) -> Result<Expr> {
+        let Some(is_all) = self.choose(&[("any", false), ("some", false), ("all", true)]) else {
+            return Ok(Expr::Operator(symbol.into(), vec![left, self.above(level)?], position));
+        };
+        if !self.is("(") {
+            return Err(self.unexpected());
+        }
+        Ok(Expr::Quantified(symbol.into(), is_all, [left, self.parenthesized()?].into()))
+    }
+
+    fn test(&mut self, left: Expr) -> Result<Expr> {
+        let tests = [("isnull", false), ("notnull", true), ("is null", false), ("is not null", true)];
+        if let Some(is_negated) = self.choose(&tests) {
+            return Ok(Expr::IsNull(left.into(), is_negated));
+        }
+        self.expect("is")?;
+        let is_negated = self.eat("not");
+        let test = match self.choose(&[("true", Some(true)), ("false", Some(false)), ("unknown", None)]) {
+            Some(truth) => Expr::Is(left.into(), truth),
+            None => Expr::Distinct([left, self.expect("distinct from").and_then(|()| self.above(IS))?].into()),
+        };
+        Ok(if is_negated { Expr::Not(test.into()) } else { test })
+    }
+
+    fn membership(&mut self, left: Expr) -> Result<Expr> {
+        let (position, is_negated) = (self.position(), self.eat("not"));
+        let test = if self.eat("between") {
+            let low = self.above(LIKE)?;
+            self.expect("and")?;
+            Expr::Between([left, low, self.above(LIKE)?].into())
+        } else if self.eat("in") {
+            if !self.is("(") {
+                return Err(self.unexpected());
+            }
+            match self.query_or_list()? {
+                Ok(query) => Expr::Quantified("=".into(), false, [left, query].into()),
+                Err(list) => Expr::In(left.into(), list),
+            }
+        } else {
+            let symbol = self.choose(&[("like", "!~~"), ("ilike", "!~~*")]).ok_or_else(|| self.unexpected())?;
+            let mut like = self.operand(&symbol[usize::from(!is_negated)..], left, LIKE, position)?;
+            if let Expr::Operator(_, pair, _) = &mut like
+                && let Some(escape) = self.after("escape", Self::restricted_expr)?
+            {
+                pair[1] = call("like_escape", vec![pair[1].clone(), escape]);
+            }
+            return Ok(like);
+        };
+        Ok(if is_negated { Expr::Not(test.into()) } else { test })
+    }
+
+    fn prefix(&mut self) -> Result<Expr> {
+        let position = self.position();
+        let atom = match self.peek() {
+            Token::Number(digits) => Expr::Number(digits.to_string()),
+            Token::String(text) => Expr::String(text.clone()),
+            Token::Parameter(index) => Expr::Parameter(*index),
+            Token::Operator("*") => Expr::Star(None),
+            &Token::Operator(symbol @ ("+" | "-" | "~" | "@" | "|/")) => {
+                self.next += 1;
+                return Ok(match self.above(if "+-".contains(symbol) { SIGN } else { OTHER })? {
+                    Expr::Number(digits) if symbol == "-" => {
+                        Expr::Number(digits.strip_prefix('-').map_or(format!("-{digits}"), String::from))
+                    }
+                    operand => Expr::Operator(symbol.into(), vec![operand], position),
+                });
+            }
+            Token::Punctuation("(") => return self.parenthesized(),
+            _ => return self.keyword(),
+        };
+        self.next += 1;
+        Ok(atom)
+    }
+
+    fn parenthesized(&mut self) -> Result<Expr> {
+        let inner = match self.query_or_list()? {
+            Ok(query) => query,
+            Err(mut list) if list.len() == 1 => list.remove(0),
+            Err(list) => Expr::Row(list),
+        };
+        if self.is(".") { Err(self.refuse("a field of a composite value")) } else { Ok(inner) }
+    }
+
+    /// Parses a subquery or a list of expressions, in parentheses.
+    fn query_or_list(&mut self) -> Result<Result<Expr, Vec<Expr>>> {
+        if self.is_query_in_parentheses() {
+            return Ok(Ok(Expr::Subquery(self.enclosed(Self::query)?.into())));
+        }
+        self.enclosed(Self::exprs).map(Err)
+    }
+
+    fn keyword(&mut self) -> Result<Expr> {
+        let atoms = [("null", &Expr::Null), ("true", &Expr::Bool(true)), ("false", &Expr::Bool(false)), ("default", &Expr::Default)];
+        if let Some(atom) = self.choose(&atoms) {
+            return Ok(atom.clone());
+        }
+        Ok(if self.eat("not") {
+            Expr::Not(self.above(NOT)?.into())
+        } else if self.eat("case") {
+            let operand = if self.is("when") { None } else { Some(self.expr()?.into()) };
+            let mut branches = Vec::new();
+            while branches.is_empty() || self.is("when") {
+                let test = self.expect("when").and_then(|()| self.expr())?;
+                branches.push((test, self.expect("then").and_then(|()| self.expr())?));
+            }
+            let otherwise = self.after("else", Self::expr)?.unwrap_or(Expr::Null);
+            self.expect("end").map(|()| Expr::Case(operand, branches, otherwise.into()))?
+        } else if self.eat("cast") {
+            self.enclosed(|it| Ok(Expr::Cast(it.expr()?.into(), it.expect("as").and_then(|()| it.type_name())?)))?
+        } else if self.is("exists (") && self.eat("exists") {
+            Expr::Exists(self.enclosed(Self::query)?.into())
+        } else if self.is("row (") && self.eat("row") {
+            Expr::Row(self.enclosed(Self::exprs)?)
+        } else if self.eat("array [") {
+            let elements = if self.is("]") { Vec::new() } else { self.exprs()? };
+            self.expect("]").map(|()| Expr::Array(elements))?
+        } else if self.eat("array") {
+            Expr::ArrayOf(self.enclosed(Self::query)?.into())
+        } else if let Some(literal) = self.typed_literal()? {
+            literal
+        } else {
+            self.named()?
+        })
+    }
+
+    fn typed_literal(&mut self) -> Result<Option<Expr>> {
+        let start = self.next;
+        let is_string = |distance| matches!(self.ahead(distance), Token::String(_));
+        let is_near = is_string(1) && self.is_identifier();
+        if is_near || (2..8).any(is_string) {
+            match (self.type_name(), self.peek().clone()) {
+                (Ok((ty, modifier)), Token::String(text)) => {
+                    let modifier = if is_near { -1 } else { modifier };
+                    self.next += 1;
+                    if ty == Type::Interval {
+                        self.refuse_interval_fields()?;
+                    }
+                    return Ok(Some(Expr::Cast(Expr::String(text).into(), (ty, modifier))));
+                }
+                (Err(error), _) if is_near => return Err(error),
+                _ => self.next = start,
+            }
+        }
+        Ok(None)
+    }
+
+    fn named(&mut self) -> Result<Expr> {
+        let position = self.position();
+        if self.is("current_time") {
+            return Err(self.refuse("the type time with time zone"));
+        } else if let Some(name) = WITHOUT_PARENTHESES.split(' ').find(|name| self.eat(name)) {
+            let digits = if self.eat("( )") || !self.is("(") { None } else { Some(self.enclosed(Self::integer)?) };
+            let types = [("current_timestamp", Type::TimestampTz), ("localtimestamp", Type::Timestamp)];
+            let ty = types.iter().find(|it| it.0 == name).map_or(Type::Time, |it| it.1);
+            let value = call(name, Vec::new());
+            return Ok(match digits {
+                Some(digits) => Expr::Cast(value.into(), (ty, digits.clamp(0, 6) as i32)),
+                None => value,
+            });
+        }
+        let is_function = self.is("left (") || self.is("right (");
+        let mut parts = vec![if is_function { self.label()? } else { self.identifier()? }];
+        while parts.len() < 3 && self.eat(".") {
+            if self.eat("*") {
+                return Ok(Expr::Star(parts.pop()));
+            }
+            parts.push(self.label()?);
+        }
+        let (name, schema) = (parts.pop().unwrap_or_default(), parts.pop());
+        if parts.iter().any(|it| !["public", "pg_catalog", "information_schema"].contains(&it.as_str())) {
+            return Err(self.refuse("another schema"));
+        } else if self.is("(") {
+            return Ok(Expr::Call(self.call(Name { schema, name, position })?.into()));
+        }
+        Ok(Expr::Column(schema, name, position))
+    }
+
+    pub fn call(&mut self, name: Name) -> Result<Call> {
+        let mut call = Call { name, ..Call::default() };
+        self.expect("(")?;
+        if !self.is(")") {
+            call.is_distinct = self.choose(&[("distinct", true), ("all", false)]).unwrap_or(false);
+            call.arguments = self.arguments(&mut call.name.name)?;
+            call.order = self.order_by()?;
+        }
+        self.expect(")")?;
+        if self.eat("filter ( where") {
+            call.filter = Some(self.expr()?);
+            self.expect(")")?;
+        }
+        if self.is("over") || self.is("within group") {
+            return Err(self.refuse("a window function or an ordered-set aggregate"));
+        }
+        Ok(call)
+    }
+
+    /// Parses arguments, which keywords separate in some functions.
+    fn arguments(&mut self, name: &mut String) -> Result<Vec<Expr>> {
+        match name.as_str() {
+            "extract" if self.is_at(1, "from") => {
+                let unit = Expr::String(self.option_value()?);
+                Ok(vec![unit, self.expect("from").and_then(|()| self.expr())?])
+            }
+            "position" => {
+                let part = self.restricted_expr()?;
+                if self.eat(",") {
+                    return Ok(vec![part, self.expr()?]);
+                }
+                Ok(vec![self.expect("in").and_then(|()| self.expr())?, part])
+            }
+            "trim" => {
+                let sides = [("leading", "ltrim"), ("trailing", "rtrim"), ("both", "btrim")];
+                *name = self.choose(&sides).unwrap_or("btrim").into();
+                let first = if self.is("from") { Vec::new() } else { self.exprs()? };
+                Ok(self.after("from", Self::exprs)?.into_iter().flatten().chain(first).collect())
+            }
+            "substring" => {
+                let mut arguments = self.exprs()?;
+                let (start, count) = (self.after("from", Self::expr)?, self.after("for", Self::expr)?);
+                arguments.extend(start.or(count.as_ref().map(|_| Expr::Number("1".into()))));
+                Ok(arguments.into_iter().chain(count).collect())
+            }
+            _ => self.exprs(),
+        }
+    }
+}
+
+fn call(name: &str, arguments: Vec<Expr>) -> Expr {
+    Expr::Call(Call { name: Name { name: name.into(), ..Name::default() }, arguments, ..Call::default() }.into())
+}

@@ -1,0 +1,242 @@
+//! The parser's entry points, and its steps over tokens.
+
+use std::ops::Range;
+
+use spanner_values::{Error, Result, error, fail, is_reserved};
+
+use crate::ast::{Expr, Name, Statement, TypeName};
+use crate::lexer::{Lexer, Token};
+
+/// The greatest depth of a tree. Every operator, join and parenthesis counts one.
+pub const MAX_DEPTH: usize = 500;
+/// A token takes about 200 bytes until its statement is planned, so this is 1 GB.
+const MAX_TOKENS: usize = 5_000_000;
+
+/// Keywords that begin a statement or a clause which PostgreSQL has and Spanner lacks.
+const UNSUPPORTED: &str = "absolute aggregate attach backward binary call chain checkpoint cluster \
+    collation comment compression concurrently cube database deferrable deferred detach disable do \
+    domain enable event exclude extension first force foreign function generated global grant group \
+    grouping hold import include inherit inherits initially into last like listen load local lock \
+    locked materialized match merge move notify nowait nulls of operator over overlaps owned owner \
+    partition policy prepared prior procedure publication reassign recursive refresh reindex \
+    relative replica revoke role rollup routine rule schema scroll search security server set similar \
+    skip statistics storage stored subscription symmetric system tablesample tablespace temp \
+    temporary ties trigger type unlisten unlogged user using valid validate variadic window with within";
+
+/// Parses statements that are separated by semicolons.
+pub fn parse(text: &str) -> Result<Vec<Statement>> {
+    whole(text, |parser| {
+        let mut statements = Vec::new();
+        while *parser.peek() != Token::End {
+            if !parser.eat(";") {
+                statements.push(parser.statement()?);
+                if !parser.is(";") {
+                    break;
+                }
+            }
+        }
+        Ok(statements)
+    })
+}
+
+/// Parses one expression.
+pub fn parse_expression(text: &str) -> Result<Expr> {
+    whole(text, Parser::expr)
+}
+
+/// Parses the name of a relation, which may be a keyword.
+pub fn parse_name(text: &str) -> Result<Name> {
+    whole(text, |parser| {
+        let first = parser.label()?;
+        parser.rest_of_name(first, 0)
+    })
+}
+
+/// Parses the name of a type.
+pub fn parse_type(text: &str) -> Result<TypeName> {
+    whole(text, Parser::type_name)
+}
+
+fn whole<'a, T>(text: &'a str, parse: impl FnOnce(&mut Parser<'a>) -> Result<T>) -> Result<T> {
+    let (mut lexer, mut tokens) = (Lexer { text, offset: 0 }, Vec::<(Token, _, _)>::new());
+    let (mut counted, mut position) = (0, 1);
+    while !matches!(tokens.last(), Some((Token::End, ..))) {
+        let (token, span) = lexer.next()?;
+        position += text[counted..span.start].chars().count() as u32;
+        counted = span.start;
+        tokens.push((token, span, position));
+        if tokens.len() > MAX_TOKENS {
+            fail!(LIMIT_EXCEEDED, "a query may have at most {MAX_TOKENS} tokens");
+        }
+    }
+    let mut parser = Parser { text, tokens, next: 0, depth: 0, deepest: 0 };
+    let result = parse(&mut parser)?;
+    if *parser.peek() == Token::End { Ok(result) } else { Err(parser.unexpected()) }
+}
+
+pub(crate) struct Parser<'a> {
+    pub text: &'a str,
+    /// Each token with its bytes and its position. The last is [`Token::End`].
+    pub tokens: Vec<(Token<'a>, Range<usize>, u32)>,
+    pub next: usize,
+    depth: usize,
+    /// The greatest depth within the part that is being parsed.
+    deepest: usize,
+}
+
+impl<'a> Parser<'a> {
+    pub fn peek(&self) -> &Token<'a> {
+        self.ahead(0)
+    }
+
+    pub fn ahead(&self, distance: usize) -> &Token<'a> {
+        self.tokens.get(self.next + distance).map_or(&Token::End, |token| &token.0)
+    }
+
+    pub fn position(&self) -> u32 {
+        self.tokens[self.next].2
+    }
+
+    pub fn is_at(&self, distance: usize, word: &str) -> bool {
+        matches!(self.ahead(distance), Token::Word(it) | Token::Operator(it) | Token::Punctuation(it)
+            if it.eq_ignore_ascii_case(word))
+    }
+
+    /// Returns whether these keywords or symbols come next. Spaces separate them.
+    pub fn is(&self, words: &str) -> bool {
+        words.split(' ').enumerate().all(|(distance, word)| self.is_at(distance, word))
+    }
+
+    pub fn eat(&mut self, words: &str) -> bool {
+        let is_next = self.is(words);
+        if is_next {
+            self.next += words.split(' ').count();
+        }
+        is_next
+    }
+
+    /// Takes the first of several phrases that comes next, and returns its meaning.
+    pub fn choose<T: Copy>(&mut self, choices: &[(&str, T)]) -> Option<T> {
+        choices.iter().find(|choice| self.eat(choice.0)).map(|choice| choice.1)
+    }
+
+    pub fn expect(&mut self, words: &str) -> Result<()> {
+        words.split(' ').try_for_each(|word| if self.eat(word) { Ok(()) } else { Err(self.unexpected()) })
+    }
+
+    /// Parses a clause if it begins with these words.
+    pub fn after<T>(&mut self, words: &str, parse: impl FnOnce(&mut Self) -> Result<T>) -> Result<Option<T>> {
+        self.eat(words).then(|| parse(self)).transpose()
+    }
+
+    pub fn list<T>(&mut self, mut parse: impl FnMut(&mut Self) -> Result<T>) -> Result<Vec<T>> {
+        let mut items = vec![parse(self)?];
+        while self.eat(",") {
+            items.push(parse(self)?);
+        }
+        Ok(items)
+    }
+
+    pub fn enclosed<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        self.expect("(")?;
+        let inner = parse(self)?;
+        self.expect(")").map(|()| inner)
+    }
+
+    /// Parses a list of names in parentheses, if one comes next.
+    pub fn columns(&mut self) -> Result<Vec<String>> {
+        if self.is("(") { self.enclosed(|it| it.list(Self::identifier)) } else { Ok(Vec::new()) }
+    }
+
+    /// Parses a part that lies one level deeper in the tree.
+    pub fn nested<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        let outer = std::mem::replace(&mut self.deepest, self.depth);
+        self.depth += 1;
+        let result = self.deepen().and_then(|()| parse(self));
+        self.depth -= 1;
+        self.deepest = self.deepest.max(outer);
+        result
+    }
+
+    /// Notes that the current part has got a new root, which moves all of it one level down.
+    pub fn deepen(&mut self) -> Result<()> {
+        self.deepest += 1;
+        if self.deepest > MAX_DEPTH {
+            fail!(TOO_COMPLEX, "a statement may be nested at most {MAX_DEPTH} levels deep");
+        }
+        Ok(())
+    }
+
+    /// Parses a name that may be any keyword. PostgreSQL keeps 63 bytes of it.
+    pub fn label(&mut self) -> Result<String> {
+        let mut name = match self.peek() {
+            Token::Word(word) => word.to_ascii_lowercase(),
+            Token::Quoted(name) if !name.is_empty() => name.clone(),
+            _ => return Err(self.unexpected()),
+        };
+        self.next += 1;
+        name.truncate(name.floor_char_boundary(63));
+        Ok(name)
+    }
+
+    pub fn is_identifier(&self) -> bool {
+        match self.peek() {
+            Token::Word(word) => !is_reserved(&word.to_ascii_lowercase()),
+            token => matches!(token, Token::Quoted(_)),
+        }
+    }
+
+    pub fn identifier(&mut self) -> Result<String> {
+        if self.is_identifier() { self.label() } else { Err(self.unexpected()) }
+    }
+
+    pub fn name(&mut self) -> Result<Name> {
+        let (position, first) = (self.position(), self.identifier()?);
+        self.rest_of_name(first, position)
+    }
+
+    pub fn rest_of_name(&mut self, first: String, position: u32) -> Result<Name> {
+        Ok(match self.after(".", Self::label)? {
+            Some(_) if self.is(".") => return Err(self.refuse("a name with a database")),
+            Some(name) => Name { schema: Some(first), name, position },
+            None => Name { schema: None, name: first, position },
+        })
+    }
+
+    pub fn integer(&mut self) -> Result<i64> {
+        let sign = if self.eat("-") { "-" } else { "" };
+        let Token::Number(digits) = self.peek() else { return Err(self.unexpected()) };
+        let number = format!("{sign}{digits}").parse().map_err(|_| self.unexpected())?;
+        self.next += 1;
+        Ok(number)
+    }
+
+    /// Parses the value of a setting or an option.
+    pub fn option_value(&mut self) -> Result<String> {
+        let sign = if self.eat("-") { "-" } else { "" };
+        let value = match self.peek() {
+            Token::String(text) if sign.is_empty() => text.clone(),
+            Token::Number(digits) => format!("{sign}{digits}"),
+            _ => return self.label(),
+        };
+        self.next += 1;
+        Ok(value)
+    }
+
+    pub fn refuse(&self, feature: &str) -> Error {
+        Error::unsupported(feature).at(self.position())
+    }
+
+    pub fn unexpected(&self) -> Error {
+        let (token, span, position) = &self.tokens[self.next];
+        let text = &self.text[span.clone()];
+        match token {
+            Token::End => error!(SYNTAX, "syntax error at end of input"),
+            Token::Word(_) if UNSUPPORTED.split(' ').any(|it| it.eq_ignore_ascii_case(text)) => {
+                Error::unsupported(format!("{} in this place", text.to_uppercase()))
+            }
+            _ => error!(SYNTAX, "syntax error at or near \"{text}\""),
+        }
+        .at(*position)
+    }
+}

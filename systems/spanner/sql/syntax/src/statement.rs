@@ -1,0 +1,245 @@
+//! Statements that change rows, copy them, or control the session.
+
+use spanner_values::{Result, fail};
+
+use crate::ast::*;
+use crate::lexer::Token;
+use crate::parser::Parser;
+
+impl Parser<'_> {
+    pub fn statement(&mut self) -> Result<Statement> {
+        if let Some(control) = self.transaction()? {
+            return Ok(Statement::Control(control));
+        } else if let Some(control) = self.control()? {
+            return Ok(Statement::Control(control));
+        } else if ["create", "alter", "drop", "truncate"].iter().any(|word| self.is(word)) {
+            return self.definition();
+        } else if self.eat("copy") {
+            return self.copy();
+        } else if let Some(tag) = self.choose(&[("vacuum", "VACUUM"), ("analyze", "ANALYZE")]) {
+            while self.choose(&[("full", ()), ("freeze", ()), ("analyze", ())]).is_some() {}
+            let names = if self.is_identifier() { self.list(Self::name)? } else { Vec::new() };
+            return Ok(Statement::Maintain(tag, names));
+        } else if self.eat("explain") {
+            if !self.eat("( costs off )") && ["(", "analyze", "verbose"].iter().any(|it| self.is(it)) {
+                return Err(self.refuse("an option of EXPLAIN"));
+            }
+            return Ok(Statement::Explain(self.plannable()?.into()));
+        }
+        self.plannable()
+    }
+
+    fn plannable(&mut self) -> Result<Statement> {
+        let with = self.with()?;
+        let Some(verb) = self.choose(&[("insert into", 'i'), ("update", 'u'), ("delete from", 'd')]) else {
+            return Ok(Statement::Query(self.query_after(with)?.into()));
+        };
+        self.eat("only");
+        let table = self.name()?;
+        let has_alias = self.eat("as") || verb != 'i' && self.is_identifier() && !self.is("set");
+        let alias = has_alias.then(|| self.identifier()).transpose()?;
+        let kind = match verb {
+            'i' => ChangeKind::Insert(self.insert()?.into()),
+            'u' => ChangeKind::Update(self.assignments()?, self.tables("from")?, self.after("where", Self::expr)?),
+            _ => ChangeKind::Delete(self.tables("using")?, self.after("where", Self::expr)?),
+        };
+        let returning = self.after("returning", Self::items)?.unwrap_or_default();
+        Ok(Statement::Change(Change { with, table, alias, kind, returning }.into()))
+    }
+
+    fn insert(&mut self) -> Result<Insert> {
+        let columns = if self.is_query_in_parentheses() { Vec::new() } else { self.columns()? };
+        let overrides_identity = self.eat("overriding system value");
+        let source = match self.eat("default values") {
+            true => Body::Values(vec![Vec::new()]).into(),
+            false => self.query()?,
+        };
+        Ok(Insert { columns, overrides_identity, source, conflict: self.after("on conflict", Self::conflict)? })
+    }
+
+    fn conflict(&mut self) -> Result<Conflict> {
+        let mut conflict = Conflict::default();
+        if self.is("(") {
+            conflict.keys = self.enclosed(|it| it.list(Self::order))?;
+            conflict.predicate = self.after("where", Self::expr)?;
+        } else {
+            conflict.constraint = self.after("on constraint", Self::identifier)?;
+        }
+        if !self.eat("do nothing") {
+            self.expect("do update")?;
+            (conflict.assignments, conflict.filter) = (self.assignments()?, self.after("where", Self::expr)?);
+        }
+        Ok(conflict)
+    }
+
+    fn assignments(&mut self) -> Result<Vec<(String, Expr)>> {
+        self.expect("set")?;
+        let groups = self.list(|parser| {
+            let is_row = parser.is("(");
+            let names = if is_row { parser.columns()? } else { vec![parser.identifier()?] };
+            if parser.is("[") {
+                return Err(parser.refuse("an assignment to an element"));
+            }
+            let values = match parser.expect("=").and_then(|()| parser.expr())? {
+                Expr::Row(values) if is_row => values,
+                _ if is_row => return Err(parser.refuse("this source for several columns")),
+                value => vec![value],
+            };
+            if names.len() != values.len() {
+                fail!(SYNTAX, "number of columns does not match number of values");
+            }
+            Ok(names.into_iter().zip(values))
+        })?;
+        Ok(groups.into_iter().flatten().collect())
+    }
+
+    fn copy(&mut self) -> Result<Statement> {
+        let query = self.is("(").then(|| self.enclosed(Self::query)).transpose()?;
+        let (name, columns) = if query.is_some() { Default::default() } else { (self.name()?, self.columns()?) };
+        let is_input = query.is_none() && self.eat("from stdin");
+        if !is_input && !self.eat("to stdout") {
+            return Err(self.refuse("COPY with a file or a program").with_hint("Use psql's \\copy."));
+        }
+        self.eat("with");
+        let mut options = Vec::new();
+        if self.is("(") {
+            let value = |it: &mut Self| if it.is(",") || it.is(")") { Ok("on".into()) } else { it.option_value() };
+            options = self.enclosed(|it| it.list(|it| Ok((it.label()?, value(it)?))))?;
+        }
+        while matches!(self.peek(), Token::Word(_)) {
+            let name = self.label()?;
+            self.eat("as");
+            options.push(match name.as_str() {
+                "csv" | "binary" => ("format".into(), name),
+                "header" | "freeze" => (name, "on".into()),
+                _ => (name, self.option_value()?),
+            });
+        }
+        if is_input {
+            return Ok(Statement::CopyIn(name, columns, options));
+        }
+        let mut items: Vec<_> = columns.into_iter().map(|it| (Expr::Column(None, it, 0), None)).collect();
+        items.extend(items.is_empty().then_some((Expr::Star(None), None)));
+        let select = Select { items, from: vec![From::Table(name, None)], ..Select::default() };
+        Ok(Statement::CopyOut(query.unwrap_or(Body::Select(select.into()).into()).into(), options))
+    }
+
+    fn transaction(&mut self) -> Result<Option<Control>> {
+        let verbs = [("begin", 'b'), ("start transaction", 's'), ("commit", 'c'), ("end", 'c'), ("rollback", 'r'), ("abort", 'r'), ("savepoint", 'p'), ("release", 'l')];
+        let Some(verb) = self.choose(&verbs) else { return Ok(None) };
+        if "bcr".contains(verb) {
+            self.choose(&[("work", ()), ("transaction", ())]);
+        }
+        let savepoint = |it: &mut Self| {
+            it.eat("savepoint");
+            it.identifier()
+        };
+        Ok(Some(match verb {
+            'b' => Control::Begin("BEGIN", self.modes("")),
+            's' => Control::Begin("START TRANSACTION", self.modes("")),
+            'p' => Control::Savepoint(self.identifier()?),
+            'l' => Control::Release(savepoint(self)?),
+            _ if self.is("and chain") => return Err(self.refuse("AND CHAIN")),
+            'c' => Control::Commit,
+            _ => self.after("to", savepoint)?.map_or(Control::Rollback, Control::RollbackTo),
+        }))
+    }
+
+    /// Parses the modes of a transaction, as settings whose names have this prefix.
+    fn modes(&mut self, prefix: &str) -> Vec<(String, String)> {
+        let mut modes = Vec::new();
+        while let Some((name, value)) = self.choose(&[
+            ("isolation level serializable", ("isolation", "serializable")),
+            ("isolation level repeatable read", ("isolation", "repeatable read")),
+            ("isolation level read committed", ("isolation", "read committed")),
+            ("isolation level read uncommitted", ("isolation", "read uncommitted")),
+            ("read only", ("read_only", "on")),
+            ("read write", ("read_only", "off")),
+            ("deferrable", ("deferrable", "on")),
+            ("not deferrable", ("deferrable", "off")),
+        ]) {
+            modes.push((format!("{prefix}transaction_{name}"), value.into()));
+            self.eat(",");
+        }
+        modes
+    }
+
+    fn control(&mut self) -> Result<Option<Control>> {
+        let name_or_all = |it: &mut Self| (!it.eat("all")).then(|| it.identifier()).transpose();
+        Ok(Some(if self.eat("set") {
+            self.set()?
+        } else if self.eat("show") {
+            Control::Show(self.setting()?)
+        } else if self.eat("reset") {
+            Control::Reset((!self.eat("all")).then(|| self.setting()).transpose()?)
+        } else if self.eat("discard all") {
+            Control::DiscardAll
+        } else if self.eat("deallocate prepare") || self.eat("deallocate") {
+            Control::Deallocate(name_or_all(self)?)
+        } else if self.eat("close") {
+            Control::Close(name_or_all(self)?)
+        } else if self.is("prepare transaction") {
+            return Err(self.refuse("PREPARE TRANSACTION"));
+        } else if self.eat("prepare") {
+            let name = self.identifier()?;
+            let types = self.is("(").then(|| self.enclosed(|it| it.list(Self::type_name))).transpose()?;
+            self.expect("as")?;
+            Control::Prepare(name, types.into_iter().flatten().map(|it| it.0).collect(), self.plannable()?.into())
+        } else if self.eat("execute") {
+            let name = self.identifier()?;
+            Control::Execute(name, if self.is("(") { self.enclosed(Self::exprs)? } else { Vec::new() })
+        } else if self.eat("declare") {
+            let name = self.identifier()?;
+            self.eat("no scroll");
+            self.expect("cursor")?;
+            self.eat("without hold");
+            Control::Declare(name, self.expect("for").and_then(|()| self.query())?.into())
+        } else if self.eat("fetch") {
+            self.eat("forward");
+            let is_counted = matches!(self.peek(), Token::Number(_) | Token::Operator("-"));
+            let count = self.choose(&[("all", i64::MAX), ("next", 1)]);
+            let count = if is_counted { self.integer()? } else { count.unwrap_or(1) };
+            if count < 1 || !(self.eat("from") || self.eat("in") || self.is_at(1, ";") || *self.ahead(1) == Token::End) {
+                return Err(self.refuse("FETCH in this direction"));
+            }
+            Control::Fetch(self.identifier()?, count as usize)
+        } else {
+            return Ok(None);
+        }))
+    }
+
+    fn setting(&mut self) -> Result<String> {
+        let phrases = [("time zone", "timezone"), ("transaction isolation level", "transaction_isolation"), ("names", "client_encoding")];
+        if let Some(name) = self.choose(&phrases) {
+            return Ok(name.into());
+        }
+        let mut name = self.label()?;
+        while self.eat(".") {
+            name = name + "." + &self.label()?;
+        }
+        Ok(name.to_ascii_lowercase())
+    }
+
+    fn set(&mut self) -> Result<Control> {
+        let as_settings = |modes: Vec<(String, String)>| modes.into_iter().map(|it| (it.0, Some(it.1))).collect();
+        if self.eat("session characteristics as transaction") {
+            return Ok(Control::Set(as_settings(self.modes("default_")), false));
+        }
+        let is_local = self.choose(&[("local", true), ("session", false)]).unwrap_or(false);
+        if self.eat("transaction snapshot") {
+            return Ok(Control::Set(vec![("spanner.read_timestamp".into(), Some(self.option_value()?))], true));
+        } else if self.eat("transaction") {
+            return Ok(Control::Set(as_settings(self.modes("")), true));
+        } else if ["constraints", "role", "authorization", "schema"].iter().any(|it| self.is(it)) {
+            return Err(self.refuse("this form of SET"));
+        }
+        let is_phrase = self.is("time zone") || self.is("names");
+        let name = self.setting()?;
+        if !is_phrase && !self.eat("to") {
+            self.expect("=")?;
+        }
+        let is_default = self.eat("default") || is_phrase && self.eat("local");
+        let value = (!is_default).then(|| self.list(Self::option_value)).transpose()?;
+        Ok(Control::Set(vec![(name, value.map(|parts| parts.join(", ")))], is_local))
+    }
+}

@@ -1,0 +1,80 @@
+//! The names of types.
+
+use spanner_values::{Error, Result, Type, error, fail};
+
+use crate::ast::TypeName;
+use crate::parser::Parser;
+
+const KEYWORDS: &[(&str, Type)] = &[
+    ("integer", Type::Int4),
+    ("int", Type::Int4),
+    ("bigint", Type::Int8),
+    ("smallint", Type::Int2),
+    ("boolean", Type::Bool),
+    ("real", Type::Float4),
+    ("double precision", Type::Float8),
+    ("float", Type::Float8),
+    ("decimal", Type::Numeric),
+    ("dec", Type::Numeric),
+    ("character varying", Type::Varchar),
+    ("char varying", Type::Varchar),
+    ("character", Type::Bpchar),
+    ("char", Type::Bpchar),
+];
+
+/// PostgreSQL's other types.
+const MISSING: &str = "jsonb jsonpath xml money inet cidr macaddr macaddr8 bit varbit timetz point \
+    line lseg box path polygon circle tsvector tsquery int4range int8range numrange tsrange tstzrange \
+    daterange regproc regprocedure regrole regconfig xid xid8 tid cid pg_lsn record unknown anyelement";
+
+impl Parser<'_> {
+    pub fn type_name(&mut self) -> Result<TypeName> {
+        let (position, is_float) = (self.position(), self.is("float"));
+        let keyword = self.choose(KEYWORDS);
+        let mut ty = keyword.map_or_else(|| self.named_type().map_err(|it| it.at(position)), Ok)?;
+        let numbers = if self.is("(") { self.enclosed(|it| it.list(Self::integer))? } else { Vec::new() };
+        let modifier = match (ty, &numbers[..]) {
+            (Type::Bpchar, []) if keyword.is_some() => 5,
+            (_, []) => -1,
+            (_, &[bits @ 1..=53]) if is_float => {
+                ty = if bits <= 24 { Type::Float4 } else { ty };
+                -1
+            }
+            (Type::Varchar | Type::Bpchar, &[length @ 1..=10_485_760]) => length + 4,
+            (Type::Numeric, &[precision @ 1..=1000]) => (precision << 16) + 4,
+            (Type::Numeric, &[precision @ 1..=1000, scale @ -1000..=1000]) => (precision << 16 | scale & 0x7ff) + 4,
+            (Type::Time | Type::Timestamp | Type::TimestampTz, &[digits @ 0..=i64::MAX]) => digits.min(6),
+            (Type::Interval, _) => return Err(self.refuse("the precision of an interval")),
+            _ => fail!(INVALID_PARAMETER, "invalid modifier for type {ty}"),
+        };
+        if matches!(ty, Type::Time | Type::Timestamp) && !self.eat("without time zone") && self.eat("with time zone") {
+            if ty == Type::Time {
+                return Err(self.refuse("the type time with time zone"));
+            }
+            ty = Type::TimestampTz;
+        }
+        if ty == Type::Interval {
+            self.refuse_interval_fields()?;
+        }
+        while self.eat("[ ]") {
+            ty = ty.array().ok_or_else(|| self.refuse("an array of this type"))?;
+        }
+        Ok((ty, modifier as i32))
+    }
+
+    pub fn refuse_interval_fields(&self) -> Result<()> {
+        if ["year", "month", "day", "hour", "minute", "second"].iter().any(|field| self.is(field)) {
+            return Err(self.refuse("a field after an interval").with_hint("Write interval '1 day'."));
+        }
+        Ok(())
+    }
+
+    fn named_type(&mut self) -> Result<Type> {
+        self.eat("pg_catalog .");
+        let name = self.identifier()?;
+        if MISSING.split(' ').any(|missing| missing == name.trim_start_matches('_')) {
+            return Err(Error::unsupported(format!("the type {name}")));
+        }
+        Type::from_name(&name).ok_or_else(|| error!(UNDEFINED_OBJECT, "type \"{name}\" does not exist"))
+    }
+}
