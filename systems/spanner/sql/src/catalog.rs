@@ -185,15 +185,21 @@ impl Catalog {
     }
 
     pub fn tables(&self) -> impl Iterator<Item = &Arc<Table>> {
-        self.relations.values().filter_map(|it| if let Relation::Table(it) = it { Some(it) } else { None })
+        self.relations
+            .values()
+            .filter_map(|it| if let Relation::Table(it) = it { Some(it) } else { None })
     }
 
     pub fn sequences(&self) -> impl Iterator<Item = &Arc<Sequence>> {
-        self.relations.values().filter_map(|it| if let Relation::Sequence(it) = it { Some(it) } else { None })
+        self.relations
+            .values()
+            .filter_map(|it| if let Relation::Sequence(it) = it { Some(it) } else { None })
     }
 
     pub fn views(&self) -> impl Iterator<Item = &Arc<View>> {
-        self.relations.values().filter_map(|it| if let Relation::View(it) = it { Some(it) } else { None })
+        self.relations
+            .values()
+            .filter_map(|it| if let Relation::View(it) = it { Some(it) } else { None })
     }
 
     pub fn indexes(&self) -> impl Iterator<Item = (&Arc<Table>, &Index)> {
@@ -240,7 +246,12 @@ impl Table {
 
     pub fn column(&self, name: &str) -> Result<usize> {
         let found = self.live_columns().find(|(_, column)| column.name == name);
-        let missing = || error!(UNDEFINED_COLUMN, "column \"{name}\" of relation \"{}\" does not exist", self.name);
+        let missing = || {
+            error!(
+                UNDEFINED_COLUMN,
+                "column \"{name}\" of relation \"{}\" does not exist", self.name
+            )
+        };
         found.map(|(index, _)| index).ok_or_else(missing)
     }
 
@@ -279,7 +290,10 @@ impl Column {
 impl Index {
     /// Returns its columns, unless a key is an expression.
     pub fn columns(&self) -> Option<Vec<usize>> {
-        self.keys.iter().map(|key| if let Key::Column(it) = key.0 { Some(it) } else { None }).collect()
+        self.keys
+            .iter()
+            .map(|key| if let Key::Column(it) = key.0 { Some(it) } else { None })
+            .collect()
     }
 }
 
@@ -306,5 +320,7 @@ pub fn encode(value: &impl Serialize) -> Bytes {
 
 pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T> {
     let value = bytes.strip_prefix(&[FORMAT]).and_then(|rest| postcard::from_bytes(rest).ok());
-    value.ok_or_else(|| error!(DATA_CORRUPTED, "the catalog has an unknown format: upgrade this node"))
+    value.ok_or_else(|| {
+        error!(DATA_CORRUPTED, "the catalog has an unknown format: upgrade this node")
+    })
 }

@@ -41,8 +41,12 @@ impl Format {
         };
         for (index, (name, value)) in options.iter().enumerate() {
             match name.as_str() {
-                _ if options[..index].iter().any(|it| it.0 == *name) => fail!(SYNTAX, "conflicting or redundant options"),
-                "quote" | "escape" if !is_csv => fail!(UNSUPPORTED, "COPY {name} available only in CSV mode"),
+                _ if options[..index].iter().any(|it| it.0 == *name) => {
+                    fail!(SYNTAX, "conflicting or redundant options")
+                }
+                "quote" | "escape" if !is_csv => {
+                    fail!(UNSUPPORTED, "COPY {name} available only in CSV mode")
+                }
                 "format" | "delimiter" | "null" | "quote" | "escape" => {}
                 // Rows need no freezing here.
                 "header" | "freeze" if parse_bool(value).is_some() => {}
@@ -53,17 +57,38 @@ impl Format {
         let byte = |name, default| match find(name).map(str::as_bytes) {
             None => Ok(default),
             Some(&[byte]) if byte != b'\n' && byte != b'\r' => Ok(byte),
-            Some(_) => Err(error!(UNSUPPORTED, "COPY {name} must be a single one-byte character, and no line end")),
+            Some(_) => Err(error!(
+                UNSUPPORTED,
+                "COPY {name} must be a single one-byte character, and no line end"
+            )),
         };
-        let (delimiter, quote) = (byte("delimiter", if is_csv { b',' } else { b'\t' })?, byte("quote", b'"')?);
+        let (delimiter, quote) =
+            (byte("delimiter", if is_csv { b',' } else { b'\t' })?, byte("quote", b'"')?);
         let null = find("null").unwrap_or(if is_csv { "" } else { "\\N" });
-        if if is_csv { delimiter == quote } else { matches!(delimiter, b'\\' | b'.' | b'a'..=b'z' | b'0'..=b'9') } {
+        if if is_csv {
+            delimiter == quote
+        } else {
+            matches!(delimiter, b'\\' | b'.' | b'a'..=b'z' | b'0'..=b'9')
+        } {
             fail!(INVALID_PARAMETER, "COPY delimiter cannot be \"{}\"", char::from(delimiter));
-        } else if null.bytes().any(|it| [delimiter, b'\n', b'\r'].contains(&it) || is_csv && it == quote) {
-            fail!(INVALID_PARAMETER, "the NULL of COPY must not contain its delimiter, its quote or a line end");
+        } else if null
+            .bytes()
+            .any(|it| [delimiter, b'\n', b'\r'].contains(&it) || is_csv && it == quote)
+        {
+            fail!(
+                INVALID_PARAMETER,
+                "the NULL of COPY must not contain its delimiter, its quote or a line end"
+            );
         }
         let has_header = find("header").and_then(parse_bool).unwrap_or(false);
-        Ok(Format { has_header, is_csv, delimiter, quote, escape: byte("escape", quote)?, null: null.into() })
+        Ok(Format {
+            has_header,
+            is_csv,
+            delimiter,
+            quote,
+            escape: byte("escape", quote)?,
+            null: null.into(),
+        })
     }
 
     /// Appends one line.
@@ -106,10 +131,18 @@ impl Format {
         let mut fields = Vec::new();
         loop {
             let mut field = Vec::new();
-            let length = if self.is_csv { self.read_csv(line, &mut field)? } else { self.read_text(line, &mut field) };
+            let length = if self.is_csv {
+                self.read_csv(line, &mut field)?
+            } else {
+                self.read_text(line, &mut field)
+            };
             let text = || String::from_utf8(field).ok().filter(|text| !text.contains('\0'));
             let invalid = || error!(ENCODING, "invalid byte sequence for encoding \"UTF8\"");
-            fields.push(if line[..length] == *self.null.as_bytes() { None } else { Some(text().ok_or_else(invalid)?) });
+            fields.push(if line[..length] == *self.null.as_bytes() {
+                None
+            } else {
+                Some(text().ok_or_else(invalid)?)
+            });
             match line.get(length + 1..) {
                 Some(rest) => line = rest,
                 None => return Ok(fields),
@@ -127,7 +160,9 @@ impl Format {
                     let (number, used) = digits(&after[1..], 16, 2);
                     (number, used + 1)
                 }
-                (b'\\', [next, ..]) => (b"btnvfr".iter().position(|it| it == next).map_or(*next, |it| it as u8 + 8), 1),
+                (b'\\', [next, ..]) => {
+                    (b"btnvfr".iter().position(|it| it == next).map_or(*next, |it| it as u8 + 8), 1)
+                }
                 _ => (byte, 0),
             };
             field.push(decoded);
@@ -141,7 +176,11 @@ impl Format {
         while let Some(&byte) = line.get(index).filter(|it| is_quoted || **it != self.delimiter) {
             index += 1;
             match line.get(index) {
-                Some(&next) if is_quoted && byte == self.escape && (next == self.quote || next == self.escape) => {
+                Some(&next)
+                    if is_quoted
+                        && byte == self.escape
+                        && (next == self.quote || next == self.escape) =>
+                {
                     field.push(next);
                     index += 1;
                 }
@@ -158,7 +197,15 @@ impl Format {
 
 impl Reader {
     pub fn new(format: Format) -> Reader {
-        Reader { line: 0, format, buffer: Vec::new(), start: 0, scanned: 0, is_quoted: false, has_ended: false }
+        Reader {
+            line: 0,
+            format,
+            buffer: Vec::new(),
+            start: 0,
+            scanned: 0,
+            is_quoted: false,
+            has_ended: false,
+        }
     }
 
     /// Adds any part of the input.
@@ -171,7 +218,9 @@ impl Reader {
     /// Returns the fields of the next line that is complete. The last one needs no line end.
     pub fn next(&mut self, is_at_end: bool) -> Result<Option<Vec<Option<String>>>> {
         while !self.has_ended {
-            let end = self.find_line_end().or((is_at_end && self.start < self.buffer.len()).then_some(self.buffer.len()));
+            let end = self
+                .find_line_end()
+                .or((is_at_end && self.start < self.buffer.len()).then_some(self.buffer.len()));
             if end.unwrap_or(self.buffer.len()) - self.start > MAX_LINE {
                 fail!(LIMIT_EXCEEDED, "a line of COPY has more than {MAX_LINE} bytes");
             }
@@ -181,7 +230,9 @@ impl Reader {
             self.start = self.buffer.len().min(end + 1);
             (self.scanned, self.has_ended) = (self.start, line == b"\\.");
             self.line += 1;
-            if !self.format.is_csv && line.windows(2).any(|pair| pair[1] == b'\r' && pair[0] != b'\\') {
+            if !self.format.is_csv
+                && line.windows(2).any(|pair| pair[1] == b'\r' && pair[0] != b'\\')
+            {
                 fail!(COPY_FORMAT, "literal carriage return found in data");
             }
             if !(self.has_ended || self.line == 1 && self.format.has_header) {
@@ -198,7 +249,11 @@ impl Reader {
                 return Some(self.scanned);
             }
             // A doubled quote needs no rule, because it leaves the quotes and enters them again.
-            if if is_csv { self.is_quoted && byte == escape && escape != quote } else { byte == b'\\' } {
+            if if is_csv {
+                self.is_quoted && byte == escape && escape != quote
+            } else {
+                byte == b'\\'
+            } {
                 let next = *self.buffer.get(self.scanned + 1)?;
                 self.scanned += usize::from(!is_csv || next == quote || next == escape);
             } else if is_csv && byte == quote {

@@ -53,7 +53,10 @@ impl Database {
 
     /// Returns a transaction with an unused number.
     pub fn begin(&self) -> spanner_keys::Transaction {
-        spanner_keys::Transaction { number: self.transactions.fetch_add(1, Relaxed), age: self.map.now() }
+        spanner_keys::Transaction {
+            number: self.transactions.fetch_add(1, Relaxed),
+            age: self.map.now(),
+        }
     }
 
     /// Names the table or index of a key, as far as this node knows it, and the rest in hexadecimal.
@@ -61,13 +64,18 @@ impl Database {
         let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
         let Some((oid, rest)) = key.split_first_chunk() else { return hex(key) };
         let (catalog, oid) = (self.snapshot().catalog, u32::from_be_bytes(*oid));
-        let index = catalog.indexes().find(|(table, it)| table.oid == oid && rest.first() == Some(&it.number));
+        let index = catalog
+            .indexes()
+            .find(|(table, it)| table.oid == oid && rest.first() == Some(&it.number));
         let relation = catalog.relations.get(&oid).map(|it| it.identity().0);
-        let name = index.map(|it| it.1.name.as_str()).or(relation).or((oid == 0).then_some("catalog"));
+        let name =
+            index.map(|it| it.1.name.as_str()).or(relation).or((oid == 0).then_some("catalog"));
         let name = name.map_or(oid.to_string(), String::from);
         match rest {
             [] | [_] => name,
-            [_, 1, size @ 0x80..=0x88, digits @ ..] if digits.len() == usize::from(size - 0x80) && index.is_some() => {
+            [_, 1, size @ 0x80..=0x88, digits @ ..]
+                if digits.len() == usize::from(size - 0x80) && index.is_some() =>
+            {
                 format!("{name}/{}", digits.iter().fold(0u64, |sum, it| sum << 8 | u64::from(*it)))
             }
             _ => format!("{name}/{}", hex(&rest[1..])),

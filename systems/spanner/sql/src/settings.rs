@@ -26,9 +26,12 @@ enum Kind {
     TimeZone,
 }
 
-const LEVELS: Kind = Kind::Only(&["serializable", "repeatableread", "readcommitted", "readuncommitted"]);
+const LEVELS: Kind =
+    Kind::Only(&["serializable", "repeatableread", "readcommitted", "readuncommitted"]);
 const ON: Kind = Kind::Only(&["on", "true", "yes", "1"]);
-const SEVERITIES: &[&str] = &["debug5", "debug4", "debug3", "debug2", "debug1", "debug", "log", "notice", "warning", "error"];
+const SEVERITIES: &[&str] = &[
+    "debug5", "debug4", "debug3", "debug2", "debug1", "debug", "log", "notice", "warning", "error",
+];
 
 /// Each setting with its default. The first [`REPORTED`] ones are sent to the client.
 const ALL: [(&str, &str, Kind); 33] = [
@@ -62,7 +65,11 @@ const ALL: [(&str, &str, Kind); 33] = [
     ("lock_timeout", "0", Kind::Only(&["0"])),
     ("max_identifier_length", "63", Kind::Fixed),
     ("max_index_keys", "32", Kind::Fixed),
-    ("search_path", "\"$user\", public", Kind::Only(&["$user,public", "public", "pg_catalog,public"])),
+    (
+        "search_path",
+        "\"$user\", public",
+        Kind::Only(&["$user,public", "public", "pg_catalog,public"]),
+    ),
     ("server_version_num", "150000", Kind::Fixed),
     ("statement_timeout", "0", Kind::Millis),
     ("synchronous_commit", "on", ON),
@@ -72,7 +79,8 @@ const ALL: [(&str, &str, Kind); 33] = [
 
 const REPORTED: usize = 13;
 
-const UNITS: [(&str, f64); 6] = [("d", 864e5), ("h", 36e5), ("min", 6e4), ("s", 1e3), ("ms", 1.0), ("us", 1e-3)];
+const UNITS: [(&str, f64); 6] =
+    [("d", 864e5), ("h", 36e5), ("min", 6e4), ("s", 1e3), ("ms", 1.0), ("us", 1e-3)];
 
 /// The settings. A clone shares their memory.
 #[derive(Clone)]
@@ -189,11 +197,14 @@ impl Values {
     }
 
     fn set(&mut self, name: &str, value: &str) -> Result<()> {
-        let Some(&(name, default, kind)) = ALL.iter().find(|it| it.0.eq_ignore_ascii_case(name)) else {
-            let is_custom = name.split_once('.').is_some_and(|it| !it.0.eq_ignore_ascii_case("spanner"));
+        let Some(&(name, default, kind)) = ALL.iter().find(|it| it.0.eq_ignore_ascii_case(name))
+        else {
+            let is_custom =
+                name.split_once('.').is_some_and(|it| !it.0.eq_ignore_ascii_case("spanner"));
             return if is_custom { self.store(name, value.into()) } else { Err(unknown(name)) };
         };
-        let invalid = || error!(INVALID_PARAMETER, "invalid value for parameter \"{name}\": \"{value}\"");
+        let invalid =
+            || error!(INVALID_PARAMETER, "invalid value for parameter \"{name}\": \"{value}\"");
         let word = value.to_ascii_lowercase().replace([' ', '"', '\'', '-'], "");
         let text = match kind {
             Kind::Fixed => fail!(FIXED_SETTING, "parameter \"{name}\" cannot be changed"),
@@ -203,14 +214,17 @@ impl Values {
                 return Err(error.with_hint(format!("Its only value is \"{default}\".")));
             }
             Kind::Word(words) if words.contains(&word.as_str()) => word,
-            Kind::Word(words) => return Err(invalid().with_hint(format!("Available values: {}.", words.join(", ")))),
+            Kind::Word(words) => {
+                return Err(invalid().with_hint(format!("Available values: {}.", words.join(", "))));
+            }
             Kind::Bool => if parse_bool(value).ok_or_else(invalid)? { "on" } else { "off" }.into(),
             Kind::Text => value.into(),
             Kind::Millis => format_millis(parse_millis(value).ok_or_else(invalid)?),
             Kind::TimeZone => {
                 // A bare number counts hours eastward, unlike the offset in a name.
                 let hours = value.parse::<f64>().ok().filter(|hours| hours.abs() <= 24.0);
-                let zone = hours.map_or_else(|| Zone::find(value), |it| Zone::fixed((it * 3600.0) as i64));
+                let zone =
+                    hours.map_or_else(|| Zone::find(value), |it| Zone::fixed((it * 3600.0) as i64));
                 self.zone = zone.ok_or_else(invalid)?;
                 self.zone.name.clone()
             }
@@ -228,8 +242,13 @@ impl Values {
 
     fn store(&mut self, name: &str, text: String) -> Result<()> {
         let place = self.texts.iter().position(|it| it.0.eq_ignore_ascii_case(name));
-        if name.len() + text.len() > MAX_BYTES || place.is_none() && self.texts.len() >= ALL.len() + MAX_CUSTOM {
-            fail!(LIMIT_EXCEEDED, "a session has at most {MAX_CUSTOM} custom settings, and each setting {MAX_BYTES} bytes");
+        if name.len() + text.len() > MAX_BYTES
+            || place.is_none() && self.texts.len() >= ALL.len() + MAX_CUSTOM
+        {
+            fail!(
+                LIMIT_EXCEEDED,
+                "a session has at most {MAX_CUSTOM} custom settings, and each setting {MAX_BYTES} bytes"
+            );
         }
         match place {
             Some(place) => self.texts[place].1 = text,

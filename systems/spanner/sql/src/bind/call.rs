@@ -18,7 +18,9 @@ impl Binder<'_> {
             return Err(Error::unsupported("a function outside pg_catalog"));
         } else if let Some(Body::Aggregate(kind)) = body {
             return self.aggregate(call, kind);
-        } else if body.is_some() && (call.is_distinct || call.filter.is_some() || !call.order.is_empty()) {
+        } else if body.is_some()
+            && (call.is_distinct || call.filter.is_some() || !call.order.is_empty())
+        {
             fail!(WRONG_OBJECT, "{name} is not an aggregate function");
         }
         let typed = self.scalar_call(call).map_err(|it| it.at(call.name.position))?;
@@ -44,13 +46,16 @@ impl Binder<'_> {
             }
             ("nullif", [left, right]) => {
                 let ty = super::types::comparison_type(left.ty, "=", right.ty)?;
-                let stays = left.ty.is_integer() && ty.is_integer() || left.ty == Type::Float4 || left.ty.category().0 == 'D';
+                let stays = left.ty.is_integer() && ty.is_integer()
+                    || left.ty == Type::Float4
+                    || left.ty.category().0 == 'D';
                 if !stays {
                     *left = self.cast(left.clone(), (ty, -1))?;
                 }
                 let copy = self.repeat(left)?;
                 let test = self.compare(Comparison::Equal, copy, right.clone())?;
-                let parts = vec![test, Expr::Constant(Default::default(), left.ty), left.expr.clone()];
+                let parts =
+                    vec![test, Expr::Constant(Default::default(), left.ty), left.expr.clone()];
                 return Ok(Typed::new(Expr::Case(parts), left.ty));
             }
             ("pg_typeof", [only]) => return Ok(Typed::constant(only.ty.oid(), Type::Regtype)),
@@ -59,15 +64,22 @@ impl Binder<'_> {
                     *argument = self.printed(argument.clone(), name.starts_with("quote"))?;
                 }
             }
-            ("array_to_string", [array, _]) if array.ty.element().is_some_and(|it| it != Type::Bool) => {
+            ("array_to_string", [array, _])
+                if array.ty.element().is_some_and(|it| it != Type::Bool) =>
+            {
                 *array = self.cast(array.clone(), (Type::Array(&Type::Text), -1))?;
             }
             ("json_build_object", _) => {
-                let is_plain = |ty: Type| ty.is_integer() || ty.is_string() || ty == Type::Bool || ty == Type::Unknown;
+                let is_plain = |ty: Type| {
+                    ty.is_integer() || ty.is_string() || ty == Type::Bool || ty == Type::Unknown
+                };
                 if let Some(other) = arguments.iter().find(|it| !is_plain(it.ty)) {
                     return Err(Error::unsupported(format!("{} in json_build_object", other.ty)));
                 }
-                let values = arguments.into_iter().map(|it| Ok(self.settle(it)?.expr)).collect::<Result<_>>()?;
+                let values = arguments
+                    .into_iter()
+                    .map(|it| Ok(self.settle(it)?.expr))
+                    .collect::<Result<_>>()?;
                 return Ok(Typed::new(Expr::Call(&overloads(name)[0], values), Type::Json));
             }
             (_, [only]) if overloads(name).is_empty() => {
@@ -82,7 +94,8 @@ impl Binder<'_> {
 
     /// Calls the best overload of a function or an operator.
     pub(super) fn apply(&mut self, name: &str, arguments: Vec<Typed>) -> Result<Typed> {
-        let (function, types, result) = choose(name, &arguments.iter().map(|it| it.ty).collect::<Vec<_>>())?;
+        let (function, types, result) =
+            choose(name, &arguments.iter().map(|it| it.ty).collect::<Vec<_>>())?;
         let arguments = arguments.into_iter().zip(types).map(|(it, ty)| self.convert(it, ty));
         let call = Expr::Call(function, arguments.collect::<Result<_>>()?);
         Ok(Typed::new(self.fold(call, result), result))
@@ -108,10 +121,12 @@ impl Binder<'_> {
         let sets = self.level().sets.take();
         let is_star = matches!(call.arguments[..], [ast::Expr::Star(None)]);
         let arguments = if is_star { Vec::new() } else { self.exprs(&call.arguments)? };
-        let (function, types, result) = choose(&call.name.name, &arguments.iter().map(|it| it.ty).collect::<Vec<_>>())?;
+        let (function, types, result) =
+            choose(&call.name.name, &arguments.iter().map(|it| it.ty).collect::<Vec<_>>())?;
         let arguments = arguments.into_iter().zip(types).map(|(it, ty)| self.convert(it, ty));
         let mut inputs = arguments.collect::<Result<Vec<_>>>()?;
-        let has = |test: fn(&Expr) -> bool| inputs.iter().any(|it| it.contains(&mut |part| test(part)));
+        let has =
+            |test: fn(&Expr) -> bool| inputs.iter().any(|it| it.contains(&mut |part| test(part)));
         if has(|it| matches!(it, Expr::Outer(_))) && !has(|it| matches!(it, Expr::Column(_))) {
             return Err(Error::unsupported("an aggregate over the rows of an enclosing query"));
         }
@@ -121,10 +136,23 @@ impl Binder<'_> {
             inputs.push(self.expr(&key.expr)?.expr);
         }
         let filter = call.filter.as_ref().map(|it| self.condition(it, "FILTER")).transpose()?;
-        let aggregate = Aggregate { name: function.name, kind, result, inputs, count, order, is_distinct: call.is_distinct, filter };
+        let aggregate = Aggregate {
+            name: function.name,
+            kind,
+            result,
+            inputs,
+            count,
+            order,
+            is_distinct: call.is_distinct,
+            filter,
+        };
         let level = self.level();
         (level.clause, level.sets) = (None, sets);
-        let index = level.aggregates.iter().position(|it| *it == aggregate).unwrap_or(level.aggregates.len());
+        let index = level
+            .aggregates
+            .iter()
+            .position(|it| *it == aggregate)
+            .unwrap_or(level.aggregates.len());
         level.aggregates.extend((index == level.aggregates.len()).then_some(aggregate));
         Ok(Typed::new(Expr::Column(level.used.len() + index), result))
     }

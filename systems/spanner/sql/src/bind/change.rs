@@ -57,11 +57,22 @@ impl Binder<'_> {
         self.note_use(&Relation::Table(table.clone()));
         // A sequence in a default is dropped only with a change of the table.
         let reads_catalog = self.reads_catalog;
-        let checks = table.checks.iter().map(|it| Ok(self.stored(table, &it.text)?.expr)).collect::<Result<_>>()?;
-        let defaults = (0..table.columns.len()).map(|it| self.default(table, it)).collect::<Result<_>>()?;
+        let checks = table
+            .checks
+            .iter()
+            .map(|it| Ok(self.stored(table, &it.text)?.expr))
+            .collect::<Result<_>>()?;
+        let defaults =
+            (0..table.columns.len()).map(|it| self.default(table, it)).collect::<Result<_>>()?;
         let is_referenced = self.catalog.foreign_keys().any(|it| it.1.parent == table.oid);
         self.reads_catalog = reads_catalog;
-        Ok(Rules { table: table.clone(), indexes: self.index_rules(table)?, checks, defaults, is_referenced })
+        Ok(Rules {
+            table: table.clone(),
+            indexes: self.index_rules(table)?,
+            checks,
+            defaults,
+            is_referenced,
+        })
     }
 
     pub(super) fn index_rules(&mut self, table: &Table) -> Result<Vec<IndexRule>> {
@@ -72,7 +83,12 @@ impl Binder<'_> {
                 Key::Expression(text) => self.stored(table, text).map(|it| (it.expr, it.ty)),
             };
             let (keys, types) = index.keys.iter().map(key).collect::<Result<_>>()?;
-            let predicate = index.predicate.as_ref().map(|it| self.stored(table, it)).transpose()?.map(|it| it.expr);
+            let predicate = index
+                .predicate
+                .as_ref()
+                .map(|it| self.stored(table, it))
+                .transpose()?
+                .map(|it| it.expr);
             let (name, number, is_unique) = (index.name.clone(), index.number, index.is_unique);
             rules.push(IndexRule { name, number, is_unique, keys, types, predicate });
         }
@@ -81,29 +97,38 @@ impl Binder<'_> {
 
     pub fn change(&mut self, change: &ast::Change) -> Result<(Change, Vec<Field>)> {
         let table = self.catalog.find_table(&change.table)?;
-        let alias = Alias { name: change.alias.clone().unwrap_or(table.name.clone()), columns: Vec::new() };
+        let alias =
+            Alias { name: change.alias.clone().unwrap_or(table.name.clone()), columns: Vec::new() };
         let rules = self.rules(table)?;
         self.takes_locks = true;
         self.with(&change.with)?;
         let (source, action, fields) = match &change.kind {
             ChangeKind::Insert(insert) => {
                 let (source, row) = self.insert(&rules, insert)?;
-                let conflict = insert.conflict.as_ref().map(|it| self.within(|binder| binder.conflict(&rules, &alias, it)));
-                let fields = self.within(|it| it.add_table(table, &alias).and_then(|_| it.returning(change)))?;
+                let conflict = insert
+                    .conflict
+                    .as_ref()
+                    .map(|it| self.within(|binder| binder.conflict(&rules, &alias, it)));
+                let fields = self
+                    .within(|it| it.add_table(table, &alias).and_then(|_| it.returning(change)))?;
                 (source, Action::Insert(row, conflict.transpose()?), fields)
             }
-            ChangeKind::Update(_, from, filter) | ChangeKind::Delete(from, filter) => self.within(|binder| {
-                let mut trees = vec![binder.stored_table(table, &alias, Some(true))?];
-                binder.level().used.fill(true);
-                trees.extend(binder.tables(from)?);
-                let from = Tree::Inner(trees, binder.filter(filter.as_ref(), "WHERE")?);
-                let action = match &change.kind {
-                    ChangeKind::Update(assignments, ..) => Action::Update(binder.assignments(&rules, assignments)?),
-                    _ => Action::Delete,
-                };
-                let fields = binder.returning(change)?;
-                Ok((Query::plan_rows(from, &binder.level().used)?, action, fields))
-            })?,
+            ChangeKind::Update(_, from, filter) | ChangeKind::Delete(from, filter) => {
+                self.within(|binder| {
+                    let mut trees = vec![binder.stored_table(table, &alias, Some(true))?];
+                    binder.level().used.fill(true);
+                    trees.extend(binder.tables(from)?);
+                    let from = Tree::Inner(trees, binder.filter(filter.as_ref(), "WHERE")?);
+                    let action = match &change.kind {
+                        ChangeKind::Update(assignments, ..) => {
+                            Action::Update(binder.assignments(&rules, assignments)?)
+                        }
+                        _ => Action::Delete,
+                    };
+                    let fields = binder.returning(change)?;
+                    Ok((Query::plan_rows(from, &binder.level().used)?, action, fields))
+                })?
+            }
         };
         let returning = fields.iter().map(|it| it.value.expr.clone()).collect();
         Ok((Change { rules, source: source.into(), action, returning }, fields))
@@ -123,7 +148,13 @@ impl Binder<'_> {
         fields.map(|it| Ok(Field { value: self.settle(it.value)?, ..it })).collect()
     }
 
-    fn stored_value(&mut self, rules: &Rules, column: usize, expr: &Syntax, may_override: bool) -> Result<Expr> {
+    fn stored_value(
+        &mut self,
+        rules: &Rules,
+        column: usize,
+        expr: &Syntax,
+        may_override: bool,
+    ) -> Result<Expr> {
         if let Syntax::Default = expr {
             return Ok(rules.defaults[column].clone());
         }
@@ -131,7 +162,11 @@ impl Binder<'_> {
         self.expr(expr).and_then(|it| self.assign(it, &rules.table.columns[column]))
     }
 
-    fn assignments(&mut self, rules: &Rules, all: &[(String, Syntax)]) -> Result<Vec<(usize, Expr)>> {
+    fn assignments(
+        &mut self,
+        rules: &Rules,
+        all: &[(String, Syntax)],
+    ) -> Result<Vec<(usize, Expr)>> {
         self.level().clause = Some("UPDATE");
         let mut assignments: Vec<(usize, Expr)> = Vec::new();
         for (name, expr) in all {
@@ -148,16 +183,30 @@ impl Binder<'_> {
         let (table, query) = (&rules.table, &insert.source);
         let columns = table.column_list(&insert.columns)?;
         let check_count = |count: usize| match count.cmp(&columns.len()) {
-            std::cmp::Ordering::Greater => fail!(SYNTAX, "INSERT has more expressions than target columns"),
-            std::cmp::Ordering::Less if !insert.columns.is_empty() => fail!(SYNTAX, "INSERT has more target columns than expressions"),
+            std::cmp::Ordering::Greater => {
+                fail!(SYNTAX, "INSERT has more expressions than target columns")
+            }
+            std::cmp::Ordering::Less if !insert.columns.is_empty() => {
+                fail!(SYNTAX, "INSERT has more target columns than expressions")
+            }
             _ => Ok(count),
         };
-        let is_plain = query.with.is_empty() && query.order.is_empty() && query.limit.is_none() && query.offset.is_none();
+        let is_plain = query.with.is_empty()
+            && query.order.is_empty()
+            && query.limit.is_none()
+            && query.offset.is_none();
         let (source, count) = match &query.body {
-            ast::Body::Values(rows) if is_plain && rows.iter().all(|it| it.len() == rows[0].len()) => {
+            ast::Body::Values(rows)
+                if is_plain && rows.iter().all(|it| it.len() == rows[0].len()) =>
+            {
                 let count = check_count(rows[0].len())?;
                 let row = |row: &Vec<Syntax>| {
-                    row.iter().zip(&columns).map(|(it, column)| self.stored_value(rules, *column, it, insert.overrides_identity)).collect()
+                    row.iter()
+                        .zip(&columns)
+                        .map(|(it, column)| {
+                            self.stored_value(rules, *column, it, insert.overrides_identity)
+                        })
+                        .collect()
                 };
                 (Plan::Values(rows.iter().map(row).collect::<Result<_>>()?), count)
             }
@@ -174,28 +223,55 @@ impl Binder<'_> {
         Ok((source, rules.row_from(&columns[..count])))
     }
 
-    fn conflict(&mut self, rules: &Rules, alias: &Alias, conflict: &ast::Conflict) -> Result<Conflict> {
+    fn conflict(
+        &mut self,
+        rules: &Rules,
+        alias: &Alias,
+        conflict: &ast::Conflict,
+    ) -> Result<Conflict> {
         self.add_table(&rules.table, alias)?;
-        let keys = conflict.keys.iter().map(|it| Ok(self.expr(&it.expr)?.expr)).collect::<Result<Vec<_>>>()?;
+        let keys = conflict
+            .keys
+            .iter()
+            .map(|it| Ok(self.expr(&it.expr)?.expr))
+            .collect::<Result<Vec<_>>>()?;
         let terms = self.filter(conflict.predicate.as_ref(), "WHERE")?;
         let is_arbiter = |index: &IndexRule| match &conflict.constraint {
             Some(name) => index.name == *name,
             None if keys.is_empty() => true,
             None => {
                 let mut needed = index.predicate.iter().cloned().flat_map(Expr::into_terms);
-                index.keys.iter().all(|it| keys.contains(it)) && keys.iter().all(|it| index.keys.contains(it)) && needed.all(|it| terms.contains(&it))
+                index.keys.iter().all(|it| keys.contains(it))
+                    && keys.iter().all(|it| index.keys.contains(it))
+                    && needed.all(|it| terms.contains(&it))
             }
         };
-        let arbiters: Vec<_> = (0..rules.indexes.len()).filter(|it| rules.indexes[*it].is_unique && is_arbiter(&rules.indexes[*it])).collect();
+        let arbiters: Vec<_> = (0..rules.indexes.len())
+            .filter(|it| rules.indexes[*it].is_unique && is_arbiter(&rules.indexes[*it]))
+            .collect();
         match (&conflict.constraint, keys.is_empty()) {
-            (Some(name), _) if arbiters.is_empty() => fail!(UNDEFINED_OBJECT, "constraint \"{name}\" for table \"{}\" does not exist", rules.table.name),
-            (None, false) if arbiters.is_empty() => fail!(COLUMN_REFERENCE, "there is no unique or exclusion constraint matching the ON CONFLICT specification"),
-            (None, true) if !conflict.assignments.is_empty() => fail!(SYNTAX, "ON CONFLICT DO UPDATE requires inference specification or constraint name"),
+            (Some(name), _) if arbiters.is_empty() => fail!(
+                UNDEFINED_OBJECT,
+                "constraint \"{name}\" for table \"{}\" does not exist",
+                rules.table.name
+            ),
+            (None, false) if arbiters.is_empty() => fail!(
+                COLUMN_REFERENCE,
+                "there is no unique or exclusion constraint matching the ON CONFLICT specification"
+            ),
+            (None, true) if !conflict.assignments.is_empty() => fail!(
+                SYNTAX,
+                "ON CONFLICT DO UPDATE requires inference specification or constraint name"
+            ),
             _ => {}
         }
         self.add_table(&rules.table, &Alias { name: "excluded".into(), columns: Vec::new() })?;
         let assignments = self.assignments(rules, &conflict.assignments)?;
-        Ok(Conflict { arbiters, assignments, filter: Expr::all_of(self.filter(conflict.filter.as_ref(), "WHERE")?) })
+        Ok(Conflict {
+            arbiters,
+            assignments,
+            filter: Expr::all_of(self.filter(conflict.filter.as_ref(), "WHERE")?),
+        })
     }
 }
 
@@ -221,7 +297,8 @@ impl Rules {
 fn check_identity(table: &Table, column: usize, may_override: bool) -> Result<()> {
     let column = &table.columns[column];
     if column.identity == Some('a') && !may_override {
-        let error = error!(GENERATED_ALWAYS, "column \"{}\" can only be set to DEFAULT", column.name);
+        let error =
+            error!(GENERATED_ALWAYS, "column \"{}\" can only be set to DEFAULT", column.name);
         return Err(error.with_hint("In an INSERT, use OVERRIDING SYSTEM VALUE to override."));
     }
     Ok(())

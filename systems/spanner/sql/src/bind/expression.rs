@@ -13,9 +13,16 @@ impl Binder<'_> {
     }
 
     /// Binds the condition of a clause that allows no aggregate.
-    pub(super) fn filter(&mut self, expr: Option<&Syntax>, clause: &'static str) -> Result<Vec<Expr>> {
+    pub(super) fn filter(
+        &mut self,
+        expr: Option<&Syntax>,
+        clause: &'static str,
+    ) -> Result<Vec<Expr>> {
         self.level().clause = Some(clause);
-        Ok(expr.map(|it| self.condition(it, clause)).transpose()?.map_or(Vec::new(), Expr::into_terms))
+        Ok(expr
+            .map(|it| self.condition(it, clause))
+            .transpose()?
+            .map_or(Vec::new(), Expr::into_terms))
     }
 
     pub(super) fn condition(&mut self, expr: &Syntax, place: &str) -> Result<Expr> {
@@ -35,7 +42,9 @@ impl Binder<'_> {
             Syntax::Number(digits) => match digits.parse::<i64>() {
                 Ok(small) if i32::try_from(small).is_ok() => Typed::constant(small, Type::Int4),
                 Ok(large) => Typed::constant(large, Type::Int8),
-                Err(_) => Typed::constant(Type::Numeric.parse(digits, self.environment)?, Type::Numeric),
+                Err(_) => {
+                    Typed::constant(Type::Numeric.parse(digits, self.environment)?, Type::Numeric)
+                }
             },
             Syntax::Parameter(index) => {
                 self.parameters.resize(self.parameters.len().max(index + 1), Type::Unknown);
@@ -49,19 +58,25 @@ impl Binder<'_> {
             Syntax::Operator(symbol, operands, position) => {
                 self.operator(symbol, operands).map_err(|it| it.at(*position))?
             }
-            Syntax::Case(operand, branches, otherwise) => self.case(operand.as_deref(), branches, otherwise)?,
+            Syntax::Case(operand, branches, otherwise) => {
+                self.case(operand.as_deref(), branches, otherwise)?
+            }
             Syntax::Cast(inner, name) => match (&**inner, name.0.element()) {
                 (Syntax::Array(elements), Some(ty)) => {
-                    let cast = |it| Ok(self.expr(it).and_then(|it| self.cast(it, (ty, name.1)))?.expr);
+                    let cast =
+                        |it| Ok(self.expr(it).and_then(|it| self.cast(it, (ty, name.1)))?.expr);
                     let array = Expr::Array(ty, elements.iter().map(cast).collect::<Result<_>>()?);
                     Typed::new(self.fold(array, name.0), name.0)
                 }
                 _ => self.expr(inner).and_then(|inner| self.cast(inner, *name))?,
             },
             Syntax::Call(call) => self.call(call)?,
-            Syntax::Array(none) if none.is_empty() => fail!(INDETERMINATE_TYPE, "cannot determine type of empty array"),
+            Syntax::Array(none) if none.is_empty() => {
+                fail!(INDETERMINATE_TYPE, "cannot determine type of empty array")
+            }
             Syntax::Array(elements) => {
-                let (elements, ty, _) = self.exprs(elements).and_then(|all| self.unify(all, "ARRAY"))?;
+                let (elements, ty, _) =
+                    self.exprs(elements).and_then(|all| self.unify(all, "ARRAY"))?;
                 Typed::new(self.fold(Expr::Array(ty, elements), array_of(ty)?), array_of(ty)?)
             }
             Syntax::Subscript(pair) => {
@@ -76,34 +91,48 @@ impl Binder<'_> {
     }
 
     fn predicate(&mut self, expr: &Syntax) -> Result<Expr> {
-        let mut conditions = |all: &[Syntax], place| all.iter().map(|it| self.condition(it, place)).collect::<Result<_>>();
+        let mut conditions = |all: &[Syntax], place| {
+            all.iter().map(|it| self.condition(it, place)).collect::<Result<_>>()
+        };
         Ok(match expr {
             Syntax::And(terms) => Expr::And(conditions(terms, "AND")?),
             Syntax::Or(terms) => Expr::Or(conditions(terms, "OR")?),
             Syntax::Not(inner) => not(self.condition(inner, "NOT")?),
             Syntax::IsNull(inner, is_negated) => {
-                let tests = self.exprs(row(inner))?.into_iter().map(|it| Expr::IsNull(it.expr.into()));
+                let tests =
+                    self.exprs(row(inner))?.into_iter().map(|it| Expr::IsNull(it.expr.into()));
                 all_of(tests.map(|test| if *is_negated { not(test) } else { test }).collect())
             }
             Syntax::Is(inner, truth) => {
-                let pair = [self.condition(inner, "IS")?, Expr::Constant((*truth).into(), Type::Bool)];
+                let pair =
+                    [self.condition(inner, "IS")?, Expr::Constant((*truth).into(), Type::Bool)];
                 not(Expr::Distinct(pair.into()))
             }
             Syntax::Distinct(pair) => {
-                let mut tests: Vec<_> = self.pairs(&pair[0], &pair[1])?.into_iter().map(|it| Expr::Distinct(it.into())).collect();
+                let mut tests: Vec<_> = self
+                    .pairs(&pair[0], &pair[1])?
+                    .into_iter()
+                    .map(|it| Expr::Distinct(it.into()))
+                    .collect();
                 if tests.len() == 1 { tests.remove(0) } else { Expr::Or(tests) }
             }
             Syntax::Between(parts) => {
                 let low = self.comparison(Comparison::GreaterOrEqual, &parts[0], &parts[1])?;
-                Expr::And(vec![low, self.comparison(Comparison::LessOrEqual, &parts[0], &parts[2])?])
+                Expr::And(vec![
+                    low,
+                    self.comparison(Comparison::LessOrEqual, &parts[0], &parts[2])?,
+                ])
             }
             Syntax::In(left, list) => self.membership(left, list)?,
             Syntax::Quantified(symbol, is_all, pair) => {
-                let how = comparison(symbol).ok_or_else(|| Error::unsupported(format!("{symbol} with ANY or ALL")))?;
+                let how = comparison(symbol)
+                    .ok_or_else(|| Error::unsupported(format!("{symbol} with ANY or ALL")))?;
                 let any = self.any(if *is_all { how.negate() } else { how }, &pair[0], &pair[1])?;
                 if *is_all { not(any) } else { any }
             }
-            Syntax::Exists(query) => self.subquery(query, SubqueryKind::Exists, &mut |_| Ok(None))?.0,
+            Syntax::Exists(query) => {
+                self.subquery(query, SubqueryKind::Exists, &mut |_| Ok(None))?.0
+            }
             _ => fail!(INTERNAL, "the expression is not a predicate"),
         })
     }
@@ -116,7 +145,10 @@ impl Binder<'_> {
         let is_text = |it: &Typed| it.ty.is_string() || it.ty == Type::Unknown;
         let is_other = |it: &Typed| it.ty.element().is_some() || it.ty == Type::Bytea;
         if symbol == "||" && operands.iter().any(is_text) && !operands.iter().any(is_other) {
-            operands = operands.into_iter().map(|it| self.cast(it, (Type::Text, -1))).collect::<Result<_>>()?;
+            operands = operands
+                .into_iter()
+                .map(|it| self.cast(it, (Type::Text, -1)))
+                .collect::<Result<_>>()?;
         }
         self.apply(symbol, operands)
     }
@@ -125,7 +157,11 @@ impl Binder<'_> {
     fn pairs(&mut self, left: &Syntax, right: &Syntax) -> Result<Vec<[Expr; 2]>> {
         if row(left).len() != row(right).len() {
             let is_query = matches!(right, Syntax::Subquery(_));
-            return Err(if is_query { Error::unsupported("a subquery as a row") } else { error!(SYNTAX, "unequal number of entries in row expressions") });
+            return Err(if is_query {
+                Error::unsupported("a subquery as a row")
+            } else {
+                error!(SYNTAX, "unequal number of entries in row expressions")
+            });
         }
         let pair = |(left, right)| {
             let (left, right) = (self.expr(left)?, self.expr(right)?);
@@ -142,12 +178,16 @@ impl Binder<'_> {
         }
         let pairs = self.pairs(left, right)?;
         let test = |how, pair: &[Expr; 2]| Expr::Compare(how, pair.clone().into());
-        let equal = |pairs: &[[Expr; 2]]| pairs.iter().map(|it| test(Comparison::Equal, it)).collect::<Vec<_>>();
+        let equal = |pairs: &[[Expr; 2]]| {
+            pairs.iter().map(|it| test(Comparison::Equal, it)).collect::<Vec<_>>()
+        };
         let (strict, weak) = match how {
             Comparison::Equal => return Ok(all_of(equal(&pairs))),
             Comparison::NotEqual => return Ok(not(all_of(equal(&pairs)))),
             _ if pairs.len() > 32 => fail!(TOO_COMPLEX, "a row in an ordering may have 32 columns"),
-            Comparison::Less | Comparison::LessOrEqual => (Comparison::Less, Comparison::LessOrEqual),
+            Comparison::Less | Comparison::LessOrEqual => {
+                (Comparison::Less, Comparison::LessOrEqual)
+            }
             _ => (Comparison::Greater, Comparison::GreaterOrEqual),
         };
         let decides = |(at, pair)| {
@@ -155,23 +195,37 @@ impl Binder<'_> {
             all_of([equal(&pairs[..at]), vec![last]].concat())
         };
         // The first term follows from the second, and lets an index begin at the right key.
-        let whole = Expr::And(vec![test(weak, &pairs[0]), Expr::Or(pairs.iter().enumerate().map(decides).collect())]);
+        let whole = Expr::And(vec![
+            test(weak, &pairs[0]),
+            Expr::Or(pairs.iter().enumerate().map(decides).collect()),
+        ]);
         Ok(self.repeat(&Typed::new(whole, Type::Bool))?.expr)
     }
 
     fn membership(&mut self, left: &Syntax, list: &[Syntax]) -> Result<Expr> {
         if let Syntax::Row(_) = left {
-            return Ok(Expr::Or(list.iter().map(|it| self.comparison(Comparison::Equal, left, it)).collect::<Result<_>>()?));
+            return Ok(Expr::Or(
+                list.iter()
+                    .map(|it| self.comparison(Comparison::Equal, left, it))
+                    .collect::<Result<_>>()?,
+            ));
         }
         let (left, items) = (self.expr(left)?, self.exprs(list)?);
         let common = common_type([left.ty].into_iter().chain(items.iter().map(|it| it.ty)), "IN");
-        let is_simple = |ty: &Type| items.len() > 1 && ty.array().is_some() && items.iter().all(|it| it.expr.columns().is_empty());
+        let is_simple = |ty: &Type| {
+            items.len() > 1
+                && ty.array().is_some()
+                && items.iter().all(|it| it.expr.columns().is_empty())
+        };
         let Some(element) = common.ok().filter(is_simple) else {
-            let tests = items.into_iter().map(|it| self.repeat(&left).and_then(|left| self.compare(Comparison::Equal, left, it)));
+            let tests = items.into_iter().map(|it| {
+                self.repeat(&left).and_then(|left| self.compare(Comparison::Equal, left, it))
+            });
             return Ok(Expr::Or(tests.collect::<Result<_>>()?));
         };
         let ty = comparison_type(left.ty, "=", element)?;
-        let convert = |it| self.convert(it, element).and_then(|it| self.convert(Typed::new(it, element), ty));
+        let convert =
+            |it| self.convert(it, element).and_then(|it| self.convert(Typed::new(it, element), ty));
         let array = Expr::Array(ty, items.into_iter().map(convert).collect::<Result<_>>()?);
         let (is_sorted, array) = match self.fold(array, array_of(ty)?) {
             Expr::Constant(array, ty) => {
@@ -189,9 +243,15 @@ impl Binder<'_> {
         let Syntax::Subquery(query) = right else {
             let (left, right) = (left.remove(0), self.expr(right)?);
             let element = right.ty.element().or((right.ty == Type::Unknown).then_some(right.ty));
-            let element = element.ok_or_else(|| error!(WRONG_OBJECT, "op ANY/ALL (array) requires array on right side"))?;
+            let element = element.ok_or_else(|| {
+                error!(WRONG_OBJECT, "op ANY/ALL (array) requires array on right side")
+            })?;
             let ty = comparison_type(left.ty, how.symbol(), element)?;
-            return Ok(Expr::Any(how, false, [self.comparable(left, ty)?, self.comparable(right, array_of(ty)?)?].into()));
+            return Ok(Expr::Any(
+                how,
+                false,
+                [self.comparable(left, ty)?, self.comparable(right, array_of(ty)?)?].into(),
+            ));
         };
         if left.len() > 1 && how != Comparison::Equal {
             return Err(Error::unsupported("this comparison of a row with a subquery"));
@@ -200,13 +260,24 @@ impl Binder<'_> {
         let kind = if left.len() > 1 { SubqueryKind::HasRow } else { SubqueryKind::Set };
         let (mut subquery, _) = self.subquery(query, kind, &mut |fields| {
             if fields.len() != left.len() {
-                fail!(SYNTAX, "subquery has too {} columns", if fields.len() > left.len() { "many" } else { "few" });
+                fail!(
+                    SYNTAX,
+                    "subquery has too {} columns",
+                    if fields.len() > left.len() { "many" } else { "few" }
+                );
             }
-            let pairs = left.iter().zip(fields).map(|(a, b)| comparison_type(a.ty, how.symbol(), b.value.ty));
+            let pairs = left
+                .iter()
+                .zip(fields)
+                .map(|(a, b)| comparison_type(a.ty, how.symbol(), b.value.ty));
             types = pairs.collect::<Result<_>>()?;
             Ok(Some(types.clone()))
         })?;
-        let mut left = left.into_iter().zip(types).map(|(it, ty)| self.comparable(it, ty)).collect::<Result<Vec<_>>>()?;
+        let mut left = left
+            .into_iter()
+            .zip(types)
+            .map(|(it, ty)| self.comparable(it, ty))
+            .collect::<Result<Vec<_>>>()?;
         if let (Expr::Subquery(_, arguments), SubqueryKind::HasRow) = (&mut subquery, kind) {
             arguments.append(&mut left);
             return Ok(subquery);
@@ -216,13 +287,20 @@ impl Binder<'_> {
 
     fn column_query(&mut self, query: &ast::Query, kind: SubqueryKind) -> Result<Typed> {
         let (expr, fields) = self.subquery(query, kind, &mut |_| Ok(None))?;
-        let [Field { value, .. }] = &fields[..] else { fail!(SYNTAX, "subquery must return only one column") };
+        let [Field { value, .. }] = &fields[..] else {
+            fail!(SYNTAX, "subquery must return only one column")
+        };
         let ty = if kind == SubqueryKind::Array { array_of(value.ty)? } else { value.ty };
         Ok(Typed { expr, ty, modifier: value.modifier })
     }
 
     /// Plans a subquery. `choose_types` may name types to which its columns convert.
-    fn subquery(&mut self, query: &ast::Query, kind: SubqueryKind, choose_types: ChooseTypes) -> Result<(Expr, Vec<Field>)> {
+    fn subquery(
+        &mut self,
+        query: &ast::Query,
+        kind: SubqueryKind,
+        choose_types: ChooseTypes,
+    ) -> Result<(Expr, Vec<Field>)> {
         let (bound, captures, is_correlated) = self.capturing(|it| it.settled_query(query))?;
         let fields = bound.fields.clone();
         let plan = match choose_types(&fields)? {
@@ -234,7 +312,12 @@ impl Binder<'_> {
         Ok((Expr::Subquery(self.subqueries.len() - 1, arguments), fields))
     }
 
-    fn case(&mut self, operand: Option<&Syntax>, branches: &[(Syntax, Syntax)], otherwise: &Syntax) -> Result<Typed> {
+    fn case(
+        &mut self,
+        operand: Option<&Syntax>,
+        branches: &[(Syntax, Syntax)],
+        otherwise: &Syntax,
+    ) -> Result<Typed> {
         let operand = operand.map(|it| self.expr(it).and_then(|it| self.settle(it))).transpose()?;
         let (mut tests, mut results) = (Vec::new(), vec![self.expr(otherwise)?]);
         for (test, result) in branches {

@@ -24,20 +24,33 @@ impl Binder<'_> {
         let fields = stored_fields(table.oid, &table.columns[..limit.min(table.columns.len())]);
         let columns = self.add_fields(alias, fields, table.columns.len() + 1)?;
         if let Some(key) = table.primary_key().and_then(|it| it.columns()) {
-            self.level().keys.push((key.iter().map(|it| columns.start + it).collect(), columns.clone()));
+            self.level()
+                .keys
+                .push((key.iter().map(|it| columns.start + it).collect(), columns.clone()));
         }
         Ok(columns)
     }
 
-    pub(super) fn stored_table(&mut self, table: &std::sync::Arc<Table>, alias: &Alias, locking: Option<bool>) -> Result<Tree> {
+    pub(super) fn stored_table(
+        &mut self,
+        table: &std::sync::Arc<Table>,
+        alias: &Alias,
+        locking: Option<bool>,
+    ) -> Result<Tree> {
         self.note_use(&Relation::Table(table.clone()));
         let indexes = self.index_rules(table)?;
-        let source = Source::Table { table: table.clone(), indexes, is_exclusive: locking == Some(true) };
+        let source =
+            Source::Table { table: table.clone(), indexes, is_exclusive: locking == Some(true) };
         Ok(Tree::Leaf { source, columns: self.add_table(table, alias)?, captures: Vec::new() })
     }
 
     /// Adds fields whose expressions are their columns within a part of the wide row.
-    pub(super) fn add_fields(&mut self, alias: &Alias, mut fields: Vec<Field>, width: usize) -> Result<Range<usize>> {
+    pub(super) fn add_fields(
+        &mut self,
+        alias: &Alias,
+        mut fields: Vec<Field>,
+        width: usize,
+    ) -> Result<Range<usize>> {
         rename(&mut fields, alias)?;
         let level = self.level();
         if level.tables.iter().any(|it| it.0 == alias.name) {
@@ -46,7 +59,9 @@ impl Binder<'_> {
             fail!(TOO_COMPLEX, "a FROM clause may have at most {MAX_TABLES} tables");
         }
         let offset = level.used.len();
-        fields.iter_mut().for_each(|it| it.value.expr.substitute(&|column| Expr::Column(offset + column)));
+        fields
+            .iter_mut()
+            .for_each(|it| it.value.expr.substitute(&|column| Expr::Column(offset + column)));
         // Every part has a column, by which the planner tells it from the others.
         level.used.resize(offset + width.max(1), false);
         level.fields.extend(fields.iter().cloned());
@@ -54,18 +69,32 @@ impl Binder<'_> {
         Ok(offset..level.used.len())
     }
 
-    fn leaf(&mut self, alias: &Alias, fields: Vec<Field>, source: Source, captures: Vec<(usize, Expr)>) -> Result<Tree> {
+    fn leaf(
+        &mut self,
+        alias: &Alias,
+        fields: Vec<Field>,
+        source: Source,
+        captures: Vec<(usize, Expr)>,
+    ) -> Result<Tree> {
         let width = fields.len();
-        Ok(Tree::Leaf { source, columns: self.add_fields(alias, numbered(fields), width)?, captures })
+        Ok(Tree::Leaf {
+            source,
+            columns: self.add_fields(alias, numbered(fields), width)?,
+            captures,
+        })
     }
 
     fn item(&mut self, item: &ast::From) -> Result<Tree> {
         let named = |name: &str| Alias { name: name.into(), columns: Vec::new() };
         match item {
-            ast::From::Table(name, alias) => self.relation(name, alias.as_ref().unwrap_or(&named(&name.name))),
+            ast::From::Table(name, alias) => {
+                self.relation(name, alias.as_ref().unwrap_or(&named(&name.name)))
+            }
             ast::From::Query(query, is_lateral, alias) => {
                 let level = self.level();
-                let hidden = (!is_lateral).then(|| (std::mem::take(&mut level.tables), std::mem::take(&mut level.fields)));
+                let hidden = (!is_lateral).then(|| {
+                    (std::mem::take(&mut level.tables), std::mem::take(&mut level.fields))
+                });
                 let (bound, captures, _) = self.capturing(|it| it.settled_query(query))?;
                 if let Some(names) = hidden {
                     (self.level().tables, self.level().fields) = names;
@@ -73,14 +102,24 @@ impl Binder<'_> {
                 self.leaf(alias, bound.fields, Source::Query(bound.query.into()), captures)
             }
             ast::From::Function(call, has_ordinality, alias) => {
-                let (typed, captures, _) = self.capturing(|it| it.within(|it| it.scalar_call(call)))?;
-                if let Expr::Call(spanner_values::Function { body: Body::Aggregate(_), .. }, _) = typed.expr {
+                let (typed, captures, _) =
+                    self.capturing(|it| it.within(|it| it.scalar_call(call)))?;
+                if let Expr::Call(spanner_values::Function { body: Body::Aggregate(_), .. }, _) =
+                    typed.expr
+                {
                     fail!(GROUPING, "aggregate functions are not allowed in functions in FROM");
                 }
                 let alias = alias.clone().unwrap_or(named(&call.name.name));
-                let plan = Plan::Expand { input: Plan::Values(vec![Vec::new()]).into(), calls: vec![typed.expr.clone()], is_numbered: *has_ordinality };
+                let plan = Plan::Expand {
+                    input: Plan::Values(vec![Vec::new()]).into(),
+                    calls: vec![typed.expr.clone()],
+                    is_numbered: *has_ordinality,
+                };
                 let mut fields = vec![Field::new(&alias.name, typed)];
-                fields.extend(has_ordinality.then(|| Field::new("ordinality", Typed::constant(0, Type::Int8))));
+                fields.extend(
+                    has_ordinality
+                        .then(|| Field::new("ordinality", Typed::constant(0, Type::Int8))),
+                );
                 self.leaf(&alias, fields, Source::Plan(plan.into()), captures)
             }
             ast::From::Join(kind, pair, condition) => self.join(*kind, pair, condition),
@@ -89,10 +128,14 @@ impl Binder<'_> {
 
     fn relation(&mut self, name: &ast::Name, alias: &Alias) -> Result<Tree> {
         for depth in (0..self.levels.len()).rev().filter(|_| name.schema.is_none()) {
-            if let Some(common) = self.levels[depth].common.iter_mut().rfind(|it| it.name == name.name) {
+            if let Some(common) =
+                self.levels[depth].common.iter_mut().rfind(|it| it.name == name.name)
+            {
                 common.references += 1;
                 let (common, innermost) = (common.clone(), self.levels.len() - 1);
-                self.levels[depth..innermost].iter_mut().for_each(|it| it.is_correlated |= common.is_correlated);
+                self.levels[depth..innermost]
+                    .iter_mut()
+                    .for_each(|it| it.is_correlated |= common.is_correlated);
                 return self.leaf(alias, common.fields, Source::Plan(common.plan), Vec::new());
             }
         }
@@ -101,7 +144,9 @@ impl Binder<'_> {
             let fields = stored_fields(table.oid, &table.columns());
             return self.leaf(alias, fields, Source::Plan(Plan::System(table).into()), Vec::new());
         }
-        let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| it == "pg_catalog" || it == "information_schema");
+        let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| {
+            it == "pg_catalog" || it == "information_schema"
+        });
         match self.catalog.find(name) {
             Ok((Relation::Table(table), oid)) if table.oid == oid => {
                 let locking = self.levels.iter().filter_map(|it| it.locking).max();
@@ -112,7 +157,9 @@ impl Binder<'_> {
                 self.view(view, alias)
             }
             Ok(_) => Err(Error::unsupported("reading a sequence or an index as a table")),
-            Err(_) if is_system => Err(Error::unsupported(format!("the system table {}", name.name))),
+            Err(_) if is_system => {
+                Err(Error::unsupported(format!("the system table {}", name.name)))
+            }
             Err(error) => Err(error),
         }
     }
@@ -126,11 +173,24 @@ impl Binder<'_> {
         let widths = std::mem::replace(&mut self.widths, view.uses.clone());
         let bound = self.settled_query(&query);
         (self.levels, self.widths) = (levels, widths);
-        let source = Source::Query(bound.map_err(|mut it| { it.position = None; it })?.query.into());
+        let source = Source::Query(
+            bound
+                .map_err(|mut it| {
+                    it.position = None;
+                    it
+                })?
+                .query
+                .into(),
+        );
         self.leaf(alias, stored_fields(view.oid, &view.columns), source, Vec::new())
     }
 
-    fn join(&mut self, kind: JoinKind, pair: &[ast::From; 2], condition: &JoinCondition) -> Result<Tree> {
+    fn join(
+        &mut self,
+        kind: JoinKind,
+        pair: &[ast::From; 2],
+        condition: &JoinCondition,
+    ) -> Result<Tree> {
         let (first_table, first_field) = (self.level().tables.len(), self.level().fields.len());
         let left = self.deeper(|it| it.item(&pair[0]))?;
         let middle = self.level().fields.len();
@@ -149,7 +209,9 @@ impl Binder<'_> {
             JoinCondition::Using(names) => self.merge(kind, names, first_field, middle)?,
             JoinCondition::Natural => {
                 let names = fields[first_field..middle].iter().map(|it| it.name.clone());
-                let names: Vec<_> = names.filter(|name| fields[middle..].iter().any(|it| it.name == *name)).collect();
+                let names: Vec<_> = names
+                    .filter(|name| fields[middle..].iter().any(|it| it.name == *name))
+                    .collect();
                 self.merge(kind, &names, first_field, middle)?
             }
         };
@@ -161,22 +223,39 @@ impl Binder<'_> {
     }
 
     /// Merges the columns of USING, and returns their equalities.
-    fn merge(&mut self, kind: JoinKind, names: &[String], start: usize, middle: usize) -> Result<Vec<Expr>> {
-        let (mut right, mut left) = (self.level().fields.split_off(middle), self.level().fields.split_off(start));
+    fn merge(
+        &mut self,
+        kind: JoinKind,
+        names: &[String],
+        start: usize,
+        middle: usize,
+    ) -> Result<Vec<Expr>> {
+        let (mut right, mut left) =
+            (self.level().fields.split_off(middle), self.level().fields.split_off(start));
         let (mut terms, depth) = (Vec::new(), self.levels.len() - 1);
         for name in names {
             let mut take = |fields: &mut Vec<Field>, side| {
                 let mut found = fields.extract_if(.., |it| it.name == *name);
                 match (found.next(), found.next()) {
                     (Some(field), None) => Ok(self.reach(depth, field).value),
-                    (None, _) => fail!(UNDEFINED_COLUMN, "column \"{name}\" specified in USING clause does not exist in {side} table"),
-                    _ => fail!(AMBIGUOUS_COLUMN, "common column name \"{name}\" appears more than once in {side} table"),
+                    (None, _) => fail!(
+                        UNDEFINED_COLUMN,
+                        "column \"{name}\" specified in USING clause does not exist in {side} table"
+                    ),
+                    _ => fail!(
+                        AMBIGUOUS_COLUMN,
+                        "common column name \"{name}\" appears more than once in {side} table"
+                    ),
                 }
             };
             let (a, b) = (take(&mut left, "left")?, take(&mut right, "right")?);
             terms.push(self.compare(Comparison::Equal, a.clone(), b.clone())?);
             let (mut both, ty, modifier) = self.unify(vec![a, b], "JOIN/USING")?;
-            let expr = if kind == JoinKind::Full { Expr::Coalesce(both) } else { both.remove(usize::from(kind == JoinKind::Right)) };
+            let expr = if kind == JoinKind::Full {
+                Expr::Coalesce(both)
+            } else {
+                both.remove(usize::from(kind == JoinKind::Right))
+            };
             self.level().fields.push(Field::new(name, Typed { expr, ty, modifier }));
         }
         self.level().fields.extend(left.into_iter().chain(right));
@@ -186,7 +265,13 @@ impl Binder<'_> {
 
 pub(super) fn rename(fields: &mut [Field], alias: &Alias) -> Result<()> {
     if alias.columns.len() > fields.len() {
-        fail!(COLUMN_REFERENCE, "table \"{}\" has {} columns available but {} columns specified", alias.name, fields.len(), alias.columns.len());
+        fail!(
+            COLUMN_REFERENCE,
+            "table \"{}\" has {} columns available but {} columns specified",
+            alias.name,
+            fields.len(),
+            alias.columns.len()
+        );
     }
     fields.iter_mut().zip(&alias.columns).for_each(|(field, name)| field.name = name.clone());
     Ok(())

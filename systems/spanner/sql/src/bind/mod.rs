@@ -114,10 +114,16 @@ impl<'a> Binder<'a> {
 
     /// Binds an expression of a table's definition, over a row of that table.
     pub fn over_table(&mut self, table: &Table, expr: &ast::Expr) -> Result<Typed> {
-        let (typed, count) = (self.within(|binder| {
-            binder.add_table(table, &ast::Alias { name: table.name.clone(), columns: Vec::new() })?;
-            binder.expr(expr)
-        })?, self.subqueries.len());
+        let (typed, count) = (
+            self.within(|binder| {
+                binder.add_table(
+                    table,
+                    &ast::Alias { name: table.name.clone(), columns: Vec::new() },
+                )?;
+                binder.expr(expr)
+            })?,
+            self.subqueries.len(),
+        );
         if count > 0 && typed.expr.contains(&mut |it| matches!(it, Expr::Subquery(..))) {
             fail!(UNSUPPORTED, "cannot use subquery in the definition of a table");
         }
@@ -165,7 +171,10 @@ impl<'a> Binder<'a> {
 
     /// Binds a subquery. Returns the values that it takes from the current row, and whether it
     /// depends on anything outside itself.
-    fn capturing<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<(T, Vec<(usize, Expr)>, bool)> {
+    fn capturing<T>(
+        &mut self,
+        bind: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<(T, Vec<(usize, Expr)>, bool)> {
         let bound = bind(self)?;
         let level = self.level();
         Ok((bound, std::mem::take(&mut level.captures), std::mem::take(&mut level.is_correlated)))
@@ -189,16 +198,26 @@ impl<'a> Binder<'a> {
             let mut found = fields.iter().filter(|field| field.name == name);
             match (found.next(), found.next(), table) {
                 (Some(field), None, _) => return Ok(self.reach(depth, field.clone())),
-                (Some(_), Some(_), _) => fail!(AMBIGUOUS_COLUMN, "column reference \"{name}\" is ambiguous"),
-                (None, _, Some(table)) => fail!(UNDEFINED_COLUMN, "column {table}.{name} does not exist"),
+                (Some(_), Some(_), _) => {
+                    fail!(AMBIGUOUS_COLUMN, "column reference \"{name}\" is ambiguous")
+                }
+                (None, _, Some(table)) => {
+                    fail!(UNDEFINED_COLUMN, "column {table}.{name} does not exist")
+                }
                 (None, _, None) => {}
             }
         }
-        if self.levels.iter().any(|level| table.is_none() && level.tables.iter().any(|it| it.0 == name)) {
+        if self
+            .levels
+            .iter()
+            .any(|level| table.is_none() && level.tables.iter().any(|it| it.0 == name))
+        {
             return Err(spanner_values::Error::unsupported("a whole row as a value"));
         }
         Err(match table {
-            Some(table) => error!(UNDEFINED_TABLE, "missing FROM-clause entry for table \"{table}\""),
+            Some(table) => {
+                error!(UNDEFINED_TABLE, "missing FROM-clause entry for table \"{table}\"")
+            }
             None => error!(UNDEFINED_COLUMN, "column \"{name}\" does not exist"),
         })
     }
@@ -208,7 +227,10 @@ impl<'a> Binder<'a> {
         let (innermost, level) = (self.levels.len() - 1, &mut self.levels[depth]);
         field.value.expr.columns().into_iter().for_each(|column| level.used[column] = true);
         if depth < innermost {
-            level.captures.push((self.slots, std::mem::replace(&mut field.value.expr, Expr::Outer(self.slots))));
+            level.captures.push((
+                self.slots,
+                std::mem::replace(&mut field.value.expr, Expr::Outer(self.slots)),
+            ));
             self.slots += 1;
             self.levels[depth..innermost].iter_mut().for_each(|level| level.is_correlated = true);
         }

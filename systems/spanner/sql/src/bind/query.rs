@@ -45,11 +45,19 @@ impl Binder<'_> {
                     let from = binder.tables(&select.from)?;
                     return binder.select(query, select, from);
                 }
-                Body::Nested(inner) if query.order.is_empty() && query.limit.is_none() && query.offset.is_none() => {
+                Body::Nested(inner)
+                    if query.order.is_empty()
+                        && query.limit.is_none()
+                        && query.offset.is_none() =>
+                {
                     return binder.query(inner);
                 }
-                Body::Nested(inner) => binder.settled_query(inner).map(|it| (Source::Query(it.query.into()), it.fields))?,
-                Body::Values(rows) => binder.values(rows).map(|it| (Source::Plan(it.0.into()), it.1))?,
+                Body::Nested(inner) => binder
+                    .settled_query(inner)
+                    .map(|it| (Source::Query(it.query.into()), it.fields))?,
+                Body::Values(rows) => {
+                    binder.values(rows).map(|it| (Source::Plan(it.0.into()), it.1))?
+                }
                 Body::Set(operator, is_all, pair) => {
                     let (left, right) = (binder.query(&pair[0])?, binder.query(&pair[1])?);
                     let (pair, fields) = binder.matched(*operator, left, right)?;
@@ -58,7 +66,10 @@ impl Binder<'_> {
             };
             let width = fields.len();
             let columns = binder.add_fields(&ast::Alias::default(), numbered(fields), width)?;
-            let all = ast::Select { items: vec![(ast::Expr::Star(None), None)], ..ast::Select::default() };
+            let all = ast::Select {
+                items: vec![(ast::Expr::Star(None), None)],
+                ..ast::Select::default()
+            };
             binder.select(query, &all, vec![Tree::Leaf { source, columns, captures: Vec::new() }])
         })
     }
@@ -69,12 +80,18 @@ impl Binder<'_> {
     }
 
     /// Plans a query, and applies a conversion to each of its columns.
-    pub fn adapted(&mut self, mut bound: Bound, adapt: &mut dyn FnMut(&mut Self, usize, Typed) -> Result<Expr>) -> Result<Plan> {
+    pub fn adapted(
+        &mut self,
+        mut bound: Bound,
+        adapt: &mut dyn FnMut(&mut Self, usize, Typed) -> Result<Expr>,
+    ) -> Result<Plan> {
         let mut exprs = Vec::new();
         for (index, field) in bound.fields.iter().enumerate() {
             let mut typed = field.value.clone();
             match typed.ty {
-                Type::Unknown => bound.query.outputs[index] = Expr::Constant(Default::default(), Type::Text),
+                Type::Unknown => {
+                    bound.query.outputs[index] = Expr::Constant(Default::default(), Type::Text)
+                }
                 _ => typed.expr = Expr::Column(index),
             }
             exprs.push(adapt(self, index, typed)?);
@@ -85,19 +102,32 @@ impl Binder<'_> {
     pub(super) fn with(&mut self, all: &[ast::CommonTable]) -> Result<()> {
         for common in all {
             if self.level().common.iter().any(|it| it.name == common.alias.name) {
-                fail!(DUPLICATE_ALIAS, "WITH query name \"{}\" specified more than once", common.alias.name);
+                fail!(
+                    DUPLICATE_ALIAS,
+                    "WITH query name \"{}\" specified more than once",
+                    common.alias.name
+                );
             }
-            let ((plan, mut fields), _, is_correlated) = self.capturing(|it| match &common.query.body {
-                Body::Set(SetOperator::Union, is_all, pair) if common.is_recursive => {
-                    // A recursion marks the levels below its own, which this one is not.
-                    it.within(|it| it.recursion(common, *is_all, pair))
-                }
-                _ => it.settled_query(&common.query).and_then(|it| Ok((it.query.into_plan()?, it.fields))),
-            })?;
+            let ((plan, mut fields), _, is_correlated) =
+                self.capturing(|it| match &common.query.body {
+                    Body::Set(SetOperator::Union, is_all, pair) if common.is_recursive => {
+                        // A recursion marks the levels below its own, which this one is not.
+                        it.within(|it| it.recursion(common, *is_all, pair))
+                    }
+                    _ => it
+                        .settled_query(&common.query)
+                        .and_then(|it| Ok((it.query.into_plan()?, it.fields))),
+                })?;
             rename(&mut fields, &common.alias)?;
             let plan = if is_correlated { plan } else { Plan::Shared(self.slot(), plan.into()) };
             let name = common.alias.name.clone();
-            self.level().common.push(CommonTable { name, fields, plan: plan.into(), is_correlated, references: 0 });
+            self.level().common.push(CommonTable {
+                name,
+                fields,
+                plan: plan.into(),
+                is_correlated,
+                references: 0,
+            });
         }
         Ok(())
     }
@@ -107,28 +137,60 @@ impl Binder<'_> {
         self.slots - 1
     }
 
-    fn recursion(&mut self, common: &ast::CommonTable, is_all: bool, pair: &[ast::Query; 2]) -> Result<(Plan, Vec<Field>)> {
+    fn recursion(
+        &mut self,
+        common: &ast::CommonTable,
+        is_all: bool,
+        pair: &[ast::Query; 2],
+    ) -> Result<(Plan, Vec<Field>)> {
         let query = &common.query;
-        if !query.order.is_empty() || query.limit.is_some() || query.offset.is_some() || !query.with.is_empty() {
+        if !query.order.is_empty()
+            || query.limit.is_some()
+            || query.offset.is_some()
+            || !query.with.is_empty()
+        {
             return Err(Error::unsupported("this clause in a recursive query"));
         }
         let (mut first, slot) = (self.settled_query(&pair[0])?, self.slot());
         rename(&mut first.fields, &common.alias)?;
-        let (name, fields, plan) = (common.alias.name.clone(), first.fields.clone(), Arc::new(Plan::Working(slot)));
-        self.level().common.push(CommonTable { name, fields, plan, is_correlated: true, references: 0 });
-        let (types, step) = (first.fields.iter().map(|it| it.value.ty).collect::<Vec<_>>(), self.query(&pair[1])?);
+        let (name, fields, plan) =
+            (common.alias.name.clone(), first.fields.clone(), Arc::new(Plan::Working(slot)));
+        self.level().common.push(CommonTable {
+            name,
+            fields,
+            plan,
+            is_correlated: true,
+            references: 0,
+        });
+        let (types, step) =
+            (first.fields.iter().map(|it| it.value.ty).collect::<Vec<_>>(), self.query(&pair[1])?);
         let (pair, fields) = self.matched(SetOperator::Union, first, step)?;
         let plan = match self.level().common[0].references {
             0 => Plan::set(SetOperator::Union, is_all, pair),
-            1 if fields.iter().map(|it| it.value.ty).eq(types) => Plan::Recursive { slot, is_all, pair: pair.map(Arc::new) },
-            1 => fail!(TYPE_MISMATCH, "the terms of the recursive query \"{}\" differ in their types", common.alias.name),
-            _ => fail!(INVALID_RECURSION, "recursive reference to query \"{}\" must not appear more than once", common.alias.name),
+            1 if fields.iter().map(|it| it.value.ty).eq(types) => {
+                Plan::Recursive { slot, is_all, pair: pair.map(Arc::new) }
+            }
+            1 => fail!(
+                TYPE_MISMATCH,
+                "the terms of the recursive query \"{}\" differ in their types",
+                common.alias.name
+            ),
+            _ => fail!(
+                INVALID_RECURSION,
+                "recursive reference to query \"{}\" must not appear more than once",
+                common.alias.name
+            ),
         };
         Ok((plan, fields))
     }
 
     /// Plans the two sides of a set operation with common types.
-    fn matched(&mut self, operator: SetOperator, left: Bound, right: Bound) -> Result<([Plan; 2], Vec<Field>)> {
+    fn matched(
+        &mut self,
+        operator: SetOperator,
+        left: Bound,
+        right: Bound,
+    ) -> Result<([Plan; 2], Vec<Field>)> {
         let name = format!("{operator:?}").to_uppercase();
         if left.fields.len() != right.fields.len() {
             fail!(SYNTAX, "each {name} query must have the same number of columns");
@@ -136,7 +198,8 @@ impl Binder<'_> {
         let mut fields = Vec::new();
         for (a, Field { value: b, .. }) in left.fields.iter().zip(&right.fields) {
             let ty = common_type([a.value.ty, b.ty].into_iter(), &name)?;
-            let modifier = if (a.value.ty, a.value.modifier) == (b.ty, b.modifier) { b.modifier } else { -1 };
+            let modifier =
+                if (a.value.ty, a.value.modifier) == (b.ty, b.modifier) { b.modifier } else { -1 };
             fields.push(Field::new(&a.name, Typed { expr: Expr::Column(0), ty, modifier }));
         }
         let types: Vec<_> = fields.iter().map(|it| it.value.ty).collect();
@@ -152,7 +215,10 @@ impl Binder<'_> {
             let column = rows.iter().map(|row| self.expr(&row[index])).collect::<Result<_>>()?;
             let (exprs, ty, modifier) = self.unify(column, "VALUES")?;
             planned.iter_mut().zip(exprs).for_each(|(row, expr)| row.push(expr));
-            fields.push(Field::new(&format!("column{}", index + 1), Typed { expr: Expr::Column(0), ty, modifier }));
+            fields.push(Field::new(
+                &format!("column{}", index + 1),
+                Typed { expr: Expr::Column(0), ty, modifier },
+            ));
         }
         Ok((Plan::Values(planned), fields))
     }

@@ -15,25 +15,39 @@ use crate::plan::{Grouping, Query, SortKey, Tree};
 const MAX_OUTPUTS: usize = 1664;
 
 impl Binder<'_> {
-    pub(super) fn select(&mut self, query: &ast::Query, select: &ast::Select, from: Vec<Tree>) -> Result<Bound> {
+    pub(super) fn select(
+        &mut self,
+        query: &ast::Query,
+        select: &ast::Select,
+        from: Vec<Tree>,
+    ) -> Result<Bound> {
         let terms = self.filter(select.filter.as_ref(), "WHERE")?;
         (self.level().clause, self.level().sets) = (None, Some(Vec::new()));
         let fields = self.items(&select.items)?;
         let mut outputs: Vec<Expr> = fields.iter().map(|it| it.value.expr.clone()).collect();
         let mut order = Vec::new();
         for key in &query.order {
-            order.push(SortKey::new(self.output(&key.expr, &fields, &mut outputs, "ORDER BY")?, key));
+            order.push(SortKey::new(
+                self.output(&key.expr, &fields, &mut outputs, "ORDER BY")?,
+                key,
+            ));
         }
         let distinct = match select.distinct.as_deref() {
             Some([]) if outputs.len() > fields.len() => {
-                fail!(COLUMN_REFERENCE, "for SELECT DISTINCT, ORDER BY expressions must appear in select list")
+                fail!(
+                    COLUMN_REFERENCE,
+                    "for SELECT DISTINCT, ORDER BY expressions must appear in select list"
+                )
             }
             Some([]) => Some((0..fields.len()).collect::<Vec<_>>()),
             Some(on) => {
                 let on = on.iter().map(|it| self.output(it, &fields, &mut outputs, "DISTINCT ON"));
                 let on = on.collect::<Result<Vec<_>>>()?;
                 if order.iter().take(on.len()).any(|key| !on.contains(&key.column)) {
-                    fail!(COLUMN_REFERENCE, "SELECT DISTINCT ON expressions must match initial ORDER BY expressions");
+                    fail!(
+                        COLUMN_REFERENCE,
+                        "SELECT DISTINCT ON expressions must match initial ORDER BY expressions"
+                    );
                 }
                 Some(on)
             }
@@ -42,19 +56,42 @@ impl Binder<'_> {
         let mut sets = self.level().sets.take().unwrap_or_default();
         let grouping = self.grouping(select, &fields, outputs.iter_mut().chain(&mut sets))?;
         if query.locking.is_some() && (grouping.is_some() || distinct.is_some()) {
-            fail!(UNSUPPORTED, "FOR UPDATE is not allowed with DISTINCT, GROUP BY or aggregate functions");
+            fail!(
+                UNSUPPORTED,
+                "FOR UPDATE is not allowed with DISTINCT, GROUP BY or aggregate functions"
+            );
         }
         let used = std::mem::take(&mut self.level().used);
-        let width = used.len() + grouping.as_ref().map_or(0, |it| it.aggregates.len() + it.keys.len());
-        let place = |column| Expr::Column(if column < FIRST_SET { column } else { column - FIRST_SET + width });
+        let width =
+            used.len() + grouping.as_ref().map_or(0, |it| it.aggregates.len() + it.keys.len());
+        let place = |column| {
+            Expr::Column(if column < FIRST_SET { column } else { column - FIRST_SET + width })
+        };
         outputs.iter_mut().for_each(|output| output.substitute(&place));
-        *self.level() = Level { common: std::mem::take(&mut self.level().common), clause: Some("LIMIT"), ..Level::default() };
+        *self.level() = Level {
+            common: std::mem::take(&mut self.level().common),
+            clause: Some("LIMIT"),
+            ..Level::default()
+        };
         let mut count = |expr: &Option<Syntax>, clause| {
-            expr.as_ref().map(|it| self.expr(it).and_then(|it| self.require(it, Type::Int8, clause))).transpose()
+            expr.as_ref()
+                .map(|it| self.expr(it).and_then(|it| self.require(it, Type::Int8, clause)))
+                .transpose()
         };
         let (limit, offset) = (count(&query.limit, "LIMIT")?, count(&query.offset, "OFFSET")?);
         let from = Tree::Inner(from, terms);
-        let query = Query { from, used, grouping, sets, outputs, shown: fields.len(), distinct, order, limit, offset };
+        let query = Query {
+            from,
+            used,
+            grouping,
+            sets,
+            outputs,
+            shown: fields.len(),
+            distinct,
+            order,
+            limit,
+            offset,
+        };
         Ok(Bound { query, fields })
     }
 
@@ -65,18 +102,28 @@ impl Binder<'_> {
                 Syntax::Star(table) => {
                     let level = self.level();
                     let all = match table {
-                        None if level.tables.is_empty() => fail!(SYNTAX, "SELECT * with no tables specified is not valid"),
+                        None if level.tables.is_empty() => {
+                            fail!(SYNTAX, "SELECT * with no tables specified is not valid")
+                        }
                         None => &level.fields,
                         Some(table) => match level.tables.iter().find(|it| it.0 == *table) {
                             Some((_, fields)) => fields,
-                            None => fail!(UNDEFINED_TABLE, "missing FROM-clause entry for table \"{table}\""),
+                            None => fail!(
+                                UNDEFINED_TABLE,
+                                "missing FROM-clause entry for table \"{table}\""
+                            ),
                         },
                     };
                     fields.extend(all.clone().into_iter().map(|field| self.reach(depth, field)));
                     continue;
                 }
-                Syntax::Column(table, name, position) => self.column(table.as_deref(), name).map_err(|it| it.at(*position))?,
-                _ => Field::new(&column_name(expr).map_or("?column?".into(), |it| it.0), self.expr(expr)?),
+                Syntax::Column(table, name, position) => {
+                    self.column(table.as_deref(), name).map_err(|it| it.at(*position))?
+                }
+                _ => Field::new(
+                    &column_name(expr).map_or("?column?".into(), |it| it.0),
+                    self.expr(expr)?,
+                ),
             };
             field.name = alias.clone().unwrap_or(field.name);
             fields.push(field);
@@ -88,7 +135,13 @@ impl Binder<'_> {
     }
 
     /// Returns the output that a key names or equals, and adds a hidden one if there is none.
-    fn output(&mut self, key: &Syntax, fields: &[Field], outputs: &mut Vec<Expr>, clause: &str) -> Result<usize> {
+    fn output(
+        &mut self,
+        key: &Syntax,
+        fields: &[Field],
+        outputs: &mut Vec<Expr>,
+        clause: &str,
+    ) -> Result<usize> {
         if let Some(index) = named_output(key, fields, clause)? {
             return Ok(index);
         }
@@ -98,18 +151,31 @@ impl Binder<'_> {
         Ok(index)
     }
 
-    fn grouping<'e>(&mut self, select: &ast::Select, fields: &[Field], results: impl Iterator<Item = &'e mut Expr>) -> Result<Option<Grouping>> {
-        let mut having = select.having.as_ref().map(|it| self.condition(it, "HAVING")).transpose()?;
+    fn grouping<'e>(
+        &mut self,
+        select: &ast::Select,
+        fields: &[Field],
+        results: impl Iterator<Item = &'e mut Expr>,
+    ) -> Result<Option<Grouping>> {
+        let mut having =
+            select.having.as_ref().map(|it| self.condition(it, "HAVING")).transpose()?;
         self.level().clause = Some("GROUP BY");
         let (mut keys, width) = (Vec::new(), self.level().used.len());
         for key in &select.groups {
             let is_input = matches!(key, Syntax::Column(None, name, _) if self.level().fields.iter().any(|it| it.name == *name));
             let output = if is_input { None } else { named_output(key, fields, "GROUP BY")? };
-            keys.push(output.map_or_else(|| self.expr(key).map(|it| it.expr), |it| Ok(fields[it].value.expr.clone()))?);
+            keys.push(output.map_or_else(
+                || self.expr(key).map(|it| it.expr),
+                |it| Ok(fields[it].value.expr.clone()),
+            )?);
         }
         match keys.iter().flat_map(Expr::columns).max() {
-            Some(FIRST_SET..) => fail!(UNSUPPORTED, "set-returning functions are not allowed in GROUP BY"),
-            Some(column) if column >= width => fail!(GROUPING, "aggregate functions are not allowed in GROUP BY"),
+            Some(FIRST_SET..) => {
+                fail!(UNSUPPORTED, "set-returning functions are not allowed in GROUP BY")
+            }
+            Some(column) if column >= width => {
+                fail!(GROUPING, "aggregate functions are not allowed in GROUP BY")
+            }
             _ => {}
         }
         let level = self.level();
@@ -127,15 +193,29 @@ impl Level {
     fn group(&self, expr: &mut Expr, keys: &[Expr]) -> Result<()> {
         let is_key = |column: &usize| keys.contains(&Expr::Column(*column));
         match (keys.iter().position(|key| key == expr), &*expr) {
-            (Some(index), _) => *expr = Expr::Column(self.used.len() + self.aggregates.len() + index),
-            (None, Expr::Column(column)) if *column >= self.used.len() => {}
-            (None, Expr::Column(column)) if self.keys.iter().any(|it| it.1.contains(column) && it.0.iter().all(is_key)) => {}
-            (None, Expr::Column(_)) => {
-                let mut all = self.tables.iter().flat_map(|(table, fields)| fields.iter().map(move |it| (table, it)));
-                let name = all.find(|it| it.1.value.expr == *expr).map(|(table, it)| format!("{table}.{}", it.name));
-                fail!(GROUPING, "column \"{}\" must appear in the GROUP BY clause or be used in an aggregate function", name.unwrap_or_default());
+            (Some(index), _) => {
+                *expr = Expr::Column(self.used.len() + self.aggregates.len() + index)
             }
-            (None, _) => return expr.arguments_mut().iter_mut().try_for_each(|it| self.group(it, keys)),
+            (None, Expr::Column(column)) if *column >= self.used.len() => {}
+            (None, Expr::Column(column))
+                if self.keys.iter().any(|it| it.1.contains(column) && it.0.iter().all(is_key)) => {}
+            (None, Expr::Column(_)) => {
+                let mut all = self
+                    .tables
+                    .iter()
+                    .flat_map(|(table, fields)| fields.iter().map(move |it| (table, it)));
+                let name = all
+                    .find(|it| it.1.value.expr == *expr)
+                    .map(|(table, it)| format!("{table}.{}", it.name));
+                fail!(
+                    GROUPING,
+                    "column \"{}\" must appear in the GROUP BY clause or be used in an aggregate function",
+                    name.unwrap_or_default()
+                );
+            }
+            (None, _) => {
+                return expr.arguments_mut().iter_mut().try_for_each(|it| self.group(it, keys));
+            }
         }
         Ok(())
     }
@@ -146,12 +226,20 @@ fn named_output(key: &Syntax, fields: &[Field], clause: &str) -> Result<Option<u
     match key {
         Syntax::Number(digits) if digits.parse::<i32>().is_ok() => {
             let index = digits.parse::<usize>().ok().filter(|it| (1..=fields.len()).contains(it));
-            index.map(|it| Some(it - 1)).ok_or_else(|| error!(COLUMN_REFERENCE, "{clause} position {digits} is not in select list"))
+            index.map(|it| Some(it - 1)).ok_or_else(|| {
+                error!(COLUMN_REFERENCE, "{clause} position {digits} is not in select list")
+            })
         }
-        Syntax::Number(_) | Syntax::String(_) | Syntax::Null | Syntax::Bool(_) => fail!(SYNTAX, "non-integer constant in {clause}"),
+        Syntax::Number(_) | Syntax::String(_) | Syntax::Null | Syntax::Bool(_) => {
+            fail!(SYNTAX, "non-integer constant in {clause}")
+        }
         Syntax::Column(None, name, _) => {
             let first = fields.iter().position(|it| it.name == *name);
-            if first.is_some_and(|first| fields.iter().any(|it| it.name == *name && it.value.expr != fields[first].value.expr)) {
+            if first.is_some_and(|first| {
+                fields
+                    .iter()
+                    .any(|it| it.name == *name && it.value.expr != fields[first].value.expr)
+            }) {
                 fail!(AMBIGUOUS_COLUMN, "{clause} \"{name}\" is ambiguous");
             }
             Ok(first)
@@ -162,7 +250,8 @@ fn named_output(key: &Syntax, fields: &[Field], clause: &str) -> Result<Option<u
 
 /// Returns PostgreSQL's name for an output, and whether a cast around it keeps that name.
 fn column_name(expr: &Syntax) -> Option<(String, bool)> {
-    let or_weak = |inner, name: String| column_name(inner).filter(|it| it.1).or(Some((name, false)));
+    let or_weak =
+        |inner, name: String| column_name(inner).filter(|it| it.1).or(Some((name, false)));
     match expr {
         Syntax::Column(_, name, _) => Some((name.clone(), true)),
         Syntax::Call(call) => Some((call.name.name.clone(), true)),
@@ -174,7 +263,10 @@ fn column_name(expr: &Syntax) -> Option<(String, bool)> {
         Syntax::Subquery(query) => match &query.body {
             ast::Body::Select(select) => {
                 let (expr, alias) = select.items.first()?;
-                Some((alias.clone().or(column_name(expr).map(|it| it.0)).unwrap_or("?column?".into()), true))
+                Some((
+                    alias.clone().or(column_name(expr).map(|it| it.0)).unwrap_or("?column?".into()),
+                    true,
+                ))
             }
             _ => None,
         },

@@ -1,6 +1,8 @@
 //! Conversion of types, as chapter 10 of PostgreSQL's manual describes it.
 
-use spanner_values::{Coercion, Comparison, Error, Evaluator, Expr, Function, Result, Type, Volatility, error, fail};
+use spanner_values::{
+    Coercion, Comparison, Error, Evaluator, Expr, Function, Result, Type, Volatility, error, fail,
+};
 
 use super::{Binder, Typed};
 use crate::catalog::Column;
@@ -10,17 +12,27 @@ impl Binder<'_> {
     pub fn convert(&mut self, typed: Typed, to: Type) -> Result<Expr> {
         Ok(match (typed.expr, typed.ty) {
             (expr, from) if from == to => expr,
-            (Expr::Constant(value, _), Type::Unknown) if value.is_null() => Expr::Constant(value, to),
+            (Expr::Constant(value, _), Type::Unknown) if value.is_null() => {
+                Expr::Constant(value, to)
+            }
             (Expr::Constant(value, _), Type::Unknown) => {
                 let is_named = value.text().contains(char::is_alphabetic);
                 let base = to.element().unwrap_or(to);
-                self.is_transient |= base == Type::TimestampTz || base.category().0 == 'D' && is_named;
-                self.reads_catalog |= base == Type::Regclass && value.text().parse::<u32>().is_err();
+                self.is_transient |=
+                    base == Type::TimestampTz || base.category().0 == 'D' && is_named;
+                self.reads_catalog |=
+                    base == Type::Regclass && value.text().parse::<u32>().is_err();
                 Expr::Constant(to.parse(value.text(), self.environment)?, to)
             }
             (Expr::Parameter(index), Type::Unknown) => {
-                if ![Type::Unknown, to].contains(&std::mem::replace(&mut self.parameters[index], to)) {
-                    fail!(AMBIGUOUS_PARAMETER, "inconsistent types deduced for parameter ${}", index + 1);
+                if ![Type::Unknown, to]
+                    .contains(&std::mem::replace(&mut self.parameters[index], to))
+                {
+                    fail!(
+                        AMBIGUOUS_PARAMETER,
+                        "inconsistent types deduced for parameter ${}",
+                        index + 1
+                    );
                 }
                 Expr::Parameter(index)
             }
@@ -40,11 +52,18 @@ impl Binder<'_> {
     pub fn assign(&mut self, typed: Typed, column: &Column) -> Result<Expr> {
         let ty = column.ty();
         if !typed.ty.converts(ty, Coercion::Assignment) {
-            let error = error!(TYPE_MISMATCH, "column \"{}\" is of type {ty} but expression is of type {}", column.name, typed.ty);
+            let error = error!(
+                TYPE_MISMATCH,
+                "column \"{}\" is of type {ty} but expression is of type {}", column.name, typed.ty
+            );
             return Err(error.with_hint("You will need to rewrite or cast the expression."));
         }
         let expr = self.convert(typed, ty)?;
-        Ok(if column.modifier < 0 { expr } else { Expr::Fit(ty, column.modifier, false, expr.into()) })
+        Ok(if column.modifier < 0 {
+            expr
+        } else {
+            Expr::Fit(ty, column.modifier, false, expr.into())
+        })
     }
 
     pub fn cast(&mut self, typed: Typed, (ty, modifier): (Type, i32)) -> Result<Typed> {
@@ -52,7 +71,11 @@ impl Binder<'_> {
             fail!(CANNOT_COERCE, "cannot cast type {} to {ty}", typed.ty);
         }
         let expr = self.convert(typed, ty)?;
-        let expr = if modifier < 0 { expr } else { self.fold(Expr::Fit(ty, modifier, true, expr.into()), ty) };
+        let expr = if modifier < 0 {
+            expr
+        } else {
+            self.fold(Expr::Fit(ty, modifier, true, expr.into()), ty)
+        };
         Ok(Typed { expr, ty, modifier })
     }
 
@@ -66,13 +89,23 @@ impl Binder<'_> {
         let is_constant = expr.arguments().iter().all(|it| matches!(it, Expr::Constant(..)));
         let value = (is_constant && expr.volatility() == Volatility::Immutable)
             .then(|| Evaluator::new(self.environment, &[]).evaluate(&expr).ok());
-        value.flatten().filter(|it| it.size() < 1 << 20).map_or(expr, |value| Expr::Constant(value, ty))
+        value
+            .flatten()
+            .filter(|it| it.size() < 1 << 20)
+            .map_or(expr, |value| Expr::Constant(value, ty))
     }
 
     /// Converts the branches of a construct to their common type.
-    pub(super) fn unify(&mut self, all: Vec<Typed>, construct: &str) -> Result<(Vec<Expr>, Type, i32)> {
+    pub(super) fn unify(
+        &mut self,
+        all: Vec<Typed>,
+        construct: &str,
+    ) -> Result<(Vec<Expr>, Type, i32)> {
         let ty = common_type(all.iter().map(|it| it.ty), construct)?;
-        let modifier = all.first().map(|it| it.modifier).filter(|first| all.iter().all(|it| it.ty == ty && it.modifier == *first));
+        let modifier = all
+            .first()
+            .map(|it| it.modifier)
+            .filter(|first| all.iter().all(|it| it.ty == ty && it.modifier == *first));
         let exprs = all.into_iter().map(|typed| self.convert(typed, ty)).collect::<Result<_>>()?;
         Ok((exprs, ty, modifier.unwrap_or(-1)))
     }
@@ -113,7 +146,9 @@ pub fn common_type(types: impl Iterator<Item = Type> + Clone, construct: &str) -
     for ty in types.clone().filter(|ty| *ty != Type::Unknown) {
         if best != Type::Unknown && best.category() != ty.category() {
             fail!(TYPE_MISMATCH, "{construct} types {best} and {ty} cannot be matched");
-        } else if best == Type::Unknown || !best.is_preferred() && converts(best, ty) && !converts(ty, best) {
+        } else if best == Type::Unknown
+            || !best.is_preferred() && converts(best, ty) && !converts(ty, best)
+        {
             best = ty;
         }
     }
@@ -128,7 +163,8 @@ pub type Overload = (&'static Function, Vec<Type>, Type);
 
 /// Chooses among the overloads of a function or an operator (sections 10.2 and 10.3).
 pub fn choose(name: &str, given: &[Type]) -> Result<Overload> {
-    let mut all: Vec<Overload> = spanner_values::overloads(name).iter().filter_map(|it| instantiate(it, given)).collect();
+    let mut all: Vec<Overload> =
+        spanner_values::overloads(name).iter().filter_map(|it| instantiate(it, given)).collect();
     let mut keep_best = |score: &dyn Fn(&Overload) -> usize| {
         let best = all.iter().map(score).max();
         all.retain(|it| Some(score(it)) == best);
@@ -140,14 +176,17 @@ pub fn choose(name: &str, given: &[Type]) -> Result<Overload> {
         keep_best(&|it| usize::from(it.1 == [*known, *known]));
     }
     keep_best(&|it| count(it, &|from, to| from == to));
-    keep_best(&|it| count(it, &|from, to| from == to || to.is_preferred() && from.category() == to.category()));
+    keep_best(&|it| {
+        count(it, &|from, to| from == to || to.is_preferred() && from.category() == to.category())
+    });
     keep_best(&|it| count(it, &|from, to| from == Type::Unknown && to.is_string()));
     let unknown = |it: &Overload| {
         let types = given.iter().zip(&it.1).filter(|pair| *pair.0 == Type::Unknown);
         types.map(|pair| pair.1.category()).collect::<Vec<_>>()
     };
     if all.iter().all(|it| unknown(it) == unknown(&all[0])) {
-        let score = |it: &Overload| count(it, &|from, to| from == Type::Unknown && to.is_preferred());
+        let score =
+            |it: &Overload| count(it, &|from, to| from == Type::Unknown && to.is_preferred());
         let best = all.iter().map(score).max();
         all.retain(|it| Some(score(it)) == best);
     }
@@ -181,7 +220,8 @@ fn instantiate(function: &'static Function, given: &[Type]) -> Option<Overload> 
         Type::Array(Type::Any) => element.array(),
         ty => Some(ty),
     };
-    let types = (0..given.len()).map(|index| resolve(declared(index))).collect::<Option<Vec<_>>>()?;
+    let types =
+        (0..given.len()).map(|index| resolve(declared(index))).collect::<Option<Vec<_>>>()?;
     let fits = given.iter().zip(&types).all(|(from, to)| from.converts(*to, Coercion::Implicit));
     fits.then_some((function, types, resolve(function.result)?))
 }

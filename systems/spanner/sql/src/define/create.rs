@@ -24,14 +24,23 @@ impl Context {
             }
         }
         // A foreign key may refer to a key of this table that is declared after it.
-        constraints.sort_by_key(|it| (matches!(it.1, Constraint::Foreign { .. }), !matches!(it.1, Constraint::Unique(_, true))));
+        constraints.sort_by_key(|it| {
+            (
+                matches!(it.1, Constraint::Foreign { .. }),
+                !matches!(it.1, Constraint::Unique(_, true)),
+            )
+        });
         for (name, constraint) in constraints {
             self.add_constraint(oid, name.as_deref(), constraint).await?;
         }
         Ok(())
     }
 
-    pub(super) async fn create_table_as(&mut self, name: &Name, query: &ast::Query) -> Result<usize> {
+    pub(super) async fn create_table_as(
+        &mut self,
+        name: &Name,
+        query: &ast::Query,
+    ) -> Result<usize> {
         let mut columns = Vec::new();
         let plan = |binder: &mut crate::bind::Binder| {
             let bound = binder.settled_query(query)?;
@@ -39,28 +48,47 @@ impl Context {
             columns.iter().try_for_each(|it| check_storable(it.ty()))?;
             bound.into_plan()
         };
-        let changes: Vec<_> = self.rows_of(plan).await?.into_iter().map(|row| RowChange { old: None, new: Some(row) }).collect();
+        let changes: Vec<_> = self
+            .rows_of(plan)
+            .await?
+            .into_iter()
+            .map(|row| RowChange { old: None, new: Some(row) })
+            .collect();
         let oid = self.new_table(name, columns);
         let rules = self.rules(&self.table(oid)?)?;
         self.apply(&rules, &changes, false).await.map(|()| changes.len())
     }
 
     /// Adds a column without its constraints, and returns its position.
-    pub(super) fn add_column(&mut self, oid: u32, new: &ast::Column, is_optional: bool) -> Result<Option<usize>> {
+    pub(super) fn add_column(
+        &mut self,
+        oid: u32,
+        new: &ast::Column,
+        is_optional: bool,
+    ) -> Result<Option<usize>> {
         let (table, mut column) = (self.table(oid)?, Column::new(&new.name, new.ty.0, new.ty.1));
         if table.column(&new.name).is_ok() {
-            let message = format!("column \"{}\" of relation \"{}\" already exists", new.name, table.name);
+            let message =
+                format!("column \"{}\" of relation \"{}\" already exists", new.name, table.name);
             return self.skip(is_optional, code::DUPLICATE_COLUMN, message).map(|()| None);
         } else if table.columns.len() == MAX_COLUMNS {
             fail!(TOO_MANY_COLUMNS, "tables can have at most {MAX_COLUMNS} columns");
         }
         check_storable(new.ty.0)?;
         column.is_not_null = new.is_not_null || new.sequence.is_some();
-        column.default = new.default.as_ref().map(|it| self.default_text(&column, it)).transpose()?;
+        column.default =
+            new.default.as_ref().map(|it| self.default_text(&column, it)).transpose()?;
         if let Some((identity, options)) = &new.sequence {
             let name = self.choose_name(&table, &[&new.name], "seq");
-            self.create_sequence(&name, &SequenceOptions { ty: Some(new.ty.0), ..options.clone() }, Some((oid, table.columns.len())))?;
-            (column.identity, column.default) = (*identity, Some(format!("nextval({}::regclass)", quote_literal(&quote_name(&name)))));
+            self.create_sequence(
+                &name,
+                &SequenceOptions { ty: Some(new.ty.0), ..options.clone() },
+                Some((oid, table.columns.len())),
+            )?;
+            (column.identity, column.default) = (
+                *identity,
+                Some(format!("nextval({}::regclass)", quote_literal(&quote_name(&name)))),
+            );
         }
         self.edit_table(oid, |it| it.columns.push(column)).map(|_| Some(table.columns.len()))
     }
@@ -74,8 +102,17 @@ impl Context {
         self.deparse(&Table::default(), &expr)
     }
 
-    pub(super) fn create_sequence(&mut self, name: &str, options: &SequenceOptions, owner: Option<(u32, usize)>) -> Result<()> {
-        let (ty, increment, cache) = (options.ty.unwrap_or(Type::Int8), options.increment.unwrap_or(1), options.cache.unwrap_or(1));
+    pub(super) fn create_sequence(
+        &mut self,
+        name: &str,
+        options: &SequenceOptions,
+        owner: Option<(u32, usize)>,
+    ) -> Result<()> {
+        let (ty, increment, cache) = (
+            options.ty.unwrap_or(Type::Int8),
+            options.increment.unwrap_or(1),
+            options.cache.unwrap_or(1),
+        );
         if !ty.is_integer() {
             fail!(INVALID_PARAMETER, "sequence type must be smallint, integer, or bigint");
         }
@@ -83,11 +120,31 @@ impl Context {
         let (min, max) = if increment > 0 { (1, largest) } else { (!largest, -1) };
         let (min, max) = (options.min.unwrap_or(min), options.max.unwrap_or(max));
         let start = options.start.unwrap_or(if increment > 0 { min } else { max });
-        if increment == 0 || cache < 1 || min >= max || min < !largest || max > largest || !(min..=max).contains(&start) {
-            fail!(INVALID_PARAMETER, "a sequence needs an increment, a cache, and a start within bounds that fit its type");
+        if increment == 0
+            || cache < 1
+            || min >= max
+            || min < !largest
+            || max > largest
+            || !(min..=max).contains(&start)
+        {
+            fail!(
+                INVALID_PARAMETER,
+                "a sequence needs an increment, a cache, and a start within bounds that fit its type"
+            );
         }
         let (oid, name, cycles) = (self.new_oid(), name.into(), options.cycles);
-        let sequence = Sequence { oid, name, type_oid: ty.oid(), start, increment, min, max, cache, cycles, owner };
+        let sequence = Sequence {
+            oid,
+            name,
+            type_oid: ty.oid(),
+            start,
+            increment,
+            min,
+            max,
+            cache,
+            cycles,
+            owner,
+        };
         self.restart(&sequence, start)?;
         self.put(Relation::Sequence(sequence.into()));
         Ok(())
@@ -95,16 +152,32 @@ impl Context {
 
     pub(super) fn restart(&mut self, sequence: &Sequence, value: i64) -> Result<()> {
         if !(sequence.min..=sequence.max).contains(&value) {
-            fail!(INVALID_PARAMETER, "RESTART value ({value}) is out of the bounds of the sequence");
+            fail!(
+                INVALID_PARAMETER,
+                "RESTART value ({value}) is out of the bounds of the sequence"
+            );
         }
         self.sequences.forget(sequence.oid);
         self.transaction.buffer.write(state_key(sequence), Some(encode_state(value, false)), false)
     }
 
-    pub(super) fn create_view(&mut self, name: &Name, replaces: bool, names: &[String], text: &str) -> Result<()> {
-        let Some(Statement::Query(query)) = spanner_syntax::parse(text)?.pop() else { fail!(SYNTAX, "a view needs a query") };
-        let (columns, relations) = self.bind(|it| Ok((columns_of(&it.settled_query(&query)?.fields, names)?, it.relations.clone())))?;
-        let (catalog, mut uses) = (self.catalog(), Vec::from_iter(relations.iter().map(|it| (it.oid(), it.columns().len()))));
+    pub(super) fn create_view(
+        &mut self,
+        name: &Name,
+        replaces: bool,
+        names: &[String],
+        text: &str,
+    ) -> Result<()> {
+        let Some(Statement::Query(query)) = spanner_syntax::parse(text)?.pop() else {
+            fail!(SYNTAX, "a view needs a query")
+        };
+        let (columns, relations) = self.bind(|it| {
+            Ok((columns_of(&it.settled_query(&query)?.fields, names)?, it.relations.clone()))
+        })?;
+        let (catalog, mut uses) = (
+            self.catalog(),
+            Vec::from_iter(relations.iter().map(|it| (it.oid(), it.columns().len()))),
+        );
         let oid = match catalog.find(name) {
             Ok((Relation::View(old), oid)) if replaces => {
                 if !columns.starts_with(&old.columns) || uses.iter().any(|it| it.0 == oid) {
@@ -118,21 +191,28 @@ impl Context {
             _ => self.is_free(name, false).map(|_| self.new_oid())?,
         };
         uses.sort_unstable();
-        self.put(Relation::View(View { oid, name: name.name.clone(), columns, text: text.into(), uses }.into()));
+        self.put(Relation::View(
+            View { oid, name: name.name.clone(), columns, text: text.into(), uses }.into(),
+        ));
         Ok(())
     }
 
     /// Fences the tables of a view, so that other nodes notice its change.
     pub(super) fn fence_under(&mut self, view: &View) -> Result<()> {
         let catalog = self.catalog();
-        view.uses.iter().filter(|it| catalog.table(it.0).is_ok()).try_for_each(|it| self.edit_table(it.0, |_| {}).map(drop))
+        view.uses
+            .iter()
+            .filter(|it| catalog.table(it.0).is_ok())
+            .try_for_each(|it| self.edit_table(it.0, |_| {}).map(drop))
     }
 
     fn new_table(&mut self, name: &Name, columns: Vec<Column>) -> u32 {
         let oid = self.new_oid();
         // An interrupted restore may have left keys here. Reads of the new table also need no call.
         self.transaction.buffer.clear(&oid.to_be_bytes());
-        self.put(Relation::Table(Table { oid, name: name.name.clone(), columns, ..Table::default() }.into()));
+        self.put(Relation::Table(
+            Table { oid, name: name.name.clone(), columns, ..Table::default() }.into(),
+        ));
         oid
     }
 }

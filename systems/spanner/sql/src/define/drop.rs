@@ -7,13 +7,30 @@ use crate::catalog::{ForeignKey, Index, Relation, Sequence, Table, index_prefix}
 use crate::run::Context;
 
 impl Context {
-    pub(super) async fn drop_all(&mut self, kind: ObjectKind, names: &[Name], is_optional: bool, cascades: bool) -> Result<()> {
-        let found = names.iter().map(|it| self.existing(kind, it, is_optional)).collect::<Result<Vec<_>>>()?;
-        let (found, catalog): (Vec<(u32, u32)>, _) = (found.into_iter().flatten().collect(), self.catalog());
+    pub(super) async fn drop_all(
+        &mut self,
+        kind: ObjectKind,
+        names: &[Name],
+        is_optional: bool,
+        cascades: bool,
+    ) -> Result<()> {
+        let found = names
+            .iter()
+            .map(|it| self.existing(kind, it, is_optional))
+            .collect::<Result<Vec<_>>>()?;
+        let (found, catalog): (Vec<(u32, u32)>, _) =
+            (found.into_iter().flatten().collect(), self.catalog());
         let is_dropped = |oid: u32| found.iter().any(|it| it.1 == oid);
-        for view in catalog.views().filter(|view| is_dropped(view.oid) || view.uses.iter().any(|it| is_dropped(it.0))) {
+        for view in catalog
+            .views()
+            .filter(|view| is_dropped(view.oid) || view.uses.iter().any(|it| is_dropped(it.0)))
+        {
             if !is_dropped(view.oid) {
-                self.cascade(cascades, &format!("{kind:?}").to_lowercase(), format!("view {}", view.name))?;
+                self.cascade(
+                    cascades,
+                    &format!("{kind:?}").to_lowercase(),
+                    format!("view {}", view.name),
+                )?;
             }
             self.fence_under(view)?;
             self.edit().remove(view.oid);
@@ -22,7 +39,12 @@ impl Context {
         self.drop_foreign_keys(&|_, key| is_dropped(key.parent), cascades, "table")?;
         for (table, index) in catalog.indexes().filter(|it| is_dropped(it.1.oid)) {
             if index.is_constraint {
-                fail!(DEPENDENT_OBJECTS, "cannot drop index {0} because constraint {0} on table {1} requires it", index.name, table.name);
+                fail!(
+                    DEPENDENT_OBJECTS,
+                    "cannot drop index {0} because constraint {0} on table {1} requires it",
+                    index.name,
+                    table.name
+                );
             }
             self.drop_index(table.oid, index, cascades).await?;
         }
@@ -30,12 +52,23 @@ impl Context {
             self.transaction.buffer.clear(&table.oid.to_be_bytes());
             self.edit().remove(table.oid);
         }
-        let mut sequences = catalog.sequences().filter(|it| is_dropped(it.oid) || it.owner.is_some_and(|it| is_dropped(it.0)));
+        let mut sequences = catalog
+            .sequences()
+            .filter(|it| is_dropped(it.oid) || it.owner.is_some_and(|it| is_dropped(it.0)));
         sequences.try_for_each(|it| self.drop_sequence(it, cascades))
     }
 
-    pub(super) async fn drop_index(&mut self, table: u32, index: &Index, cascades: bool) -> Result<()> {
-        self.drop_foreign_keys(&|_, key| key.parent_index == index.oid, cascades, &format!("index {}", index.name))?;
+    pub(super) async fn drop_index(
+        &mut self,
+        table: u32,
+        index: &Index,
+        cascades: bool,
+    ) -> Result<()> {
+        self.drop_foreign_keys(
+            &|_, key| key.parent_index == index.oid,
+            cascades,
+            &format!("index {}", index.name),
+        )?;
         self.edit_table(table, |it| it.indexes.retain(|other| other.oid != index.oid))?;
         if index.number == 0 {
             return self.rewrite(table, &[]).await;
@@ -45,10 +78,19 @@ impl Context {
     }
 
     /// Drops some foreign keys. They depend on an object, unless its name is empty.
-    pub(super) fn drop_foreign_keys(&mut self, is_dropped: &dyn Fn(&Table, &ForeignKey) -> bool, cascades: bool, object: &str) -> Result<()> {
+    pub(super) fn drop_foreign_keys(
+        &mut self,
+        is_dropped: &dyn Fn(&Table, &ForeignKey) -> bool,
+        cascades: bool,
+        object: &str,
+    ) -> Result<()> {
         for (child, key) in self.catalog().foreign_keys().filter(|it| is_dropped(it.0, it.1)) {
             if !object.is_empty() {
-                self.cascade(cascades, object, format!("constraint {} on table {}", key.name, child.name))?;
+                self.cascade(
+                    cascades,
+                    object,
+                    format!("constraint {} on table {}", key.name, child.name),
+                )?;
             }
             self.edit_table(key.parent, |_| {})?;
             self.edit_table(child.oid, |it| it.foreign_keys.retain(|other| other.oid != key.oid))?;
@@ -59,9 +101,17 @@ impl Context {
     pub(super) fn drop_sequence(&mut self, sequence: &Sequence, cascades: bool) -> Result<()> {
         let reference = format!("{}::regclass", quote_literal(&quote_name(&sequence.name)));
         for table in self.catalog().tables() {
-            for (position, column) in table.live_columns().filter(|it| it.1.default.as_ref().is_some_and(|it| it.contains(&reference))) {
-                let dependent = format!("default value for column {} of table {}", column.name, table.name);
-                self.cascade(cascades && column.identity.is_none(), &format!("sequence {}", sequence.name), dependent)?;
+            for (position, column) in table
+                .live_columns()
+                .filter(|it| it.1.default.as_ref().is_some_and(|it| it.contains(&reference)))
+            {
+                let dependent =
+                    format!("default value for column {} of table {}", column.name, table.name);
+                self.cascade(
+                    cascades && column.identity.is_none(),
+                    &format!("sequence {}", sequence.name),
+                    dependent,
+                )?;
                 self.edit_table(table.oid, |it| it.columns[position].default = None)?;
             }
         }
@@ -70,15 +120,34 @@ impl Context {
         Ok(())
     }
 
-    pub(super) fn truncate(&mut self, names: &[Name], restarts: bool, cascades: bool) -> Result<()> {
+    pub(super) fn truncate(
+        &mut self,
+        names: &[Name],
+        restarts: bool,
+        cascades: bool,
+    ) -> Result<()> {
         let catalog = self.catalog();
-        let mut oids = names.iter().map(|it| Ok(catalog.find_table(it)?.oid)).collect::<Result<Vec<_>>>()?;
-        while let Some((child, _)) = catalog.foreign_keys().find(|it| oids.contains(&it.1.parent) && !oids.contains(&it.0.oid)) {
+        let mut oids =
+            names.iter().map(|it| Ok(catalog.find_table(it)?.oid)).collect::<Result<Vec<_>>>()?;
+        while let Some((child, _)) = catalog
+            .foreign_keys()
+            .find(|it| oids.contains(&it.1.parent) && !oids.contains(&it.0.oid))
+        {
             if !cascades {
-                let error = error!(UNSUPPORTED, "cannot truncate a table referenced in a foreign key constraint");
-                return Err(error.with_hint(format!("Truncate table \"{}\" at the same time, or use TRUNCATE ... CASCADE.", child.name)));
+                let error = error!(
+                    UNSUPPORTED,
+                    "cannot truncate a table referenced in a foreign key constraint"
+                );
+                return Err(error.with_hint(format!(
+                    "Truncate table \"{}\" at the same time, or use TRUNCATE ... CASCADE.",
+                    child.name
+                )));
             }
-            self.notify("NOTICE", code::SUCCESS, format!("truncate cascades to table \"{}\"", child.name));
+            self.notify(
+                "NOTICE",
+                code::SUCCESS,
+                format!("truncate cascades to table \"{}\"", child.name),
+            );
             oids.push(child.oid);
         }
         oids.iter().for_each(|oid| self.transaction.buffer.clear(&oid.to_be_bytes()));
@@ -94,8 +163,13 @@ impl Context {
 
     fn cascade(&mut self, cascades: bool, object: &str, dependent: String) -> Result<()> {
         if !cascades {
-            let error = error!(DEPENDENT_OBJECTS, "cannot drop {object} because other objects depend on it");
-            return Err(error.with_detail(format!("{dependent} depends on it.")).with_hint("Use DROP ... CASCADE to drop the dependent objects too."));
+            let error = error!(
+                DEPENDENT_OBJECTS,
+                "cannot drop {object} because other objects depend on it"
+            );
+            return Err(error
+                .with_detail(format!("{dependent} depends on it."))
+                .with_hint("Use DROP ... CASCADE to drop the dependent objects too."));
         }
         self.notify("NOTICE", code::SUCCESS, format!("drop cascades to {dependent}"));
         Ok(())

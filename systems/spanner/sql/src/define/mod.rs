@@ -28,27 +28,48 @@ impl Context {
                 let count = self.define(definition).await?;
                 Ok(count.map_or(tag.clone(), |count| format!("SELECT {count}")))
             }
-            Statement::Split(name, query) => self.split(name, query).await.map(|()| "ALTER TABLE".into()),
+            Statement::Split(name, query) => {
+                self.split(name, query).await.map(|()| "ALTER TABLE".into())
+            }
             // Old versions are collected by themselves, and there are no statistics.
-            Statement::Maintain(tag, names) => names.iter().try_for_each(|it| self.catalog().find(it).map(drop)).map(|()| tag.to_string()),
+            Statement::Maintain(tag, names) => names
+                .iter()
+                .try_for_each(|it| self.catalog().find(it).map(drop))
+                .map(|()| tag.to_string()),
             _ => fail!(INTERNAL, "the statement needs a plan"),
         }
     }
 
     async fn define(&mut self, definition: &Definition) -> Result<Option<usize>> {
         match definition {
-            Definition::CreateTable { name, is_optional, parts } if self.is_free(name, *is_optional)? => self.create_table(name, parts).await?,
-            Definition::CreateTableAs { name, is_optional, query } if self.is_free(name, *is_optional)? => {
+            Definition::CreateTable { name, is_optional, parts }
+                if self.is_free(name, *is_optional)? =>
+            {
+                self.create_table(name, parts).await?
+            }
+            Definition::CreateTableAs { name, is_optional, query }
+                if self.is_free(name, *is_optional)? =>
+            {
                 return self.create_table_as(name, query).await.map(Some);
             }
-            Definition::CreateSequence { name, is_optional, options } if self.is_free(name, *is_optional)? => self.create_sequence(&name.name, options, None)?,
+            Definition::CreateSequence { name, is_optional, options }
+                if self.is_free(name, *is_optional)? =>
+            {
+                self.create_sequence(&name.name, options, None)?
+            }
             Definition::CreateIndex { table, is_optional, index } => {
                 let oid = self.catalog().find_table(table)?.oid;
-                if index.name.as_ref().map_or(Ok(true), |it| self.is_free(&plain(it), *is_optional))? {
+                if index
+                    .name
+                    .as_ref()
+                    .map_or(Ok(true), |it| self.is_free(&plain(it), *is_optional))?
+                {
                     self.add_index(oid, index, None).await?;
                 }
             }
-            Definition::CreateView { name, replaces, columns, text } => self.create_view(name, *replaces, columns, text)?,
+            Definition::CreateView { name, replaces, columns, text } => {
+                self.create_view(name, *replaces, columns, text)?
+            }
             Definition::Alter { kind, name, is_optional, alterations } => {
                 if let Some(oids) = self.existing(*kind, name, *is_optional)? {
                     for alteration in alterations {
@@ -56,8 +77,12 @@ impl Context {
                     }
                 }
             }
-            Definition::Drop { kind, names, is_optional, cascades } => self.drop_all(*kind, names, *is_optional, *cascades).await?,
-            Definition::Truncate { names, restarts, cascades } => self.truncate(names, *restarts, *cascades)?,
+            Definition::Drop { kind, names, is_optional, cascades } => {
+                self.drop_all(*kind, names, *is_optional, *cascades).await?
+            }
+            Definition::Truncate { names, restarts, cascades } => {
+                self.truncate(names, *restarts, *cascades)?
+            }
             _ => {}
         }
         Ok(None)
@@ -101,23 +126,43 @@ impl Context {
         } else if self.catalog().lookup(&name.name).is_none() {
             return Ok(true);
         }
-        self.skip(is_optional, code::DUPLICATE_TABLE, format!("relation \"{}\" already exists", name.name)).map(|()| false)
+        self.skip(
+            is_optional,
+            code::DUPLICATE_TABLE,
+            format!("relation \"{}\" already exists", name.name),
+        )
+        .map(|()| false)
     }
 
     fn skip(&mut self, is_optional: bool, code: &'static str, message: String) -> Result<()> {
         if !is_optional {
             return Err(spanner_values::Error::new(code, message));
         }
-        self.notify("NOTICE", if message.ends_with("exists") { code } else { code::SUCCESS }, message + ", skipping");
+        self.notify(
+            "NOTICE",
+            if message.ends_with("exists") { code } else { code::SUCCESS },
+            message + ", skipping",
+        );
         Ok(())
     }
 
     /// Returns the OID of the relation that holds a name, and the name's own.
-    fn existing(&mut self, kind: ast::ObjectKind, name: &Name, is_optional: bool) -> Result<Option<(u32, u32)>> {
+    fn existing(
+        &mut self,
+        kind: ast::ObjectKind,
+        name: &Name,
+        is_optional: bool,
+    ) -> Result<Option<(u32, u32)>> {
         let (catalog, noun) = (self.catalog(), format!("{kind:?}").to_lowercase());
         let Ok((relation, own)) = catalog.find(name) else {
-            let code = if kind == ast::ObjectKind::Index { code::UNDEFINED_OBJECT } else { code::UNDEFINED_TABLE };
-            return self.skip(is_optional, code, format!("{noun} \"{}\" does not exist", name.name)).map(|()| None);
+            let code = if kind == ast::ObjectKind::Index {
+                code::UNDEFINED_OBJECT
+            } else {
+                code::UNDEFINED_TABLE
+            };
+            return self
+                .skip(is_optional, code, format!("{noun} \"{}\" does not exist", name.name))
+                .map(|()| None);
         };
         let found = match relation {
             Relation::Table(table) if table.oid != own => ast::ObjectKind::Index,
@@ -126,7 +171,12 @@ impl Context {
             Relation::View(_) => ast::ObjectKind::View,
         };
         if found != kind {
-            fail!(WRONG_OBJECT, "\"{}\" is not {} {noun}", name.name, if noun == "index" { "an" } else { "a" });
+            fail!(
+                WRONG_OBJECT,
+                "\"{}\" is not {} {noun}",
+                name.name,
+                if noun == "index" { "an" } else { "a" }
+            );
         }
         Ok(Some((relation.oid(), own)))
     }
@@ -138,7 +188,10 @@ impl Context {
             let suffix = if number == 0 { suffix.into() } else { format!("{suffix}{number}") };
             format!("{}_{suffix}", &stem[..stem.floor_char_boundary(62 - suffix.len())])
         };
-        (0..).map(name).find(|it| self.catalog().lookup(it).is_none() && !table.has_constraint(it)).unwrap_or_default()
+        (0..)
+            .map(name)
+            .find(|it| self.catalog().lookup(it).is_none() && !table.has_constraint(it))
+            .unwrap_or_default()
     }
 
     fn bind<T>(&self, bind: impl FnOnce(&mut Binder) -> Result<T>) -> Result<T> {
@@ -152,15 +205,18 @@ impl Context {
 
     /// Returns the text under which an expression is stored.
     fn deparse(&self, table: &Table, expr: &Expr) -> Result<String> {
-        let text = Deparser { environment: &self.environment, columns: &table.quoted_columns() }.text(expr);
+        let text = Deparser { environment: &self.environment, columns: &table.quoted_columns() }
+            .text(expr);
         spanner_syntax::parse_expression(&text).map(|_| text)
     }
 
     /// Locks a table, and returns its keys and encoded rows.
     async fn entries_of(&mut self, table: u32) -> Result<Vec<Entry>> {
-        let (mut cursor, mut entries) = ([Cursor::scan(prefix_span(&index_prefix(table, 0)), false, None)], Vec::new());
+        let (mut cursor, mut entries) =
+            ([Cursor::scan(prefix_span(&index_prefix(table, 0)), false, None)], Vec::new());
         while !cursor[0].is_done() {
-            let page = self.transaction.fetch(&mut cursor, PAGE_ROWS, Lock::Exclusive).await?.remove(0);
+            let page =
+                self.transaction.fetch(&mut cursor, PAGE_ROWS, Lock::Exclusive).await?.remove(0);
             self.frame.budget.take(page.len() * size_of::<Entry>())?;
             self.tick(page.len()).await?;
             entries.extend(page);
@@ -177,18 +233,30 @@ impl Context {
         assignments.iter().for_each(|(column, expr)| exprs[*column] = expr.clone());
         self.transaction.buffer.clear(&oid.to_be_bytes());
         for page in entries.chunks(PAGE_ROWS) {
-            let mut rows = page.iter().map(|it| decoded(&table, &it.1)).collect::<Result<Vec<_>>>()?;
+            let mut rows =
+                page.iter().map(|it| decoded(&table, &it.1)).collect::<Result<Vec<_>>>()?;
             if !assignments.is_empty() {
                 rows = self.complete_rows(&exprs, rows).await?;
             }
-            self.apply(&rules, &Vec::from_iter(rows.into_iter().map(|row| RowChange { old: None, new: Some(row) })), false).await?;
+            self.apply(
+                &rules,
+                &Vec::from_iter(
+                    rows.into_iter().map(|row| RowChange { old: None, new: Some(row) }),
+                ),
+                false,
+            )
+            .await?;
         }
         Ok(())
     }
 
     /// Plans a query inside another statement, and returns its rows.
-    async fn rows_of(&mut self, plan: impl FnOnce(&mut Binder) -> Result<crate::plan::Plan>) -> Result<Vec<Vec<Value>>> {
-        let (plan, subqueries, slots) = self.bind(|it| Ok((plan(it)?, std::mem::take(&mut it.subqueries), it.slots)))?;
+    async fn rows_of(
+        &mut self,
+        plan: impl FnOnce(&mut Binder) -> Result<crate::plan::Plan>,
+    ) -> Result<Vec<Vec<Value>>> {
+        let (plan, subqueries, slots) =
+            self.bind(|it| Ok((plan(it)?, std::mem::take(&mut it.subqueries), it.slots)))?;
         self.frame = Frame::new(&self.transaction.database, subqueries.into(), slots, Vec::new());
         Operator::new(&plan.into()).collect(self, usize::MAX).await
     }
@@ -200,9 +268,15 @@ impl Context {
         let plan = |binder: &mut Binder| {
             let bound = binder.settled_query(query)?;
             if bound.fields.len() > columns.len() {
-                fail!(SYNTAX, "SPLIT AT has more values than the primary key of \"{}\" has columns", table.name);
+                fail!(
+                    SYNTAX,
+                    "SPLIT AT has more values than the primary key of \"{}\" has columns",
+                    table.name
+                );
             }
-            binder.adapted(bound, &mut |binder, index, typed| Ok(binder.cast(typed, (table.columns[columns[index]].ty(), -1))?.expr))
+            binder.adapted(bound, &mut |binder, index, typed| {
+                Ok(binder.cast(typed, (table.columns[columns[index]].ty(), -1))?.expr)
+            })
         };
         for row in self.rows_of(plan).await? {
             let mut key = index_prefix(table.oid, 0);
@@ -217,16 +291,27 @@ impl Context {
 impl Table {
     fn has_constraint(&self, name: &str) -> bool {
         let indexes = self.indexes.iter().filter(|it| it.is_constraint).map(|it| &it.name);
-        indexes.chain(self.checks.iter().map(|it| &it.name)).chain(self.foreign_keys.iter().map(|it| &it.name)).any(|it| it == name)
+        indexes
+            .chain(self.checks.iter().map(|it| &it.name))
+            .chain(self.foreign_keys.iter().map(|it| &it.name))
+            .any(|it| it == name)
     }
 
     /// Returns its stored expressions, to change them.
     fn texts(&mut self) -> impl Iterator<Item = &mut String> {
         let indexes = self.indexes.iter_mut().flat_map(|index| {
-            let keys = index.keys.iter_mut().filter_map(|it| if let crate::catalog::Key::Expression(text) = &mut it.0 { Some(text) } else { None });
+            let keys = index.keys.iter_mut().filter_map(|it| {
+                if let crate::catalog::Key::Expression(text) = &mut it.0 {
+                    Some(text)
+                } else {
+                    None
+                }
+            });
             keys.chain(&mut index.predicate)
         });
-        indexes.chain(self.checks.iter_mut().map(|it| &mut it.text)).chain(self.columns.iter_mut().flat_map(|it| &mut it.default))
+        indexes
+            .chain(self.checks.iter_mut().map(|it| &mut it.text))
+            .chain(self.columns.iter_mut().flat_map(|it| &mut it.default))
     }
 }
 

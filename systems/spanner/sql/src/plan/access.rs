@@ -44,7 +44,13 @@ pub enum Bound {
 
 impl Path {
     /// Chooses a path by conditions whose other side reads only columns that are known.
-    pub fn choose(indexes: &[IndexRule], offset: usize, terms: &[&Expr], is_known: &dyn Fn(usize) -> bool, order: &[(Expr, SortKey)]) -> Path {
+    pub fn choose(
+        indexes: &[IndexRule],
+        offset: usize,
+        terms: &[&Expr],
+        is_known: &dyn Fn(usize) -> bool,
+        order: &[(Expr, SortKey)],
+    ) -> Path {
         let shift = |expr: &Expr| {
             let mut shifted = expr.clone();
             shifted.substitute(&|column| Expr::Column(column + offset));
@@ -77,17 +83,31 @@ impl Path {
     }
 
     fn cost(&self) -> f64 {
-        self.rows * if self.is_secondary() { 1.5 } else { 1.0 } * if self.is_ordered { 0.5 } else { 1.0 }
+        self.rows
+            * if self.is_secondary() { 1.5 } else { 1.0 }
+            * if self.is_ordered { 0.5 } else { 1.0 }
     }
 
-    fn through(index: &IndexRule, keys: &[Expr], terms: &[&Expr], is_known: &dyn Fn(usize) -> bool, order: &[(Expr, SortKey)]) -> Path {
-        let is_value = |it: &Expr| it.volatility() != Volatility::Volatile && it.columns().into_iter().all(is_known);
+    fn through(
+        index: &IndexRule,
+        keys: &[Expr],
+        terms: &[&Expr],
+        is_known: &dyn Fn(usize) -> bool,
+        order: &[(Expr, SortKey)],
+    ) -> Path {
+        let is_value = |it: &Expr| {
+            it.volatility() != Volatility::Volatile && it.columns().into_iter().all(is_known)
+        };
         let mut path = Path { index: Some(index.clone()), rows: ROWS, ..Path::default() };
         for key in keys {
-            let mut found: Vec<_> = terms.iter().filter_map(|it| bound(it, key)).filter(|it| is_value(it.1)).collect();
+            let mut found: Vec<_> =
+                terms.iter().filter_map(|it| bound(it, key)).filter(|it| is_value(it.1)).collect();
             // The values of two arrays would multiply.
             found.retain(|it| !it.2 || path.equal.iter().all(|earlier| !earlier.1));
-            let equal = found.iter().filter(|it| it.0 == Bound::Compare(Comparison::Equal)).min_by_key(|it| it.2);
+            let equal = found
+                .iter()
+                .filter(|it| it.0 == Bound::Compare(Comparison::Equal))
+                .min_by_key(|it| it.2);
             let Some((_, value, is_array)) = equal else {
                 path.bounds = found.into_iter().map(|it| (it.0, it.1.clone())).collect();
                 path.rows /= 4f64.powi(path.bounds.len().min(2) as i32);
@@ -99,12 +119,15 @@ impl Path {
         if path.is_point() {
             path.rows = if path.equal.iter().any(|it| it.1) { 3.0 } else { 0.4 };
         }
-        let is_fixed = |expr: &Expr| keys.iter().zip(&path.equal).any(|(key, it)| key == expr && !it.1);
+        let is_fixed =
+            |expr: &Expr| keys.iter().zip(&path.equal).any(|(key, it)| key == expr && !it.1);
         let mut varying = keys.iter().filter(|key| !is_fixed(key));
         let mut wanted = order.iter().filter(|it| !is_fixed(&it.0)).peekable();
         let is_reversed = wanted.peek().is_some_and(|it| it.1.is_descending);
         let follows = |(expr, key): &(Expr, SortKey)| {
-            varying.next() == Some(expr) && key.is_descending == is_reversed && key.has_nulls_first == is_reversed
+            varying.next() == Some(expr)
+                && key.is_descending == is_reversed
+                && key.has_nulls_first == is_reversed
         };
         let is_ordered = !order.is_empty() && wanted.all(follows);
         Path { is_ordered, is_reversed: is_ordered && is_reversed, ..path }
@@ -113,13 +136,26 @@ impl Path {
 
 /// Returns how a term bounds a key, by which value, and whether that is an array.
 fn bound<'a>(term: &'a Expr, key: &Expr) -> Option<(Bound, &'a Expr, bool)> {
-    let is_key = |it: &Expr| it == key || matches!(it, Expr::Cast(from, to, inner) if from.is_stored_as(*to) && **inner == *key);
+    let is_key = |it: &Expr| {
+        it == key
+            || matches!(it, Expr::Cast(from, to, inner) if from.is_stored_as(*to) && **inner == *key)
+    };
     match (term, term.arguments()) {
         (Expr::Compare(Comparison::NotEqual, _), _) => None,
-        (Expr::Compare(how, _), [left, right]) if is_key(left) => Some((Bound::Compare(*how), right, false)),
-        (Expr::Compare(how, _), [left, right]) if is_key(right) => Some((Bound::Compare(how.mirror()), left, false)),
-        (Expr::Any(how @ Comparison::Equal, ..), [left, right]) if is_key(left) => Some((Bound::Compare(*how), right, true)),
-        (Expr::Call(like, _), [left, right]) if like.name == "~~" && like.arguments[0] == spanner_values::Type::Text && is_key(left) => {
+        (Expr::Compare(how, _), [left, right]) if is_key(left) => {
+            Some((Bound::Compare(*how), right, false))
+        }
+        (Expr::Compare(how, _), [left, right]) if is_key(right) => {
+            Some((Bound::Compare(how.mirror()), left, false))
+        }
+        (Expr::Any(how @ Comparison::Equal, ..), [left, right]) if is_key(left) => {
+            Some((Bound::Compare(*how), right, true))
+        }
+        (Expr::Call(like, _), [left, right])
+            if like.name == "~~"
+                && like.arguments[0] == spanner_values::Type::Text
+                && is_key(left) =>
+        {
             Some((Bound::Pattern, right, false))
         }
         _ => None,

@@ -48,14 +48,31 @@ impl Explanation<'_> {
 
     fn scan(&mut self, scan: &Scan, depth: usize) {
         let (path, table) = (&scan.path, &scan.table.name);
-        let kind = if path.is_point() { "Lookup" } else if path.is_reversed { "Scan Backward" } else { "Scan" };
-        let title = path.index.as_ref().map(|index| format!("Index {kind} using {} on {table}", index.name));
+        let kind = if path.is_point() {
+            "Lookup"
+        } else if path.is_reversed {
+            "Scan Backward"
+        } else {
+            "Scan"
+        };
+        let title = path
+            .index
+            .as_ref()
+            .map(|index| format!("Index {kind} using {} on {table}", index.name));
         self.node(&title.unwrap_or(format!("Seq Scan on {table}")), depth);
-        let columns = [vec![String::new(); scan.columns.start], scan.table.quoted_columns()].concat();
-        let is_value = |it: &Expr| matches!(it, Expr::Constant(..) | Expr::Parameter(_) | Expr::Outer(_));
+        let columns =
+            [vec![String::new(); scan.columns.start], scan.table.quoted_columns()].concat();
+        let is_value =
+            |it: &Expr| matches!(it, Expr::Constant(..) | Expr::Parameter(_) | Expr::Outer(_));
         for term in &scan.terms {
-            let filter = encode_filter(std::slice::from_ref(term), scan.columns.start, &|it| is_value(it).then(Default::default));
-            let place = if filter.is_some() && !path.is_point() && !path.is_secondary() { "Replica " } else { "" };
+            let filter = encode_filter(std::slice::from_ref(term), scan.columns.start, &|it| {
+                is_value(it).then(Default::default)
+            });
+            let place = if filter.is_some() && !path.is_point() && !path.is_secondary() {
+                "Replica "
+            } else {
+                ""
+            };
             let text = Deparser { environment: self.environment, columns: &columns }.text(term);
             self.lines.push(format!("{}  {place}Filter: {text}", " ".repeat(6 * depth)));
         }

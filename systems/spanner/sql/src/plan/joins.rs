@@ -17,15 +17,29 @@ pub struct Planned {
 }
 
 /// Plans a tree whose rows must pass some terms.
-pub fn plan(tree: Tree, mut terms: Vec<Expr>, used: &[bool], order: &[(Expr, SortKey)]) -> Result<Planned> {
+pub fn plan(
+    tree: Tree,
+    mut terms: Vec<Expr>,
+    used: &[bool],
+    order: &[(Expr, SortKey)],
+) -> Result<Planned> {
     match tree {
-        Tree::Leaf { captures, .. } if !captures.is_empty() => Err(Error::unsupported("a lateral reference in this join")),
+        Tree::Leaf { captures, .. } if !captures.is_empty() => {
+            Err(Error::unsupported("a lateral reference in this join"))
+        }
         Tree::Leaf { source, columns, .. } => leaf(source, columns, terms, used, order),
         Tree::Outer { is_full, pair, terms: condition } => {
             let [left, right] = *pair;
-            let left_terms = if is_full { Vec::new() } else { take_within(&mut terms, &left.columns()) };
+            let left_terms =
+                if is_full { Vec::new() } else { take_within(&mut terms, &left.columns()) };
             let left = plan(left, left_terms, used, if is_full { &[] } else { order })?;
-            let joined = join(if is_full { JoinKind::Full } else { JoinKind::Left }, left, right, condition, used)?;
+            let joined = join(
+                if is_full { JoinKind::Full } else { JoinKind::Left },
+                left,
+                right,
+                condition,
+                used,
+            )?;
             Ok(Planned { plan: joined.plan.filter(terms), ..joined })
         }
         Tree::Inner(..) => {
@@ -36,10 +50,15 @@ pub fn plan(tree: Tree, mut terms: Vec<Expr>, used: &[bool], order: &[(Expr, Sor
                     let own = take_within(&mut terms, &first.columns());
                     plan(first, own, used, order)?
                 }
-                None => Planned { plan: Plan::Values(vec![Vec::new()]), is_ordered: false, columns: Vec::new() },
+                None => Planned {
+                    plan: Plan::Values(vec![Vec::new()]),
+                    is_ordered: false,
+                    columns: Vec::new(),
+                },
             };
             while let Some(item) = next(&mut items, &terms, &joined.columns) {
-                let own = take_within(&mut terms, &[item.columns(), joined.columns.clone()].concat());
+                let own =
+                    take_within(&mut terms, &[item.columns(), joined.columns.clone()].concat());
                 joined = join(JoinKind::Inner, joined, item, own, used)?;
             }
             Ok(Planned { plan: joined.plan.filter(terms), ..joined })
@@ -54,29 +73,47 @@ fn next(items: &mut Vec<Tree>, terms: &[Expr], known: &[Range<usize>]) -> Option
     }
     let rows = |item: &Tree| {
         let (own, all) = (item.columns(), [&item.columns(), known].concat());
-        let terms: Vec<&Expr> = terms.iter().filter(|it| is_within(it, &all) && !is_within(it, known)).collect();
+        let terms: Vec<&Expr> =
+            terms.iter().filter(|it| is_within(it, &all) && !is_within(it, known)).collect();
         let is_linked = known.is_empty() || terms.iter().any(|it| !is_within(it, &own));
         let rows = match item.first_leaf() {
-            Tree::Leaf { captures, .. } if !captures.iter().all(|it| is_within(&it.1, known)) => f64::INFINITY,
+            Tree::Leaf { captures, .. } if !captures.iter().all(|it| is_within(&it.1, known)) => {
+                f64::INFINITY
+            }
             Tree::Leaf { source: Source::Table { indexes, .. }, columns, .. } => {
                 Path::choose(indexes, columns.start, &terms, &|it| contains(known, it), &[]).rows
             }
             _ => ROWS / 10.0,
         };
-        let passing = |it: &&Expr| if let Expr::Compare(Comparison::Equal, _) = it { 0.1 } else { 0.5 };
-        rows * terms.iter().map(passing).product::<f64>().max(1e-3) * if is_linked { 1.0 } else { ROWS }
+        let passing =
+            |it: &&Expr| if let Expr::Compare(Comparison::Equal, _) = it { 0.1 } else { 0.5 };
+        rows * terms.iter().map(passing).product::<f64>().max(1e-3)
+            * if is_linked { 1.0 } else { ROWS }
     };
     let best = items.iter().map(rows).enumerate().min_by(|a, b| a.1.total_cmp(&b.1))?.0;
     Some(items.remove(best))
 }
 
-fn leaf(source: Source, columns: Range<usize>, mut terms: Vec<Expr>, used: &[bool], order: &[(Expr, SortKey)]) -> Result<Planned> {
+fn leaf(
+    source: Source,
+    columns: Range<usize>,
+    mut terms: Vec<Expr>,
+    used: &[bool],
+    order: &[(Expr, SortKey)],
+) -> Result<Planned> {
     let (offset, own) = (columns.start, vec![columns.clone()]);
     let narrow: Arc<Plan> = match source {
         Source::Table { table, indexes, is_exclusive } => {
-            let path = Path::choose(&indexes, offset, &terms.iter().collect::<Vec<_>>(), &|_| false, order);
+            let path = Path::choose(
+                &indexes,
+                offset,
+                &terms.iter().collect::<Vec<_>>(),
+                &|_| false,
+                order,
+            );
             let is_ordered = path.is_ordered;
-            let plan = Plan::Scan(Scan { table, columns, used: used.to_vec(), is_exclusive, terms, path });
+            let plan =
+                Plan::Scan(Scan { table, columns, used: used.to_vec(), is_exclusive, terms, path });
             return Ok(Planned { plan, is_ordered, columns: own });
         }
         Source::Query(mut query) => {
@@ -85,26 +122,50 @@ fn leaf(source: Source, columns: Range<usize>, mut terms: Vec<Expr>, used: &[boo
         }
         Source::Plan(plan) => plan,
     };
-    Ok(Planned { plan: Plan::Widen(narrow, offset, used.len()).filter(terms), is_ordered: false, columns: own })
+    Ok(Planned {
+        plan: Plan::Widen(narrow, offset, used.len()).filter(terms),
+        is_ordered: false,
+        columns: own,
+    })
 }
 
 /// Joins a tree to the rows so far. Every method but a full join keeps their order.
-fn join(kind: JoinKind, left: Planned, right: Tree, mut terms: Vec<Expr>, used: &[bool]) -> Result<Planned> {
+fn join(
+    kind: JoinKind,
+    left: Planned,
+    right: Tree,
+    mut terms: Vec<Expr>,
+    used: &[bool],
+) -> Result<Planned> {
     let (columns, is_full) = (right.columns(), kind == JoinKind::Full);
     let own = if is_full { Vec::new() } else { take_within(&mut terms, &columns) };
     let lookup = match &right {
         Tree::Leaf { source: Source::Table { indexes, .. }, columns, .. } if !is_full => {
             let all: Vec<&Expr> = own.iter().chain(&terms).collect();
-            Some(Path::choose(indexes, columns.start, &all, &|it| contains(&left.columns, it), &[])).filter(Path::is_lookup)
+            Some(Path::choose(indexes, columns.start, &all, &|it| contains(&left.columns, it), &[]))
+                .filter(Path::is_lookup)
         }
         _ => None,
     };
     let (method, plan) = match (right, lookup) {
-        (Tree::Leaf { source: Source::Table { table, is_exclusive, .. }, columns, .. }, Some(path)) => {
-            (Method::Lookup, Plan::Scan(Scan { table, columns, used: used.to_vec(), is_exclusive, terms: own, path }))
-        }
+        (
+            Tree::Leaf { source: Source::Table { table, is_exclusive, .. }, columns, .. },
+            Some(path),
+        ) => (
+            Method::Lookup,
+            Plan::Scan(Scan {
+                table,
+                columns,
+                used: used.to_vec(),
+                is_exclusive,
+                terms: own,
+                path,
+            }),
+        ),
         (Tree::Leaf { source, columns, captures }, _)
-            if !captures.is_empty() && !is_full && captures.iter().all(|it| is_within(&it.1, &left.columns)) =>
+            if !captures.is_empty()
+                && !is_full
+                && captures.iter().all(|it| is_within(&it.1, &left.columns)) =>
         {
             (Method::Lateral(captures), leaf(source, columns, own, used, &[])?.plan)
         }
@@ -112,7 +173,9 @@ fn join(kind: JoinKind, left: Planned, right: Tree, mut terms: Vec<Expr>, used: 
             let mut keys = [Vec::new(), Vec::new()];
             terms.retain(|term| {
                 let Expr::Compare(Comparison::Equal, pair) = term else { return true };
-                let fits = |side: &usize| is_within(&pair[*side], &left.columns) && is_within(&pair[1 - side], &columns);
+                let fits = |side: &usize| {
+                    is_within(&pair[*side], &left.columns) && is_within(&pair[1 - side], &columns)
+                };
                 let Some(side) = (0..2).find(fits) else { return true };
                 keys[0].push(pair[side].clone());
                 keys[1].push(pair[1 - side].clone());
@@ -122,7 +185,13 @@ fn join(kind: JoinKind, left: Planned, right: Tree, mut terms: Vec<Expr>, used: 
         }
     };
     let all = [left.columns, columns.clone()].concat();
-    let join = Join { kind, pair: [left.plan.into(), plan.into()], method, columns, condition: Expr::all_of(terms) };
+    let join = Join {
+        kind,
+        pair: [left.plan.into(), plan.into()],
+        method,
+        columns,
+        condition: Expr::all_of(terms),
+    };
     Ok(Planned { plan: Plan::Join(join.into()), is_ordered: left.is_ordered, columns: all })
 }
 

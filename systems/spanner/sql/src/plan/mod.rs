@@ -28,7 +28,11 @@ pub enum Plan {
     /// Groups rows of this width.
     Group(Arc<Plan>, Grouping, usize),
     /// Appends the rows that calls return, and their number if wanted.
-    Expand { input: Arc<Plan>, calls: Vec<Expr>, is_numbered: bool },
+    Expand {
+        input: Arc<Plan>,
+        calls: Vec<Expr>,
+        is_numbered: bool,
+    },
     /// Sorts. With the expressions of LIMIT and OFFSET, it keeps only their sum of rows.
     Sort(Arc<Plan>, Vec<SortKey>, Vec<Expr>),
     /// Keeps the first row for each value of these columns, or of all.
@@ -38,7 +42,11 @@ pub enum Plan {
     Set(SetOperator, bool, [Arc<Plan>; 2]),
     /// A query of WITH, which runs once for all its readers.
     Shared(usize, Arc<Plan>),
-    Recursive { slot: usize, is_all: bool, pair: [Arc<Plan>; 2] },
+    Recursive {
+        slot: usize,
+        is_all: bool,
+        pair: [Arc<Plan>; 2],
+    },
     /// The rows of the last round of a recursion.
     Working(usize),
 }
@@ -141,18 +149,33 @@ impl Query {
     }
 
     pub fn into_plan(self) -> Result<Plan> {
-        let Query { from, used, grouping, sets, mut outputs, shown, distinct, order, limit, offset } = self;
+        let Query {
+            from,
+            used,
+            grouping,
+            sets,
+            mut outputs,
+            shown,
+            distinct,
+            order,
+            limit,
+            offset,
+        } = self;
         let null = || Expr::Constant(Default::default(), Type::Int8);
         let wanted: Vec<_> = match &grouping {
             Some(grouping) => grouping.extreme().into_iter().collect(),
-            None if sets.is_empty() => order.iter().map(|key| (outputs[key.column].clone(), *key)).collect(),
+            None if sets.is_empty() => {
+                order.iter().map(|key| (outputs[key.column].clone(), *key)).collect()
+            }
             None => Vec::new(),
         };
-        let joins::Planned { mut plan, is_ordered, .. } = joins::plan(from, Vec::new(), &used, &wanted)?;
+        let joins::Planned { mut plan, is_ordered, .. } =
+            joins::plan(from, Vec::new(), &used, &wanted)?;
         let is_sorted = order.is_empty() || is_ordered && grouping.is_none();
         if let Some(grouping) = grouping {
             if let (true, [(expr, _)]) = (is_ordered, &wanted[..]) {
-                let present = plan.filter(vec![Expr::Not(Expr::IsNull(expr.clone().into()).into())]);
+                let present =
+                    plan.filter(vec![Expr::Not(Expr::IsNull(expr.clone().into()).into())]);
                 plan = Plan::Limit(present.into(), [Expr::Constant(1.into(), Type::Int8), null()]);
             }
             let having = Vec::from_iter(grouping.having.clone());
@@ -162,13 +185,18 @@ impl Query {
             plan = Plan::Expand { input: plan.into(), calls: sets, is_numbered: false };
         }
         let is_limited = limit.is_some() || offset.is_some();
-        let is_steady = limit.iter().chain(&offset).all(|it| it.volatility() != Volatility::Volatile);
+        let is_steady =
+            limit.iter().chain(&offset).all(|it| it.volatility() != Volatility::Volatile);
         let counts = [limit.unwrap_or_else(null), offset.unwrap_or_else(null)];
         outputs.truncate(if is_sorted && distinct.is_none() { shown } else { usize::MAX });
         let has_keys = outputs.len() > shown;
         plan = Plan::Project(plan.into(), outputs);
         if !is_sorted {
-            let kept = if is_limited && is_steady && distinct.is_none() { counts.to_vec() } else { Vec::new() };
+            let kept = if is_limited && is_steady && distinct.is_none() {
+                counts.to_vec()
+            } else {
+                Vec::new()
+            };
             plan = Plan::Sort(plan.into(), order, kept);
         }
         if distinct.is_some() {
@@ -177,14 +205,22 @@ impl Query {
         if is_limited {
             plan = Plan::Limit(plan.into(), counts);
         }
-        Ok(if has_keys { Plan::Project(plan.into(), (0..shown).map(Expr::Column).collect()) } else { plan })
+        Ok(if has_keys {
+            Plan::Project(plan.into(), (0..shown).map(Expr::Column).collect())
+        } else {
+            plan
+        })
     }
 
     /// Moves a condition on the outputs, which begin at `offset`, into WHERE if that is the same.
     fn absorb(&mut self, term: &Expr, offset: usize) -> bool {
         let is_plain = self.grouping.is_none() && self.sets.is_empty() && self.distinct.is_none();
-        let is_bare = |column: &usize| matches!(self.outputs.get(column - offset), Some(Expr::Column(_)));
-        let fits = is_plain && self.limit.is_none() && self.offset.is_none() && term.columns().iter().all(is_bare);
+        let is_bare =
+            |column: &usize| matches!(self.outputs.get(column - offset), Some(Expr::Column(_)));
+        let fits = is_plain
+            && self.limit.is_none()
+            && self.offset.is_none()
+            && term.columns().iter().all(is_bare);
         let (Tree::Inner(_, terms), true) = (&mut self.from, fits) else { return false };
         let mut term = term.clone();
         term.substitute(&|column| self.outputs[column - offset].clone());
@@ -227,8 +263,14 @@ impl Plan {
             Plan::Values(_) | Plan::Scan(_) | Plan::System(_) | Plan::Working(_) => &[],
             Plan::Join(join) => &join.pair,
             Plan::Set(_, _, pair) | Plan::Recursive { pair, .. } => pair,
-            Plan::Widen(input, ..) | Plan::Filter(input, _) | Plan::Project(input, _) | Plan::Group(input, ..)
-            | Plan::Expand { input, .. } | Plan::Sort(input, ..) | Plan::Distinct(input, _) | Plan::Limit(input, _)
+            Plan::Widen(input, ..)
+            | Plan::Filter(input, _)
+            | Plan::Project(input, _)
+            | Plan::Group(input, ..)
+            | Plan::Expand { input, .. }
+            | Plan::Sort(input, ..)
+            | Plan::Distinct(input, _)
+            | Plan::Limit(input, _)
             | Plan::Shared(_, input) => std::slice::from_ref(input),
         }
     }
@@ -236,6 +278,10 @@ impl Plan {
 
 impl SortKey {
     pub fn new(column: usize, order: &ast::Order) -> SortKey {
-        SortKey { column, is_descending: order.is_descending, has_nulls_first: order.has_nulls_first }
+        SortKey {
+            column,
+            is_descending: order.is_descending,
+            has_nulls_first: order.has_nulls_first,
+        }
     }
 }

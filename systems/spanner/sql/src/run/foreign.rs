@@ -30,7 +30,9 @@ impl Context {
                 done.push((rules, changes));
             }
             // NO ACTION is checked last, because an action may have removed the referring row.
-            for (rules, changes) in [(rules, changes)].into_iter().chain(done.iter().map(|it| (&it.0, &it.1[..]))) {
+            for (rules, changes) in
+                [(rules, changes)].into_iter().chain(done.iter().map(|it| (&it.0, &it.1[..])))
+            {
                 self.act(rules, changes, 1, &mut waiting).await?;
                 for key in &rules.table.foreign_keys {
                     self.check_parents(&rules.table, key, changes).await?;
@@ -42,27 +44,62 @@ impl Context {
     }
 
     /// Checks that the rows which new rows refer to exist, and locks them.
-    pub async fn check_parents(&mut self, table: &Arc<Table>, key: &ForeignKey, changes: &[RowChange]) -> Result<()> {
-        let is_changed = |it: &&RowChange| it.old.as_ref().map(|old| pick(&old.1, &key.columns)) != it.new.as_ref().map(|new| pick(new, &key.columns));
-        let wanted = changes.iter().filter(is_changed).flat_map(|it| &it.new).map(|row| pick(row, &key.columns));
-        let missing = self.missing(key, wanted.filter(|it| !it.contains(&Value::Null)).collect()).await?;
+    pub async fn check_parents(
+        &mut self,
+        table: &Arc<Table>,
+        key: &ForeignKey,
+        changes: &[RowChange],
+    ) -> Result<()> {
+        let is_changed = |it: &&RowChange| {
+            it.old.as_ref().map(|old| pick(&old.1, &key.columns))
+                != it.new.as_ref().map(|new| pick(new, &key.columns))
+        };
+        let wanted = changes
+            .iter()
+            .filter(is_changed)
+            .flat_map(|it| &it.new)
+            .map(|row| pick(row, &key.columns));
+        let missing =
+            self.missing(key, wanted.filter(|it| !it.contains(&Value::Null)).collect()).await?;
         // A cascade within the table may have changed the row again.
-        let Some((_, row)) = self.children(table, key, &missing).await?.into_iter().next() else { return Ok(()) };
+        let Some((_, row)) = self.children(table, key, &missing).await?.into_iter().next() else {
+            return Ok(());
+        };
         let parent = &self.transaction.snapshot.catalog.table(key.parent)?.name;
-        let detail = format!("{} is not present in table \"{parent}\".", self.describe(table, &key.columns, &pick(&row, &key.columns)));
-        let error = error!(FOREIGN_KEY, "insert or update on table \"{}\" violates foreign key constraint \"{}\"", table.name, key.name);
+        let detail = format!(
+            "{} is not present in table \"{parent}\".",
+            self.describe(table, &key.columns, &pick(&row, &key.columns))
+        );
+        let error = error!(
+            FOREIGN_KEY,
+            "insert or update on table \"{}\" violates foreign key constraint \"{}\"",
+            table.name,
+            key.name
+        );
         Err(error.with_detail(detail).with_constraint(&table.name, &key.name))
     }
 
     /// In phase 0 it runs the actions and RESTRICT. In phase 1 it checks that no orphan is left.
-    async fn act(&mut self, rules: &Rules, changes: &[RowChange], phase: u8, cascades: &mut Cascades) -> Result<()> {
+    async fn act(
+        &mut self,
+        rules: &Rules,
+        changes: &[RowChange],
+        phase: u8,
+        cascades: &mut Cascades,
+    ) -> Result<()> {
         let catalog = self.transaction.snapshot.catalog.clone();
         for (child, key) in catalog.foreign_keys().filter(|it| it.1.parent == rules.table.oid) {
-            let action = |new: &Option<Row>| if new.is_some() { key.on_update } else { key.on_delete };
+            let action =
+                |new: &Option<Row>| if new.is_some() { key.on_update } else { key.on_delete };
             let moved = changes.iter().filter_map(|it| {
-                let (old, new) = (pick(&it.old.as_ref()?.1, &key.parent_columns), it.new.as_ref().map(|it| pick(it, &key.parent_columns)));
-                let is_due = if phase == 0 { action(&new) != 'a' } else { "ad".contains(action(&new)) };
-                (is_due && !old.contains(&Value::Null) && Some(&old) != new.as_ref()).then_some((old, new))
+                let (old, new) = (
+                    pick(&it.old.as_ref()?.1, &key.parent_columns),
+                    it.new.as_ref().map(|it| pick(it, &key.parent_columns)),
+                );
+                let is_due =
+                    if phase == 0 { action(&new) != 'a' } else { "ad".contains(action(&new)) };
+                (is_due && !old.contains(&Value::Null) && Some(&old) != new.as_ref())
+                    .then_some((old, new))
             });
             let moved: BTreeMap<Row, Option<Row>> = moved.collect();
             let mut gone: BTreeSet<Row> = moved.keys().cloned().collect();
@@ -78,17 +115,26 @@ impl Context {
                 let old = pick(&row, &key.columns);
                 let target = moved.get(&old).unwrap_or(&None);
                 let value = |(at, column): (usize, &usize)| {
-                    let (own, from) = (&child.columns[*column], rules.table.columns[key.parent_columns[at]].ty());
+                    let (own, from) =
+                        (&child.columns[*column], rules.table.columns[key.parent_columns[at]].ty());
                     let value = match (action(target), target) {
                         ('d', _) => return Ok((*column, child_rules.defaults[*column].clone())),
-                        ('c', Some(new)) => fit(cast(&new[at], from, own.ty(), &self.environment)?, own.ty(), own.modifier, false)?,
+                        ('c', Some(new)) => fit(
+                            cast(&new[at], from, own.ty(), &self.environment)?,
+                            own.ty(),
+                            own.modifier,
+                            false,
+                        )?,
                         _ => Value::Null,
                     };
                     Ok((*column, Expr::Constant(value, own.ty())))
                 };
-                let assignments = key.columns.iter().enumerate().map(value).collect::<Result<Vec<_>>>()?;
+                let assignments =
+                    key.columns.iter().enumerate().map(value).collect::<Result<Vec<_>>>()?;
                 let new = match action(target) {
-                    _ if phase == 1 || action(target) == 'r' => return Err(self.orphan_error(&rules.table, child, key, &old)),
+                    _ if phase == 1 || action(target) == 'r' => {
+                        return Err(self.orphan_error(&rules.table, child, key, &old));
+                    }
                     'c' if target.is_none() => None,
                     _ => Some(self.assigned(&assignments, &row, row.len()).await?),
                 };
@@ -104,9 +150,13 @@ impl Context {
     async fn missing(&mut self, key: &ForeignKey, values: BTreeSet<Row>) -> Result<BTreeSet<Row>> {
         let parent = self.transaction.snapshot.catalog.table(key.parent)?.clone();
         let index = parent.indexes.iter().find(|it| it.oid == key.parent_index);
-        let index = index.ok_or_else(|| error!(DATA_CORRUPTED, "the index of \"{}\" is missing", key.name))?;
+        let index = index
+            .ok_or_else(|| error!(DATA_CORRUPTED, "the index of \"{}\" is missing", key.name))?;
         let columns = index.columns().unwrap_or_default();
-        let places: Vec<_> = columns.iter().filter_map(|column| key.parent_columns.iter().position(|it| it == column)).collect();
+        let places: Vec<_> = columns
+            .iter()
+            .filter_map(|column| key.parent_columns.iter().position(|it| it == column))
+            .collect();
         let encode = |values: &Row| {
             let mut bytes = index_prefix(parent.oid, index.number);
             places.iter().for_each(|place| encode_key(&values[*place], &mut bytes));
@@ -119,25 +169,54 @@ impl Context {
     }
 
     /// Returns the rows whose foreign key has one of these values, with their keys.
-    async fn children(&mut self, table: &Arc<Table>, key: &ForeignKey, values: &BTreeSet<Row>) -> Result<Vec<(Bytes, Row)>> {
+    async fn children(
+        &mut self,
+        table: &Arc<Table>,
+        key: &ForeignKey,
+        values: &BTreeSet<Row>,
+    ) -> Result<Vec<(Bytes, Row)>> {
         if values.is_empty() {
             return Ok(Vec::new());
         }
         let term = |(at, column): (usize, &usize)| {
             let among: BTreeSet<Value> = values.iter().map(|it| it[at].clone()).collect();
-            Expr::Any(Comparison::Equal, true, [Expr::Column(*column), Expr::Constant(Vec::from_iter(among).into(), Type::Any)].into())
+            Expr::Any(
+                Comparison::Equal,
+                true,
+                [Expr::Column(*column), Expr::Constant(Vec::from_iter(among).into(), Type::Any)]
+                    .into(),
+            )
         };
-        let (terms, width) = (key.columns.iter().enumerate().map(term).collect(), table.columns.len() + 1);
-        let source = Source::Table { table: table.clone(), indexes: self.rules(table)?.indexes, is_exclusive: true };
-        let tree = Tree::Inner(vec![Tree::Leaf { source, columns: 0..width, captures: Vec::new() }], terms);
+        let (terms, width) =
+            (key.columns.iter().enumerate().map(term).collect(), table.columns.len() + 1);
+        let source = Source::Table {
+            table: table.clone(),
+            indexes: self.rules(table)?.indexes,
+            is_exclusive: true,
+        };
+        let tree = Tree::Inner(
+            vec![Tree::Leaf { source, columns: 0..width, captures: Vec::new() }],
+            terms,
+        );
         let plan = Query::plan_rows(tree, &vec![true; width])?.into();
         let rows = Operator::new(&plan).collect(self, usize::MAX).await?.into_iter();
-        let keyed = |mut row: Row| (Bytes::copy_from_slice(row.pop().unwrap_or_default().bytes()), row);
+        let keyed =
+            |mut row: Row| (Bytes::copy_from_slice(row.pop().unwrap_or_default().bytes()), row);
         Ok(rows.filter(|row| values.contains(&pick(row, &key.columns))).map(keyed).collect())
     }
 
-    fn orphan_error(&self, parent: &Table, child: &Table, key: &ForeignKey, values: &[Value]) -> Error {
-        let detail = format!("{} is still referenced from table \"{}\".", self.describe(parent, &key.parent_columns, values), child.name);
+    fn orphan_error(
+        &self,
+        parent: &Table,
+        child: &Table,
+        key: &ForeignKey,
+        values: &[Value],
+    ) -> Error {
+        let detail = format!(
+            "{} is still referenced from table \"{}\".",
+            self.describe(parent, &key.parent_columns, values),
+            child.name
+        );
         error!(FOREIGN_KEY, "update or delete on table \"{}\" violates foreign key constraint \"{}\" on table \"{}\"", parent.name, key.name, child.name)
             .with_detail(detail)
             .with_constraint(&child.name, &key.name)
@@ -145,7 +224,10 @@ impl Context {
 
     fn describe(&self, table: &Table, columns: &[usize], values: &[Value]) -> String {
         let pair = |(column, value): (&usize, &Value)| {
-            (table.columns[*column].name.clone(), table.columns[*column].ty().output(value, &self.environment))
+            (
+                table.columns[*column].name.clone(),
+                table.columns[*column].ty().output(value, &self.environment),
+            )
         };
         let (names, values): (Vec<_>, Vec<_>) = columns.iter().zip(values).map(pair).unzip();
         format!("Key ({})=({})", names.join(", "), values.join(", "))

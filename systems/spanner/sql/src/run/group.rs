@@ -15,21 +15,32 @@ use crate::store::PAGE_ROWS;
 type Group = (Row, Row, Vec<(Accumulator, Vec<Row>)>);
 
 impl Operator {
-    pub(super) async fn group(&mut self, grouping: &Grouping, width: usize, context: &mut Context) -> Result<()> {
+    pub(super) async fn group(
+        &mut self,
+        grouping: &Grouping,
+        width: usize,
+        context: &mut Context,
+    ) -> Result<()> {
         let new = |row, key| (row, key, vec![Default::default(); grouping.aggregates.len()]);
         let (mut groups, mut by_key) = (Vec::<Group>::new(), HashMap::new());
         groups.extend(grouping.keys.is_empty().then(|| new(vec![Value::Null; width], Vec::new())));
         while !self.is_done {
             for row in self.pull(context, PAGE_ROWS).await? {
                 let key = context.evaluate(&grouping.keys, &row).await?;
-                let index = if key.is_empty() { 0 } else { by_key.get(&key).copied().unwrap_or(groups.len()) };
+                let index = if key.is_empty() {
+                    0
+                } else {
+                    by_key.get(&key).copied().unwrap_or(groups.len())
+                };
                 if index == groups.len() {
                     let bytes = row.iter().chain(&key).chain(&key).map(Value::size).sum::<usize>();
                     context.frame.budget.take(150 + bytes + 130 * grouping.aggregates.len())?;
                     by_key.insert(key.clone(), index);
                     groups.push(new(row.clone(), key));
                 }
-                for (aggregate, (state, kept)) in grouping.aggregates.iter().zip(&mut groups[index].2) {
+                for (aggregate, (state, kept)) in
+                    grouping.aggregates.iter().zip(&mut groups[index].2)
+                {
                     if !context.passes(aggregate.filter.as_slice(), &row).await? {
                         continue;
                     }
@@ -37,7 +48,9 @@ impl Operator {
                     if aggregate.is_distinct || !aggregate.order.is_empty() {
                         context.frame.budget.take_row(&inputs)?;
                         kept.push(inputs);
-                    } else if let bytes @ 1.. = state.add(aggregate.kind, aggregate.result, &inputs)? {
+                    } else if let bytes @ 1.. =
+                        state.add(aggregate.kind, aggregate.result, &inputs)?
+                    {
                         context.frame.budget.take(bytes)?;
                     }
                 }
@@ -54,7 +67,12 @@ impl Operator {
         Ok(())
     }
 
-    pub(super) async fn sort(&mut self, keys: &[SortKey], counts: &[Expr], context: &mut Context) -> Result<()> {
+    pub(super) async fn sort(
+        &mut self,
+        keys: &[SortKey],
+        counts: &[Expr],
+        context: &mut Context,
+    ) -> Result<()> {
         let (limit, offset) = limit_and_offset(counts, context).await?;
         let (kept, mut rows) = (limit.saturating_add(offset), Vec::new());
         while !self.is_done {
@@ -81,7 +99,13 @@ impl Operator {
 }
 
 fn finish(aggregate: &Aggregate, mut state: Accumulator, mut kept: Vec<Row>) -> Result<Value> {
-    kept.sort_by(|a, b| compare(&aggregate.order, a, b).then(if aggregate.is_distinct { a.cmp(b) } else { Ordering::Equal }));
+    kept.sort_by(|a, b| {
+        compare(&aggregate.order, a, b).then(if aggregate.is_distinct {
+            a.cmp(b)
+        } else {
+            Ordering::Equal
+        })
+    });
     let mut seen = HashSet::new();
     for arguments in kept.iter().map(|row| &row[..aggregate.count]) {
         if !aggregate.is_distinct || seen.insert(arguments) {
@@ -94,7 +118,8 @@ fn finish(aggregate: &Aggregate, mut state: Accumulator, mut kept: Vec<Row>) -> 
 fn compare(keys: &[SortKey], a: &Row, b: &Row) -> Ordering {
     let by_key = |key: &SortKey| {
         let (a, b) = (&a[key.column], &b[key.column]);
-        let is_reversed = if a.is_null() || b.is_null() { key.has_nulls_first } else { key.is_descending };
+        let is_reversed =
+            if a.is_null() || b.is_null() { key.has_nulls_first } else { key.is_descending };
         if is_reversed { b.cmp(a) } else { a.cmp(b) }
     };
     keys.iter().map(by_key).find(|it| it.is_ne()).unwrap_or(Ordering::Equal)

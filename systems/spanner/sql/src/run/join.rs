@@ -28,7 +28,12 @@ struct Hashed {
 }
 
 impl Operator {
-    pub(super) async fn join(&mut self, join: &Join, context: &mut Context, want: usize) -> Result<()> {
+    pub(super) async fn join(
+        &mut self,
+        join: &Join,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
         let mut state = self.join.take().unwrap_or_default();
         if state.pending.is_empty() {
             let rows = self.pull(context, want.max(state.count)).await?;
@@ -36,10 +41,19 @@ impl Operator {
             state.pending = rows.into_iter().map(|row| (row, Vec::new())).collect();
             match (&join.method, &*join.pair[1]) {
                 (Method::Lookup, Plan::Scan(scan)) => state.look_up(scan, context).await?,
-                (Method::Hash([_, keys]), _) if state.right.is_none() && (!self.is_done || join.kind == JoinKind::Full) => {
-                    let mut right = Hashed { rows: self.inputs[1].collect(context, usize::MAX).await?, ..Hashed::default() };
+                (Method::Hash([_, keys]), _)
+                    if state.right.is_none() && (!self.is_done || join.kind == JoinKind::Full) =>
+                {
+                    let mut right = Hashed {
+                        rows: self.inputs[1].collect(context, usize::MAX).await?,
+                        ..Hashed::default()
+                    };
                     for (index, row) in right.rows.iter().enumerate() {
-                        right.by_key.entry(context.evaluate(keys, row).await?).or_default().push(index);
+                        right
+                            .by_key
+                            .entry(context.evaluate(keys, row).await?)
+                            .or_default()
+                            .push(index);
                         context.tick(1).await?;
                     }
                     right.is_matched = vec![false; right.rows.len()];
@@ -51,18 +65,30 @@ impl Operator {
         while let Some((left, found)) = state.pending.pop_front_if(|_| self.output.len() < want) {
             self.match_row(join, left, found, state.right.as_mut(), context).await?;
         }
-        if let (true, JoinKind::Full, Some(right)) = (self.is_done, join.kind, state.right.take_if(|_| self.is_done)) {
-            self.output.extend(right.rows.into_iter().zip(right.is_matched).filter(|it| !it.1).map(|it| it.0));
+        if let (true, JoinKind::Full, Some(right)) =
+            (self.is_done, join.kind, state.right.take_if(|_| self.is_done))
+        {
+            self.output.extend(
+                right.rows.into_iter().zip(right.is_matched).filter(|it| !it.1).map(|it| it.0),
+            );
         }
         self.join = Some(state);
         Ok(())
     }
 
-    async fn match_row(&mut self, join: &Join, left: Row, mut found: Vec<Row>, right: Option<&mut Hashed>, context: &mut Context) -> Result<()> {
+    async fn match_row(
+        &mut self,
+        join: &Join,
+        left: Row,
+        mut found: Vec<Row>,
+        right: Option<&mut Hashed>,
+        context: &mut Context,
+    ) -> Result<()> {
         let (before, mut row) = (self.output.len(), left.clone());
         if let Method::Lateral(captures) = &join.method {
             for (slot, expr) in captures {
-                context.frame.slots[*slot] = context.evaluate(std::slice::from_ref(expr), &left).await?.remove(0);
+                context.frame.slots[*slot] =
+                    context.evaluate(std::slice::from_ref(expr), &left).await?.remove(0);
             }
             let held = context.frame.budget.used;
             found = Operator::new(&join.pair[1]).collect(context, usize::MAX).await?;
@@ -73,8 +99,11 @@ impl Operator {
         }
         if let (Method::Hash([keys, _]), Some(right)) = (&join.method, right) {
             let key = context.evaluate(keys, &left).await?;
-            for index in right.by_key.get(&key).filter(|_| !key.contains(&Value::Null)).into_iter().flatten() {
-                right.is_matched[*index] |= self.try_pair(join, &mut row, &right.rows[*index], context).await?;
+            for index in
+                right.by_key.get(&key).filter(|_| !key.contains(&Value::Null)).into_iter().flatten()
+            {
+                right.is_matched[*index] |=
+                    self.try_pair(join, &mut row, &right.rows[*index], context).await?;
             }
         }
         if self.output.len() == before && join.kind != JoinKind::Inner {
@@ -83,7 +112,13 @@ impl Operator {
         Ok(())
     }
 
-    async fn try_pair(&mut self, join: &Join, row: &mut Row, right: &Row, context: &mut Context) -> Result<bool> {
+    async fn try_pair(
+        &mut self,
+        join: &Join,
+        row: &mut Row,
+        right: &Row,
+        context: &mut Context,
+    ) -> Result<bool> {
         for columns in &join.columns {
             row[columns.clone()].clone_from_slice(&right[columns.clone()]);
         }
@@ -106,7 +141,12 @@ impl JoinState {
         let held = context.frame.budget.used;
         for (cursors, owners) in cursors.chunks_mut(PAGE_ROWS).zip(owners.chunks(PAGE_ROWS)) {
             while let open @ 1.. = cursors.iter().filter(|it| !it.is_done()).count() {
-                for (rows, owner) in context.read(scan, cursors, 16 * PAGE_ROWS / open).await?.into_iter().zip(owners) {
+                for (rows, owner) in context
+                    .read(scan, cursors, 16 * PAGE_ROWS / open)
+                    .await?
+                    .into_iter()
+                    .zip(owners)
+                {
                     rows.iter().try_for_each(|row| context.frame.budget.take_row(row))?;
                     self.pending[*owner].1.extend(rows);
                 }

@@ -14,7 +14,10 @@ use std::time::Duration;
 
 pub use operator::Operator;
 pub use sequence::{Sequences, encode_state, state_key};
-use spanner_values::{Comparison, Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop, UNIX_EPOCH, Value, fail};
+use spanner_values::{
+    Comparison, Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop,
+    UNIX_EPOCH, Value, fail,
+};
 pub use write::{RowChange, duplicate_error};
 
 use crate::plan::{Subquery, SubqueryKind};
@@ -52,7 +55,12 @@ pub struct Frame {
 }
 
 impl Frame {
-    pub fn new(database: &crate::Database, subqueries: Arc<[Subquery]>, slots: usize, parameters: Vec<Value>) -> Frame {
+    pub fn new(
+        database: &crate::Database,
+        subqueries: Arc<[Subquery]>,
+        slots: usize,
+        parameters: Vec<Value>,
+    ) -> Frame {
         Frame {
             parameters,
             budget: database.budget(database.limits.statement_bytes),
@@ -125,18 +133,28 @@ impl Context {
 
     fn attempt(&self, expr: &Expr, row: &[Value], results: &[Value]) -> Result<Value, Stop> {
         let Frame { parameters, slots, known, .. } = &self.frame;
-        Evaluator { environment: &self.environment, row, parameters, slots, known, results }.evaluate(expr)
+        Evaluator { environment: &self.environment, row, parameters, slots, known, results }
+            .evaluate(expr)
     }
 
-    fn resume<'a>(&'a mut self, expr: &'a Expr, row: &'a [Value], mut stop: Stop) -> Task<'a, Result<Value>> {
+    fn resume<'a>(
+        &'a mut self,
+        expr: &'a Expr,
+        row: &'a [Value],
+        mut stop: Stop,
+    ) -> Task<'a, Result<Value>> {
         Box::pin(async move {
             let mut results = Vec::new();
             loop {
                 match stop {
                     Stop::Failed(error) => return Err(error),
                     Stop::Needs(effect) => match *effect {
-                        Effect::Call(function, arguments) => results.push(self.call(function, &arguments).await?),
-                        Effect::Subquery(number, arguments) => results.extend(self.subquery(number, &arguments).await?),
+                        Effect::Call(function, arguments) => {
+                            results.push(self.call(function, &arguments).await?)
+                        }
+                        Effect::Subquery(number, arguments) => {
+                            results.extend(self.subquery(number, &arguments).await?)
+                        }
                     },
                 }
                 match self.attempt(expr, row, &results) {
@@ -151,7 +169,10 @@ impl Context {
     async fn subquery(&mut self, number: usize, arguments: &[Value]) -> Result<Option<Value>> {
         let all = self.frame.subqueries.clone();
         let Subquery { kind, plan, slots, is_correlated } = &all[number];
-        slots.iter().zip(arguments).for_each(|(slot, value)| self.frame.slots[*slot] = value.clone());
+        slots
+            .iter()
+            .zip(arguments)
+            .for_each(|(slot, value)| self.frame.slots[*slot] = value.clone());
         let most = match kind {
             SubqueryKind::Exists => 1,
             SubqueryKind::Scalar => 2,
@@ -168,23 +189,33 @@ impl Context {
         let column = || rows.iter().map(|row| row[0].clone());
         let value = match kind {
             SubqueryKind::Exists => (!rows.is_empty()).into(),
-            SubqueryKind::Scalar if rows.len() > 1 => fail!(CARDINALITY, "more than one row returned by a subquery used as an expression"),
+            SubqueryKind::Scalar if rows.len() > 1 => {
+                fail!(CARDINALITY, "more than one row returned by a subquery used as an expression")
+            }
             SubqueryKind::Scalar => column().next().into(),
             SubqueryKind::Array => column().collect::<Vec<_>>().into(),
-            SubqueryKind::Set => Vec::from_iter(column().collect::<std::collections::BTreeSet<_>>()).into(),
+            SubqueryKind::Set => {
+                Vec::from_iter(column().collect::<std::collections::BTreeSet<_>>()).into()
+            }
             SubqueryKind::HasRow => {
                 let (value, count) = (has_row(&rows, &arguments[slots.len()..]), rows.len());
                 self.frame.row_sets.extend((!is_correlated).then_some((number, rows)));
                 return self.tick(count / 16).await.map(|()| Some(value));
             }
         };
-        Ok(if *is_correlated { Some(value) } else { self.frame.known[number].replace(value).and(None) })
+        Ok(if *is_correlated {
+            Some(value)
+        } else {
+            self.frame.known[number].replace(value).and(None)
+        })
     }
 
     async fn call(&mut self, function: &Function, arguments: &[Value]) -> Result<Value> {
         let map = self.transaction.database.map.clone();
         Ok(match (function.name, arguments) {
-            ("nextval" | "currval" | "lastval" | "setval", _) => self.sequence_call(function.name, arguments).await?.into(),
+            ("nextval" | "currval" | "lastval" | "setval", _) => {
+                self.sequence_call(function.name, arguments).await?.into()
+            }
             ("random", _) => ((map.random() >> 11) as f64 / (1u64 << 53) as f64).into(),
             ("gen_random_uuid", _) => {
                 let mut bytes = [map.random().to_be_bytes(), map.random().to_be_bytes()].concat();
@@ -194,10 +225,13 @@ impl Context {
             ("clock_timestamp", _) => self.clock().into(),
             ("statement_timestamp", _) => self.statement_start.into(),
             ("pg_sleep", [seconds]) => {
-                let time = Duration::try_from_secs_f64(seconds.float().clamp(0.0, 1e8)).unwrap_or_default();
+                let time = Duration::try_from_secs_f64(seconds.float().clamp(0.0, 1e8))
+                    .unwrap_or_default();
                 self.transaction.pause(time).await.map(|()| "".into())?
             }
-            ("current_setting", [name, Value::Bool(true)]) => self.show(&name.text().to_lowercase()).ok().into(),
+            ("current_setting", [name, Value::Bool(true)]) => {
+                self.show(&name.text().to_lowercase()).ok().into()
+            }
             ("current_setting", [name, ..]) => self.show(&name.text().to_lowercase())?.into(),
             ("set_config", [name, value, is_local]) => {
                 let name = name.text().to_lowercase();
@@ -207,7 +241,9 @@ impl Context {
                 self.set(&name, Some(value.text()), is_local.is_true())?;
                 self.show(&name)?.into()
             }
-            (name, _) => system::call(name, arguments, &self.transaction.snapshot.catalog, &self.settings)?,
+            (name, _) => {
+                system::call(name, arguments, &self.transaction.snapshot.catalog, &self.settings)?
+            }
         })
     }
 }

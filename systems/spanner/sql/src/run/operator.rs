@@ -51,7 +51,8 @@ impl Operator {
     }
 
     pub fn of_rows(rows: Vec<Row>) -> Operator {
-        static EMPTY: std::sync::LazyLock<Arc<Plan>> = std::sync::LazyLock::new(|| Plan::Values(Vec::new()).into());
+        static EMPTY: std::sync::LazyLock<Arc<Plan>> =
+            std::sync::LazyLock::new(|| Plan::Values(Vec::new()).into());
         Operator { output: rows.into(), is_done: true, ..Operator::new(&EMPTY) }
     }
 
@@ -60,7 +61,11 @@ impl Operator {
     }
 
     /// Returns at most `want` rows, and none only at the end.
-    pub fn next<'a>(&'a mut self, context: &'a mut Context, want: usize) -> Task<'a, Result<Vec<Row>>> {
+    pub fn next<'a>(
+        &'a mut self,
+        context: &'a mut Context,
+        want: usize,
+    ) -> Task<'a, Result<Vec<Row>>> {
         Box::pin(async move {
             let (plan, want) = (self.plan.clone(), want.clamp(1, PAGE_ROWS));
             if !self.has_started {
@@ -102,17 +107,28 @@ impl Operator {
         Ok(rows)
     }
 
-    fn step<'a>(&'a mut self, plan: &'a Plan, context: &'a mut Context, want: usize) -> Task<'a, Result<()>> {
+    fn step<'a>(
+        &'a mut self,
+        plan: &'a Plan,
+        context: &'a mut Context,
+        want: usize,
+    ) -> Task<'a, Result<()>> {
         match plan {
             Plan::Scan(scan) => Box::pin(self.scan(scan, context, want)),
             Plan::Join(join) => Box::pin(self.join(join, context, want)),
             Plan::Group(_, grouping, width) => Box::pin(self.group(grouping, *width, context)),
             Plan::Sort(_, keys, kept) => Box::pin(self.sort(keys, kept, context)),
-            Plan::Expand { calls, is_numbered, .. } => Box::pin(self.expand(calls, *is_numbered, context, want)),
+            Plan::Expand { calls, is_numbered, .. } => {
+                Box::pin(self.expand(calls, *is_numbered, context, want))
+            }
             Plan::Limit(_, counts) => Box::pin(self.limit(counts, context, want)),
             Plan::Set(operator, is_all, _) => Box::pin(self.set(*operator, *is_all, context, want)),
-            Plan::Recursive { slot, is_all, pair } => Box::pin(self.recurse(*slot, *is_all, &pair[1], context, want)),
-            Plan::Values(_) | Plan::System(_) | Plan::Working(_) | Plan::Shared(..) => Box::pin(self.produce(plan, context, want)),
+            Plan::Recursive { slot, is_all, pair } => {
+                Box::pin(self.recurse(*slot, *is_all, &pair[1], context, want))
+            }
+            Plan::Values(_) | Plan::System(_) | Plan::Working(_) | Plan::Shared(..) => {
+                Box::pin(self.produce(plan, context, want))
+            }
             _ => Box::pin(self.transform(plan, context, want)),
         }
     }
@@ -128,11 +144,16 @@ impl Operator {
                 self.is_done = self.count + want >= rows.len();
             }
             Plan::System(table) => {
-                self.output = table.rows(&context.transaction.snapshot.catalog, &context.settings).into();
+                self.output =
+                    table.rows(&context.transaction.snapshot.catalog, &context.settings).into();
                 self.is_done = true;
             }
             Plan::Shared(slot, _) | Plan::Working(slot) => {
-                let (mut rows, mut rest) = context.frame.tables.remove(slot).unwrap_or_else(|| (Vec::new(), self.inputs.pop()));
+                let (mut rows, mut rest) = context
+                    .frame
+                    .tables
+                    .remove(slot)
+                    .unwrap_or_else(|| (Vec::new(), self.inputs.pop()));
                 if let Some(rest) = rest.as_mut().filter(|_| rows.len() == self.count) {
                     rows.extend(rest.collect(context, want).await?);
                 }
@@ -149,7 +170,8 @@ impl Operator {
     async fn transform(&mut self, plan: &Plan, context: &mut Context, want: usize) -> Result<()> {
         // A selective filter asks for more rows each time, so it needs few calls.
         let is_selective = matches!(plan, Plan::Filter(..) | Plan::Distinct(..));
-        let rows = self.pull(context, if is_selective { want.max(self.count) } else { want }).await?;
+        let rows =
+            self.pull(context, if is_selective { want.max(self.count) } else { want }).await?;
         self.count += rows.len();
         let mut bytes = 0;
         for mut row in rows {
@@ -158,14 +180,21 @@ impl Operator {
                     row.splice(..0, std::iter::repeat_n(Value::Null, *offset));
                     row.resize(*width, Value::Null);
                 }
-                Plan::Filter(_, condition) if !context.passes(std::slice::from_ref(condition), &row).await? => continue,
+                Plan::Filter(_, condition)
+                    if !context.passes(std::slice::from_ref(condition), &row).await? =>
+                {
+                    continue;
+                }
                 Plan::Project(_, exprs) => {
                     row = context.evaluate(exprs, &row).await?;
                     bytes += row.iter().map(Value::size).sum::<usize>();
                     context.frame.budget.check(bytes)?;
                 }
                 Plan::Distinct(_, columns) => {
-                    let key = columns.as_ref().map_or_else(|| row.clone(), |it| it.iter().map(|it| row[*it].clone()).collect());
+                    let key = columns.as_ref().map_or_else(
+                        || row.clone(),
+                        |it| it.iter().map(|it| row[*it].clone()).collect(),
+                    );
                     if !self.is_new(key, context)? {
                         continue;
                     }
@@ -193,7 +222,8 @@ impl Operator {
         }
         self.is_done = self.count == 0;
         if !self.is_done {
-            let rows = self.pull(context, want.min(self.count).saturating_add(self.skipped)).await?;
+            let rows =
+                self.pull(context, want.min(self.count).saturating_add(self.skipped)).await?;
             let skipped = self.skipped.min(rows.len());
             self.output.extend(rows.into_iter().skip(skipped));
             (self.count, self.skipped) = (self.count - self.output.len(), self.skipped - skipped);
@@ -201,7 +231,13 @@ impl Operator {
         Ok(())
     }
 
-    async fn set(&mut self, operator: SetOperator, is_all: bool, context: &mut Context, want: usize) -> Result<()> {
+    async fn set(
+        &mut self,
+        operator: SetOperator,
+        is_all: bool,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
         if operator == SetOperator::Union {
             self.output = self.pull(context, want).await?.into();
             if self.is_done {
@@ -222,7 +258,14 @@ impl Operator {
         Ok(())
     }
 
-    async fn recurse(&mut self, slot: usize, is_all: bool, step: &Arc<Plan>, context: &mut Context, want: usize) -> Result<()> {
+    async fn recurse(
+        &mut self,
+        slot: usize,
+        is_all: bool,
+        step: &Arc<Plan>,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
         for row in self.pull(context, want).await? {
             if is_all || self.is_new(row.clone(), context)? {
                 context.frame.budget.take_row(&row)?;
@@ -237,37 +280,64 @@ impl Operator {
         Ok(())
     }
 
-    async fn expand(&mut self, calls: &[Expr], is_numbered: bool, context: &mut Context, want: usize) -> Result<()> {
+    async fn expand(
+        &mut self,
+        calls: &[Expr],
+        is_numbered: bool,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
         if self.series.is_empty() {
             (self.held, self.count) = (self.pull(context, 1).await?, 0);
             let Some(row) = self.held.first() else { return Ok(()) };
             for call in calls {
                 let series: Series = match call {
-                    Expr::Call(spanner_values::Function { body: Body::Set(body), .. }, arguments) => {
+                    Expr::Call(
+                        spanner_values::Function { body: Body::Set(body), .. },
+                        arguments,
+                    ) => {
                         let arguments = context.evaluate(arguments, row).await?;
                         let has_null = arguments.contains(&Value::Null);
-                        if has_null { Box::new(std::iter::empty()) } else { body(&arguments, &context.environment)? }
+                        if has_null {
+                            Box::new(std::iter::empty())
+                        } else {
+                            body(&arguments, &context.environment)?
+                        }
                     }
-                    _ => Box::new(context.evaluate(std::slice::from_ref(call), row).await?.into_iter().map(Ok)),
+                    _ => Box::new(
+                        context
+                            .evaluate(std::slice::from_ref(call), row)
+                            .await?
+                            .into_iter()
+                            .map(Ok),
+                    ),
                 };
                 self.series.push(Box::new(series.fuse()));
             }
         }
         while self.output.len() < want {
-            let values = self.series.iter_mut().map(|it| it.next().transpose()).collect::<Result<Vec<_>>>()?;
+            let values = self
+                .series
+                .iter_mut()
+                .map(|it| it.next().transpose())
+                .collect::<Result<Vec<_>>>()?;
             if values.iter().all(Option::is_none) {
                 self.series.clear();
                 break;
             }
             self.count += 1;
-            let added = values.into_iter().map(Value::from).chain(is_numbered.then(|| self.count.into()));
+            let added =
+                values.into_iter().map(Value::from).chain(is_numbered.then(|| self.count.into()));
             self.output.push_back(self.held[0].iter().cloned().chain(added).collect());
         }
         Ok(())
     }
 }
 
-pub(super) async fn limit_and_offset(counts: &[Expr], context: &mut Context) -> Result<(usize, usize)> {
+pub(super) async fn limit_and_offset(
+    counts: &[Expr],
+    context: &mut Context,
+) -> Result<(usize, usize)> {
     match context.evaluate(counts, &[]).await?[..] {
         [Value::Int(..0), _] => fail!(INVALID_LIMIT, "LIMIT must not be negative"),
         [_, Value::Int(..0)] => fail!(INVALID_OFFSET, "OFFSET must not be negative"),

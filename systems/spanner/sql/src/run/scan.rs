@@ -20,11 +20,17 @@ pub struct ScanState {
 }
 
 impl Operator {
-    pub(super) async fn scan(&mut self, scan: &Scan, context: &mut Context, want: usize) -> Result<()> {
+    pub(super) async fn scan(
+        &mut self,
+        scan: &Scan,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
         if !self.has_started {
             self.scan.cursors = context.cursors(scan, &[]).await?.into();
         }
-        let (limit, cursors) = (want.max(self.scan.count).min(PAGE_ROWS), self.scan.cursors.make_contiguous());
+        let (limit, cursors) =
+            (want.max(self.scan.count).min(PAGE_ROWS), self.scan.cursors.make_contiguous());
         let count = if scan.path.is_point() { limit } else { 1 }.min(cursors.len());
         for rows in context.read(scan, &mut cursors[..count], limit).await? {
             self.output.extend(rows);
@@ -40,7 +46,8 @@ impl Context {
     /// Returns the reads of a scan in its order. Its bounds may depend on a row of other tables.
     pub(super) async fn cursors(&mut self, scan: &Scan, row: &[Value]) -> Result<Vec<Cursor>> {
         let path = &scan.path;
-        let mut prefixes = vec![index_prefix(scan.table.oid, path.index.as_ref().map_or(0, |it| it.number))];
+        let mut prefixes =
+            vec![index_prefix(scan.table.oid, path.index.as_ref().map_or(0, |it| it.number))];
         for (expr, is_array) in &path.equal {
             let mut values = self.evaluate(std::slice::from_ref(expr), row).await?;
             if *is_array {
@@ -49,7 +56,9 @@ impl Context {
                 values.dedup();
             }
             values.retain(|value| !value.is_null());
-            let longer = |prefix: &Vec<u8>| values.iter().map(|value| extended(prefix, value)).collect::<Vec<_>>();
+            let longer = |prefix: &Vec<u8>| {
+                values.iter().map(|value| extended(prefix, value)).collect::<Vec<_>>()
+            };
             prefixes = prefixes.iter().flat_map(longer).collect();
         }
         if path.is_reversed {
@@ -62,13 +71,26 @@ impl Context {
         for (bound, expr) in &path.bounds {
             bounds.push((*bound, self.evaluate(std::slice::from_ref(expr), row).await?.remove(0)));
         }
-        let value_of = |it: &Expr| it.columns().is_empty().then(|| self.attempt(it, &[], &[]).ok()).flatten();
-        let filter = if path.is_secondary() { None } else { encode_filter(&scan.terms, scan.columns.start, &value_of) };
-        Ok(prefixes.iter().map(|it| Cursor::scan(span(it, &bounds), path.is_reversed, filter.clone())).collect())
+        let value_of =
+            |it: &Expr| it.columns().is_empty().then(|| self.attempt(it, &[], &[]).ok()).flatten();
+        let filter = if path.is_secondary() {
+            None
+        } else {
+            encode_filter(&scan.terms, scan.columns.start, &value_of)
+        };
+        Ok(prefixes
+            .iter()
+            .map(|it| Cursor::scan(span(it, &bounds), path.is_reversed, filter.clone()))
+            .collect())
     }
 
     /// Advances each cursor by a page, and returns its wide rows that pass the scan's terms.
-    pub(super) async fn read(&mut self, scan: &Scan, cursors: &mut [Cursor], limit: usize) -> Result<Vec<Vec<Row>>> {
+    pub(super) async fn read(
+        &mut self,
+        scan: &Scan,
+        cursors: &mut [Cursor],
+        limit: usize,
+    ) -> Result<Vec<Vec<Row>>> {
         let lock = if scan.is_exclusive { Lock::Exclusive } else { Lock::Shared };
         let mut pages = self.transaction.fetch(cursors, limit, lock).await?;
         if scan.path.is_secondary() {
@@ -79,7 +101,11 @@ impl Context {
             let mut rows = Vec::with_capacity(page.len());
             for (key, value) in page {
                 let mut row = vec![Value::Null; scan.used.len()];
-                decode_row(&value, |it| scan.used[scan.columns.start + it], &mut row[scan.columns.start..last])?;
+                decode_row(
+                    &value,
+                    |it| scan.used[scan.columns.start + it],
+                    &mut row[scan.columns.start..last],
+                )?;
                 if self.passes(&scan.terms, &row).await? {
                     row[last] = scan.used[last].then(|| Value::Bytes(key[..].into())).into();
                     rows.push(row);
@@ -95,7 +121,8 @@ impl Context {
         let keys: Vec<Bytes> = pages.iter().flatten().map(|entry| entry.1.clone()).collect();
         let values = self.transaction.get_all(&keys, lock).await?;
         for (entry, (key, value)) in pages.iter_mut().flatten().zip(keys.into_iter().zip(values)) {
-            *entry = (key, value.ok_or_else(|| error!(DATA_CORRUPTED, "an index entry has no row"))?);
+            *entry =
+                (key, value.ok_or_else(|| error!(DATA_CORRUPTED, "an index entry has no row"))?);
         }
         Ok(())
     }
@@ -111,7 +138,8 @@ fn extended(prefix: &[u8], value: &Value) -> Vec<u8> {
 fn span(prefix: &[u8], bounds: &[(Bound, Value)]) -> Span {
     let after = |key: &[u8]| after_prefix(key).unwrap_or_default();
     let mut start = Bytes::copy_from_slice(prefix);
-    let mut end = if bounds.is_empty() { after(prefix) } else { [prefix, &[ABSENT]].concat().into() };
+    let mut end =
+        if bounds.is_empty() { after(prefix) } else { [prefix, &[ABSENT]].concat().into() };
     for (bound, value) in bounds {
         let key = Bytes::from(extended(prefix, value));
         match bound {

@@ -47,16 +47,28 @@ pub fn encode_state(value: i64, is_called: bool) -> Bytes {
 impl Context {
     pub(super) async fn sequence_call(&mut self, name: &str, arguments: &[Value]) -> Result<i64> {
         let undefined = || error!(PREREQUISITE, "{name} is not yet defined in this session");
-        let Some(oid) = arguments.first().map(|it| it.int() as u32) else { return self.sequences.last.ok_or_else(undefined) };
-        let Some(Relation::Sequence(sequence)) = self.transaction.snapshot.catalog.relations.get(&oid).cloned() else {
+        let Some(oid) = arguments.first().map(|it| it.int() as u32) else {
+            return self.sequences.last.ok_or_else(undefined);
+        };
+        let Some(Relation::Sequence(sequence)) =
+            self.transaction.snapshot.catalog.relations.get(&oid).cloned()
+        else {
             fail!(WRONG_OBJECT, "the relation with OID {oid} is not a sequence");
         };
         let value = match (name, arguments) {
-            ("currval", _) => return self.sequences.current.get(&oid).copied().ok_or_else(undefined),
-            _ if self.is_read_only => fail!(READ_ONLY, "cannot execute {name}() in a read-only transaction"),
+            ("currval", _) => {
+                return self.sequences.current.get(&oid).copied().ok_or_else(undefined);
+            }
+            _ if self.is_read_only => {
+                fail!(READ_ONLY, "cannot execute {name}() in a read-only transaction")
+            }
             (_, [_, Value::Int(value), rest @ ..]) => {
                 if !(sequence.min..=sequence.max).contains(value) {
-                    fail!(OUT_OF_RANGE, "setval: value {value} is out of bounds for sequence \"{}\"", sequence.name);
+                    fail!(
+                        OUT_OF_RANGE,
+                        "setval: value {value} is out of bounds for sequence \"{}\"",
+                        sequence.name
+                    );
                 }
                 let is_called = rest.iter().all(Value::is_true);
                 self.step(&sequence, Some((*value, is_called))).await?;
@@ -90,7 +102,10 @@ impl Context {
                     failed => failed,
                 };
                 match outcome {
-                    Err(error) if [code::SERIALIZATION, code::COMPLETION_UNKNOWN].contains(&error.code) => {
+                    Err(error)
+                        if [code::SERIALIZATION, code::COMPLETION_UNKNOWN]
+                            .contains(&error.code) =>
+                    {
                         own.restart();
                         own.buffer.roll_back(Default::default());
                         own.pause(std::time::Duration::from_millis(1)).await?;
@@ -104,17 +119,33 @@ impl Context {
     }
 }
 
-async fn advance(transaction: &mut Transaction, sequence: &Sequence, state: Option<(i64, bool)>, count: usize) -> Result<VecDeque<i64>> {
+async fn advance(
+    transaction: &mut Transaction,
+    sequence: &Sequence,
+    state: Option<(i64, bool)>,
+    count: usize,
+) -> Result<VecDeque<i64>> {
     let (key, name) = (state_key(sequence), &sequence.name);
-    let stored = transaction.get_all(std::slice::from_ref(&key), Lock::Exclusive).await?.pop().flatten();
-    let stored = stored.ok_or_else(|| error!(UNDEFINED_TABLE, "relation \"{name}\" does not exist"))?;
-    let ((mut last, mut is_called), mut values) = (state.map_or_else(|| catalog::decode(&stored), Ok)?, VecDeque::new());
+    let stored =
+        transaction.get_all(std::slice::from_ref(&key), Lock::Exclusive).await?.pop().flatten();
+    let stored =
+        stored.ok_or_else(|| error!(UNDEFINED_TABLE, "relation \"{name}\" does not exist"))?;
+    let ((mut last, mut is_called), mut values) =
+        (state.map_or_else(|| catalog::decode(&stored), Ok)?, VecDeque::new());
     while state.is_none() && values.len() < count {
         let next = last.checked_add(if is_called { sequence.increment } else { 0 });
         last = match next.filter(|it| (sequence.min..=sequence.max).contains(it)) {
             Some(next) => next,
-            None if sequence.cycles => if sequence.increment > 0 { sequence.min } else { sequence.max },
-            None if values.is_empty() => fail!(SEQUENCE_LIMIT, "nextval: reached the limit of sequence \"{name}\" ({last})"),
+            None if sequence.cycles => {
+                if sequence.increment > 0 {
+                    sequence.min
+                } else {
+                    sequence.max
+                }
+            }
+            None if values.is_empty() => {
+                fail!(SEQUENCE_LIMIT, "nextval: reached the limit of sequence \"{name}\" ({last})")
+            }
             None => break,
         };
         values.push_back(last);

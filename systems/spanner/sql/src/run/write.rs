@@ -9,16 +9,18 @@ use std::sync::Arc;
 use bytes::Bytes;
 use spanner_keys::Lock;
 use spanner_values::stored::{decode_row, encode_key, encode_row};
-use spanner_values::{Deparser, Environment, Error, Evaluator, Expr, Result, Row, Stop, Value, error, fail};
+use spanner_values::{
+    Deparser, Environment, Error, Evaluator, Expr, Result, Row, Stop, Value, error, fail,
+};
 
 use super::{Context, Operator};
 use crate::bind::{Action, Change, Conflict, IndexRule, Rules};
 use crate::catalog::index_prefix;
 use crate::store::PAGE_ROWS;
 
-/// The largest key and row. PostgreSQL's limit on an index entry is 2,704 bytes.
-const MAX_KEY_BYTES: usize = 4096;
-const MAX_ROW_BYTES: usize = 8 << 20;
+/// PostgreSQL's limit on an index entry, and the map's on a value.
+const MAX_KEY_BYTES: usize = 2704;
+const MAX_ROW_BYTES: usize = 1 << 20;
 
 /// The change of one row. An old row comes with its key.
 pub struct RowChange {
@@ -36,10 +38,15 @@ impl Context {
         if let Action::Insert(exprs, conflict) = &change.action {
             let rows = self.complete_rows(exprs, rows).await?;
             match conflict {
-                Some(conflict) => changes = Box::pin(self.resolve(&change.rules, conflict, rows)).await?,
-                None => changes.extend(rows.into_iter().map(|row| RowChange { old: None, new: Some(row) })),
+                Some(conflict) => {
+                    changes = Box::pin(self.resolve(&change.rules, conflict, rows)).await?
+                }
+                None => changes
+                    .extend(rows.into_iter().map(|row| RowChange { old: None, new: Some(row) })),
             }
-            for row in changes.iter().flat_map(|it| &it.new).filter(|_| !change.returning.is_empty()) {
+            for row in
+                changes.iter().flat_map(|it| &it.new).filter(|_| !change.returning.is_empty())
+            {
                 returned.push(self.returning(&change.returning, row).await?);
             }
         } else {
@@ -50,7 +57,8 @@ impl Context {
                 }
                 let (old, mut new) = (row[..width].to_vec(), None);
                 if let Action::Update(assignments) = &change.action {
-                    row[..width].clone_from_slice(new.insert(self.assigned(assignments, &row.clone(), width).await?));
+                    let assigned = self.assigned(assignments, &row, width).await?;
+                    row[..width].clone_from_slice(new.insert(assigned));
                 }
                 if !change.returning.is_empty() {
                     returned.push(self.returning(&change.returning, &row).await?);
@@ -59,7 +67,12 @@ impl Context {
                 self.tick(1).await?;
             }
         }
-        self.apply(&change.rules, &changes, may_defer && matches!(change.action, Action::Insert(_, None))).await?;
+        self.apply(
+            &change.rules,
+            &changes,
+            may_defer && matches!(change.action, Action::Insert(_, None)),
+        )
+        .await?;
         self.enforce(&change.rules, &changes).await?;
         Ok((changes.len(), returned))
     }
@@ -77,35 +90,62 @@ impl Context {
     }
 
     /// Checks and buffers changes. Foreign keys are checked afterwards.
-    pub async fn apply(&mut self, rules: &Rules, changes: &[RowChange], may_defer: bool) -> Result<()> {
+    pub async fn apply(
+        &mut self,
+        rules: &Rules,
+        changes: &[RowChange],
+        may_defer: bool,
+    ) -> Result<()> {
         // Each addition is a key, its value, and if it must be new, its index and its row.
         let mut additions = Vec::new();
         for RowChange { old, new } in changes {
-            let before = old.as_ref().map(|(key, row)| self.entries(rules, row, Some(key))).transpose()?.unwrap_or_default();
+            let before = old
+                .as_ref()
+                .map(|(key, row)| self.entries(rules, row, Some(key)))
+                .transpose()?
+                .unwrap_or_default();
             let mut after = Vec::new();
             if let Some(row) = new {
                 self.check(rules, row).await?;
                 after = self.entries(rules, row, old.as_ref().map(|it| &it.0))?;
-                for (position, entry) in after.iter().enumerate().filter(|(at, it)| *at == 0 || !before.contains(it)) {
-                    let is_new = entry.unique.is_some() && !before.iter().any(|it| it.key == entry.key);
+                for (position, entry) in
+                    after.iter().enumerate().filter(|(at, it)| *at == 0 || !before.contains(it))
+                {
+                    let is_new =
+                        entry.unique.is_some() && !before.iter().any(|it| it.key == entry.key);
                     let value = if position == 0 { encoded(row)? } else { entry.row_key.clone() };
-                    additions.push((entry.key.clone(), value, entry.unique.filter(|_| is_new).map(|it| (it, row))));
+                    additions.push((
+                        entry.key.clone(),
+                        value,
+                        entry.unique.filter(|_| is_new).map(|it| (it, row)),
+                    ));
                 }
             }
-            for entry in before.into_iter().filter(|old| !after.iter().any(|it| it.key == old.key)) {
+            for entry in before.into_iter().filter(|old| !after.iter().any(|it| it.key == old.key))
+            {
                 self.transaction.buffer.write(entry.key, None, false)?;
             }
             self.tick(1).await?;
         }
         for additions in additions.chunks(PAGE_ROWS) {
-            let unknown: Vec<_> = additions.iter().filter(|it| it.2.is_some() && !may_defer).map(|it| it.0.clone()).collect();
+            let unknown: Vec<_> = additions
+                .iter()
+                .filter(|it| it.2.is_some() && !may_defer)
+                .map(|it| it.0.clone())
+                .collect();
             let mut stored = self.transaction.get_all(&unknown, Lock::Exclusive).await?.into_iter();
             for (key, value, unique) in additions {
                 let buffer = &mut self.transaction.buffer;
                 if let Some((index, row)) = unique
-                    && (stored.next().flatten().is_some() || buffer.get(key).is_some_and(|it| it.value.is_some()))
+                    && (stored.next().flatten().is_some()
+                        || buffer.get(key).is_some_and(|it| it.value.is_some()))
                 {
-                    return Err(duplicate_error(rules, &rules.indexes[*index], row, &self.environment));
+                    return Err(duplicate_error(
+                        rules,
+                        &rules.indexes[*index],
+                        row,
+                        &self.environment,
+                    ));
                 }
                 buffer.write(key.clone(), Some(value.clone()), may_defer && unique.is_some())?;
             }
@@ -115,7 +155,13 @@ impl Context {
     }
 
     /// Adds an existing row to an index that this transaction is building.
-    pub fn index_row(&mut self, rules: &Rules, position: usize, row_key: Bytes, row: &[Value]) -> Result<()> {
+    pub fn index_row(
+        &mut self,
+        rules: &Rules,
+        position: usize,
+        row_key: Bytes,
+        row: &[Value],
+    ) -> Result<()> {
         let index = &rules.indexes[position];
         let Some((mut key, is_unique)) = self.index_key(rules, index, row)? else { return Ok(()) };
         key.extend_from_slice(if is_unique { &[] } else { &row_key[5..] });
@@ -130,7 +176,12 @@ impl Context {
         self.frame.budget.take_row(&values).map(|()| values)
     }
 
-    pub(super) async fn assigned(&mut self, assignments: &[(usize, Expr)], row: &[Value], width: usize) -> Result<Row> {
+    pub(super) async fn assigned(
+        &mut self,
+        assignments: &[(usize, Expr)],
+        row: &[Value],
+        width: usize,
+    ) -> Result<Row> {
         let mut new = row[..width].to_vec();
         for (column, expr) in assignments {
             new[*column] = self.evaluate(std::slice::from_ref(expr), row).await?.remove(0);
@@ -140,27 +191,49 @@ impl Context {
 
     async fn check(&mut self, rules: &Rules, row: &Row) -> Result<()> {
         let table = &rules.table;
-        let missing = table.live_columns().find(|(index, it)| it.is_not_null && row[*index].is_null());
+        let missing =
+            table.live_columns().find(|(index, it)| it.is_not_null && row[*index].is_null());
         let mut error = if let Some((_, column)) = missing {
-            let mut error = error!(NOT_NULL, "null value in column \"{}\" of relation \"{}\" violates not-null constraint", column.name, table.name);
+            let mut error = error!(
+                NOT_NULL,
+                "null value in column \"{}\" of relation \"{}\" violates not-null constraint",
+                column.name,
+                table.name
+            );
             error.column = Some(column.name.clone());
             error
-        } else if let Some(index) = self.evaluate(&rules.checks, row).await?.iter().position(|it| *it == Value::Bool(false)) {
+        } else if let Some(index) =
+            self.evaluate(&rules.checks, row).await?.iter().position(|it| *it == Value::Bool(false))
+        {
             let name = &table.checks[index].name;
-            error!(CHECK, "new row for relation \"{}\" violates check constraint \"{name}\"", table.name).with_constraint(&table.name, name)
+            error!(
+                CHECK,
+                "new row for relation \"{}\" violates check constraint \"{name}\"", table.name
+            )
+            .with_constraint(&table.name, name)
         } else {
             return Ok(());
         };
         error.table = Some(table.name.clone());
-        let values: Vec<_> = table.live_columns().map(|(index, it)| it.ty().output(&row[index], &self.environment)).collect();
+        let values: Vec<_> = table
+            .live_columns()
+            .map(|(index, it)| it.ty().output(&row[index], &self.environment))
+            .collect();
         Err(error.with_detail(format!("Failing row contains ({}).", values.join(", "))))
     }
 
     /// Returns the key of a row, and then its entries in the secondary indexes.
-    fn entries(&self, rules: &Rules, row: &[Value], old_key: Option<&Bytes>) -> Result<Vec<IndexEntry>> {
+    fn entries(
+        &self,
+        rules: &Rules,
+        row: &[Value],
+        old_key: Option<&Bytes>,
+    ) -> Result<Vec<IndexEntry>> {
         let primary = rules.indexes.iter().position(|it| it.number == 0);
         let row_key: Bytes = match (primary, old_key) {
-            (Some(index), _) => self.index_key(rules, &rules.indexes[index], row)?.unwrap_or_default().0.into(),
+            (Some(index), _) => {
+                self.index_key(rules, &rules.indexes[index], row)?.unwrap_or_default().0.into()
+            }
             (None, Some(key)) => key.clone(),
             (None, None) => {
                 let mut key = index_prefix(rules.table.oid, 0);
@@ -168,45 +241,77 @@ impl Context {
                 key.into()
             }
         };
-        let mut entries = vec![IndexEntry { key: row_key.clone(), row_key: row_key.clone(), unique: primary }];
+        let mut entries =
+            vec![IndexEntry { key: row_key.clone(), row_key: row_key.clone(), unique: primary }];
         for (position, index) in rules.indexes.iter().enumerate().filter(|it| it.1.number != 0) {
             if let Some((mut key, is_unique)) = self.index_key(rules, index, row)? {
                 key.extend_from_slice(if is_unique { &[] } else { &row_key[5..] });
-                entries.push(IndexEntry { key: key.into(), row_key: row_key.clone(), unique: is_unique.then_some(position) });
+                entries.push(IndexEntry {
+                    key: key.into(),
+                    row_key: row_key.clone(),
+                    unique: is_unique.then_some(position),
+                });
             }
         }
         Ok(entries)
     }
 
     /// Returns the indexed values of a row as a key, and whether no other row may have them.
-    fn index_key(&self, rules: &Rules, index: &IndexRule, row: &[Value]) -> Result<Option<(Vec<u8>, bool)>> {
+    fn index_key(
+        &self,
+        rules: &Rules,
+        index: &IndexRule,
+        row: &[Value],
+    ) -> Result<Option<(Vec<u8>, bool)>> {
         if !pure(index.predicate.as_slice(), row, &self.environment)?.iter().all(Value::is_true) {
             return Ok(None);
         }
-        let (mut key, values) = (index_prefix(rules.table.oid, index.number), pure(&index.keys, row, &self.environment)?);
+        let (mut key, values) = (
+            index_prefix(rules.table.oid, index.number),
+            pure(&index.keys, row, &self.environment)?,
+        );
         values.iter().for_each(|value| encode_key(value, &mut key));
-        if key.len() > MAX_KEY_BYTES / 2 {
-            fail!(LIMIT_EXCEEDED, "an entry of index \"{}\" may have at most {} bytes", index.name, MAX_KEY_BYTES / 2);
+        if key.len() > MAX_KEY_BYTES {
+            fail!(
+                LIMIT_EXCEEDED,
+                "an entry of index \"{}\" may have at most {} bytes",
+                index.name,
+                MAX_KEY_BYTES
+            );
         }
         Ok(Some((key, index.is_unique && !values.contains(&Value::Null))))
     }
 
     /// Returns the keys that a row takes in the arbiters of ON CONFLICT.
     fn claims(&self, rules: &Rules, conflict: &Conflict, row: &[Value]) -> Result<Vec<Bytes>> {
-        let keys = conflict.arbiters.iter().map(|it| self.index_key(rules, &rules.indexes[*it], row));
-        Ok(keys.collect::<Result<Vec<_>>>()?.into_iter().flatten().filter(|it| it.1).map(|it| it.0.into()).collect())
+        let keys =
+            conflict.arbiters.iter().map(|it| self.index_key(rules, &rules.indexes[*it], row));
+        Ok(keys
+            .collect::<Result<Vec<_>>>()?
+            .into_iter()
+            .flatten()
+            .filter(|it| it.1)
+            .map(|it| it.0.into())
+            .collect())
     }
 
     /// Turns the rows of an INSERT with ON CONFLICT into changes.
-    async fn resolve(&mut self, rules: &Rules, conflict: &Conflict, rows: Vec<Row>) -> Result<Vec<RowChange>> {
+    async fn resolve(
+        &mut self,
+        rules: &Rules,
+        conflict: &Conflict,
+        rows: Vec<Row>,
+    ) -> Result<Vec<RowChange>> {
         let mut keys = Vec::new();
         for row in &rows {
             self.check(rules, row).await?;
             keys.extend(self.claims(rules, conflict, row)?);
         }
         let values = self.transaction.get_all(&keys, Lock::Exclusive).await?;
-        let mut stored: HashMap<Bytes, Bytes> = keys.into_iter().zip(values).filter_map(|it| Some((it.0, it.1?))).collect();
-        let (mut taken, mut changes, width) = (HashSet::new(), Vec::new(), rules.table.columns.len());
+        let mut stored: HashMap<Bytes, Bytes> =
+            keys.into_iter().zip(values).filter_map(|it| Some((it.0, it.1?))).collect();
+        let (mut taken, mut changes, width) =
+            (HashSet::new(), Vec::new(), rules.table.columns.len());
         for row in rows {
             self.tick(1).await?;
             let claims = self.claims(rules, conflict, &row)?;
@@ -214,14 +319,18 @@ impl Context {
             let found = claims.iter().find_map(|key| Some((key.clone(), stored.get(key)?.clone())));
             let change = match found {
                 _ if conflict.assignments.is_empty() && (is_taken || found.is_some()) => continue,
-                _ if is_taken => fail!(CARDINALITY, "ON CONFLICT DO UPDATE command cannot affect row a second time"),
+                _ if is_taken => fail!(
+                    CARDINALITY,
+                    "ON CONFLICT DO UPDATE command cannot affect row a second time"
+                ),
                 None => RowChange { old: None, new: Some(row) },
                 Some(entry) => {
                     let mut pages = [vec![entry]];
                     if pages[0][0].0[4] != 0 {
                         self.follow(&mut pages, Lock::Exclusive).await?;
                     }
-                    let ((key, value), mut both) = (pages[0].remove(0), vec![Value::Null; width + 1]);
+                    let ((key, value), mut both) =
+                        (pages[0].remove(0), vec![Value::Null; width + 1]);
                     decode_row(&value, |_| true, &mut both[..width])?;
                     both.extend(row);
                     if !self.passes(conflict.filter.as_slice(), &both).await? {
@@ -232,7 +341,11 @@ impl Context {
                     RowChange { old: Some((key, both[..width].to_vec())), new: Some(new) }
                 }
             };
-            taken.extend(self.claims(rules, conflict, change.new.as_deref().unwrap_or_default())?);
+            taken.extend(self.claims(
+                rules,
+                conflict,
+                change.new.as_deref().unwrap_or_default(),
+            )?);
             changes.push(change);
         }
         Ok(changes)
@@ -269,11 +382,17 @@ fn pure(exprs: &[Expr], row: &[Value], environment: &Environment) -> Result<Row>
     })
 }
 
-pub fn duplicate_error(rules: &Rules, index: &IndexRule, row: &[Value], environment: &Environment) -> Error {
+pub fn duplicate_error(
+    rules: &Rules,
+    index: &IndexRule,
+    row: &[Value],
+    environment: &Environment,
+) -> Error {
     let deparser = Deparser { environment, columns: &rules.table.quoted_columns() };
     let names: Vec<_> = index.keys.iter().map(|key| deparser.text(key)).collect();
     let values = pure(&index.keys, row, environment).unwrap_or_default();
-    let values: Vec<_> = values.iter().zip(&index.types).map(|(value, ty)| ty.output(value, environment)).collect();
+    let values: Vec<_> =
+        values.iter().zip(&index.types).map(|(value, ty)| ty.output(value, environment)).collect();
     error!(UNIQUE, "duplicate key value violates unique constraint \"{}\"", index.name)
         .with_detail(format!("Key ({})=({}) already exists.", names.join(", "), values.join(", ")))
         .with_constraint(&rules.table.name, &index.name)

@@ -94,7 +94,9 @@ impl Session {
         let template = spanner_syntax::template(text)?;
         let prepared = self.database.template(&template.text).unwrap_or_else(|| {
             let statements = spanner_syntax::parse(&template.text).ok().filter(|it| it.len() == 1);
-            let prepared = statements.map(|mut it| Prepared::new(it.pop(), template.literals.iter().map(|it| it.0).collect()));
+            let prepared = statements.map(|mut it| {
+                Prepared::new(it.pop(), template.literals.iter().map(|it| it.0).collect())
+            });
             self.database.keep_template(template.text, prepared.clone());
             prepared
         })?;
@@ -105,7 +107,12 @@ impl Session {
         Some(Portal::new(prepared, arguments))
     }
 
-    pub(super) async fn prepare(&mut self, name: &str, prepared: Arc<Prepared>, must_be_current: bool) -> Result<()> {
+    pub(super) async fn prepare(
+        &mut self,
+        name: &str,
+        prepared: Arc<Prepared>,
+        must_be_current: bool,
+    ) -> Result<()> {
         if !name.is_empty() && self.statements.contains_key(name) {
             fail!(DUPLICATE_STATEMENT, "prepared statement \"{name}\" already exists");
         }
@@ -115,7 +122,11 @@ impl Session {
         Ok(())
     }
 
-    pub(super) async fn describe(&mut self, prepared: Arc<Prepared>, must_be_current: bool) -> Result<Described> {
+    pub(super) async fn describe(
+        &mut self,
+        prepared: Arc<Prepared>,
+        must_be_current: bool,
+    ) -> Result<Described> {
         self.open(&prepared)?;
         let compiled = match self.compile(&prepared) {
             Ok(compiled) if !must_be_current || compiled.relations.is_empty() => compiled,
@@ -130,7 +141,9 @@ impl Session {
     pub(super) fn compile(&mut self, prepared: &Prepared) -> Result<Arc<Compiled>> {
         let catalog = self.context.transaction.snapshot.catalog.clone();
         self.context.environment.names = catalog.clone();
-        if let Some(compiled) = lock(&prepared.compiled).as_ref().filter(|it| Arc::ptr_eq(&it.catalog, &catalog)) {
+        if let Some(compiled) =
+            lock(&prepared.compiled).as_ref().filter(|it| Arc::ptr_eq(&it.catalog, &catalog))
+        {
             return Ok(compiled.clone());
         }
         let mut binder = Binder::new(&catalog, &self.context.environment);
@@ -159,7 +172,9 @@ impl Session {
 
     fn control_fields(&self, control: &Control) -> Option<Vec<Field>> {
         match control {
-            Control::Show(name) if name == "all" => Some(vec![text_field("name"), text_field("setting")]),
+            Control::Show(name) if name == "all" => {
+                Some(vec![text_field("name"), text_field("setting")])
+            }
             Control::Show(name) => Some(vec![text_field(name)]),
             Control::Execute(name, _) => self.statements.get(name)?.compiled.fields.clone(),
             Control::Fetch(name, _) => self.portals.get(name)?.described()?.fields.clone(),
@@ -183,11 +198,15 @@ fn plan(binder: &mut Binder, statement: &Statement) -> Result<(Work, Option<Vec<
             (Work::Change(change.into()), Some(fields).filter(|it| !it.is_empty()))
         }
         Statement::Explain(inner) => {
-            let mut explanation = Explanation { environment: binder.environment, lines: Vec::new() };
+            let mut explanation =
+                Explanation { environment: binder.environment, lines: Vec::new() };
             match plan(binder, inner)?.0 {
                 Work::Query(plan) => explanation.add(&plan, 0),
                 Work::Change(change) => {
-                    explanation.node(&format!("{} on {}", change.action.name(), change.rules.table.name), 0);
+                    explanation.node(
+                        &format!("{} on {}", change.action.name(), change.rules.table.name),
+                        0,
+                    );
                     explanation.add(&change.source, 1);
                 }
                 _ => {}
@@ -197,7 +216,10 @@ fn plan(binder: &mut Binder, statement: &Statement) -> Result<(Work, Option<Vec<
                 explanation.add(&subquery.plan, 1);
             }
             (binder.takes_locks, binder.reads_catalog) = (false, true);
-            let rows = explanation.lines.into_iter().map(|line| vec![Expr::Constant(line.into(), Type::Text)]);
+            let rows = explanation
+                .lines
+                .into_iter()
+                .map(|line| vec![Expr::Constant(line.into(), Type::Text)]);
             (Work::Query(Plan::Values(rows.collect()).into()), Some(vec![text_field("QUERY PLAN")]))
         }
         _ => {

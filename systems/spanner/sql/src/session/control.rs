@@ -38,12 +38,21 @@ pub struct Savepoint {
 impl Session {
     /// Begins a transaction if there is none, and checks that it accepts this statement.
     pub(super) fn open(&mut self, prepared: &Prepared) -> Result<()> {
-        let is_end = matches!(prepared.statement, None | Some(Statement::Control(Control::Commit | Control::Rollback | Control::RollbackTo(_))));
+        let is_end = matches!(
+            prepared.statement,
+            None | Some(Statement::Control(
+                Control::Commit | Control::Rollback | Control::RollbackTo(_)
+            ))
+        );
         if self.block == Block::Failed && !is_end {
-            fail!(FAILED_TRANSACTION, "current transaction is aborted, commands ignored until end of transaction block");
+            fail!(
+                FAILED_TRANSACTION,
+                "current transaction is aborted, commands ignored until end of transaction block"
+            );
         } else if self.block == Block::Closed {
             let context = &mut self.context;
-            context.transaction.id.age = self.inherited_age.take().unwrap_or(self.database.map.now());
+            context.transaction.id.age =
+                self.inherited_age.take().unwrap_or(self.database.map.now());
             context.environment.transaction_start = context.clock();
             context.is_read_only = context.settings.is_read_only();
             self.block = Block::Fresh;
@@ -84,7 +93,9 @@ impl Session {
     pub(super) async fn commit(&mut self) -> Result<()> {
         match self.context.transaction.commit().await? {
             Ok(time) => self.commit_timestamp = time.or(self.commit_timestamp),
-            Err(Refusal::Exists(key)) => return Err(self.duplicate(&key).unwrap_or(refusal_error(Refusal::Exists(key)))),
+            Err(Refusal::Exists(key)) => {
+                return Err(self.duplicate(&key).unwrap_or(refusal_error(Refusal::Exists(key))));
+            }
             Err(refusal) => return Err(refusal_error(refusal)),
         }
         self.close(true);
@@ -97,7 +108,8 @@ impl Session {
         let table = transaction.snapshot.catalog.table(u32::from_be_bytes(*oid)).ok()?.clone();
         let value = |key: &[u8]| transaction.buffer.get(key)?.value.clone();
         let bytes = if rest.first() == Some(&0) { value(key)? } else { value(&value(key)?)? };
-        let (mut row, rules) = (vec![Value::Null; table.columns.len()], self.context.rules(&table).ok()?);
+        let (mut row, rules) =
+            (vec![Value::Null; table.columns.len()], self.context.rules(&table).ok()?);
         decode_row(&bytes, |_| true, &mut row).ok()?;
         let index = rules.indexes.iter().find(|it| rest.first() == Some(&it.number))?;
         Some(duplicate_error(&rules, index, &row, &self.context.environment))
@@ -105,26 +117,55 @@ impl Session {
 
     fn read_at(&mut self, time: Timestamp) {
         // The catalog of that time is read when the first name is not found.
-        (self.context.transaction.mode, self.context.transaction.snapshot) = (Mode::At(time), Snapshot::default());
+        (self.context.transaction.mode, self.context.transaction.snapshot) =
+            (Mode::At(time), Snapshot::default());
         self.context.is_read_only = true;
     }
 
-    pub(super) fn control<'a>(&'a mut self, control: &'a Control, portal: &'a Portal, output: &'a mut Output<'_>, is_last: bool) -> Task<'a, Result<String>> {
+    pub(super) fn control<'a>(
+        &'a mut self,
+        control: &'a Control,
+        portal: &'a Portal,
+        output: &'a mut Output<'_>,
+        is_last: bool,
+    ) -> Task<'a, Result<String>> {
         Box::pin(async move {
             match control {
-                Control::Begin(..) | Control::Commit | Control::Rollback => self.change_block(control).await.map(String::from),
-                Control::Savepoint(_) | Control::Release(_) | Control::RollbackTo(_) => self.savepoint(control).map(String::from),
+                Control::Begin(..) | Control::Commit | Control::Rollback => {
+                    self.change_block(control).await.map(String::from)
+                }
+                Control::Savepoint(_) | Control::Release(_) | Control::RollbackTo(_) => {
+                    self.savepoint(control).map(String::from)
+                }
                 Control::Show(name) => {
-                    let compiled = self.compile(&Prepared::new(Some(Statement::Control(control.clone())), Vec::new()))?;
+                    let compiled = self.compile(&Prepared::new(
+                        Some(Statement::Control(control.clone())),
+                        Vec::new(),
+                    ))?;
                     output.describe(&compiled);
                     let rows = match name.as_str() {
-                        "all" => self.context.settings.all().map(|it| vec![it.0.into(), it.1.into()]).collect(),
+                        "all" => self
+                            .context
+                            .settings
+                            .all()
+                            .map(|it| vec![it.0.into(), it.1.into()])
+                            .collect(),
                         _ => vec![vec![Value::from(self.show(name)?)]],
                     };
-                    rows.iter().for_each(|row| output.add_row(row, &compiled.types(), &portal.formats, &self.context.environment));
+                    rows.iter().for_each(|row| {
+                        output.add_row(
+                            row,
+                            &compiled.types(),
+                            &portal.formats,
+                            &self.context.environment,
+                        )
+                    });
                     Ok("SHOW".into())
                 }
-                Control::Execute(..) | Control::Fetch(..) | Control::Declare(..) | Control::Prepare(..) => {
+                Control::Execute(..)
+                | Control::Fetch(..)
+                | Control::Declare(..)
+                | Control::Prepare(..) => {
                     Box::pin(self.indirect(control, portal, output, is_last)).await
                 }
                 _ => self.adjust(control).map(String::from),
@@ -135,11 +176,22 @@ impl Session {
     async fn change_block(&mut self, control: &Control) -> Result<&'static str> {
         if let Control::Begin(tag, modes) = control {
             if std::mem::replace(&mut self.block, Block::Explicit) == Block::Explicit {
-                self.context.notify("WARNING", code::ACTIVE_TRANSACTION, "there is already a transaction in progress".into());
+                self.context.notify(
+                    "WARNING",
+                    code::ACTIVE_TRANSACTION,
+                    "there is already a transaction in progress".into(),
+                );
             }
-            return modes.iter().try_for_each(|(name, value)| self.set(name, Some(value), true)).map(|()| *tag);
+            return modes
+                .iter()
+                .try_for_each(|(name, value)| self.set(name, Some(value), true))
+                .map(|()| *tag);
         } else if !matches!(self.block, Block::Explicit | Block::Failed) {
-            self.context.notify("WARNING", code::NO_TRANSACTION, "there is no transaction in progress".into());
+            self.context.notify(
+                "WARNING",
+                code::NO_TRANSACTION,
+                "there is no transaction in progress".into(),
+            );
         }
         if matches!(control, Control::Rollback) || self.block == Block::Failed {
             self.close(false);
@@ -152,7 +204,11 @@ impl Session {
 
     fn savepoint(&mut self, control: &Control) -> Result<&'static str> {
         let context = &mut self.context;
-        let (Control::Savepoint(name) | Control::Release(name) | Control::RollbackTo(name), Block::Explicit | Block::Failed) = (control, self.block) else {
+        let (
+            Control::Savepoint(name) | Control::Release(name) | Control::RollbackTo(name),
+            Block::Explicit | Block::Failed,
+        ) = (control, self.block)
+        else {
             fail!(NO_TRANSACTION, "savepoints can only be used in transaction blocks");
         };
         if let Control::Savepoint(_) = control {
@@ -160,14 +216,19 @@ impl Session {
             self.savepoints.push(Savepoint {
                 name: name.clone(),
                 mark: context.transaction.buffer.mark(),
-                catalog: context.transaction.base.as_ref().map(|_| context.transaction.snapshot.catalog.clone()),
+                catalog: context
+                    .transaction
+                    .base
+                    .as_ref()
+                    .map(|_| context.transaction.snapshot.catalog.clone()),
                 settings: [context.settings.clone(), context.lasting.clone()],
                 portals: self.portals.keys().cloned().collect(),
             });
             return Ok("SAVEPOINT");
         }
         let index = self.savepoints.iter().rposition(|it| it.name == *name);
-        let index = index.ok_or_else(|| error!(UNDEFINED_SAVEPOINT, "savepoint \"{name}\" does not exist"))?;
+        let index = index
+            .ok_or_else(|| error!(UNDEFINED_SAVEPOINT, "savepoint \"{name}\" does not exist"))?;
         if let Control::Release(_) = control {
             self.savepoints.truncate(index);
             return Ok("RELEASE");
@@ -187,9 +248,10 @@ impl Session {
 
     fn adjust(&mut self, control: &Control) -> Result<&'static str> {
         Ok(match control {
-            Control::Set(pairs, is_local) => {
-                pairs.iter().try_for_each(|(name, value)| self.set(name, value.as_deref(), *is_local)).map(|()| "SET")?
-            }
+            Control::Set(pairs, is_local) => pairs
+                .iter()
+                .try_for_each(|(name, value)| self.set(name, value.as_deref(), *is_local))
+                .map(|()| "SET")?,
             Control::Reset(Some(name)) => self.set(name, None, false).map(|()| "RESET")?,
             Control::Deallocate(Some(name)) => {
                 self.statement(name)?;
@@ -200,16 +262,23 @@ impl Session {
                 self.statements.retain(|name, _| name.is_empty());
                 "DEALLOCATE ALL"
             }
-            Control::Close(Some(name)) => self.portals.remove(name).map(|_| "CLOSE CURSOR").ok_or_else(|| undefined_portal(name))?,
+            Control::Close(Some(name)) => self
+                .portals
+                .remove(name)
+                .map(|_| "CLOSE CURSOR")
+                .ok_or_else(|| undefined_portal(name))?,
             Control::Close(None) => {
                 self.portals.clear();
                 "CLOSE CURSOR ALL"
             }
-            Control::DiscardAll if self.block == Block::Explicit => fail!(ACTIVE_TRANSACTION, "DISCARD ALL cannot run inside a transaction block"),
+            Control::DiscardAll if self.block == Block::Explicit => {
+                fail!(ACTIVE_TRANSACTION, "DISCARD ALL cannot run inside a transaction block")
+            }
             _ => {
                 self.context.settings.reset_all();
                 self.context.lasting.reset_all();
-                (self.read_timestamp, self.context.environment.zone) = (None, self.context.settings.zone().clone());
+                (self.read_timestamp, self.context.environment.zone) =
+                    (None, self.context.settings.zone().clone());
                 if let Control::Reset(_) = control {
                     return Ok("RESET");
                 }
@@ -221,18 +290,29 @@ impl Session {
 
     fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> Result<()> {
         let transaction = &mut self.context.transaction;
-        let has_begun = transaction.reads > 0 || transaction.has_locks || !transaction.buffer.is_empty();
+        let has_begun =
+            transaction.reads > 0 || transaction.has_locks || !transaction.buffer.is_empty();
         match (name, value.filter(|it| !it.is_empty())) {
             ("transaction_read_only", value) => {
-                let is_on = value.map_or(Some(false), parse_bool).ok_or_else(|| error!(INVALID_PARAMETER, "\"{name}\" requires a Boolean value"))?;
-                if !is_on && self.context.is_read_only && (has_begun || matches!(transaction.mode, Mode::At(_))) {
-                    fail!(ACTIVE_TRANSACTION, "transaction read-write mode must be set before any query");
+                let is_on = value.map_or(Some(false), parse_bool).ok_or_else(|| {
+                    error!(INVALID_PARAMETER, "\"{name}\" requires a Boolean value")
+                })?;
+                if !is_on
+                    && self.context.is_read_only
+                    && (has_begun || matches!(transaction.mode, Mode::At(_)))
+                {
+                    fail!(
+                        ACTIVE_TRANSACTION,
+                        "transaction read-write mode must be set before any query"
+                    );
                 } else if !is_on {
                     transaction.mode = Mode::Locking;
                 }
                 self.context.is_read_only = is_on;
             }
-            ("spanner.read_timestamp", _) if has_begun => fail!(ACTIVE_TRANSACTION, "the read timestamp must be set before any query"),
+            ("spanner.read_timestamp", _) if has_begun => {
+                fail!(ACTIVE_TRANSACTION, "the read timestamp must be set before any query")
+            }
             ("spanner.read_timestamp", None) => self.read_timestamp = None,
             ("spanner.read_timestamp", Some(text)) => {
                 let micros = Type::TimestampTz.parse(text, &self.context.environment)?.int();
@@ -255,38 +335,61 @@ impl Session {
             ("spanner.read_timestamp", _) => None,
             _ => return self.context.show(name),
         };
-        let format = |time: Timestamp| Type::TimestampTz.output(&(time.0 as i64 + UNIX_EPOCH).into(), &self.context.environment);
+        let format = |time: Timestamp| {
+            Type::TimestampTz
+                .output(&(time.0 as i64 + UNIX_EPOCH).into(), &self.context.environment)
+        };
         Ok(time.map(format).unwrap_or_default())
     }
 
     /// Runs the statements that make or use a prepared statement or a cursor.
-    async fn indirect(&mut self, control: &Control, outer: &Portal, output: &mut Output<'_>, is_last: bool) -> Result<String> {
+    async fn indirect(
+        &mut self,
+        control: &Control,
+        outer: &Portal,
+        output: &mut Output<'_>,
+        is_last: bool,
+    ) -> Result<String> {
         let tag = match control {
             Control::Prepare(name, types, statement) => {
-                self.prepare(name, Prepared::new(Some((**statement).clone()), types.clone()), true).await?;
+                self.prepare(name, Prepared::new(Some((**statement).clone()), types.clone()), true)
+                    .await?;
                 Some("PREPARE".into())
             }
             Control::Execute(name, arguments) => {
                 let described = self.statement(name)?;
-                let values = self.argument_values(arguments, &described.compiled.parameters).await?;
-                let mut portal = Portal::new(described.prepared, Arguments::Values(values, described.compiled));
+                let values =
+                    self.argument_values(arguments, &described.compiled.parameters).await?;
+                let mut portal =
+                    Portal::new(described.prepared, Arguments::Values(values, described.compiled));
                 (portal.formats, output.limit) = (outer.formats.clone(), usize::MAX);
                 self.advance(&mut portal, output, is_last).await?
             }
-            Control::Declare(..) if self.block != Block::Explicit => fail!(NO_TRANSACTION, "DECLARE CURSOR can only be used in transaction blocks"),
+            Control::Declare(..) if self.block != Block::Explicit => {
+                fail!(NO_TRANSACTION, "DECLARE CURSOR can only be used in transaction blocks")
+            }
             Control::Declare(name, query) => {
-                let described = self.describe(Prepared::new(Some(Statement::Query(query.clone())), Vec::new()), true).await?;
+                let described = self
+                    .describe(
+                        Prepared::new(Some(Statement::Query(query.clone())), Vec::new()),
+                        true,
+                    )
+                    .await?;
                 if !described.compiled.parameters.is_empty() {
                     return Err(Error::unsupported("a cursor with parameters"));
                 }
-                let mut portal = Portal::new(described.prepared, Arguments::Values(Vec::new(), described.compiled));
+                let mut portal = Portal::new(
+                    described.prepared,
+                    Arguments::Values(Vec::new(), described.compiled),
+                );
                 self.advance(&mut portal, &mut Output::new(output.client, false, 0), false).await?;
                 self.add_portal(name, portal).map(|()| Some("DECLARE CURSOR".into()))?
             }
             Control::Fetch(name, count) => {
                 let mut portal = self.portals.remove(name).ok_or_else(|| undefined_portal(name))?;
                 portal.described().inspect(|compiled| output.describe(compiled));
-                (portal.formats, output.limit, output.verb) = (outer.formats.clone(), *count, Some("FETCH"));
+                (portal.formats, output.limit, output.verb) =
+                    (outer.formats.clone(), *count, Some("FETCH"));
                 let tag = self.advance(&mut portal, output, false).await?;
                 self.add_portal(name, portal).map(|()| tag)?
             }
@@ -295,11 +398,16 @@ impl Session {
         Ok(tag.unwrap_or_default())
     }
 
-    async fn argument_values(&mut self, arguments: &[ast::Expr], types: &[Type]) -> Result<Vec<Value>> {
+    async fn argument_values(
+        &mut self,
+        arguments: &[ast::Expr],
+        types: &[Type],
+    ) -> Result<Vec<Value>> {
         if arguments.len() != types.len() {
             fail!(SYNTAX, "wrong number of parameters for prepared statement");
         }
-        let mut binder = Binder::new(&self.context.transaction.snapshot.catalog, &self.context.environment);
+        let mut binder =
+            Binder::new(&self.context.transaction.snapshot.catalog, &self.context.environment);
         let bind = |(it, ty): (&ast::Expr, &Type)| {
             let typed = binder.over_table(&Default::default(), it)?;
             binder.assign(typed, &Column::new("parameter", *ty, -1))

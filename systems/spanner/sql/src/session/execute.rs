@@ -78,14 +78,23 @@ impl Portal {
 impl Arguments {
     pub fn values(&self, compiled: &Compiled, environment: &Environment) -> Result<Vec<Value>> {
         match self {
-            Arguments::Values(values, told) if std::ptr::eq(&**told, compiled) || (&told.parameters, told.types()) == (&compiled.parameters, compiled.types()) => {
+            Arguments::Values(values, told)
+                if std::ptr::eq(&**told, compiled)
+                    || (&told.parameters, told.types())
+                        == (&compiled.parameters, compiled.types()) =>
+            {
                 Ok(values.clone())
             }
             Arguments::Values(..) => fail!(UNSUPPORTED, "cached plan must not change result type"),
             Arguments::Literals(texts) if texts.len() < compiled.parameters.len() => {
                 fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", compiled.parameters.len())
             }
-            Arguments::Literals(texts) => compiled.parameters.iter().zip(texts).map(|(ty, text)| ty.parse(text, environment)).collect(),
+            Arguments::Literals(texts) => compiled
+                .parameters
+                .iter()
+                .zip(texts)
+                .map(|(ty, text)| ty.parse(text, environment))
+                .collect(),
         }
     }
 }
@@ -93,14 +102,31 @@ impl Arguments {
 impl<'a> Output<'a> {
     pub fn new(client: &'a mut dyn Client, describes: bool, limit: usize) -> Self {
         let (bytes, ends) = (Vec::new(), Vec::new());
-        Output { client, describes, limit, verb: None, columns: None, copy_columns: None, is_copy: false, bytes, ends, has_sent: false }
+        Output {
+            client,
+            describes,
+            limit,
+            verb: None,
+            columns: None,
+            copy_columns: None,
+            is_copy: false,
+            bytes,
+            ends,
+            has_sent: false,
+        }
     }
 
     pub fn describe(&mut self, compiled: &Compiled) {
         self.columns = self.describes.then(|| compiled.columns(&[])).flatten();
     }
 
-    pub fn add_row(&mut self, row: &[Value], types: &[Type], formats: &[bool], environment: &Environment) {
+    pub fn add_row(
+        &mut self,
+        row: &[Value],
+        types: &[Type],
+        formats: &[bool],
+        environment: &Environment,
+    ) {
         self.bytes.extend((types.len() as u16).to_be_bytes());
         for (index, (value, ty)) in row.iter().zip(types).enumerate() {
             ty.write_field(value, formats.get(index) == Some(&true), environment, &mut self.bytes);
@@ -119,7 +145,11 @@ impl<'a> Output<'a> {
         let mut start = 0;
         for end in self.ends.drain(..) {
             let bytes = &self.bytes[std::mem::replace(&mut start, end)..end];
-            self.client.send(if self.is_copy { Message::CopyData(bytes) } else { Message::Row(bytes) });
+            self.client.send(if self.is_copy {
+                Message::CopyData(bytes)
+            } else {
+                Message::Row(bytes)
+            });
         }
         self.bytes.clear();
         self.has_sent = true;
@@ -128,7 +158,12 @@ impl<'a> Output<'a> {
 
 impl Session {
     /// Runs a portal, and sends its rows and its end.
-    pub(super) async fn run(&mut self, portal: &mut Portal, output: &mut Output<'_>, is_last: bool) -> Result<()> {
+    pub(super) async fn run(
+        &mut self,
+        portal: &mut Portal,
+        output: &mut Output<'_>,
+        is_last: bool,
+    ) -> Result<()> {
         let tag = self.advance(portal, output, is_last).await?;
         for (severity, notice) in std::mem::take(&mut self.context.notices) {
             if severity == "WARNING" || self.context.settings.shows_notices() {
@@ -148,14 +183,22 @@ impl Session {
     }
 
     /// Returns the command tag, or `None` if the portal is suspended.
-    pub(super) async fn advance(&mut self, portal: &mut Portal, output: &mut Output<'_>, is_last: bool) -> Result<Option<String>> {
+    pub(super) async fn advance(
+        &mut self,
+        portal: &mut Portal,
+        output: &mut Output<'_>,
+        is_last: bool,
+    ) -> Result<Option<String>> {
         let prepared = portal.prepared.clone();
         self.open(&prepared)?;
         let timeout = self.context.settings.statement_timeout();
-        self.context.transaction.deadline = timeout.map(|it| Timestamp(self.database.map.now().0 + it.as_micros() as u64));
+        self.context.transaction.deadline =
+            timeout.map(|it| Timestamp(self.database.map.now().0 + it.as_micros() as u64));
         let result = match &prepared.statement {
             None => Ok(Some(String::new())),
-            Some(Statement::Control(control)) => self.control(control, portal, output, is_last).await.map(Some),
+            Some(Statement::Control(control)) => {
+                self.control(control, portal, output, is_last).await.map(Some)
+            }
             Some(_) if portal.running.is_some() => self.stream(portal, output).await,
             Some(statement) => self.repeat(statement, portal, output, is_last).await,
         };
@@ -170,14 +213,25 @@ impl Session {
         result
     }
 
-    async fn repeat(&mut self, statement: &Statement, portal: &mut Portal, output: &mut Output<'_>, is_last: bool) -> Result<Option<String>> {
+    async fn repeat(
+        &mut self,
+        statement: &Statement,
+        portal: &mut Portal,
+        output: &mut Output<'_>,
+        is_last: bool,
+    ) -> Result<Option<String>> {
         let is_single = is_last && self.block == Block::Fresh;
         if !matches!(statement, Statement::Query(_)) && !self.portals.is_empty() {
             Box::pin(self.complete_portals()).await?;
         }
         let transaction = &mut self.context.transaction;
         transaction.buffer.set_keeps_undo(!is_single, !self.savepoints.is_empty());
-        let (mark, used, had_locks, mode) = (transaction.buffer.mark(), transaction.used.len(), transaction.has_locks, transaction.mode);
+        let (mark, used, had_locks, mode) = (
+            transaction.buffer.mark(),
+            transaction.used.len(),
+            transaction.has_locks,
+            transaction.mode,
+        );
         for attempt in 1.. {
             let error = match self.attempt(statement, portal, output, is_single).await {
                 Err(error) if !output.has_sent && attempt < MAX_ATTEMPTS => error,
@@ -203,7 +257,9 @@ impl Session {
     /// Returns whether an error may be due to an outdated catalog, which is now replaced.
     async fn has_newer_catalog(&mut self, error: &Error) -> bool {
         let transaction = &mut self.context.transaction;
-        let is_final = ["08", "25", "5", "72", code::COMPLETION_UNKNOWN].iter().any(|it| error.code.starts_with(it));
+        let is_final = ["08", "25", "5", "72", code::COMPLETION_UNKNOWN]
+            .iter()
+            .any(|it| error.code.starts_with(it));
         if is_final || transaction.is_lost || transaction.base.is_some() {
             return false;
         }
@@ -218,20 +274,41 @@ impl Session {
         true
     }
 
-    async fn attempt(&mut self, statement: &Statement, portal: &mut Portal, output: &mut Output<'_>, is_single: bool) -> Result<Option<String>> {
+    async fn attempt(
+        &mut self,
+        statement: &Statement,
+        portal: &mut Portal,
+        output: &mut Output<'_>,
+        is_single: bool,
+    ) -> Result<Option<String>> {
         let mut compiled = self.compile(&portal.prepared)?;
-        if compiled.reads_catalog || self.context.transaction.snapshot.known == Timestamp(0) && !compiled.relations.is_empty() {
+        if compiled.reads_catalog
+            || self.context.transaction.snapshot.known == Timestamp(0)
+                && !compiled.relations.is_empty()
+        {
             self.context.transaction.refresh(Timestamp::default()).await?;
             compiled = self.compile(&portal.prepared)?;
         }
-        let (context, parameters) = { let values = portal.arguments.values(&compiled, &self.context.environment)?; (&mut self.context, values) };
-        if compiled.takes_locks && (context.is_read_only || context.transaction.mode != Mode::Locking) {
+        let (context, parameters) = {
+            let values = portal.arguments.values(&compiled, &self.context.environment)?;
+            (&mut self.context, values)
+        };
+        if compiled.takes_locks
+            && (context.is_read_only || context.transaction.mode != Mode::Locking)
+        {
             fail!(READ_ONLY, "cannot execute this statement in a read-only transaction");
-        } else if !compiled.takes_locks && context.transaction.mode == Mode::Locking && (is_single || context.is_read_only && !context.transaction.has_locks && context.transaction.buffer.is_empty()) {
+        } else if !compiled.takes_locks
+            && context.transaction.mode == Mode::Locking
+            && (is_single
+                || context.is_read_only
+                    && !context.transaction.has_locks
+                    && context.transaction.buffer.is_empty())
+        {
             context.transaction.mode = Mode::Strong;
         }
         compiled.relations.iter().for_each(|it| context.transaction.note_use(it));
-        context.frame = Frame::new(&self.database, compiled.subqueries.clone(), compiled.slots, parameters);
+        context.frame =
+            Frame::new(&self.database, compiled.subqueries.clone(), compiled.slots, parameters);
         let reads = context.transaction.reads;
         output.describe(&compiled);
         let running = self.start(statement, &compiled, output, is_single).await?;
@@ -240,7 +317,11 @@ impl Session {
         let tag = if is_query { self.stream(portal, output).await? } else { None };
         // No fence has vouched for the plan of a statement that has touched no data.
         let transaction = &mut self.context.transaction;
-        if transaction.reads == reads && !compiled.relations.is_empty() && !compiled.reads_catalog && (is_query || transaction.buffer.is_empty()) {
+        if transaction.reads == reads
+            && !compiled.relations.is_empty()
+            && !compiled.reads_catalog
+            && (is_query || transaction.buffer.is_empty())
+        {
             transaction.refresh(Timestamp::default()).await?;
         }
         if is_single && (compiled.takes_locks || tag.is_some()) {
@@ -249,21 +330,37 @@ impl Session {
         if is_query { Ok(tag) } else { self.stream(portal, output).await }
     }
 
-    async fn start(&mut self, statement: &Statement, compiled: &Compiled, output: &mut Output<'_>, is_single: bool) -> Result<Running> {
-        let (mut rows, mut types, mut copy) = (Operator::of_rows(Vec::<Row>::new()), compiled.types(), None);
+    async fn start(
+        &mut self,
+        statement: &Statement,
+        compiled: &Compiled,
+        output: &mut Output<'_>,
+        is_single: bool,
+    ) -> Result<Running> {
+        let (mut rows, mut types, mut copy) =
+            (Operator::of_rows(Vec::<Row>::new()), compiled.types(), None);
         let tag = match (&compiled.work, statement) {
             (Work::CopyOut(plan, fields), Statement::CopyOut(_, options)) => {
                 let format = copy.insert(Format::new(options)?);
-                (output.is_copy, output.copy_columns, output.limit) = (true, Some(fields.len() as u16), usize::MAX);
+                (output.is_copy, output.copy_columns, output.limit) =
+                    (true, Some(fields.len() as u16), usize::MAX);
                 if format.has_header {
-                    output.add_line(format, &fields.iter().map(|it| Some(it.name.clone())).collect::<Vec<_>>());
+                    output.add_line(
+                        format,
+                        &fields.iter().map(|it| Some(it.name.clone())).collect::<Vec<_>>(),
+                    );
                 }
-                (rows, types) = (Operator::new(plan), fields.iter().map(|it| it.value.ty).collect());
+                (rows, types) =
+                    (Operator::new(plan), fields.iter().map(|it| it.value.ty).collect());
                 ("COPY".into(), true)
             }
             (Work::Query(plan), _) => {
                 rows = Operator::new(plan);
-                if let Statement::Explain(_) = statement { ("EXPLAIN".into(), false) } else { ("SELECT".into(), true) }
+                if let Statement::Explain(_) = statement {
+                    ("EXPLAIN".into(), false)
+                } else {
+                    ("SELECT".into(), true)
+                }
             }
             (Work::Change(change), _) => {
                 let (count, returned) = self.context.change(change, is_single).await?;
@@ -271,15 +368,23 @@ impl Session {
                 let oid = if let Action::Insert(..) = change.action { " 0" } else { "" };
                 (format!("{}{oid} {count}", change.action.name().to_uppercase()), false)
             }
-            (_, Statement::CopyIn(table, columns, options)) => {
-                (format!("COPY {}", Box::pin(self.copy_in(table, columns, options, output, is_single)).await?), false)
-            }
+            (_, Statement::CopyIn(table, columns, options)) => (
+                format!(
+                    "COPY {}",
+                    Box::pin(self.copy_in(table, columns, options, output, is_single)).await?
+                ),
+                false,
+            ),
             _ => (Box::pin(self.context.utility(statement)).await?, false),
         };
         Ok(Running { rows, frame: None, types, copy, tag })
     }
 
-    async fn stream(&mut self, portal: &mut Portal, output: &mut Output<'_>) -> Result<Option<String>> {
+    async fn stream(
+        &mut self,
+        portal: &mut Portal,
+        output: &mut Output<'_>,
+    ) -> Result<Option<String>> {
         let Some(running) = &mut portal.running else { return Ok(Some(String::new())) };
         let (context, mut count) = (&mut self.context, 0);
         if let Some(frame) = running.frame.take() {
@@ -290,10 +395,17 @@ impl Session {
             let rows = running.rows.next(context, output.limit - count).await?;
             (count, is_done) = (count + rows.len(), rows.is_empty());
             for row in rows {
-                let text = |(value, ty): (&Value, &Type)| (!value.is_null()).then(|| ty.output(value, &context.environment));
+                let text = |(value, ty): (&Value, &Type)| {
+                    (!value.is_null()).then(|| ty.output(value, &context.environment))
+                };
                 match &running.copy {
-                    Some(format) => output.add_line(format, &row.iter().zip(&running.types).map(text).collect::<Vec<_>>()),
-                    None => output.add_row(&row, &running.types, &portal.formats, &context.environment),
+                    Some(format) => output.add_line(
+                        format,
+                        &row.iter().zip(&running.types).map(text).collect::<Vec<_>>(),
+                    ),
+                    None => {
+                        output.add_row(&row, &running.types, &portal.formats, &context.environment)
+                    }
                 }
                 if output.bytes.len() >= PACKET_BYTES {
                     output.release();
@@ -302,7 +414,10 @@ impl Session {
             }
         }
         if !is_done {
-            running.frame = Some(std::mem::replace(&mut context.frame, Frame::new(&self.database, Arc::default(), 0, Vec::new())));
+            running.frame = Some(std::mem::replace(
+                &mut context.frame,
+                Frame::new(&self.database, Arc::default(), 0, Vec::new()),
+            ));
         }
         Ok(match (output.verb, &running.tag) {
             (Some(verb), _) => Some(format!("{verb} {count}")),

@@ -60,9 +60,14 @@ impl Canceller {
 
 impl Session {
     pub(crate) fn new(database: &Database, parameters: &[(String, String)]) -> Result<Session> {
-        let (settings, transaction) = (Settings::new(parameters)?, Transaction::new(database, &Arc::default()));
+        let (settings, transaction) =
+            (Settings::new(parameters)?, Transaction::new(database, &Arc::default()));
         let context = Context {
-            environment: Environment { zone: settings.zone().clone(), transaction_start: 0, names: transaction.snapshot.catalog.clone() },
+            environment: Environment {
+                zone: settings.zone().clone(),
+                transaction_start: 0,
+                names: transaction.snapshot.catalog.clone(),
+            },
             transaction,
             settings: settings.clone(),
             lasting: settings.clone(),
@@ -101,7 +106,9 @@ impl Session {
         let result = async {
             let find = |oid: &u32| match oid {
                 0 => Ok(Type::Unknown),
-                _ => Type::from_oid(*oid).filter(|it| *it != Type::Any).ok_or_else(|| Error::unsupported(format!("the type with OID {oid}"))),
+                _ => Type::from_oid(*oid)
+                    .filter(|it| *it != Type::Any)
+                    .ok_or_else(|| Error::unsupported(format!("the type with OID {oid}"))),
             };
             let prepared = self.cached(text, types.iter().map(find).collect::<Result<_>>()?)?;
             // The columns of `*` must be current, since the client is about to learn them.
@@ -112,7 +119,14 @@ impl Session {
     }
 
     /// Makes a portal from a statement and its parameters. A format is 0 for text, 1 for binary.
-    pub async fn bind(&mut self, portal: &str, statement: &str, formats: &[i16], values: &[Option<Bytes>], result_formats: &[i16]) -> Result<()> {
+    pub async fn bind(
+        &mut self,
+        portal: &str,
+        statement: &str,
+        formats: &[i16],
+        values: &[Option<Bytes>],
+        result_formats: &[i16],
+    ) -> Result<()> {
         let result = self.statement(statement).and_then(|described| {
             self.open(&described.prepared)?;
             let types = &described.compiled.parameters;
@@ -135,22 +149,34 @@ impl Session {
 
     /// Returns the OIDs of a statement's parameters, and its columns if it returns rows.
     pub fn describe_statement(&mut self, name: &str) -> Result<(Vec<u32>, Option<Vec<Column>>)> {
-        let describe = |it: &Compiled| (it.parameters.iter().map(|ty| ty.oid()).collect(), it.columns(&[]));
+        let describe =
+            |it: &Compiled| (it.parameters.iter().map(|ty| ty.oid()).collect(), it.columns(&[]));
         let result = self.statement(name).map(|it| describe(&it.compiled));
         self.settle(result)
     }
 
     /// Returns the columns of a portal, if it returns rows.
     pub fn describe_portal(&mut self, name: &str) -> Result<Option<Vec<Column>>> {
-        let found = self.portals.get(name).map(|it| it.described().and_then(|compiled| compiled.columns(&it.formats)));
+        let found = self
+            .portals
+            .get(name)
+            .map(|it| it.described().and_then(|compiled| compiled.columns(&it.formats)));
         self.settle(found.ok_or_else(|| undefined_portal(name)))
     }
 
     /// Runs a portal for at most `max_rows` rows, or for all if that is 0. `is_last` says that Sync
     /// follows, so a statement outside a transaction can commit, and be repeated after a conflict.
-    pub async fn execute(&mut self, portal: &str, max_rows: u32, is_last: bool, client: &mut dyn Client) -> Result<()> {
+    pub async fn execute(
+        &mut self,
+        portal: &str,
+        max_rows: u32,
+        is_last: bool,
+        client: &mut dyn Client,
+    ) -> Result<()> {
         self.start_message();
-        let Some(mut taken) = self.portals.remove(portal) else { return self.settle(Err(undefined_portal(portal))) };
+        let Some(mut taken) = self.portals.remove(portal) else {
+            return self.settle(Err(undefined_portal(portal)));
+        };
         let limit = if max_rows == 0 { usize::MAX } else { max_rows as usize };
         let result = self.run(&mut taken, &mut Output::new(client, false, limit), is_last).await;
         if result.is_ok() && self.block != Block::Closed {
@@ -178,7 +204,9 @@ impl Session {
     /// Fails the transaction, as any error does.
     pub fn fail(&mut self) {
         match self.block {
-            Block::Explicit | Block::Failed if !self.savepoints.is_empty() => self.block = Block::Failed,
+            Block::Explicit | Block::Failed if !self.savepoints.is_empty() => {
+                self.block = Block::Failed
+            }
             Block::Explicit | Block::Failed => {
                 self.close(false);
                 self.block = Block::Failed;
@@ -227,8 +255,12 @@ impl Session {
             client.send(Message::Empty);
         }
         for (index, statement) in statements.into_iter().enumerate() {
-            let mut portal = Portal::new(Prepared::new(Some(statement), Vec::new()), Arguments::Literals(Vec::new()));
-            self.run(&mut portal, &mut Output::new(client, true, usize::MAX), index + 1 == count).await?;
+            let mut portal = Portal::new(
+                Prepared::new(Some(statement), Vec::new()),
+                Arguments::Literals(Vec::new()),
+            );
+            self.run(&mut portal, &mut Output::new(client, true, usize::MAX), index + 1 == count)
+                .await?;
         }
         self.end_implicit().await
     }
@@ -241,7 +273,8 @@ impl Session {
 
     fn settle<T>(&mut self, result: Result<T>) -> Result<T> {
         if let Err(error) = &result {
-            self.inherited_age = (error.code == crate::code::SERIALIZATION).then_some(self.context.transaction.id.age);
+            self.inherited_age = (error.code == crate::code::SERIALIZATION)
+                .then_some(self.context.transaction.id.age);
             self.context.notices.clear();
             self.fail();
         }
@@ -249,7 +282,8 @@ impl Session {
     }
 
     fn statement(&self, name: &str) -> Result<Described> {
-        let missing = || error!(UNDEFINED_STATEMENT, "prepared statement \"{name}\" does not exist");
+        let missing =
+            || error!(UNDEFINED_STATEMENT, "prepared statement \"{name}\" does not exist");
         self.statements.get(name).cloned().ok_or_else(missing)
     }
 
@@ -277,9 +311,15 @@ fn undefined_portal(name: &str) -> Error {
 /// Returns whether each of several values is binary.
 fn expand(formats: &[i16], count: usize) -> Result<Vec<bool>> {
     match formats {
-        _ if formats.iter().any(|it| !(0..=1).contains(it)) => fail!(INVALID_PARAMETER, "unsupported format code"),
+        _ if formats.iter().any(|it| !(0..=1).contains(it)) => {
+            fail!(INVALID_PARAMETER, "unsupported format code")
+        }
         [] | [_] => Ok(vec![formats == [1]; count]),
         _ if formats.len() == count => Ok(formats.iter().map(|it| *it == 1).collect()),
-        _ => fail!(PROTOCOL_VIOLATION, "bind message has {} formats for {count} values", formats.len()),
+        _ => fail!(
+            PROTOCOL_VIOLATION,
+            "bind message has {} formats for {count} values",
+            formats.len()
+        ),
     }
 }

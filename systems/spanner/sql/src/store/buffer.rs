@@ -93,7 +93,13 @@ pub struct Buffer {
 
 impl Buffer {
     pub fn new(budget: Budget) -> Buffer {
-        Buffer { pending: BTreeMap::new(), cleared: Vec::new(), undo: Vec::new(), keeps_undo: false, budget }
+        Buffer {
+            pending: BTreeMap::new(),
+            cleared: Vec::new(),
+            undo: Vec::new(),
+            keeps_undo: false,
+            budget,
+        }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -108,8 +114,12 @@ impl Buffer {
         self.cleared.iter().any(|prefix| key.starts_with(prefix))
     }
 
-    pub fn range(&self, span: &Span) -> impl DoubleEndedIterator<Item = (&Bytes, &Pending)> + use<'_> {
-        let end = span.end.as_ref().map_or(Bound::Unbounded, |end| Bound::Excluded(end.max(&span.start)));
+    pub fn range(
+        &self,
+        span: &Span,
+    ) -> impl DoubleEndedIterator<Item = (&Bytes, &Pending)> + use<'_> {
+        let end =
+            span.end.as_ref().map_or(Bound::Unbounded, |end| Bound::Excluded(end.max(&span.start)));
         self.pending.range::<Bytes, _>((Bound::Included(&span.start), end))
     }
 

@@ -45,7 +45,12 @@ pub fn prefix_span(prefix: &[u8]) -> Span {
 
 impl Transaction {
     /// Advances every cursor by one page, in at most one call. A page can be empty before the end.
-    pub async fn fetch(&mut self, cursors: &mut [Cursor], limit: usize, lock: Lock) -> Result<Vec<Vec<Entry>>> {
+    pub async fn fetch(
+        &mut self,
+        cursors: &mut [Cursor],
+        limit: usize,
+        lock: Lock,
+    ) -> Result<Vec<Vec<Entry>>> {
         let limit = limit.clamp(1, PAGE_ROWS);
         let (mut reads, mut parts) = (Vec::new(), Vec::new());
         for cursor in &*cursors {
@@ -54,7 +59,11 @@ impl Transaction {
                 Cursor::Scan(scan) => {
                     let span = self.next_part(scan, limit);
                     if !self.buffer.is_cleared(&span.start) {
-                        reads.push(Read::Scan(Scan { span: span.clone(), limit: limit as u32, ..scan.clone() }));
+                        reads.push(Read::Scan(Scan {
+                            span: span.clone(),
+                            limit: limit as u32,
+                            ..scan.clone()
+                        }));
                     }
                     parts.push(span);
                 }
@@ -65,13 +74,15 @@ impl Transaction {
         let (mut pages, mut parts) = (pages.into_iter(), parts.into_iter());
         let advance = |cursor: &mut Cursor| match std::mem::replace(cursor, Cursor::Done) {
             Cursor::Key(key) if self.is_stored(&key) => pages.next().unwrap_or_default().rows,
-            Cursor::Key(key) => {
-                Vec::from_iter(self.buffer.get(&key).and_then(|it| it.value.clone()).map(|it| (key, it)))
-            }
+            Cursor::Key(key) => Vec::from_iter(
+                self.buffer.get(&key).and_then(|it| it.value.clone()).map(|it| (key, it)),
+            ),
             Cursor::Scan(scan) => {
-                let page = if self.buffer.is_cleared(&scan.span.start) { None } else { pages.next() };
+                let page =
+                    if self.buffer.is_cleared(&scan.span.start) { None } else { pages.next() };
                 let rows;
-                (rows, *cursor) = self.merge(scan, parts.next().unwrap_or_default(), page.unwrap_or_default());
+                (rows, *cursor) =
+                    self.merge(scan, parts.next().unwrap_or_default(), page.unwrap_or_default());
                 rows
             }
             Cursor::Done => Vec::new(),

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use spanner_values::stored::{decode_row, encode_row};
-use spanner_values::{Body, Comparison, Environment, Evaluator, Expr, Type, Value, Volatility, Zone, overloads};
+use spanner_values::{
+    Body, Comparison, Environment, Evaluator, Expr, Type, Value, Volatility, Zone, overloads,
+};
 
 use crate::catalog::{self, Catalog};
 
@@ -30,7 +32,11 @@ enum Step {
 }
 
 /// Encodes the terms that a replica can test. The table's columns begin at `offset`.
-pub fn encode_filter(terms: &[Expr], offset: usize, value_of: &dyn Fn(&Expr) -> Option<Value>) -> Option<Bytes> {
+pub fn encode_filter(
+    terms: &[Expr],
+    offset: usize,
+    value_of: &dyn Fn(&Expr) -> Option<Value>,
+) -> Option<Bytes> {
     let mut steps = Vec::new();
     for term in terms {
         let kept = steps.len();
@@ -43,7 +49,12 @@ pub fn encode_filter(terms: &[Expr], offset: usize, value_of: &dyn Fn(&Expr) -> 
     (!steps.is_empty()).then(|| catalog::encode(&steps))
 }
 
-fn encode(expr: &Expr, offset: usize, value_of: &dyn Fn(&Expr) -> Option<Value>, steps: &mut Vec<Step>) -> Option<()> {
+fn encode(
+    expr: &Expr,
+    offset: usize,
+    value_of: &dyn Fn(&Expr) -> Option<Value>,
+    steps: &mut Vec<Step>,
+) -> Option<()> {
     if let Some(value) = value_of(expr) {
         steps.push(Step::Constant(encode_row(&[value])));
         return Some(());
@@ -53,20 +64,30 @@ fn encode(expr: &Expr, offset: usize, value_of: &dyn Fn(&Expr) -> Option<Value>,
     }
     let is_plain = |ty: &Type| matches!(ty.category().0, 'N' | 'S' | 'B') && !ty.is_oid();
     // A short pattern of LIKE is cheap too.
-    let is_short_like = |name: &str, pattern: &Expr| name.contains("~~") && value_of(pattern).is_some_and(|it| it.text().len() < 64);
+    let is_short_like = |name: &str, pattern: &Expr| {
+        name.contains("~~") && value_of(pattern).is_some_and(|it| it.text().len() < 64)
+    };
     let step = match expr {
         Expr::Column(index) => Step::Column(index.checked_sub(offset)?.try_into().ok()?),
         Expr::Call(function, arguments)
             if function.volatility == Volatility::Immutable
-                && (FUNCTIONS.split(' ').any(|it| it == function.name) || is_short_like(function.name, arguments.last()?)) =>
+                && (FUNCTIONS.split(' ').any(|it| it == function.name)
+                    || is_short_like(function.name, arguments.last()?)) =>
         {
             Step::Call(function.name.into(), function.arguments.iter().map(|it| it.oid()).collect())
         }
         Expr::Compare(how, _) => Step::Compare(*how as u8),
         Expr::Any(how, is_sorted, _) => Step::Any(*how as u8, *is_sorted),
-        Expr::Cast(from, to, _) if is_plain(from) && is_plain(to) => Step::Cast(from.oid(), to.oid()),
+        Expr::Cast(from, to, _) if is_plain(from) && is_plain(to) => {
+            Step::Cast(from.oid(), to.oid())
+        }
         Expr::And(terms) | Expr::Or(terms) => {
-            steps.extend(terms.iter().skip(1).map(|_| if let Expr::And(_) = expr { Step::And } else { Step::Or }));
+            steps.extend(
+                terms
+                    .iter()
+                    .skip(1)
+                    .map(|_| if let Expr::And(_) = expr { Step::And } else { Step::Or }),
+            );
             return Some(());
         }
         Expr::Not(_) => Step::Not,
@@ -93,13 +114,16 @@ fn decode(program: &[u8]) -> Option<Expr> {
             Step::Column(index) => Expr::Column(index.into()),
             Step::Call(name, types) => {
                 let function = overloads(&name).iter().find(|it| {
-                    matches!(it.body, Body::Scalar(_)) && it.arguments.iter().map(|ty| ty.oid()).eq(types.clone())
+                    matches!(it.body, Body::Scalar(_))
+                        && it.arguments.iter().map(|ty| ty.oid()).eq(types.clone())
                 })?;
                 Expr::Call(function, stack.split_off(stack.len().checked_sub(types.len())?))
             }
             Step::Compare(how) => Expr::Compare(comparison(how)?, pair()?.into()),
             Step::Any(how, is_sorted) => Expr::Any(comparison(how)?, is_sorted, pair()?.into()),
-            Step::Cast(from, to) => Expr::Cast(Type::from_oid(from)?, Type::from_oid(to)?, stack.pop()?.into()),
+            Step::Cast(from, to) => {
+                Expr::Cast(Type::from_oid(from)?, Type::from_oid(to)?, stack.pop()?.into())
+            }
             Step::And => Expr::And(pair()?.into()),
             Step::Or => Expr::Or(pair()?.into()),
             Step::Not => Expr::Not(stack.pop()?.into()),
@@ -122,7 +146,11 @@ impl spanner_keys::Filters for RowFilters {
             needed.resize(needed.len().max(column + 1), false);
             needed[column] = true;
         }
-        let environment = Environment { zone: Zone::default(), transaction_start: 0, names: Arc::new(Catalog::default()) };
+        let environment = Environment {
+            zone: Zone::default(),
+            transaction_start: 0,
+            names: Arc::new(Catalog::default()),
+        };
         let mut row = vec![Value::Null; needed.len()];
         move |_, value| {
             row.fill(Value::Null);

@@ -47,8 +47,12 @@ impl Map for MemoryMap {
                 let at = (!matches!(view, View::Locked(..))).then_some(at);
                 pages.collect::<Result<_, _>>().map(|pages| Response::Read { at, pages })
             }
-            Request::Commit { transaction, known, writes } => state.commit(transaction.number, known, writes, now),
-            Request::Abort(number) => Ok(state.reads.remove(&number).map_or(Response::Done, |_| Response::Done)),
+            Request::Commit { transaction, known, writes } => {
+                state.commit(transaction.number, known, writes, now)
+            }
+            Request::Abort(number) => {
+                Ok(state.reads.remove(&number).map_or(Response::Done, |_| Response::Done))
+            }
             Request::Now => Ok(Response::Now(now, now)),
             Request::Split(_) => Ok(Response::Done),
         }))
@@ -64,7 +68,10 @@ impl Map for MemoryMap {
 
     fn random(&self) -> u64 {
         let mut state = lock(&self.0);
-        state.random = state.random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        state.random = state
+            .random
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1_442_695_040_888_963_407);
         state.random ^ state.random >> 32
     }
 
@@ -82,13 +89,23 @@ impl State {
     fn check_fences(&self, span: &Span, known: Timestamp, at: Timestamp) -> Result<(), Refusal> {
         let is_before = |a: &Span, b: &Span| a.end.as_ref().is_some_and(|end| *end <= b.start);
         let mut unknown = self.fences.iter().rev().take_while(|fence| fence.1 > known);
-        let found = unknown.find(|(fence, time)| *time <= at && !is_before(fence, span) && !is_before(span, fence));
+        let found = unknown.find(|(fence, time)| {
+            *time <= at && !is_before(fence, span) && !is_before(span, fence)
+        });
         found.map_or(Ok(()), |fence| Err(Refusal::Fenced(fence.1)))
     }
 
-    fn read(&mut self, read: Read, view: View, at: Timestamp, known: Timestamp) -> Result<Page, Refusal> {
+    fn read(
+        &mut self,
+        read: Read,
+        view: View,
+        at: Timestamp,
+        known: Timestamp,
+    ) -> Result<Page, Refusal> {
         let Scan { span, is_reversed, limit, filter } = match read {
-            Read::Get(key) => Scan { span: single(&key), is_reversed: false, limit: 1, filter: None },
+            Read::Get(key) => {
+                Scan { span: single(&key), is_reversed: false, limit: 1, filter: None }
+            }
             Read::Scan(scan) => scan,
         };
         self.check_fences(&span, known, at)?;
@@ -107,21 +124,31 @@ impl State {
             }
             seen += 1;
             let value = versions.iter().rfind(|it| it.0 <= at).and_then(|it| it.1.clone());
-            page.rows.extend(value.filter(|value| passes(key, value)).map(|value| (key.clone(), value)));
+            page.rows
+                .extend(value.filter(|value| passes(key, value)).map(|value| (key.clone(), value)));
         }
         Ok(page)
     }
 
-    fn commit(&mut self, number: TransactionNumber, known: Timestamp, writes: Vec<Write>, now: Timestamp) -> Result<Response, Refusal> {
+    fn commit(
+        &mut self,
+        number: TransactionNumber,
+        known: Timestamp,
+        writes: Vec<Write>,
+        now: Timestamp,
+    ) -> Result<Response, Refusal> {
         for (span, at) in self.reads.remove(&number).unwrap_or_default() {
             if self.range(&span).any(|(_, versions)| versions.last().is_some_and(|it| it.0 > at)) {
-                return Err(Refusal::Aborted("another transaction has changed what it read".into()));
+                return Err(Refusal::Aborted(
+                    "another transaction has changed what it read".into(),
+                ));
             }
         }
         for write in &writes {
             if let Write::Put(key, _) | Write::Insert(key, _) | Write::Delete(key) = write {
                 self.check_fences(&single(key), known, now)?;
-                let has_value = self.keys.get(key).and_then(|it| it.last()).is_some_and(|it| it.1.is_some());
+                let has_value =
+                    self.keys.get(key).and_then(|it| it.last()).is_some_and(|it| it.1.is_some());
                 if has_value && matches!(write, Write::Insert(..)) {
                     return Err(Refusal::Exists(key.clone()));
                 }
@@ -129,11 +156,14 @@ impl State {
         }
         for write in writes {
             match write {
-                Write::Put(key, value) | Write::Insert(key, value) => self.keys.entry(key).or_default().push((now, Some(value))),
+                Write::Put(key, value) | Write::Insert(key, value) => {
+                    self.keys.entry(key).or_default().push((now, Some(value)))
+                }
                 Write::Delete(key) => self.keys.entry(key).or_default().push((now, None)),
                 Write::Clear(span) => {
                     let keys: Vec<Bytes> = self.range(&span).map(|it| it.0.clone()).collect();
-                    keys.into_iter().for_each(|key| self.keys.entry(key).or_default().push((now, None)));
+                    keys.into_iter()
+                        .for_each(|key| self.keys.entry(key).or_default().push((now, None)));
                 }
                 Write::Fence(span) => self.fences.push((span, now)),
             }

@@ -141,7 +141,9 @@ impl Transaction {
                     self.reads += 1;
                     return Ok(pages);
                 }
-                Err(Refusal::Fenced(time)) if time > self.snapshot.known => self.refresh(time).await?,
+                Err(Refusal::Fenced(time)) if time > self.snapshot.known => {
+                    self.refresh(time).await?
+                }
                 Err(refusal) => return Err(refusal_error(refusal)),
             }
         }
@@ -160,11 +162,13 @@ impl Transaction {
             if !has_writes && !had_locks {
                 return Ok(Ok(None));
             }
-            let request = Request::Commit { transaction: self.id, known: self.snapshot.known, writes };
+            let request =
+                Request::Commit { transaction: self.id, known: self.snapshot.known, writes };
             match self.database.map.call(request).await {
                 Ok(Response::Committed(known)) => {
                     if changes_catalog {
-                        self.database.publish(&Snapshot { catalog: self.snapshot.catalog.clone(), known });
+                        self.database
+                            .publish(&Snapshot { catalog: self.snapshot.catalog.clone(), known });
                     }
                     return Ok(Ok(has_writes.then_some(known)));
                 }
@@ -176,7 +180,9 @@ impl Transaction {
                     }
                 }
                 // A transaction that has read nothing can simply try again.
-                Err(Refusal::Aborted(_)) if !had_locks => self.pause(Duration::from_millis(1)).await?,
+                Err(Refusal::Aborted(_)) if !had_locks => {
+                    self.pause(Duration::from_millis(1)).await?
+                }
                 Err(refusal) => return Ok(Err(refusal)),
             }
             self.restart();
@@ -212,7 +218,11 @@ impl Transaction {
     }
 
     fn check_alive(&self) -> Result<()> {
-        if self.is_lost { Err(refusal_error(Refusal::Aborted("it has lost its locks".into()))) } else { Ok(()) }
+        if self.is_lost {
+            Err(refusal_error(Refusal::Aborted("it has lost its locks".into())))
+        } else {
+            Ok(())
+        }
     }
 
     async fn call_read(
@@ -252,7 +262,8 @@ impl Transaction {
         let (mut entries, mut rest) = (Vec::new(), Some(prefix_span(HEADER_KEY)));
         while let Some(span) = rest {
             let scan = Scan { span, is_reversed: false, limit: PAGE_ROWS as u32, filter: None };
-            let (_, mut pages) = self.call_read(view, all, vec![Read::Scan(scan)]).await?.map_err(refusal_error)?;
+            let (_, mut pages) =
+                self.call_read(view, all, vec![Read::Scan(scan)]).await?.map_err(refusal_error)?;
             let page = pages.pop().unwrap_or_default();
             entries.extend(page.rows);
             rest = page.rest;
@@ -277,7 +288,9 @@ impl Transaction {
     /// Returns the changed definitions, and a fence over each changed table.
     fn catalog_writes(&self) -> Vec<Write> {
         let (own, mut writes) = (&self.snapshot.catalog, Vec::new());
-        let Some(base) = self.base.as_ref().filter(|base| base.header != own.header) else { return writes };
+        let Some(base) = self.base.as_ref().filter(|base| base.header != own.header) else {
+            return writes;
+        };
         for (oid, old) in &base.relations {
             let new = own.relations.get(oid);
             if new != Some(old) && matches!(old, Relation::Table(_)) {
@@ -285,8 +298,11 @@ impl Transaction {
             }
             writes.extend(new.is_none().then(|| Write::Delete(catalog::relation_key(*oid))));
         }
-        let changed = own.relations.iter().filter(|(oid, new)| base.relations.get(oid) != Some(new));
-        writes.extend(changed.map(|(oid, new)| Write::Put(catalog::relation_key(*oid), catalog::encode(new))));
+        let changed =
+            own.relations.iter().filter(|(oid, new)| base.relations.get(oid) != Some(new));
+        writes.extend(
+            changed.map(|(oid, new)| Write::Put(catalog::relation_key(*oid), catalog::encode(new))),
+        );
         writes.push(Write::Put(Bytes::from_static(HEADER_KEY), catalog::encode(&own.header)));
         writes
     }
@@ -309,10 +325,16 @@ pub fn refusal_error(refusal: Refusal) -> Error {
         Refusal::Aborted(reason) => conflict(&reason),
         Refusal::Fenced(_) => conflict("the definition of a table has changed"),
         Refusal::Exists(_) => error!(UNIQUE, "duplicate key value violates a unique constraint"),
-        Refusal::TooOld(_) => error!(SNAPSHOT_TOO_OLD, "snapshot too old: its versions were collected"),
+        Refusal::TooOld(_) => {
+            error!(SNAPSHOT_TOO_OLD, "snapshot too old: its versions were collected")
+        }
         Refusal::TooLarge(limit) => error!(LIMIT_EXCEEDED, "{limit}"),
-        Refusal::Unavailable(reason) => error!(CANNOT_CONNECT, "{reason}").with_hint("Try again, or try another node."),
-        Refusal::Unknown(reason) => error!(COMPLETION_UNKNOWN, "the outcome of the commit is unknown: {reason}")
-            .with_hint("Check whether the transaction has committed before you repeat it."),
+        Refusal::Unavailable(reason) => {
+            error!(CANNOT_CONNECT, "{reason}").with_hint("Try again, or try another node.")
+        }
+        Refusal::Unknown(reason) => {
+            error!(COMPLETION_UNKNOWN, "the outcome of the commit is unknown: {reason}")
+                .with_hint("Check whether the transaction has committed before you repeat it.")
+        }
     }
 }

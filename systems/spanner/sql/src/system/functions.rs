@@ -8,14 +8,21 @@ use crate::catalog::{Catalog, ForeignKey, Index, Key, Table};
 use crate::settings::Settings;
 
 /// Calls a function that needs the catalog or the session's identity.
-pub fn call(name: &str, arguments: &[Value], catalog: &Catalog, settings: &Settings) -> Result<Value> {
+pub fn call(
+    name: &str,
+    arguments: &[Value],
+    catalog: &Catalog,
+    settings: &Settings,
+) -> Result<Value> {
     if arguments.iter().any(Value::is_null) {
         return Ok(Value::Null);
     }
     let oid = arguments.first().map_or(0, |it| it.int() as u32);
     let is_pretty = arguments.last().is_some_and(Value::is_true);
     Ok(match (name, arguments) {
-        ("version", _) => concat!("PostgreSQL 15.0 (Synod spanner ", env!("CARGO_PKG_VERSION"), ")").into(),
+        ("version", _) => {
+            concat!("PostgreSQL 15.0 (Synod spanner ", env!("CARGO_PKG_VERSION"), ")").into()
+        }
         ("current_user" | "session_user" | "user" | "current_role", _) => settings.user().into(),
         ("pg_backend_pid", _) => Value::Int(settings.process_id().into()),
         ("pg_get_userbyid", _) if oid == OWNER => "postgres".into(),
@@ -25,19 +32,36 @@ pub fn call(name: &str, arguments: &[Value], catalog: &Catalog, settings: &Setti
             None => own_name(catalog, oid).map(|_| true).into(),
         },
         ("pg_get_expr", [text, ..]) => bare(text.text(), is_pretty).into(),
-        ("pg_get_viewdef", _) => catalog.views().find(|it| it.oid == oid).map(|it| format!(" {};", it.text)).into(),
-        ("pg_get_constraintdef", _) => catalog.tables().find_map(|it| constraint(catalog, it, oid, is_pretty)).into(),
+        ("pg_get_viewdef", _) => {
+            catalog.views().find(|it| it.oid == oid).map(|it| format!(" {};", it.text)).into()
+        }
+        ("pg_get_constraintdef", _) => {
+            catalog.tables().find_map(|it| constraint(catalog, it, oid, is_pretty)).into()
+        }
         ("pg_get_indexdef", _) => {
-            let describe = |table: &Table, index: &Index| match arguments.get(1).map_or(0, Value::int) {
-                0 => index_definition(table, index, is_pretty),
-                place => index.keys.get((place - 1) as usize).map(|it| key(table, &it.0)).unwrap_or_default(),
-            };
-            catalog.indexes().find(|it| it.1.oid == oid).map(|(table, index)| describe(table, index)).into()
+            let describe =
+                |table: &Table, index: &Index| match arguments.get(1).map_or(0, Value::int) {
+                    0 => index_definition(table, index, is_pretty),
+                    place => index
+                        .keys
+                        .get((place - 1) as usize)
+                        .map(|it| key(table, &it.0))
+                        .unwrap_or_default(),
+                };
+            catalog
+                .indexes()
+                .find(|it| it.1.oid == oid)
+                .map(|(table, index)| describe(table, index))
+                .into()
         }
         ("pg_get_serial_sequence", [table, column]) => {
             let table = catalog.find_table(&parse_name(table.text())?)?;
             let owner = Some((table.oid, table.column(column.text())?));
-            catalog.sequences().find(|it| it.owner == owner).map(|it| format!("public.{}", quote_name(&it.name))).into()
+            catalog
+                .sequences()
+                .find(|it| it.owner == owner)
+                .map(|it| format!("public.{}", quote_name(&it.name)))
+                .into()
         }
         _ => return Err(Error::unsupported(format!("the function {name} in this place"))),
     })
@@ -51,7 +75,9 @@ impl Names for Catalog {
         let name = parse_name(name)?;
         if ty == Type::Regnamespace {
             let schema = SCHEMAS.iter().find(|it| it.1 == name.name).map(|it| it.0);
-            return schema.ok_or_else(|| error!(UNDEFINED_SCHEMA, "schema \"{}\" does not exist", name.name));
+            return schema.ok_or_else(|| {
+                error!(UNDEFINED_SCHEMA, "schema \"{}\" does not exist", name.name)
+            });
         }
         match find(name.schema.as_deref(), &name.name) {
             Some(table) => Ok(table.oid),
@@ -73,9 +99,16 @@ impl Names for Catalog {
 /// Returns the statement that creates an index.
 pub(super) fn index_definition(table: &Table, index: &Index, is_pretty: bool) -> String {
     let orders = ["", " DESC NULLS LAST", " NULLS FIRST", " DESC"];
-    let keys = Vec::from_iter(index.keys.iter().map(|it| key(table, &it.0) + orders[usize::from(it.1 & 3)]));
-    let (unique, schema) = (if index.is_unique { "UNIQUE " } else { "" }, if is_pretty { "" } else { "public." });
-    let predicate = index.predicate.as_ref().map(|it| format!(" WHERE {}", bare(it, is_pretty))).unwrap_or_default();
+    let keys = Vec::from_iter(
+        index.keys.iter().map(|it| key(table, &it.0) + orders[usize::from(it.1 & 3)]),
+    );
+    let (unique, schema) =
+        (if index.is_unique { "UNIQUE " } else { "" }, if is_pretty { "" } else { "public." });
+    let predicate = index
+        .predicate
+        .as_ref()
+        .map(|it| format!(" WHERE {}", bare(it, is_pretty)))
+        .unwrap_or_default();
     let (name, table, keys) = (quote_name(&index.name), quote_name(&table.name), keys.join(", "));
     format!("CREATE {unique}INDEX {name} ON {schema}{table} USING btree ({keys}){predicate}")
 }
@@ -91,11 +124,15 @@ fn constraint(catalog: &Catalog, table: &Table, oid: u32, is_pretty: bool) -> Op
     let ForeignKey { columns, parent, parent_columns, on_update, on_delete, .. } =
         table.foreign_keys.iter().find(|it| it.oid == oid)?;
     let parent = catalog.table(*parent).ok()?;
-    let (own, name, other) = (list(table, columns), quote_name(&parent.name), list(parent, parent_columns));
+    let (own, name, other) =
+        (list(table, columns), quote_name(&parent.name), list(parent, parent_columns));
     let mut text = format!("FOREIGN KEY ({own}) REFERENCES {name}({other})");
     for (event, code) in [("UPDATE", on_update), ("DELETE", on_delete)] {
-        let actions = [('r', "RESTRICT"), ('c', "CASCADE"), ('n', "SET NULL"), ('d', "SET DEFAULT")];
-        text.extend(actions.iter().find(|it| it.0 == *code).map(|it| format!(" ON {event} {}", it.1)));
+        let actions =
+            [('r', "RESTRICT"), ('c', "CASCADE"), ('n', "SET NULL"), ('d', "SET DEFAULT")];
+        text.extend(
+            actions.iter().find(|it| it.0 == *code).map(|it| format!(" ON {event} {}", it.1)),
+        );
     }
     Some(text)
 }

@@ -15,7 +15,8 @@ use tables::TABLES;
 const PG_CATALOG: u32 = 11;
 const PUBLIC: u32 = 2200;
 const INFORMATION_SCHEMA: u32 = 13_000;
-const SCHEMAS: [(u32, &str); 3] = [(PG_CATALOG, "pg_catalog"), (PUBLIC, "public"), (INFORMATION_SCHEMA, "information_schema")];
+const SCHEMAS: [(u32, &str); 3] =
+    [(PG_CATALOG, "pg_catalog"), (PUBLIC, "public"), (INFORMATION_SCHEMA, "information_schema")];
 
 /// The OID of the role `postgres`, which owns everything.
 const OWNER: u32 = 10;
@@ -49,11 +50,17 @@ impl SystemTable {
     }
 
     pub fn rows(&self, catalog: &Catalog, settings: &Settings) -> Vec<Row> {
-        let constants = Vec::from_iter(self.fields().map(|(_, ty, text)| text.map(|it| constant(ty, it))));
+        let constants =
+            Vec::from_iter(self.fields().map(|(_, ty, text)| text.map(|it| constant(ty, it))));
         let complete = |row: Row| {
             let mut row = row.into_iter();
-            let whole = constants.iter().map(|it| it.clone().or_else(|| row.next())).collect::<Option<Row>>();
-            whole.filter(|_| row.next().is_none()).expect("A source has a value for each other column.")
+            let whole = constants
+                .iter()
+                .map(|it| it.clone().or_else(|| row.next()))
+                .collect::<Option<Row>>();
+            whole
+                .filter(|_| row.next().is_none())
+                .expect("A source has a value for each other column.")
         };
         (self.source)(catalog, settings).into_iter().map(complete).collect()
     }

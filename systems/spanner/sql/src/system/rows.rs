@@ -37,19 +37,33 @@ pub fn classes(catalog: &Catalog, _: &Settings) -> Vec<Row> {
     let plain = |(name, oid): (&str, u32), schema: u32, method: u32, kind: &str, columns: usize| {
         row![oid, name, schema, method, false, kind, int(columns), int(0), false]
     };
-    let parents = std::collections::BTreeSet::from_iter(catalog.foreign_keys().map(|it| it.1.parent));
+    let parents =
+        std::collections::BTreeSet::from_iter(catalog.foreign_keys().map(|it| it.1.parent));
     let own = catalog.relations.values().map(|relation| match relation {
         Relation::Table(it) => {
             // psql lists foreign keys only for a table with triggers.
             let has_triggers = !it.foreign_keys.is_empty() || parents.contains(&it.oid);
             let (columns, checks) = (int(it.columns.len()), int(it.checks.len()));
-            row![it.oid, &*it.name, PUBLIC, HEAP, !it.indexes.is_empty(), "r", columns, checks, has_triggers]
+            row![
+                it.oid,
+                &*it.name,
+                PUBLIC,
+                HEAP,
+                !it.indexes.is_empty(),
+                "r",
+                columns,
+                checks,
+                has_triggers
+            ]
         }
         Relation::Sequence(_) => plain(relation.identity(), PUBLIC, 0, "S", 0),
         Relation::View(it) => plain(relation.identity(), PUBLIC, 0, "v", it.columns.len()),
     });
-    let indexes = catalog.indexes().map(|(_, it)| plain((&it.name, it.oid), PUBLIC, BTREE, "i", it.keys.len()));
-    let system = TABLES.iter().map(|it| plain((it.name, it.oid), it.schema(), 0, "v", it.fields().count()));
+    let indexes = catalog
+        .indexes()
+        .map(|(_, it)| plain((&it.name, it.oid), PUBLIC, BTREE, "i", it.keys.len()));
+    let system =
+        TABLES.iter().map(|it| plain((it.name, it.oid), it.schema(), 0, "v", it.fields().count()));
     own.chain(indexes).chain(system).collect()
 }
 
@@ -66,12 +80,20 @@ pub fn attributes(catalog: &Catalog, _: &Settings) -> Vec<Row> {
         (index.oid, index.keys.iter().map(column).collect())
     });
     let mut rows = Vec::new();
-    for (oid, columns) in own.chain(of_indexes).chain(TABLES.iter().map(|it| (it.oid, it.columns()))) {
+    for (oid, columns) in
+        own.chain(of_indexes).chain(TABLES.iter().map(|it| (it.oid, it.columns())))
+    {
         rows.extend(columns.iter().enumerate().map(|(place, it)| {
             let (size, identity) = (i64::from(it.ty().size()), String::from_iter(it.identity));
             let (modifier, has_default) = (i64::from(it.modifier), default(it).is_some());
             let mut row = row![oid, &*it.name, it.type_oid, size, int(place + 1), modifier];
-            row.extend(row![it.is_not_null, has_default, identity, it.is_dropped, collation(it.ty())]);
+            row.extend(row![
+                it.is_not_null,
+                has_default,
+                identity,
+                it.is_dropped,
+                collation(it.ty())
+            ]);
             row
         }));
     }
@@ -79,35 +101,59 @@ pub fn attributes(catalog: &Catalog, _: &Settings) -> Vec<Row> {
 }
 
 pub fn defaults(catalog: &Catalog, _: &Settings) -> Vec<Row> {
-    let columns = catalog.tables().flat_map(|table| table.live_columns().map(move |it| (table.oid, it)));
-    columns.filter_map(|(oid, (place, column))| Some(row![oid, int(place + 1), default(column)?])).collect()
+    let columns =
+        catalog.tables().flat_map(|table| table.live_columns().map(move |it| (table.oid, it)));
+    columns
+        .filter_map(|(oid, (place, column))| Some(row![oid, int(place + 1), default(column)?]))
+        .collect()
 }
 
 pub fn indexes(catalog: &Catalog, _: &Settings) -> Vec<Row> {
     let describe = |table: &Table, it: &Index| {
-        let each = |value: fn(&(Key, u8)) -> i64| Vec::from_iter(it.keys.iter().map(|key| Value::Int(value(key))));
+        let each = |value: fn(&(Key, u8)) -> i64| {
+            Vec::from_iter(it.keys.iter().map(|key| Value::Int(value(key))))
+        };
         let places = each(|key| if let Key::Column(place) = key.0 { int(place + 1) } else { 0 });
-        let texts = it.keys.iter().filter_map(|key| if let Key::Expression(text) = &key.0 { Some(text.as_str()) } else { None });
+        let texts = it.keys.iter().filter_map(|key| {
+            if let Key::Expression(text) = &key.0 { Some(text.as_str()) } else { None }
+        });
         let texts = Some(Vec::from_iter(texts).join(", ")).filter(|texts| !texts.is_empty());
         let count = int(it.keys.len());
         let mut row = row![it.oid, table.oid, count, count, it.is_unique, it.number == 0, places];
-        row.extend(row![each(|_| 0), each(|_| 0), each(|key| key.1.into()), texts, it.predicate.as_deref()]);
+        row.extend(row![
+            each(|_| 0),
+            each(|_| 0),
+            each(|key| key.1.into()),
+            texts,
+            it.predicate.as_deref()
+        ]);
         row
     };
     catalog.indexes().map(|(table, index)| describe(table, index)).collect()
 }
 
 pub fn constraints(catalog: &Catalog, _: &Settings) -> Vec<Row> {
-    let numbers = |places: &[usize]| Vec::from_iter(places.iter().map(|it| Value::Int(int(it + 1))));
+    let numbers =
+        |places: &[usize]| Vec::from_iter(places.iter().map(|it| Value::Int(int(it + 1))));
     let describe = |Constraint { oid, name, table, kind, columns }| {
         let foreign = table.foreign_keys.iter().find(|it| it.oid == oid);
         let check = table.checks.iter().find(|it| it.oid == oid).map(|it| it.text.as_str());
         let mut row = row![oid, name, kind.0, table.oid];
         row.extend(match foreign {
-            Some(it) => row![it.parent_index, it.parent, it.on_update.to_string(), it.on_delete.to_string(), "s"],
+            Some(it) => row![
+                it.parent_index,
+                it.parent,
+                it.on_update.to_string(),
+                it.on_delete.to_string(),
+                "s"
+            ],
             None => row![if check.is_some() { 0 } else { oid }, int(0), " ", " ", " "],
         });
-        row.extend(row![columns.as_deref().map(numbers), foreign.map(|it| numbers(&it.parent_columns)), check]);
+        row.extend(row![
+            columns.as_deref().map(numbers),
+            foreign.map(|it| numbers(&it.parent_columns)),
+            check
+        ]);
         row
     };
     all_constraints(catalog).into_iter().map(describe).collect()
@@ -118,7 +164,8 @@ pub fn types(_: &Catalog, _: &Settings) -> Vec<Row> {
         let kind = if matches!(ty, Type::Void | Type::Unknown | Type::Any) { "p" } else { "b" };
         let [element, array] = [ty.element(), ty.array()].map(|it| it.map_or(0, Type::oid));
         let input = if let Type::Array(_) = ty { "array_in".into() } else { ty.name() + "in" };
-        let mut row = row![ty.oid(), ty.name(), i64::from(ty.size()), kind, ty.category().0.to_string()];
+        let mut row =
+            row![ty.oid(), ty.name(), i64::from(ty.size()), kind, ty.category().0.to_string()];
         row.extend(row![ty.is_preferred(), element, array, input, collation(ty)]);
         row
     };
@@ -131,7 +178,10 @@ pub fn schemas(_: &Catalog, _: &Settings) -> Vec<Row> {
 
 pub fn sequences(catalog: &Catalog, _: &Settings) -> Vec<Row> {
     let all = catalog.sequences();
-    all.map(|it| row![it.oid, it.type_oid, it.start, it.increment, it.max, it.min, it.cache, it.cycles]).collect()
+    all.map(|it| {
+        row![it.oid, it.type_oid, it.start, it.increment, it.max, it.min, it.cache, it.cycles]
+    })
+    .collect()
 }
 
 /// Returns only the columns that own sequences.
@@ -161,7 +211,10 @@ pub fn view_texts(catalog: &Catalog, _: &Settings) -> Vec<Row> {
 }
 
 pub fn index_texts(catalog: &Catalog, _: &Settings) -> Vec<Row> {
-    catalog.indexes().map(|(table, it)| row![&*table.name, &*it.name, index_definition(table, it, false)]).collect()
+    catalog
+        .indexes()
+        .map(|(table, it)| row![&*table.name, &*it.name, index_definition(table, it, false)])
+        .collect()
 }
 
 pub fn standard_schemas(_: &Catalog, _: &Settings) -> Vec<Row> {
@@ -180,14 +233,29 @@ pub fn standard_columns(catalog: &Catalog, _: &Settings) -> Vec<Row> {
             let (ty, has_modifier) = (it.ty(), it.modifier >= 0);
             let length = (has_modifier && ty.is_string()).then(|| i64::from(it.modifier - 4));
             let (precision, scale) = match ty {
-                Type::Numeric => has_modifier.then(|| Type::precision_and_scale(it.modifier)).unzip(),
+                Type::Numeric => {
+                    has_modifier.then(|| Type::precision_and_scale(it.modifier)).unzip()
+                }
                 Type::Float4 => (Some(24), None),
                 Type::Float8 => (Some(53), None),
                 _ => ty.is_integer().then(|| (8 * i32::from(ty.size()), 0)).unzip(),
             };
             let name = if ty.element().is_some() { "ARRAY".into() } else { ty.to_string() };
-            let mut row = row![relation.identity().0, &*it.name, int(place + 1), default(it), word(!it.is_not_null), name];
-            row.extend(row![length, precision.map(i64::from), scale.map(i64::from), ty.name(), word(it.identity.is_some())]);
+            let mut row = row![
+                relation.identity().0,
+                &*it.name,
+                int(place + 1),
+                default(it),
+                word(!it.is_not_null),
+                name
+            ];
+            row.extend(row![
+                length,
+                precision.map(i64::from),
+                scale.map(i64::from),
+                ty.name(),
+                word(it.identity.is_some())
+            ]);
             rows.push(row);
         }
     }
@@ -202,7 +270,11 @@ pub fn standard_keys(catalog: &Catalog, _: &Settings) -> Vec<Row> {
     let mut rows = Vec::new();
     for Constraint { name, table, columns, .. } in all_constraints(catalog) {
         let columns = columns.into_iter().flatten().enumerate();
-        rows.extend(columns.map(|(index, it)| row![name, &*table.name, &*table.columns[it].name, int(index + 1)]));
+        rows.extend(
+            columns.map(|(index, it)| {
+                row![name, &*table.name, &*table.columns[it].name, int(index + 1)]
+            }),
+        );
     }
     rows
 }
@@ -211,9 +283,15 @@ pub fn standard_keys(catalog: &Catalog, _: &Settings) -> Vec<Row> {
 fn all_constraints(catalog: &Catalog) -> Vec<Constraint<'_>> {
     let mut all = Vec::new();
     for table in catalog.tables() {
-        let mut add = |oid, name, kind, columns| all.push(Constraint { oid, name, table, kind, columns });
+        let mut add =
+            |oid, name, kind, columns| all.push(Constraint { oid, name, table, kind, columns });
         for it in table.indexes.iter().filter(|it| it.is_constraint) {
-            add(it.oid, &*it.name, if it.number == 0 { ("p", "PRIMARY KEY") } else { ("u", "UNIQUE") }, it.columns());
+            add(
+                it.oid,
+                &*it.name,
+                if it.number == 0 { ("p", "PRIMARY KEY") } else { ("u", "UNIQUE") },
+                it.columns(),
+            );
         }
         for it in &table.foreign_keys {
             add(it.oid, &*it.name, ("f", "FOREIGN KEY"), Some(it.columns.clone()));

@@ -273,7 +273,13 @@ pub enum Constraint {
     Unique(Vec<String>, bool),
     Check(Expr),
     /// The actions have their codes in `pg_constraint`.
-    Foreign { columns: Vec<String>, parent: Name, keys: Vec<String>, on_delete: char, on_update: char },
+    Foreign {
+        columns: Vec<String>,
+        parent: Name,
+        keys: Vec<String>,
+        on_delete: char,
+        on_update: char,
+    },
 }
 
 #[derive(Clone, Debug)]
@@ -292,6 +298,13 @@ pub enum Alteration {
 
 impl std::convert::From<Body> for Query {
     fn from(body: Body) -> Query {
-        Query { with: Vec::new(), body, order: Vec::new(), limit: None, offset: None, locking: None }
+        Query {
+            with: Vec::new(),
+            body,
+            order: Vec::new(),
+            limit: None,
+            offset: None,
+            locking: None,
+        }
     }
 }

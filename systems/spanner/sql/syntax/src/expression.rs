@@ -76,7 +76,9 @@ impl Parser<'_> {
             _ if self.is("or") => OR,
             _ if self.is("and") => AND,
             _ if is_any(0, &["is", "isnull", "notnull"]) => IS,
-            _ if is_any(self.is("not").into(), &["between", "in", "like", "ilike", "similar"]) => LIKE,
+            _ if is_any(self.is("not").into(), &["between", "in", "like", "ilike", "similar"]) => {
+                LIKE
+            }
             _ if self.is("operator (") => OTHER,
             _ if self.is("at time zone") || self.is("collate") => AT,
             _ => return None,
@@ -138,16 +140,20 @@ impl Parser<'_> {
     }
 
     fn test(&mut self, left: Expr) -> Result<Expr> {
-        let tests = [("isnull", false), ("notnull", true), ("is null", false), ("is not null", true)];
+        let tests =
+            [("isnull", false), ("notnull", true), ("is null", false), ("is not null", true)];
         if let Some(is_negated) = self.choose(&tests) {
             return Ok(Expr::IsNull(left.into(), is_negated));
         }
         self.expect("is")?;
         let is_negated = self.eat("not");
-        let test = match self.choose(&[("true", Some(true)), ("false", Some(false)), ("unknown", None)]) {
-            Some(truth) => Expr::Is(left.into(), truth),
-            None => Expr::Distinct([left, self.expect("distinct from").and_then(|()| self.above(IS))?].into()),
-        };
+        let test =
+            match self.choose(&[("true", Some(true)), ("false", Some(false)), ("unknown", None)]) {
+                Some(truth) => Expr::Is(left.into(), truth),
+                None => Expr::Distinct(
+                    [left, self.expect("distinct from").and_then(|()| self.above(IS))?].into(),
+                ),
+            };
         Ok(if is_negated { Expr::Not(test.into()) } else { test })
     }
 
@@ -166,8 +172,11 @@ impl Parser<'_> {
                 Err(list) => Expr::In(left.into(), list),
             }
         } else {
-            let symbol = self.choose(&[("like", "!~~"), ("ilike", "!~~*")]).ok_or_else(|| self.unexpected())?;
-            let mut like = self.operand(&symbol[usize::from(!is_negated)..], left, LIKE, position)?;
+            let symbol = self
+                .choose(&[("like", "!~~"), ("ilike", "!~~*")])
+                .ok_or_else(|| self.unexpected())?;
+            let mut like =
+                self.operand(&symbol[usize::from(!is_negated)..], left, LIKE, position)?;
             if let Expr::Operator(_, pair, _) = &mut like
                 && let Some(escape) = self.after("escape", Self::restricted_expr)?
             {
@@ -188,9 +197,9 @@ impl Parser<'_> {
             &Token::Operator(symbol @ ("+" | "-" | "~" | "@" | "|/")) => {
                 self.next += 1;
                 return Ok(match self.above(if "+-".contains(symbol) { SIGN } else { OTHER })? {
-                    Expr::Number(digits) if symbol == "-" => {
-                        Expr::Number(digits.strip_prefix('-').map_or(format!("-{digits}"), String::from))
-                    }
+                    Expr::Number(digits) if symbol == "-" => Expr::Number(
+                        digits.strip_prefix('-').map_or(format!("-{digits}"), String::from),
+                    ),
                     operand => Expr::Operator(symbol.into(), vec![operand], position),
                 });
             }
@@ -219,7 +228,12 @@ impl Parser<'_> {
     }
 
     fn keyword(&mut self) -> Result<Expr> {
-        let atoms = [("null", &Expr::Null), ("true", &Expr::Bool(true)), ("false", &Expr::Bool(false)), ("default", &Expr::Default)];
+        let atoms = [
+            ("null", &Expr::Null),
+            ("true", &Expr::Bool(true)),
+            ("false", &Expr::Bool(false)),
+            ("default", &Expr::Default),
+        ];
         if let Some(atom) = self.choose(&atoms) {
             return Ok(atom.clone());
         }
@@ -235,7 +249,9 @@ impl Parser<'_> {
             let otherwise = self.after("else", Self::expr)?.unwrap_or(Expr::Null);
             self.expect("end").map(|()| Expr::Case(operand, branches, otherwise.into()))?
         } else if self.eat("cast") {
-            self.enclosed(|it| Ok(Expr::Cast(it.expr()?.into(), it.expect("as").and_then(|()| it.type_name())?)))?
+            self.enclosed(|it| {
+                Ok(Expr::Cast(it.expr()?.into(), it.expect("as").and_then(|()| it.type_name())?))
+            })?
         } else if self.is("exists (") && self.eat("exists") {
             Expr::Exists(self.enclosed(Self::query)?.into())
         } else if self.is("row (") && self.eat("row") {
@@ -278,8 +294,13 @@ impl Parser<'_> {
         if self.is("current_time") {
             return Err(self.refuse("the type time with time zone"));
         } else if let Some(name) = WITHOUT_PARENTHESES.split(' ').find(|name| self.eat(name)) {
-            let digits = if self.eat("( )") || !self.is("(") { None } else { Some(self.enclosed(Self::integer)?) };
-            let types = [("current_timestamp", Type::TimestampTz), ("localtimestamp", Type::Timestamp)];
+            let digits = if self.eat("( )") || !self.is("(") {
+                None
+            } else {
+                Some(self.enclosed(Self::integer)?)
+            };
+            let types =
+                [("current_timestamp", Type::TimestampTz), ("localtimestamp", Type::Timestamp)];
             let ty = types.iter().find(|it| it.0 == name).map_or(Type::Time, |it| it.1);
             let value = call(name, Vec::new());
             return Ok(match digits {
@@ -296,7 +317,10 @@ impl Parser<'_> {
             parts.push(self.label()?);
         }
         let (name, schema) = (parts.pop().unwrap_or_default(), parts.pop());
-        if parts.iter().any(|it| !["public", "pg_catalog", "information_schema"].contains(&it.as_str())) {
+        if parts
+            .iter()
+            .any(|it| !["public", "pg_catalog", "information_schema"].contains(&it.as_str()))
+        {
             return Err(self.refuse("another schema"));
         } else if self.is("(") {
             return Ok(Expr::Call(self.call(Name { schema, name, position })?.into()));
@@ -345,7 +369,8 @@ impl Parser<'_> {
             }
             "substring" => {
                 let mut arguments = self.exprs()?;
-                let (start, count) = (self.after("from", Self::expr)?, self.after("for", Self::expr)?);
+                let (start, count) =
+                    (self.after("from", Self::expr)?, self.after("for", Self::expr)?);
                 arguments.extend(start.or(count.as_ref().map(|_| Expr::Number("1".into()))));
                 Ok(arguments.into_iter().chain(count).collect())
             }
@@ -355,5 +380,8 @@ impl Parser<'_> {
 }
 
 fn call(name: &str, arguments: Vec<Expr>) -> Expr {
-    Expr::Call(Call { name: Name { name: name.into(), ..Name::default() }, arguments, ..Call::default() }.into())
+    Expr::Call(
+        Call { name: Name { name: name.into(), ..Name::default() }, arguments, ..Call::default() }
+            .into(),
+    )
 }

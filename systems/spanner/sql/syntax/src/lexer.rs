@@ -35,7 +35,8 @@ impl<'a> Lexer<'a> {
                 self.offset += 1;
                 Token::String(self.quoted('\'', true)?)
             }
-            [b'b' | b'B' | b'x' | b'X' | b'n' | b'N', b'\'', ..] | [b'u' | b'U', b'&', b'\'' | b'"', ..] => {
+            [b'b' | b'B' | b'x' | b'X' | b'n' | b'N', b'\'', ..]
+            | [b'u' | b'U', b'&', b'\'' | b'"', ..] => {
                 return Err(Error::unsupported("a bit, national or Unicode string"));
             }
             [b'"', b'"'] => return Err(self.invalid("zero-length delimited identifier")),
@@ -49,9 +50,9 @@ impl<'a> Lexer<'a> {
                 Token::Parameter(index.ok_or_else(missing)?.into())
             }
             [b'$', ..] => Token::String(self.dollar_quoted()?),
-            [first, ..] if is_letter(first) => {
-                Token::Word(self.take(|byte| is_letter(byte) || byte.is_ascii_digit() || byte == b'$'))
-            }
+            [first, ..] if is_letter(first) => Token::Word(
+                self.take(|byte| is_letter(byte) || byte.is_ascii_digit() || byte == b'$'),
+            ),
             [first, ..] if is_symbol(first) => Token::Operator(self.operator()),
             [b':', b':', ..] => Token::Punctuation(self.advance(2)),
             _ => Token::Punctuation(self.advance(1)),
@@ -81,7 +82,9 @@ impl<'a> Lexer<'a> {
         loop {
             match self.text.as_bytes()[self.offset..] {
                 [b'/', b'*', ..] => (depth, self.offset) = (depth + 1, self.offset + 2),
-                [b'*', b'/', ..] if depth > 0 => (depth, self.offset) = (depth - 1, self.offset + 2),
+                [b'*', b'/', ..] if depth > 0 => {
+                    (depth, self.offset) = (depth - 1, self.offset + 2)
+                }
                 [] if depth > 0 => return Err(self.invalid("unterminated /* comment")),
                 [byte, ..] if depth > 0 || byte.is_ascii_whitespace() => self.offset += 1,
                 [b'-', b'-', ..] => _ = self.take(|byte| byte != b'\n' && byte != b'\r'),
@@ -97,7 +100,9 @@ impl<'a> Lexer<'a> {
             self.offset += 1;
             self.take(|byte| byte.is_ascii_digit());
         }
-        if let [b'e' | b'E', b'0'..=b'9', ..] | [b'e' | b'E', b'+' | b'-', b'0'..=b'9', ..] = self.rest().as_bytes() {
+        if let [b'e' | b'E', b'0'..=b'9', ..] | [b'e' | b'E', b'+' | b'-', b'0'..=b'9', ..] =
+            self.rest().as_bytes()
+        {
             self.offset += 2;
             self.take(|byte| byte.is_ascii_digit());
         }
@@ -116,7 +121,9 @@ impl<'a> Lexer<'a> {
         };
         let symbols = &self.rest()[..(1..63).find(ends).unwrap_or(63)];
         let is_unusual = symbols.contains(|it| "~!@#%^&|`?".contains(it));
-        self.advance(if is_unusual { symbols } else { symbols.trim_end_matches(['+', '-']) }.len().max(1))
+        self.advance(
+            if is_unusual { symbols } else { symbols.trim_end_matches(['+', '-']) }.len().max(1),
+        )
     }
 
     fn quoted(&mut self, quote: char, has_escapes: bool) -> Result<String> {
@@ -153,7 +160,9 @@ impl<'a> Lexer<'a> {
             'U' => (1, 16, 8),
             _ => {
                 let plain = self.advance(first.len_utf8());
-                bytes.extend("bfnrt".find(first).map_or(plain, |at| &"\x08\x0c\n\r\t"[at..=at]).bytes());
+                bytes.extend(
+                    "bfnrt".find(first).map_or(plain, |at| &"\x08\x0c\n\r\t"[at..=at]).bytes(),
+                );
                 return Ok(());
             }
         };
@@ -169,10 +178,15 @@ impl<'a> Lexer<'a> {
     }
 
     fn dollar_quoted(&mut self) -> Result<String> {
-        let length = self.rest().bytes().skip(1).take_while(|it| is_letter(*it) || it.is_ascii_digit());
+        let length =
+            self.rest().bytes().skip(1).take_while(|it| is_letter(*it) || it.is_ascii_digit());
         let tag = self.rest().get(..length.count() + 2).filter(|tag| tag.ends_with('$'));
-        let tag = self.advance(tag.ok_or_else(|| self.invalid("syntax error at or near \"$\""))?.len());
-        let end = self.rest().find(tag).ok_or_else(|| self.invalid("unterminated dollar-quoted string"))?;
+        let tag =
+            self.advance(tag.ok_or_else(|| self.invalid("syntax error at or near \"$\""))?.len());
+        let end = self
+            .rest()
+            .find(tag)
+            .ok_or_else(|| self.invalid("unterminated dollar-quoted string"))?;
         Ok(self.advance(end + tag.len())[..end].into())
     }
 }
@@ -207,7 +221,8 @@ pub fn template(text: &str) -> Option<Template> {
     if text.len() > MAX_BYTES || !is_one_of(first, &["select", "insert", "update", "delete"]) {
         return None;
     }
-    let mut template = Template { text: String::with_capacity(text.len() + 32), literals: Vec::new() };
+    let mut template =
+        Template { text: String::with_capacity(text.len() + 32), literals: Vec::new() };
     let (mut copied, mut keeps_literals) = (0, false);
     loop {
         let (token, span) = lexer.next().ok()?;
@@ -222,15 +237,20 @@ pub fn template(text: &str) -> Option<Template> {
             // The type of a larger number can depend on a sign before it.
             Token::Number(digits) if digits.parse::<i32>().is_ok() => (Type::Int4, digits.into()),
             Token::Number(digits) if digits.contains('.') => (Type::Numeric, digits.into()),
-            Token::Number(digits) if digits.parse::<i64>().is_ok_and(|it| it > 1 << 31) => (Type::Int8, digits.into()),
+            Token::Number(digits) if digits.parse::<i64>().is_ok_and(|it| it > 1 << 31) => {
+                (Type::Int8, digits.into())
+            }
             Token::String(string) => (Type::Unknown, string),
             _ => continue,
         };
         template.literals.push(literal);
-        let _ = write!(template.text, "{} ${} ", &text[copied..span.start], template.literals.len());
+        let _ =
+            write!(template.text, "{} ${} ", &text[copied..span.start], template.literals.len());
         copied = span.end;
     }
     template.text.extend([&text[copied..], "\n--"]);
-    template.text.extend(template.literals.iter().map(|it| (b'd' as i16 + it.0.size()) as u8 as char));
+    template
+        .text
+        .extend(template.literals.iter().map(|it| (b'd' as i16 + it.0.size()) as u8 as char));
     Some(template)
 }

@@ -121,11 +121,17 @@ impl<'a> Parser<'a> {
     }
 
     pub fn expect(&mut self, words: &str) -> Result<()> {
-        words.split(' ').try_for_each(|word| if self.eat(word) { Ok(()) } else { Err(self.unexpected()) })
+        words
+            .split(' ')
+            .try_for_each(|word| if self.eat(word) { Ok(()) } else { Err(self.unexpected()) })
     }
 
     /// Parses a clause if it begins with these words.
-    pub fn after<T>(&mut self, words: &str, parse: impl FnOnce(&mut Self) -> Result<T>) -> Result<Option<T>> {
+    pub fn after<T>(
+        &mut self,
+        words: &str,
+        parse: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<Option<T>> {
         self.eat(words).then(|| parse(self)).transpose()
     }
 

@@ -83,7 +83,10 @@ impl Parser<'_> {
     pub fn items(&mut self) -> Result<Vec<Item>> {
         self.list(|parser| {
             let expr = parser.expr()?;
-            Ok((expr, (parser.eat("as") || parser.is_identifier()).then(|| parser.label()).transpose()?))
+            Ok((
+                expr,
+                (parser.eat("as") || parser.is_identifier()).then(|| parser.label()).transpose()?,
+            ))
         })
     }
 
@@ -97,7 +100,8 @@ impl Parser<'_> {
             true => &[("intersect", SetOperator::Intersect)],
             false => &[("union", SetOperator::Union), ("except", SetOperator::Except)],
         };
-        let operand = |it: &mut Self| if is_tight { it.simple_query() } else { it.set_operation(true) };
+        let operand =
+            |it: &mut Self| if is_tight { it.simple_query() } else { it.set_operation(true) };
         self.nested(|parser| {
             let mut left = operand(parser)?;
             while let Some(operator) = parser.choose(operators) {
@@ -116,12 +120,14 @@ impl Parser<'_> {
         } else if self.eat("values") {
             return Ok(Body::Values(self.list(|it| it.enclosed(Self::exprs))?));
         } else if self.eat("table") {
-            (select.items, select.from) = (vec![(Expr::Star(None), None)], vec![From::Table(self.name()?, None)]);
+            (select.items, select.from) =
+                (vec![(Expr::Star(None), None)], vec![From::Table(self.name()?, None)]);
             return Ok(Body::Select(select.into()));
         }
         self.expect("select")?;
         if !self.eat("all") && self.eat("distinct") {
-            select.distinct = Some(self.after("on", |it| it.enclosed(Self::exprs))?.unwrap_or_default());
+            select.distinct =
+                Some(self.after("on", |it| it.enclosed(Self::exprs))?.unwrap_or_default());
         }
         if *self.peek() != Token::End && !["from", "where", ";", ")"].iter().any(|it| self.is(it)) {
             select.items = self.items()?;
@@ -129,7 +135,8 @@ impl Parser<'_> {
         select.from = self.tables("from")?;
         select.filter = self.after("where", Self::expr)?;
         let group = |it: &mut Self| {
-            let is_set = ["rollup (", "cube (", "grouping sets", "( )"].iter().any(|words| it.is(words));
+            let is_set =
+                ["rollup (", "cube (", "grouping sets", "( )"].iter().any(|words| it.is(words));
             if is_set { Err(it.refuse("a grouping set")) } else { it.expr() }
         };
         select.groups = self.after("group by", |it| it.list(group))?.unwrap_or_default();
@@ -143,18 +150,26 @@ impl Parser<'_> {
             loop {
                 let is_natural = parser.eat("natural");
                 let is_cross = !is_natural && parser.eat("cross");
-                let sides = [("left", JoinKind::Left), ("right", JoinKind::Right), ("full", JoinKind::Full)];
+                let sides = [
+                    ("left", JoinKind::Left),
+                    ("right", JoinKind::Right),
+                    ("full", JoinKind::Full),
+                ];
                 let side = if is_cross { None } else { parser.choose(&sides) };
                 let is_announced = parser.eat(if side.is_some() { "outer" } else { "inner" });
-                if !(is_natural || is_cross || side.is_some() || is_announced || parser.is("join")) {
+                if !(is_natural || is_cross || side.is_some() || is_announced || parser.is("join"))
+                {
                     return Ok(left);
                 }
                 parser.expect("join").and_then(|()| parser.deepen())?;
-                let right = if is_natural || is_cross { parser.table()? } else { parser.joined()? };
+                let right =
+                    if is_natural || is_cross { parser.table()? } else { parser.joined()? };
                 let condition = match () {
                     () if is_natural => JoinCondition::Natural,
                     () if is_cross => JoinCondition::Using(Vec::new()),
-                    () if parser.is("using (") && parser.eat("using") => JoinCondition::Using(parser.columns()?),
+                    () if parser.is("using (") && parser.eat("using") => {
+                        JoinCondition::Using(parser.columns()?)
+                    }
                     () => JoinCondition::On(parser.expect("on").and_then(|()| parser.expr())?),
                 };
                 left = From::Join(side.unwrap_or(JoinKind::Inner), [left, right].into(), condition);
@@ -166,16 +181,26 @@ impl Parser<'_> {
         let is_lateral = self.eat("lateral");
         if self.is_query_in_parentheses() {
             let query = self.enclosed(Self::query)?;
-            let Some(alias) = self.alias()? else { fail!(SYNTAX, "subquery in FROM must have an alias") };
+            let Some(alias) = self.alias()? else {
+                fail!(SYNTAX, "subquery in FROM must have an alias")
+            };
             return Ok(From::Query(query.into(), is_lateral, alias));
         } else if self.is("(") {
             let join = self.enclosed(Self::joined)?;
-            return if self.alias()?.is_some() { Err(self.refuse("an alias of a join")) } else { Ok(join) };
+            return if self.alias()?.is_some() {
+                Err(self.refuse("an alias of a join"))
+            } else {
+                Ok(join)
+            };
         }
         self.eat("only");
         let name = self.name()?;
         if self.is("(") {
-            return Ok(From::Function(self.call(name)?.into(), self.eat("with ordinality"), self.alias()?));
+            return Ok(From::Function(
+                self.call(name)?.into(),
+                self.eat("with ordinality"),
+                self.alias()?,
+            ));
         }
         Ok(From::Table(name, self.alias()?))
     }

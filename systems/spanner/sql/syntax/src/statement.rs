@@ -21,7 +21,9 @@ impl Parser<'_> {
             let names = if self.is_identifier() { self.list(Self::name)? } else { Vec::new() };
             return Ok(Statement::Maintain(tag, names));
         } else if self.eat("explain") {
-            if !self.eat("( costs off )") && ["(", "analyze", "verbose"].iter().any(|it| self.is(it)) {
+            if !self.eat("( costs off )")
+                && ["(", "analyze", "verbose"].iter().any(|it| self.is(it))
+            {
                 return Err(self.refuse("an option of EXPLAIN"));
             }
             return Ok(Statement::Explain(self.plannable()?.into()));
@@ -31,7 +33,9 @@ impl Parser<'_> {
 
     fn plannable(&mut self) -> Result<Statement> {
         let with = self.with()?;
-        let Some(verb) = self.choose(&[("insert into", 'i'), ("update", 'u'), ("delete from", 'd')]) else {
+        let Some(verb) =
+            self.choose(&[("insert into", 'i'), ("update", 'u'), ("delete from", 'd')])
+        else {
             return Ok(Statement::Query(self.query_after(with)?.into()));
         };
         self.eat("only");
@@ -40,7 +44,11 @@ impl Parser<'_> {
         let alias = has_alias.then(|| self.identifier()).transpose()?;
         let kind = match verb {
             'i' => ChangeKind::Insert(self.insert()?.into()),
-            'u' => ChangeKind::Update(self.assignments()?, self.tables("from")?, self.after("where", Self::expr)?),
+            'u' => ChangeKind::Update(
+                self.assignments()?,
+                self.tables("from")?,
+                self.after("where", Self::expr)?,
+            ),
             _ => ChangeKind::Delete(self.tables("using")?, self.after("where", Self::expr)?),
         };
         let returning = self.after("returning", Self::items)?.unwrap_or_default();
@@ -54,7 +62,12 @@ impl Parser<'_> {
             true => Body::Values(vec![Vec::new()]).into(),
             false => self.query()?,
         };
-        Ok(Insert { columns, overrides_identity, source, conflict: self.after("on conflict", Self::conflict)? })
+        Ok(Insert {
+            columns,
+            overrides_identity,
+            source,
+            conflict: self.after("on conflict", Self::conflict)?,
+        })
     }
 
     fn conflict(&mut self) -> Result<Conflict> {
@@ -67,7 +80,8 @@ impl Parser<'_> {
         }
         if !self.eat("do nothing") {
             self.expect("do update")?;
-            (conflict.assignments, conflict.filter) = (self.assignments()?, self.after("where", Self::expr)?);
+            (conflict.assignments, conflict.filter) =
+                (self.assignments()?, self.after("where", Self::expr)?);
         }
         Ok(conflict)
     }
@@ -95,15 +109,20 @@ impl Parser<'_> {
 
     fn copy(&mut self) -> Result<Statement> {
         let query = self.is("(").then(|| self.enclosed(Self::query)).transpose()?;
-        let (name, columns) = if query.is_some() { Default::default() } else { (self.name()?, self.columns()?) };
+        let (name, columns) =
+            if query.is_some() { Default::default() } else { (self.name()?, self.columns()?) };
         let is_input = query.is_none() && self.eat("from stdin");
         if !is_input && !self.eat("to stdout") {
-            return Err(self.refuse("COPY with a file or a program").with_hint("Use psql's \\copy."));
+            return Err(self
+                .refuse("COPY with a file or a program")
+                .with_hint("Use psql's \\copy."));
         }
         self.eat("with");
         let mut options = Vec::new();
         if self.is("(") {
-            let value = |it: &mut Self| if it.is(",") || it.is(")") { Ok("on".into()) } else { it.option_value() };
+            let value = |it: &mut Self| {
+                if it.is(",") || it.is(")") { Ok("on".into()) } else { it.option_value() }
+            };
             options = self.enclosed(|it| it.list(|it| Ok((it.label()?, value(it)?))))?;
         }
         while matches!(self.peek(), Token::Word(_)) {
@@ -118,14 +137,24 @@ impl Parser<'_> {
         if is_input {
             return Ok(Statement::CopyIn(name, columns, options));
         }
-        let mut items: Vec<_> = columns.into_iter().map(|it| (Expr::Column(None, it, 0), None)).collect();
+        let mut items: Vec<_> =
+            columns.into_iter().map(|it| (Expr::Column(None, it, 0), None)).collect();
         items.extend(items.is_empty().then_some((Expr::Star(None), None)));
         let select = Select { items, from: vec![From::Table(name, None)], ..Select::default() };
         Ok(Statement::CopyOut(query.unwrap_or(Body::Select(select.into()).into()).into(), options))
     }
 
     fn transaction(&mut self) -> Result<Option<Control>> {
-        let verbs = [("begin", 'b'), ("start transaction", 's'), ("commit", 'c'), ("end", 'c'), ("rollback", 'r'), ("abort", 'r'), ("savepoint", 'p'), ("release", 'l')];
+        let verbs = [
+            ("begin", 'b'),
+            ("start transaction", 's'),
+            ("commit", 'c'),
+            ("end", 'c'),
+            ("rollback", 'r'),
+            ("abort", 'r'),
+            ("savepoint", 'p'),
+            ("release", 'l'),
+        ];
         let Some(verb) = self.choose(&verbs) else { return Ok(None) };
         if "bcr".contains(verb) {
             self.choose(&[("work", ()), ("transaction", ())]);
@@ -182,12 +211,20 @@ impl Parser<'_> {
             return Err(self.refuse("PREPARE TRANSACTION"));
         } else if self.eat("prepare") {
             let name = self.identifier()?;
-            let types = self.is("(").then(|| self.enclosed(|it| it.list(Self::type_name))).transpose()?;
+            let types =
+                self.is("(").then(|| self.enclosed(|it| it.list(Self::type_name))).transpose()?;
             self.expect("as")?;
-            Control::Prepare(name, types.into_iter().flatten().map(|it| it.0).collect(), self.plannable()?.into())
+            Control::Prepare(
+                name,
+                types.into_iter().flatten().map(|it| it.0).collect(),
+                self.plannable()?.into(),
+            )
         } else if self.eat("execute") {
             let name = self.identifier()?;
-            Control::Execute(name, if self.is("(") { self.enclosed(Self::exprs)? } else { Vec::new() })
+            Control::Execute(
+                name,
+                if self.is("(") { self.enclosed(Self::exprs)? } else { Vec::new() },
+            )
         } else if self.eat("declare") {
             let name = self.identifier()?;
             self.eat("no scroll");
@@ -199,7 +236,12 @@ impl Parser<'_> {
             let is_counted = matches!(self.peek(), Token::Number(_) | Token::Operator("-"));
             let count = self.choose(&[("all", i64::MAX), ("next", 1)]);
             let count = if is_counted { self.integer()? } else { count.unwrap_or(1) };
-            if count < 1 || !(self.eat("from") || self.eat("in") || self.is_at(1, ";") || *self.ahead(1) == Token::End) {
+            if count < 1
+                || !(self.eat("from")
+                    || self.eat("in")
+                    || self.is_at(1, ";")
+                    || *self.ahead(1) == Token::End)
+            {
                 return Err(self.refuse("FETCH in this direction"));
             }
             Control::Fetch(self.identifier()?, count as usize)
@@ -209,7 +251,11 @@ impl Parser<'_> {
     }
 
     fn setting(&mut self) -> Result<String> {
-        let phrases = [("time zone", "timezone"), ("transaction isolation level", "transaction_isolation"), ("names", "client_encoding")];
+        let phrases = [
+            ("time zone", "timezone"),
+            ("transaction isolation level", "transaction_isolation"),
+            ("names", "client_encoding"),
+        ];
         if let Some(name) = self.choose(&phrases) {
             return Ok(name.into());
         }
@@ -221,13 +267,17 @@ impl Parser<'_> {
     }
 
     fn set(&mut self) -> Result<Control> {
-        let as_settings = |modes: Vec<(String, String)>| modes.into_iter().map(|it| (it.0, Some(it.1))).collect();
+        let as_settings =
+            |modes: Vec<(String, String)>| modes.into_iter().map(|it| (it.0, Some(it.1))).collect();
         if self.eat("session characteristics as transaction") {
             return Ok(Control::Set(as_settings(self.modes("default_")), false));
         }
         let is_local = self.choose(&[("local", true), ("session", false)]).unwrap_or(false);
         if self.eat("transaction snapshot") {
-            return Ok(Control::Set(vec![("spanner.read_timestamp".into(), Some(self.option_value()?))], true));
+            return Ok(Control::Set(
+                vec![("spanner.read_timestamp".into(), Some(self.option_value()?))],
+                true,
+            ));
         } else if self.eat("transaction") {
             return Ok(Control::Set(as_settings(self.modes("")), true));
         } else if ["constraints", "role", "authorization", "schema"].iter().any(|it| self.is(it)) {

@@ -32,7 +32,8 @@ impl Parser<'_> {
         let (position, is_float) = (self.position(), self.is("float"));
         let keyword = self.choose(KEYWORDS);
         let mut ty = keyword.map_or_else(|| self.named_type().map_err(|it| it.at(position)), Ok)?;
-        let numbers = if self.is("(") { self.enclosed(|it| it.list(Self::integer))? } else { Vec::new() };
+        let numbers =
+            if self.is("(") { self.enclosed(|it| it.list(Self::integer))? } else { Vec::new() };
         let modifier = match (ty, &numbers[..]) {
             (Type::Bpchar, []) if keyword.is_some() => 5,
             (_, []) => -1,
@@ -42,12 +43,19 @@ impl Parser<'_> {
             }
             (Type::Varchar | Type::Bpchar, &[length @ 1..=10_485_760]) => length + 4,
             (Type::Numeric, &[precision @ 1..=1000]) => (precision << 16) + 4,
-            (Type::Numeric, &[precision @ 1..=1000, scale @ -1000..=1000]) => (precision << 16 | scale & 0x7ff) + 4,
-            (Type::Time | Type::Timestamp | Type::TimestampTz, &[digits @ 0..=i64::MAX]) => digits.min(6),
+            (Type::Numeric, &[precision @ 1..=1000, scale @ -1000..=1000]) => {
+                (precision << 16 | scale & 0x7ff) + 4
+            }
+            (Type::Time | Type::Timestamp | Type::TimestampTz, &[digits @ 0..=i64::MAX]) => {
+                digits.min(6)
+            }
             (Type::Interval, _) => return Err(self.refuse("the precision of an interval")),
             _ => fail!(INVALID_PARAMETER, "invalid modifier for type {ty}"),
         };
-        if matches!(ty, Type::Time | Type::Timestamp) && !self.eat("without time zone") && self.eat("with time zone") {
+        if matches!(ty, Type::Time | Type::Timestamp)
+            && !self.eat("without time zone")
+            && self.eat("with time zone")
+        {
             if ty == Type::Time {
                 return Err(self.refuse("the type time with time zone"));
             }
@@ -64,7 +72,9 @@ impl Parser<'_> {
 
     pub fn refuse_interval_fields(&self) -> Result<()> {
         if ["year", "month", "day", "hour", "minute", "second"].iter().any(|field| self.is(field)) {
-            return Err(self.refuse("a field after an interval").with_hint("Write interval '1 day'."));
+            return Err(self
+                .refuse("a field after an interval")
+                .with_hint("Write interval '1 day'."));
         }
         Ok(())
     }
@@ -75,6 +85,7 @@ impl Parser<'_> {
         if MISSING.split(' ').any(|missing| missing == name.trim_start_matches('_')) {
             return Err(Error::unsupported(format!("the type {name}")));
         }
-        Type::from_name(&name).ok_or_else(|| error!(UNDEFINED_OBJECT, "type \"{name}\" does not exist"))
+        Type::from_name(&name)
+            .ok_or_else(|| error!(UNDEFINED_OBJECT, "type \"{name}\" does not exist"))
     }
 }

@@ -63,10 +63,15 @@ impl Accumulator {
                 (self.value, self.squares) = (sum.into(), (self.squares.float() + step).into());
             }
             (Spread(..), _) => {
-                let number = if let Value::Int(int) = value { Numeric::new((*int).into(), 0).into() } else { value.clone() };
+                let number = if let Value::Int(int) = value {
+                    Numeric::new((*int).into(), 0).into()
+                } else {
+                    value.clone()
+                };
                 let value: &Value = &number;
                 let square = value.numeric().multiply(value.numeric())?.into();
-                (self.value, self.squares) = (sum(&self.value, value)?, sum(&self.squares, &square)?);
+                (self.value, self.squares) =
+                    (sum(&self.value, value)?, sum(&self.squares, &square)?);
             }
             (_, Value::Int(number)) => self.total += i128::from(*number),
             _ if result == Type::Float4 => self.value = single(sum(&self.value, value)?.float())?,

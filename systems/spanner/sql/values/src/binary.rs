@@ -52,7 +52,13 @@ impl Type {
     }
 
     /// Appends a value and its length, in the text or the binary format.
-    pub fn write_field(self, value: &Value, is_binary: bool, environment: &Environment, out: &mut Vec<u8>) {
+    pub fn write_field(
+        self,
+        value: &Value,
+        is_binary: bool,
+        environment: &Environment,
+        out: &mut Vec<u8>,
+    ) {
         let start = out.len();
         out.extend_from_slice(&[0xff; 4]);
         match value {
@@ -70,15 +76,23 @@ impl Type {
             Value::Int(days) if self == Type::Date => {
                 out.extend((*days.clamp(&i32::MIN.into(), &i32::MAX.into()) as i32).to_be_bytes());
             }
-            Value::Int(number) => out.extend(&number.to_be_bytes()[8 - self.size().clamp(1, 8) as usize..]),
-            Value::Float(number) if self == Type::Float4 => out.extend((*number as f32).to_be_bytes()),
+            Value::Int(number) => {
+                out.extend(&number.to_be_bytes()[8 - self.size().clamp(1, 8) as usize..])
+            }
+            Value::Float(number) if self == Type::Float4 => {
+                out.extend((*number as f32).to_be_bytes())
+            }
             Value::Float(number) => out.extend(number.to_be_bytes()),
             Value::Numeric(number) => {
                 let (weight, groups) = number.groups();
                 let (sign, scale) = match **number {
                     Numeric::NaN => (0xc000, 0),
-                    Numeric::Infinite(is_negative) => (if is_negative { 0xf000 } else { 0xd000 }, 32),
-                    Numeric::Finite(_, scale) => (if number.sign() < 0 { 0x4000 } else { 0 }, scale),
+                    Numeric::Infinite(is_negative) => {
+                        (if is_negative { 0xf000 } else { 0xd000 }, 32)
+                    }
+                    Numeric::Finite(_, scale) => {
+                        (if number.sign() < 0 { 0x4000 } else { 0 }, scale)
+                    }
                 };
                 let head = [groups.len() as u16, weight as u16, sign, scale as u16];
                 out.extend(head.into_iter().chain(groups).flat_map(u16::to_be_bytes));
@@ -92,8 +106,12 @@ impl Type {
                 let (has_any, has_null) = (!elements.is_empty(), elements.contains(&Value::Null));
                 let (count, first) = (elements.len() as u32, self.lower_bound() as u32);
                 let head = [has_any.into(), has_null.into(), element.oid(), count, first];
-                out.extend(head.iter().take(if has_any { 5 } else { 3 }).flat_map(|it| it.to_be_bytes()));
-                elements.iter().for_each(|value| element.write_field(value, true, environment, out));
+                out.extend(
+                    head.iter().take(if has_any { 5 } else { 3 }).flat_map(|it| it.to_be_bytes()),
+                );
+                elements
+                    .iter()
+                    .for_each(|value| element.write_field(value, true, environment, out));
             }
             _ => out.extend_from_slice(value.bytes()),
         }

@@ -34,7 +34,9 @@ impl Type {
         let fits = match self {
             Type::Int2 => i16::try_from(number).is_ok(),
             Type::Int4 => i32::try_from(number).is_ok(),
-            _ if self.is_oid() && i32::try_from(number).is_ok() => return Ok((number as u32).into()),
+            _ if self.is_oid() && i32::try_from(number).is_ok() => {
+                return Ok((number as u32).into());
+            }
             _ => !self.is_oid() || u32::try_from(number).is_ok(),
         };
         if fits { Ok(Value::Int(number)) } else { Err(self.out_of_range()) }
@@ -55,7 +57,9 @@ impl Type {
             _ if self == to || self == Unknown => Implicit,
             (Text | Varchar | Bpchar, Text | Varchar | Bpchar | Name) => Implicit,
             (Name | Letter, Text) | (Text | Varchar, Regclass) => Implicit,
-            (Date, Timestamp | TimestampTz) | (Timestamp, TimestampTz) | (Time, Interval) => Implicit,
+            (Date, Timestamp | TimestampTz) | (Timestamp, TimestampTz) | (Time, Interval) => {
+                Implicit
+            }
             (Timestamp | TimestampTz, Date | Time | Timestamp) | (Interval, Time) => Assignment,
             (Int4, Bool) | (Bool, Int4) => Explicit,
             (Int2 | Int4 | Int8 | Oid, _) if to.is_oid() => Implicit,
@@ -139,7 +143,11 @@ pub(crate) fn single(number: f64) -> Result<Value> {
 }
 
 /// Refuses a result that has overflowed or underflowed.
-pub(crate) fn checked_float(number: f64, may_be_infinite: bool, may_be_zero: bool) -> Result<Value> {
+pub(crate) fn checked_float(
+    number: f64,
+    may_be_infinite: bool,
+    may_be_zero: bool,
+) -> Result<Value> {
     if number.is_infinite() && !may_be_infinite {
         fail!(OUT_OF_RANGE, "value out of range: overflow");
     } else if number == 0.0 && !may_be_zero {

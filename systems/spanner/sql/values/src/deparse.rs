@@ -81,7 +81,9 @@ impl Deparser<'_> {
             Expr::IsNull(_) => format!("({} IS NULL)", list("")),
             Expr::Case(parts) => {
                 let part = |pair: &[Expr]| match pair {
-                    [test, result] => format!(" WHEN {} THEN {}", self.text(test), self.text(result)),
+                    [test, result] => {
+                        format!(" WHEN {} THEN {}", self.text(test), self.text(result))
+                    }
                     _ => format!(" ELSE {}", self.text(&pair[0])),
                 };
                 format!("CASE{} END", parts.chunks(2).map(part).collect::<String>())

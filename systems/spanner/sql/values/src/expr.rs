@@ -65,8 +65,14 @@ pub enum Comparison {
 
 impl Comparison {
     /// The operators, in the order of their numbers.
-    pub const ALL: [Self; 6] =
-        [Self::Equal, Self::NotEqual, Self::Less, Self::LessOrEqual, Self::Greater, Self::GreaterOrEqual];
+    pub const ALL: [Self; 6] = [
+        Self::Equal,
+        Self::NotEqual,
+        Self::Less,
+        Self::LessOrEqual,
+        Self::Greater,
+        Self::GreaterOrEqual,
+    ];
 
     /// Returns its symbol.
     pub fn symbol(self) -> &'static str {
@@ -90,8 +96,12 @@ impl Comparison {
         }
         Value::Bool(match left.cmp(right) {
             Ordering::Less => matches!(self, Self::NotEqual | Self::Less | Self::LessOrEqual),
-            Ordering::Equal => matches!(self, Self::Equal | Self::LessOrEqual | Self::GreaterOrEqual),
-            Ordering::Greater => matches!(self, Self::NotEqual | Self::Greater | Self::GreaterOrEqual),
+            Ordering::Equal => {
+                matches!(self, Self::Equal | Self::LessOrEqual | Self::GreaterOrEqual)
+            }
+            Ordering::Greater => {
+                matches!(self, Self::NotEqual | Self::Greater | Self::GreaterOrEqual)
+            }
         })
     }
 }
@@ -170,7 +180,9 @@ impl<'a> Evaluator<'a> {
             Expr::Parameter(index) => get(self.parameters, index),
             Expr::Outer(slot) => get(self.slots, slot),
             Expr::Call(function, arguments) => self.call(function, arguments)?,
-            Expr::Compare(how, pair) => how.apply(&self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?),
+            Expr::Compare(how, pair) => {
+                how.apply(&self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?)
+            }
             Expr::Any(how, is_sorted, pair) => {
                 any(*how, *is_sorted, &self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?)
             }
@@ -195,7 +207,9 @@ impl<'a> Evaluator<'a> {
                 values.find(|value| !matches!(value, Ok(Value::Null))).unwrap_or(Ok(Value::Null))?
             }
             Expr::Array(_, elements) => self.all(elements)?.into(),
-            Expr::Cast(from, to, inner) => cast(&self.evaluate(inner)?, *from, *to, self.environment)?,
+            Expr::Cast(from, to, inner) => {
+                cast(&self.evaluate(inner)?, *from, *to, self.environment)?
+            }
             Expr::Fit(ty, modifier, is_explicit, inner) => {
                 fit(self.evaluate(inner)?, *ty, *modifier, *is_explicit)?
             }

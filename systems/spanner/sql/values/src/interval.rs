@@ -107,7 +107,8 @@ impl Interval {
     /// Parses PostgreSQL's own format, or ISO 8601 with designators.
     pub fn parse(text: &str) -> Result<Interval> {
         let lower = text.trim_ascii().to_ascii_lowercase();
-        let parts = sum_fields(&lower).ok_or_else(|| calendar::invalid_time(Type::Interval, text))?;
+        let parts =
+            sum_fields(&lower).ok_or_else(|| calendar::invalid_time(Type::Interval, text))?;
         let interval = Self::new(parts[0], parts[1], parts[2]).map_err(|_| {
             error!(INTERVAL_OVERFLOW, "interval field value out of range: \"{text}\"")
         })?;
@@ -151,7 +152,9 @@ fn sum_fields(text: &str) -> Option<[i128; 3]> {
         let months = if unit.1 > 1 { (fraction * unit.1 as f64).round_ties_even() } else { 0.0 };
         let days = fraction * if unit.1 == 1 { 30.0 } else { unit.2 as f64 };
         let micros = (days.fract() * DAY as f64 + fraction * unit.3 as f64).round_ties_even();
-        for (index, (size, part)) in [(unit.1, months), (unit.2, days), (unit.3, micros)].into_iter().enumerate() {
+        for (index, (size, part)) in
+            [(unit.1, months), (unit.2, days), (unit.3, micros)].into_iter().enumerate()
+        {
             sum[index] += sign * (i128::from(whole) * i128::from(size) + part as i128);
         }
     }
@@ -169,7 +172,8 @@ impl Display for Interval {
         let (mut parts, mut plus) = (Vec::new(), "");
         let counts = [(self.months / 12, "year"), (self.months % 12, "mon"), (self.days, "day")];
         for (count, unit) in counts.into_iter().filter(|part| part.0 != 0) {
-            let (sign, plural) = (if count > 0 { plus } else { "" }, if count == 1 { "" } else { "s" });
+            let (sign, plural) =
+                (if count > 0 { plus } else { "" }, if count == 1 { "" } else { "s" });
             parts.push(format!("{sign}{count} {unit}{plural}"));
             plus = if count < 0 { "+" } else { "" };
         }

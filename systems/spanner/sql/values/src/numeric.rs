@@ -287,7 +287,11 @@ impl Numeric {
     fn checked(self) -> Result<Numeric> {
         // A byte holds less than three digits, so most numbers need no closer look.
         let is_large = self.size() as i64 * 3 > MAX_WHOLE_DIGITS;
-        if is_large && self.leading().0 >= MAX_WHOLE_DIGITS / 4 { Err(overflow()) } else { Ok(self) }
+        if is_large && self.leading().0 >= MAX_WHOLE_DIGITS / 4 {
+            Err(overflow())
+        } else {
+            Ok(self)
+        }
     }
 }
 

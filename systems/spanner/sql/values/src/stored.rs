@@ -24,7 +24,11 @@ pub fn encode_row(row: &[Value]) -> Vec<u8> {
 }
 
 /// Decodes the columns that are needed into their places, and leaves the others as they are.
-pub fn decode_row(bytes: &[u8], is_needed: impl Fn(usize) -> bool, row: &mut [Value]) -> Result<()> {
+pub fn decode_row(
+    bytes: &[u8],
+    is_needed: impl Fn(usize) -> bool,
+    row: &mut [Value],
+) -> Result<()> {
     let corrupt = || error!(DATA_CORRUPTED, "a stored row has an unknown format");
     let mut rest = bytes.strip_prefix(&[VERSION]).ok_or_else(corrupt)?;
     for (index, place) in row.iter_mut().enumerate() {
@@ -129,7 +133,9 @@ fn decode_value(rest: &mut &[u8], is_needed: bool, may_be_array: bool) -> Option
                     Value::Padded(text.into())
                 }
                 (7, _) => Value::Bytes(bytes.into()),
-                (9, 0..0x4000) => Numeric::Finite(BigInt::from_signed_bytes_be(bytes), extra).into(),
+                (9, 0..0x4000) => {
+                    Numeric::Finite(BigInt::from_signed_bytes_be(bytes), extra).into()
+                }
                 _ => return None,
             }
         }

@@ -13,7 +13,8 @@ impl Type {
         let trimmed = text.trim_ascii();
         Ok(match self {
             Type::Int2 | Type::Int4 | Type::Int8 | Type::Oid => {
-                let range = || error!(OUT_OF_RANGE, "value \"{text}\" is out of range for type {self}");
+                let range =
+                    || error!(OUT_OF_RANGE, "value \"{text}\" is out of range for type {self}");
                 match trimmed.parse::<i64>().map_err(|error| *error.kind()) {
                     Ok(number) => self.check_int(number).map_err(|_| range())?,
                     Err(IntErrorKind::PosOverflow | IntErrorKind::NegOverflow) => Err(range())?,
@@ -77,7 +78,11 @@ impl Type {
                     _ => quote_element(element.output(value, environment)),
                 });
                 let texts: Vec<String> = texts.collect();
-                if let Type::Array(_) = self { format!("{{{}}}", texts.join(",")) } else { texts.join(" ") }
+                if let Type::Array(_) = self {
+                    format!("{{{}}}", texts.join(","))
+                } else {
+                    texts.join(" ")
+                }
             }
         }
     }

@@ -7,9 +7,13 @@ pub(super) fn add(all: &mut Registry) {
     all.add("greatest", "any: any variadic nullable", |a, _| {
         Ok(a.iter().rev().filter(|it| !it.is_null()).max().cloned().unwrap_or_default())
     });
-    all.add("least", "any: any variadic nullable", |a, _| Ok(a.iter().min().cloned().unwrap_or_default()));
+    all.add("least", "any: any variadic nullable", |a, _| {
+        Ok(a.iter().min().cloned().unwrap_or_default())
+    });
     all.add("array_element", "_anyelement int4: any", |a, _| Ok(element(a, 1)));
-    all.add("array_element", "int2vector int4: int2, oidvector int4: oid", |a, _| Ok(element(a, 0)));
+    all.add("array_element", "int2vector int4: int2, oidvector int4: oid", |a, _| {
+        Ok(element(a, 0))
+    });
     all.add("cardinality", "_anyelement: int4", |a, _| Ok(a[0].elements().len().into()));
     all.add("array_length array_upper", "_anyelement int4: int4", |a, _| Ok(length(a).into()));
     all.add("array_upper", "int2vector int4: int4", |a, _| Ok(length(a).map(|it| it - 1).into()));
@@ -33,7 +37,8 @@ pub(super) fn add(all: &mut Registry) {
     all.add("<@", PAIR, |a, _| Ok(found(&a[0], &a[1]).all(|is_found| is_found).into()));
     all.add("&&", PAIR, |a, _| Ok(found(&a[0], &a[1]).any(|is_found| is_found).into()));
     all.add("array_to_string", "_text text: text", |a, _| {
-        let parts: Vec<_> = a[0].elements().iter().filter(|it| !it.is_null()).map(Value::text).collect();
+        let parts: Vec<_> =
+            a[0].elements().iter().filter(|it| !it.is_null()).map(Value::text).collect();
         check_size(parts.len().saturating_mul(a[1].text().len()))?;
         Ok(parts.join(a[1].text()).into())
     });
@@ -102,7 +107,7 @@ fn times(arguments: &[Value], zone: Option<Zone>) -> Result<Series> {
 fn series(
     bounds: &[Value],
     sign: i64,
-    next: impl Fn(&Value) -> Result<Value> + Send + 'static,
+    next: impl Fn(&Value) -> Result<Value> + Send + Sync + 'static,
 ) -> Result<Series> {
     if sign == 0 {
         fail!(INVALID_PARAMETER, "step size cannot equal zero");

@@ -25,9 +25,15 @@ fn add_integers(all: &mut Registry) {
     all.add("-", INTEGERS, |a, _| int(a[0].int().checked_sub(a[1].int())));
     all.add("*", INTEGERS, |a, _| int(a[0].int().checked_mul(a[1].int())));
     all.add("/", INTEGERS, |a, _| int(a[0].int().checked_div(divisor(a[1].int())?)));
-    all.add("% mod", SAME_INTEGERS, |a, _| Ok(a[0].int().wrapping_rem(divisor(a[1].int())?).into()));
+    all.add("% mod", SAME_INTEGERS, |a, _| {
+        Ok(a[0].int().wrapping_rem(divisor(a[1].int())?).into())
+    });
     all.add("-", INTEGER, |a, _| int(a[0].int().checked_neg()));
-    all.add("+", &format!("{INTEGER}, float4: float4, {FLOAT}, {NUMERIC}"), |a, _| Ok(a[0].clone()));
+    all.add(
+        "+",
+        &format!("{INTEGER}, float4: float4, {FLOAT}, {NUMERIC}"),
+        |a, _| Ok(a[0].clone()),
+    );
     all.add("abs @", INTEGER, |a, _| int(a[0].int().checked_abs()));
     all.add("&", SAME_INTEGERS, |a, _| Ok((a[0].int() & a[1].int()).into()));
     all.add("|", SAME_INTEGERS, |a, _| Ok((a[0].int() | a[1].int()).into()));
@@ -36,9 +42,13 @@ fn add_integers(all: &mut Registry) {
     all.add("<<", "int2 int4: int2", |a, _| {
         Ok(i32::from((a[0].int() as i32).wrapping_shl(a[1].int() as u32) as i16).into())
     });
-    all.add("<<", "int4 int4: int4", |a, _| Ok((a[0].int() as i32).wrapping_shl(a[1].int() as u32).into()));
+    all.add("<<", "int4 int4: int4", |a, _| {
+        Ok((a[0].int() as i32).wrapping_shl(a[1].int() as u32).into())
+    });
     all.add("<<", "int8 int4: int8", |a, _| Ok(a[0].int().wrapping_shl(a[1].int() as u32).into()));
-    all.add(">>", "int2 int4: int2, int4 int4: int4", |a, _| Ok((a[0].int() >> (a[1].int() & 31)).into()));
+    all.add(">>", "int2 int4: int2, int4 int4: int4", |a, _| {
+        Ok((a[0].int() >> (a[1].int() & 31)).into())
+    });
     all.add(">>", "int8 int4: int8", |a, _| Ok((a[0].int() >> (a[1].int() & 63)).into()));
     all.add("gcd", "int4 int4: int4, int8 int8: int8", |a, _| {
         let (mut x, mut y) = (a[0].int().unsigned_abs(), a[1].int().unsigned_abs());
@@ -111,8 +121,12 @@ fn add_numerics(all: &mut Registry) {
         Numeric::NaN => Ok(a[0].clone()),
         number => Ok(Numeric::new(number.sign().into(), 0).into()),
     });
-    all.add("round", SCALED, |a, _| Ok(a[0].numeric().round(a.get(1).map_or(0, Value::int)).into()));
-    all.add("trunc", SCALED, |a, _| Ok(a[0].numeric().truncate(a.get(1).map_or(0, Value::int)).into()));
+    all.add("round", SCALED, |a, _| {
+        Ok(a[0].numeric().round(a.get(1).map_or(0, Value::int)).into())
+    });
+    all.add("trunc", SCALED, |a, _| {
+        Ok(a[0].numeric().truncate(a.get(1).map_or(0, Value::int)).into())
+    });
     all.add("floor", NUMERIC, |a, _| Ok(a[0].numeric().floor().into()));
     all.add("ceil ceiling", NUMERIC, |a, _| Ok(a[0].numeric().negate().floor().negate().into()));
     all.add("trim_scale", NUMERIC, |a, _| Ok(a[0].numeric().trim().into()));

@@ -47,7 +47,7 @@ pub enum Volatility {
 
 type Scalar = fn(&[Value], &Environment) -> Result<Value>;
 /// The rows of a function.
-pub type Series = Box<dyn Iterator<Item = Result<Value>> + Send>;
+pub type Series = Box<dyn Iterator<Item = Result<Value>> + Send + Sync>;
 
 /// The code of a function.
 #[derive(Clone, Copy, Debug)]
@@ -99,12 +99,17 @@ impl Registry {
     /// separated by commas. The words `stable`, `volatile`, `nullable` and `variadic` may follow.
     fn define(&mut self, names: &'static str, signatures: &str, body: Body) {
         let parse = |name| Type::from_name(if name == "any" { "anyelement" } else { name });
-        for (name, signature) in names.split(' ').flat_map(|it| signatures.split(',').map(move |signature| (it, signature))) {
+        for (name, signature) in names
+            .split(' ')
+            .flat_map(|it| signatures.split(',').map(move |signature| (it, signature)))
+        {
             let (arguments, rest) = signature.split_once(": ").expect("It has a result.");
             let arguments = arguments.split_whitespace().map(parse).collect::<Option<_>>();
             let volatility = match () {
                 () if rest.contains("volatile") => Volatility::Volatile,
-                () if rest.contains("stable") || signature.contains("timestamptz") => Volatility::Stable,
+                () if rest.contains("stable") || signature.contains("timestamptz") => {
+                    Volatility::Stable
+                }
                 () if matches!(body, Body::Session) => Volatility::Stable,
                 () => Volatility::Immutable,
             };

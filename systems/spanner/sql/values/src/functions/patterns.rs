@@ -102,7 +102,11 @@ fn without_choice(pattern: &str) -> Result<&str> {
 }
 
 /// Calls a function with a compiled pattern. Each thread keeps the last few.
-fn with_regex<T>(pattern: &str, ignores_case: bool, apply: impl FnOnce(&Regex) -> Result<T>) -> Result<T> {
+fn with_regex<T>(
+    pattern: &str,
+    ignores_case: bool,
+    apply: impl FnOnce(&Regex) -> Result<T>,
+) -> Result<T> {
     thread_local!(static RECENT: RefCell<Vec<(String, bool, Regex)>> = const { RefCell::new(Vec::new()) });
     RECENT.with_borrow_mut(|recent| {
         if let Some(found) = recent.iter().find(|it| it.0 == pattern && it.1 == ignores_case) {
@@ -141,7 +145,9 @@ fn replace(arguments: &[Value]) -> Result<Value> {
     }
     with_regex(without_choice(arguments[1].text())?, flags.contains('i'), |regex| {
         let (mut result, mut end) = (String::new(), 0);
-        for found in regex.captures_iter(text).take(if flags.contains('g') { usize::MAX } else { 1 }) {
+        for found in
+            regex.captures_iter(text).take(if flags.contains('g') { usize::MAX } else { 1 })
+        {
             let group = |index| found.get_group(index).map_or(0..0, |span| span.range());
             result += &text[end..group(0).start];
             end = group(0).end;

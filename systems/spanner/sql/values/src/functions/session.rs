@@ -38,7 +38,9 @@ fn add_catalog(all: &mut Registry) {
     all.add("current_database current_catalog", ": name stable", |_, _| Ok("postgres".into()));
     all.add("current_schema", ": name stable", |_, _| Ok("public".into()));
     all.add("current_schemas", "bool: _name stable", |a, _| {
-        Ok(["pg_catalog".into(), Value::from("public")][usize::from(!a[0].is_true())..].to_vec().into())
+        Ok(["pg_catalog".into(), Value::from("public")][usize::from(!a[0].is_true())..]
+            .to_vec()
+            .into())
     });
     all.add("pg_encoding_to_char", "int4: name", |a, _| {
         Ok(if a[0].int() == 6 { "UTF8" } else { "" }.into())

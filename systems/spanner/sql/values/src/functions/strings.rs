@@ -13,13 +13,17 @@ const PAD: &str = "text int4: text, text int4 text: text";
 pub(super) fn add(all: &mut Registry) {
     all.add("||", "text text: text", |a, _| Ok([a[0].text(), a[1].text()].concat().into()));
     all.add("length char_length character_length", "text: int4", |a, _| Ok(length(&a[0]).into()));
-    all.add("octet_length", "text: int4, bpchar: int4, bytea: int4", |a, _| Ok(a[0].bytes().len().into()));
+    all.add("octet_length", "text: int4, bpchar: int4, bytea: int4", |a, _| {
+        Ok(a[0].bytes().len().into())
+    });
     all.add("bit_length", "text: int4, bytea: int4", |a, _| Ok((8 * a[0].bytes().len()).into()));
     all.add("upper", TEXT, |a, _| Ok(a[0].text().chars().map(upper).collect::<String>().into()));
     all.add("lower", TEXT, |a, _| Ok(a[0].text().chars().map(lower).collect::<String>().into()));
     all.add("initcap", TEXT, |a, _| {
         let previous = std::iter::once(' ').chain(a[0].text().chars());
-        let change = |(it, before): (char, char)| if before.is_alphanumeric() { lower(it) } else { upper(it) };
+        let change = |(it, before): (char, char)| {
+            if before.is_alphanumeric() { lower(it) } else { upper(it) }
+        };
         Ok(a[0].text().chars().zip(previous).map(change).collect::<String>().into())
     });
     all.add("btrim", TRIM, |a, _| Ok(a[0].text().trim_matches(trimmed(a)).into()));
@@ -50,9 +54,12 @@ pub(super) fn add(all: &mut Registry) {
         let change = |it| table.get(&it).copied().unwrap_or(Some(it));
         Ok(a[0].text().chars().filter_map(change).collect::<String>().into())
     });
-    all.add("ascii", "text: int4", |a, _| Ok(a[0].text().chars().next().map_or(0, u32::from).into()));
+    all.add("ascii", "text: int4", |a, _| {
+        Ok(a[0].text().chars().next().map_or(0, u32::from).into())
+    });
     all.add("chr", "int4: text", |a, _| {
-        let found = u32::try_from(a[0].int()).ok().and_then(char::from_u32).filter(|it| *it != '\0');
+        let found =
+            u32::try_from(a[0].int()).ok().and_then(char::from_u32).filter(|it| *it != '\0');
         let invalid = || error!(LIMIT_EXCEEDED, "requested character is not valid: {}", a[0].int());
         Ok(found.ok_or_else(invalid)?.to_string().into())
     });
@@ -80,13 +87,16 @@ fn add_parts(all: &mut Registry) {
         let text = a[0].text();
         Ok(text.find(a[1].text()).map_or(0, |at| text[..at].chars().count() + 1).into())
     });
-    all.add("starts_with", "text text: bool", |a, _| Ok(a[0].text().starts_with(a[1].text()).into()));
+    all.add("starts_with", "text text: bool", |a, _| {
+        Ok(a[0].text().starts_with(a[1].text()).into())
+    });
     all.add("split_part", "text text int4: text", |a, _| {
         let (text, separator, number) = (a[0].text(), a[1].text(), a[2].int());
         if number == 0 {
             fail!(INVALID_PARAMETER, "field position must not be zero");
         }
-        let parts: Vec<_> = if separator.is_empty() { vec![text] } else { text.split(separator).collect() };
+        let parts: Vec<_> =
+            if separator.is_empty() { vec![text] } else { text.split(separator).collect() };
         let index = if number < 0 { parts.len() as i64 + number } else { number - 1 };
         Ok(parts.get(index as usize).copied().unwrap_or_default().into())
     });
@@ -125,12 +135,16 @@ fn add_bytes(all: &mut Registry) {
         Ok(bytes.copied().collect::<Vec<u8>>().into())
     });
     all.add("md5", "text: text, bytea: text", |a, _| Ok(hex(&Md5::digest(a[0].bytes())).into()));
-    all.add("encode", "bytea text: text", |a, _| only(&a[1], "hex").map(|()| hex(a[0].bytes()).into()));
+    all.add("encode", "bytea text: text", |a, _| {
+        only(&a[1], "hex").map(|()| hex(a[0].bytes()).into())
+    });
     all.add("decode", "text text: bytea", |a, _| {
         only(&a[1], "hex")?;
         Ok(parse_hex(a[0].text())?.into())
     });
-    all.add("convert_to", "text name: bytea", |a, _| only(&a[1], "utf8").map(|()| a[0].bytes().to_vec().into()));
+    all.add("convert_to", "text name: bytea", |a, _| {
+        only(&a[1], "utf8").map(|()| a[0].bytes().to_vec().into())
+    });
     all.add("convert_from", "bytea name: text", |a, _| {
         only(&a[1], "utf8")?;
         Ok(Type::decode_utf8(a[0].bytes())?.into())
@@ -139,7 +153,9 @@ fn add_bytes(all: &mut Registry) {
 
 fn only(encoding: &Value, supported: &str) -> Result<()> {
     let is_supported = encoding.text().replace('-', "").eq_ignore_ascii_case(supported);
-    is_supported.then_some(()).ok_or_else(|| Error::unsupported(format!("the encoding \"{}\"", encoding.text())))
+    is_supported
+        .then_some(())
+        .ok_or_else(|| Error::unsupported(format!("the encoding \"{}\"", encoding.text())))
 }
 
 /// Changes the case of one character, as the C library does.
@@ -191,14 +207,18 @@ fn literal(value: &Value) -> String {
 
 fn format(template: &str, arguments: &[Value]) -> Result<Value> {
     let (mut text, mut rest, mut arguments) = (String::new(), template.chars(), arguments.iter());
-    let mut next = || arguments.next().ok_or_else(|| error!(INVALID_PARAMETER, "too few arguments for format()"));
+    let mut next = || {
+        arguments.next().ok_or_else(|| error!(INVALID_PARAMETER, "too few arguments for format()"))
+    };
     while let Some(it) = rest.next() {
         match if it == '%' { rest.next() } else { Some('%') } {
             Some('%') => text.push(it),
             Some('s') => text += next()?.text(),
             Some('L') => text += &literal(next()?),
             Some('I') => match next()? {
-                Value::Null => fail!(NULL_NOT_ALLOWED, "null values cannot be formatted as an SQL identifier"),
+                Value::Null => {
+                    fail!(NULL_NOT_ALLOWED, "null values cannot be formatted as an SQL identifier")
+                }
                 name => text += &quote_name(name.text()),
             },
             _ => return Err(Error::unsupported("a specifier other than %s, %I, %L and %%")),

@@ -8,13 +8,27 @@ use crate::interval::canonical_unit;
 use crate::{Error, Interval, Numeric, Result, Value, Zone, error, fail};
 
 pub(super) fn add(all: &mut Registry) {
-    all.add("now current_timestamp transaction_timestamp", ": timestamptz", |_, e| Ok(e.transaction_start.into()));
-    all.add("localtimestamp", ": timestamp stable", |_, e| Ok(e.zone.local(e.transaction_start).into()));
-    all.add("current_date", ": date stable", |_, e| Ok(day_of(e.zone.local(e.transaction_start)).into()));
-    all.add("localtime", ": time stable", |_, e| Ok(e.zone.local(e.transaction_start).rem_euclid(DAY).into()));
-    all.add("isfinite", "date: bool, timestamp: bool, timestamptz: bool", |a, _| Ok((!is_infinite(a[0].int())).into()));
-    all.add("timezone", "text timestamptz: timestamp", |a, _| Ok(zone(&a[0])?.local(a[1].int()).into()));
-    all.add("timezone", "text timestamp: timestamptz", |a, _| Ok(zone(&a[0])?.instant(a[1].int())?.into()));
+    all.add("now current_timestamp transaction_timestamp", ": timestamptz", |_, e| {
+        Ok(e.transaction_start.into())
+    });
+    all.add("localtimestamp", ": timestamp stable", |_, e| {
+        Ok(e.zone.local(e.transaction_start).into())
+    });
+    all.add("current_date", ": date stable", |_, e| {
+        Ok(day_of(e.zone.local(e.transaction_start)).into())
+    });
+    all.add("localtime", ": time stable", |_, e| {
+        Ok(e.zone.local(e.transaction_start).rem_euclid(DAY).into())
+    });
+    all.add("isfinite", "date: bool, timestamp: bool, timestamptz: bool", |a, _| {
+        Ok((!is_infinite(a[0].int())).into())
+    });
+    all.add("timezone", "text timestamptz: timestamp", |a, _| {
+        Ok(zone(&a[0])?.local(a[1].int()).into())
+    });
+    all.add("timezone", "text timestamp: timestamptz", |a, _| {
+        Ok(zone(&a[0])?.instant(a[1].int())?.into())
+    });
     all.add("to_timestamp", "float8: timestamptz", |a, _| match a[0].float() {
         seconds if seconds.is_infinite() => Ok((seconds as i64).into()),
         seconds if seconds.is_nan() => fail!(DATETIME_OVERFLOW, "timestamp cannot be NaN"),
@@ -26,10 +40,13 @@ pub(super) fn add(all: &mut Registry) {
     all.add("make_date", "int4 int4 int4: date", |a, _| {
         let year = a[0].int() + i64::from(a[0].int() < 0);
         let days = calendar::checked_days(year, a[1].int(), a[2].int()).filter(|_| a[0].int() != 0);
-        let days = days.ok_or_else(|| error!(DATETIME_OVERFLOW, "date field value out of range"))?;
+        let days =
+            days.ok_or_else(|| error!(DATETIME_OVERFLOW, "date field value out of range"))?;
         Ok(calendar::date(days)?.into())
     });
-    all.add("date_trunc", "text timestamp: timestamp", |a, _| Ok(truncate(&a[0], a[1].int())?.into()));
+    all.add("date_trunc", "text timestamp: timestamp", |a, _| {
+        Ok(truncate(&a[0], a[1].int())?.into())
+    });
     all.add("date_trunc", "text timestamptz: timestamptz", |a, e| {
         let local = e.zone.local(a[1].int());
         let start = truncate(&a[0], local)?;
@@ -38,9 +55,13 @@ pub(super) fn add(all: &mut Registry) {
         Ok(if keeps_offset { a[1].int() - (local - start) } else { e.zone.instant(start)? }.into())
     });
     all.add("age", "timestamp timestamp: interval", |a, _| age(a[0].int(), a[1].int()));
-    all.add("age", "timestamptz timestamptz: interval", |a, e| age(e.zone.local(a[0].int()), e.zone.local(a[1].int())));
+    all.add("age", "timestamptz timestamptz: interval", |a, e| {
+        age(e.zone.local(a[0].int()), e.zone.local(a[1].int()))
+    });
     all.add("to_char", "timestamp text: text", |a, _| to_char(a[0].int(), a[1].text()));
-    all.add("to_char", "timestamptz text: text", |a, e| to_char(e.zone.local(a[0].int()), a[1].text()));
+    all.add("to_char", "timestamptz text: text", |a, e| {
+        to_char(e.zone.local(a[0].int()), a[1].text())
+    });
     add_arithmetic(all);
     add_fields(all);
 }
@@ -58,22 +79,52 @@ fn add_arithmetic(all: &mut Registry) {
     all.add("+", "date time: timestamp", |a, _| {
         Ok(Interval::new(0, 0, a[1].int().into())?.add_to(midnight(a[0].int())?, None)?.into())
     });
-    all.add("+", "date interval: timestamp", |a, _| Ok(a[1].interval().add_to(midnight(a[0].int())?, None)?.into()));
-    all.add("-", "date interval: timestamp", |a, _| Ok(a[1].interval().negate()?.add_to(midnight(a[0].int())?, None)?.into()));
-    all.add("+", "timestamp interval: timestamp", |a, _| Ok(a[1].interval().add_to(a[0].int(), None)?.into()));
-    all.add("+", "interval timestamp: timestamp", |a, _| Ok(a[0].interval().add_to(a[1].int(), None)?.into()));
-    all.add("+", "interval date: timestamp", |a, _| Ok(a[0].interval().add_to(midnight(a[1].int())?, None)?.into()));
-    all.add("-", "timestamp interval: timestamp", |a, _| Ok(a[1].interval().negate()?.add_to(a[0].int(), None)?.into()));
-    all.add("+", "timestamptz interval: timestamptz", |a, e| Ok(a[1].interval().add_to(a[0].int(), Some(&e.zone))?.into()));
-    all.add("+", "interval timestamptz: timestamptz", |a, e| Ok(a[0].interval().add_to(a[1].int(), Some(&e.zone))?.into()));
-    all.add("-", "timestamptz interval: timestamptz", |a, e| Ok(a[1].interval().negate()?.add_to(a[0].int(), Some(&e.zone))?.into()));
-    all.add("+", "time interval: time", |a, _| Ok((a[0].int() + a[1].interval().micros % DAY).rem_euclid(DAY).into()));
-    all.add("-", "time interval: time", |a, _| Ok((a[0].int() - a[1].interval().micros % DAY).rem_euclid(DAY).into()));
-    all.add("+", "interval interval: interval", |a, _| Ok(a[0].interval().combine(1, a[1].interval())?.into()));
-    all.add("-", "interval interval: interval", |a, _| Ok(a[0].interval().combine(-1, a[1].interval())?.into()));
+    all.add("+", "date interval: timestamp", |a, _| {
+        Ok(a[1].interval().add_to(midnight(a[0].int())?, None)?.into())
+    });
+    all.add("-", "date interval: timestamp", |a, _| {
+        Ok(a[1].interval().negate()?.add_to(midnight(a[0].int())?, None)?.into())
+    });
+    all.add("+", "timestamp interval: timestamp", |a, _| {
+        Ok(a[1].interval().add_to(a[0].int(), None)?.into())
+    });
+    all.add("+", "interval timestamp: timestamp", |a, _| {
+        Ok(a[0].interval().add_to(a[1].int(), None)?.into())
+    });
+    all.add("+", "interval date: timestamp", |a, _| {
+        Ok(a[0].interval().add_to(midnight(a[1].int())?, None)?.into())
+    });
+    all.add("-", "timestamp interval: timestamp", |a, _| {
+        Ok(a[1].interval().negate()?.add_to(a[0].int(), None)?.into())
+    });
+    all.add("+", "timestamptz interval: timestamptz", |a, e| {
+        Ok(a[1].interval().add_to(a[0].int(), Some(&e.zone))?.into())
+    });
+    all.add("+", "interval timestamptz: timestamptz", |a, e| {
+        Ok(a[0].interval().add_to(a[1].int(), Some(&e.zone))?.into())
+    });
+    all.add("-", "timestamptz interval: timestamptz", |a, e| {
+        Ok(a[1].interval().negate()?.add_to(a[0].int(), Some(&e.zone))?.into())
+    });
+    all.add("+", "time interval: time", |a, _| {
+        Ok((a[0].int() + a[1].interval().micros % DAY).rem_euclid(DAY).into())
+    });
+    all.add("-", "time interval: time", |a, _| {
+        Ok((a[0].int() - a[1].interval().micros % DAY).rem_euclid(DAY).into())
+    });
+    all.add("+", "interval interval: interval", |a, _| {
+        Ok(a[0].interval().combine(1, a[1].interval())?.into())
+    });
+    all.add("-", "interval interval: interval", |a, _| {
+        Ok(a[0].interval().combine(-1, a[1].interval())?.into())
+    });
     all.add("-", "interval: interval", |a, _| Ok(a[0].interval().negate()?.into()));
-    all.add("*", "interval float8: interval", |a, _| Ok(a[0].interval().scale(|it| it * a[1].float())?.into()));
-    all.add("*", "float8 interval: interval", |a, _| Ok(a[1].interval().scale(|it| it * a[0].float())?.into()));
+    all.add("*", "interval float8: interval", |a, _| {
+        Ok(a[0].interval().scale(|it| it * a[1].float())?.into())
+    });
+    all.add("*", "float8 interval: interval", |a, _| {
+        Ok(a[1].interval().scale(|it| it * a[0].float())?.into())
+    });
     all.add("/", "interval float8: interval", |a, _| {
         divisor(i64::from(a[1].float() != 0.0))?;
         Ok(a[0].interval().scale(|it| it / a[1].float())?.into())
@@ -96,10 +147,18 @@ fn add_fields(all: &mut Registry) {
         let field = field(&a[0], midnight(a[1].int())?, None)?;
         Ok(if field.is_null() { field } else { field.numeric().round(0).into() })
     });
-    all.add("date_part", "text timestamp: float8", |a, _| field(&a[0], a[1].int(), None).map(float));
-    all.add("date_part", "text date: float8", |a, _| field(&a[0], midnight(a[1].int())?, None).map(float));
-    all.add("date_part", "text timestamptz: float8", |a, e| field(&a[0], a[1].int(), Some(&e.zone)).map(float));
-    all.add("date_part", "text interval: float8", |a, _| interval_field(&a[0], a[1].interval()).map(float));
+    all.add("date_part", "text timestamp: float8", |a, _| {
+        field(&a[0], a[1].int(), None).map(float)
+    });
+    all.add("date_part", "text date: float8", |a, _| {
+        field(&a[0], midnight(a[1].int())?, None).map(float)
+    });
+    all.add("date_part", "text timestamptz: float8", |a, e| {
+        field(&a[0], a[1].int(), Some(&e.zone)).map(float)
+    });
+    all.add("date_part", "text interval: float8", |a, _| {
+        interval_field(&a[0], a[1].interval()).map(float)
+    });
     all.add("date_part", "text time: float8", |a, _| time_field(a).map(float));
 }
 
@@ -108,7 +167,8 @@ fn zone(name: &Value) -> Result<Zone> {
     if ["cet", "eet", "met", "wet"].contains(&name.text().to_ascii_lowercase().as_str()) {
         return Err(Error::unsupported("the abbreviation of a time zone"));
     }
-    Zone::find(name.text()).ok_or_else(|| error!(INVALID_PARAMETER, "time zone \"{}\" not recognized", name.text()))
+    Zone::find(name.text())
+        .ok_or_else(|| error!(INVALID_PARAMETER, "time zone \"{}\" not recognized", name.text()))
 }
 
 fn add_days(date: i64, days: i64) -> Result<Value> {
@@ -178,7 +238,8 @@ fn field(name: &Value, time: i64, zone: Option<&Zone>) -> Result<Value> {
     let thursday = days - (days + 5).rem_euclid(7) + 3;
     let iso_year = civil_from_days(thursday).0;
     // There is no year, century or millennium 0.
-    let ordinal = |year: i64, size| if year > 0 { (year + size - 1) / size } else { (year - size) / size };
+    let ordinal =
+        |year: i64, size| if year > 0 { (year + size - 1) / size } else { (year - size) / size };
     let number = match unit.as_str() {
         "epoch" => return Ok(Numeric::new(i128::from(time) - i128::from(UNIX_EPOCH), 6).into()),
         "day" => day,
@@ -214,7 +275,9 @@ fn truncate(name: &Value, time: i64) -> Result<i64> {
         "decade" => days_from_civil(year - year.rem_euclid(10), 1, 1),
         "century" => days_from_civil(year - (year - 1).rem_euclid(100), 1, 1),
         "millennium" => days_from_civil(year - (year - 1).rem_euclid(1000), 1, 1),
-        _ => return Ok(time - time.rem_euclid(clock_unit(&unit).ok_or_else(|| unknown_unit(name))?)),
+        _ => {
+            return Ok(time - time.rem_euclid(clock_unit(&unit).ok_or_else(|| unknown_unit(name))?));
+        }
     })
 }
 
