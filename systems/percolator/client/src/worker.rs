@@ -35,8 +35,8 @@ pub enum Outcome {
     Unchanged,
     /// Another worker has the notification.
     Taken,
-    /// The notification stays. It is tried again at once if the error is retryable, and otherwise
-    /// when its lease ends.
+    /// The notification stays. It is tried again at once after a conflict, and otherwise when its
+    /// lease ends.
     Failed(Error),
 }
 

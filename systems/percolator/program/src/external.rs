@@ -1,16 +1,22 @@
 //! Any program as an observer. It prints statements, and reads their results.
 
 use std::io::{BufReader, Write};
+use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use percolator_client::{Change, Error, Observer, Transaction};
+use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::task::spawn_blocking;
 
 use crate::statement::{Statement, read_line};
 use crate::words;
 
-/// A running program. Dropping it kills it.
-struct Running(Child);
+/// A program. Dropping it kills its process group, unless its exit was seen.
+struct Running {
+    child: Child,
+    has_exited: bool,
+}
 
 /// Runs a command of the shell for one change. The change's names are in the environment, as words.
 pub async fn run(
@@ -20,11 +26,11 @@ pub async fn run(
     change: &Change,
 ) -> Result<(), Error> {
     let mut shell = Command::new("sh");
-    shell.args(["-c", command]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    shell.args(["-c", command]).stdin(Stdio::piped()).stdout(Stdio::piped()).process_group(0);
     shell.env("TABLE", &*observer.table).env("ROW", words::name(&change.row));
     let child = shell.env("COLUMN", words::name(&observer.column)).spawn();
-    let mut running = Running(child.map_err(failed)?);
-    let pipes = running.0.stdin.take().zip(running.0.stdout.take().map(BufReader::new));
+    let mut running = Running { child: child.map_err(failed)?, has_exited: false };
+    let pipes = running.child.stdin.take().zip(running.child.stdout.take().map(BufReader::new));
     let (mut input, mut output) = pipes.expect("Both are pipes.");
     // A thread writes the results, so that a program may print statements before it reads any.
     let (results, unwritten) = std::sync::mpsc::channel::<String>();
@@ -39,9 +45,12 @@ pub async fn run(
         }
     }
     drop(results);
-    match spawn_blocking(move || running.0.wait()).await.map_err(failed)?.map_err(failed)? {
-        status if status.success() => Ok(()),
-        status => Err(failed(status)),
+    loop {
+        if let Some(status) = running.child.try_wait().map_err(failed)? {
+            running.has_exited = true;
+            return if status.success() { Ok(()) } else { Err(failed(status)) };
+        }
+        tokio::time::sleep(Duration::from_millis(1)).await;
     }
 }
 
@@ -51,7 +60,10 @@ fn failed(why: impl std::fmt::Display) -> Error {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // A program that has exited needs neither.
-        _ = self.0.kill().and_then(|()| self.0.wait());
+        // After the exit, the number may be another process's.
+        if !self.has_exited {
+            _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
+            _ = self.child.wait();
+        }
     }
 }

@@ -40,6 +40,8 @@ const DOCUMENTS: &[&str] = &[
     "systems/spanner/stories/",
     "systems/mapreduce/stories/",
     "systems/mapreduce/examples/",
+    "systems/percolator/stories/",
+    "systems/percolator/examples/",
 ];
 
 /// Programs that are built, and what is packed with them.

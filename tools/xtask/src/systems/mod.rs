@@ -6,6 +6,7 @@ mod dynamo;
 mod etcd;
 mod gfs;
 mod mapreduce;
+mod percolator;
 mod spanner;
 mod zookeeper;
 
@@ -20,6 +21,7 @@ pub const SYSTEMS: &[System] = &[
     gfs::SYSTEM,
     mapreduce::SYSTEM,
     bigtable::SYSTEM,
+    percolator::SYSTEM,
     spanner::SYSTEM,
 ];
 

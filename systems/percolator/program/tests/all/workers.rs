@@ -42,13 +42,16 @@ fn workers_share_the_changes_and_commit_one_run_of_a_program_for_each() {
 }
 
 #[test]
-fn a_program_that_fails_commits_nothing_and_its_change_stays() {
+fn a_program_that_fails_or_hangs_commits_nothing_and_its_change_stays() {
     let bigtable = Bigtable::start();
     bigtable.run("transaction|set documents a contents x");
     let worker =
         "worker|w|documents|contents|--until-idle|--lease=1|--run=echo add accounts runs n 1";
     let (code, text) = finish(bigtable.spawn(&format!("{worker}; exit 3")), "");
     assert!(code == 2 && text.contains("a: The observer's program has failed"), "{text}");
-    bigtable.run(worker);
+    // The child of the shell has the output of the worker, so this ends only if it is killed too.
+    let (code, text) = finish(bigtable.spawn(&format!("{worker}; sleep 600; true")), "");
+    assert!(code == 2 && text.contains("Raise --lease"), "{text}");
+    bigtable.run(&worker.replace("--lease=1", "--lease=60"));
     assert_eq!(bigtable.run("get|accounts|runs|n"), "1");
 }

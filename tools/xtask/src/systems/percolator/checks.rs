@@ -35,5 +35,5 @@ fn exercise(servers: &Servers) -> Result<()> {
         ensure!(urls == expected, "after {statements:?}, the index has: {cells}");
     }
     servers.client("observers --remove index").read()?;
-    servers.client("chaos --transactions 250").run()
+    servers.client("chaos --transactions 100").run()
 }

@@ -24,12 +24,18 @@ pub struct Servers {
 impl Servers {
     /// Runs `up`. It builds the programs that `up` needs and would not find.
     pub fn of_synod(program: &Path) -> Result<Servers> {
-        let is_missing = |it: &&str| !program.with_file_name(it).exists() && find_program(it).is_err();
-        for package in ["synod-etcd", "synod-gfs", "synod-bigtable"].into_iter().filter(is_missing) {
+        let is_missing =
+            |it: &&str| !program.with_file_name(it).exists() && find_program(it).is_err();
+        for package in ["synod-etcd", "synod-gfs", "synod-bigtable"].into_iter().filter(is_missing)
+        {
             release_program(package)?;
         }
         let port = free_ports(30)?;
-        Servers::start(program, port, command(absolute(program)?, &format!("up --base-port {port}")))
+        Servers::start(
+            program,
+            port,
+            command(absolute(program)?, &format!("up --base-port {port}")),
+        )
     }
 
     pub fn of_google(program: &Path) -> Result<Servers> {
