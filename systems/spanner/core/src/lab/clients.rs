@@ -65,25 +65,10 @@ impl Clients<Request, Response> for RunClients<'_> {
     }
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Request)> {
-        while let Some(operation) = self.operations.pop_front_if(|next| next.at <= now) {
-            let members = &self.operator.members;
-            let member = members.start + operation.client % members.len() as u16;
-            let node = self.operator.address_of(member);
-            match (self.draw)(node, operation.count) {
-                // An inspection stands for a procedure of the operator.
-                Some(Request { id, action: Action::Inspect(_) }) => {
-                    self.operator.begin(&mut Random::child(self.seed, &format!("procedure {id}")));
-                }
-                Some(request) if up.contains(node) => return Some((node, request)),
-                _ => {}
-            }
-        }
-        if self.operator.task().is_some() {
-            return self.operator.act(now, up);
-        }
-        let node = self.restless.iter().next()?;
-        self.restless.remove(node);
-        Some((node, Request { id: 0, action: Action::Rest }))
+        let (node, request) = self.next_request(now, up)?;
+        // The simulator shows clients no requests.
+        self.history.observe(&InterfaceEvent::Request(node, request.clone()));
+        Some((node, request))
     }
 
     fn listens(&self) -> bool {
@@ -121,5 +106,29 @@ impl Clients<Request, Response> for RunClients<'_> {
         let Some(action) = self.operator.task().cloned() else { return Ok(()) };
         let request = Request { id: 0, action }.to_string();
         Err(format!("The request `{}` never succeeds.", request.trim_start_matches("#0 ")))
+    }
+}
+
+impl RunClients<'_> {
+    fn next_request(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Request)> {
+        while let Some(operation) = self.operations.pop_front_if(|next| next.at <= now) {
+            let members = &self.operator.members;
+            let member = members.start + operation.client % members.len() as u16;
+            let node = self.operator.address_of(member);
+            match (self.draw)(node, operation.count) {
+                // An inspection stands for a procedure of the operator.
+                Some(Request { id, action: Action::Inspect(_) }) => {
+                    self.operator.begin(&mut Random::child(self.seed, &format!("procedure {id}")));
+                }
+                Some(request) if up.contains(node) => return Some((node, request)),
+                _ => {}
+            }
+        }
+        if self.operator.task().is_some() {
+            return self.operator.act(now, up);
+        }
+        let node = self.restless.iter().next()?;
+        self.restless.remove(node);
+        Some((node, Request { id: 0, action: Action::Rest }))
     }
 }

@@ -45,7 +45,7 @@ impl History {
                 self.events.push(*id);
             }
             InterfaceEvent::Indication(_, Response::Ended(id, outcome)) => {
-                let Some(transaction) = self.transactions.get_mut(id) else { return };
+                let transaction = self.transactions.get_mut(id).expect("It has begun.");
                 (transaction.outcome, transaction.ended) = (outcome.clone(), position);
                 self.events.push(*id);
             }

@@ -169,7 +169,7 @@ impl Exhibit for Server {
     }
 
     fn scale() -> Scale {
-        Scale { faults: 8 * SECONDS, settle: 14 * SECONDS, operations: 600, max_faults: 40 }
+        Scale { faults: 8 * SECONDS, settle: 10 * SECONDS, operations: 600, max_faults: 40 }
     }
 
     const THEORY_SIZES: &'static [usize] = &[3, 6, 12, 30];
