@@ -59,7 +59,7 @@ impl Database {
         }
     }
 
-    /// Names the table or index of a key, as far as this node knows it, and the rest in hexadecimal.
+    /// Names the table or index of a key, if this node knows it, and the rest in hexadecimal.
     pub fn describe_key(&self, key: &[u8]) -> String {
         let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
         let Some((oid, rest)) = key.split_first_chunk() else { return hex(key) };

@@ -247,7 +247,7 @@ impl Values {
         {
             fail!(
                 LIMIT_EXCEEDED,
-                "a session has at most {MAX_CUSTOM} custom settings, and each setting {MAX_BYTES} bytes"
+                "a session has at most {MAX_CUSTOM} custom settings of {MAX_BYTES} bytes"
             );
         }
         match place {

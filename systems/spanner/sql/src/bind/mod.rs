@@ -23,6 +23,9 @@ use crate::plan::{Aggregate, Plan, Subquery};
 /// The most parts of one statement, with its views. BETWEEN and CASE repeat their operands.
 const MAX_PARTS: usize = 4_000_000;
 
+/// Slots, and the values that a subquery finds in them.
+type Captures = Vec<(usize, Expr)>;
+
 /// An expression with its type.
 #[derive(Clone, Debug)]
 pub struct Typed {
@@ -57,7 +60,7 @@ struct Level {
     /// The calls that return rows, if the clause allows them.
     sets: Option<Vec<Expr>>,
     /// The slots through which the subquery that is being bound reads this query's row.
-    captures: Vec<(usize, Expr)>,
+    captures: Captures,
     /// Whether the subquery that is being bound reads anything outside itself.
     is_correlated: bool,
     common: Vec<CommonTable>,
@@ -174,7 +177,7 @@ impl<'a> Binder<'a> {
     fn capturing<T>(
         &mut self,
         bind: impl FnOnce(&mut Self) -> Result<T>,
-    ) -> Result<(T, Vec<(usize, Expr)>, bool)> {
+    ) -> Result<(T, Captures, bool)> {
         let bound = bind(self)?;
         let level = self.level();
         Ok((bound, std::mem::take(&mut level.captures), std::mem::take(&mut level.is_correlated)))

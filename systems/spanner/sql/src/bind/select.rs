@@ -32,27 +32,7 @@ impl Binder<'_> {
                 key,
             ));
         }
-        let distinct = match select.distinct.as_deref() {
-            Some([]) if outputs.len() > fields.len() => {
-                fail!(
-                    COLUMN_REFERENCE,
-                    "for SELECT DISTINCT, ORDER BY expressions must appear in select list"
-                )
-            }
-            Some([]) => Some((0..fields.len()).collect::<Vec<_>>()),
-            Some(on) => {
-                let on = on.iter().map(|it| self.output(it, &fields, &mut outputs, "DISTINCT ON"));
-                let on = on.collect::<Result<Vec<_>>>()?;
-                if order.iter().take(on.len()).any(|key| !on.contains(&key.column)) {
-                    fail!(
-                        COLUMN_REFERENCE,
-                        "SELECT DISTINCT ON expressions must match initial ORDER BY expressions"
-                    );
-                }
-                Some(on)
-            }
-            None => None,
-        };
+        let distinct = self.distinct(select, &fields, &mut outputs, &order)?;
         let mut sets = self.level().sets.take().unwrap_or_default();
         let grouping = self.grouping(select, &fields, outputs.iter_mut().chain(&mut sets))?;
         if query.locking.is_some() && (grouping.is_some() || distinct.is_some()) {
@@ -134,6 +114,37 @@ impl Binder<'_> {
         Ok(fields)
     }
 
+    /// Returns the outputs by which rows must differ.
+    fn distinct(
+        &mut self,
+        select: &ast::Select,
+        fields: &[Field],
+        outputs: &mut Vec<Expr>,
+        order: &[SortKey],
+    ) -> Result<Option<Vec<usize>>> {
+        Ok(match select.distinct.as_deref() {
+            Some([]) if outputs.len() > fields.len() => {
+                fail!(
+                    COLUMN_REFERENCE,
+                    "for SELECT DISTINCT, ORDER BY expressions must appear in select list"
+                )
+            }
+            Some([]) => Some((0..fields.len()).collect::<Vec<_>>()),
+            Some(on) => {
+                let on = on.iter().map(|it| self.output(it, fields, outputs, "DISTINCT ON"));
+                let on = on.collect::<Result<Vec<_>>>()?;
+                if order.iter().take(on.len()).any(|key| !on.contains(&key.column)) {
+                    fail!(
+                        COLUMN_REFERENCE,
+                        "SELECT DISTINCT ON expressions must match initial ORDER BY expressions"
+                    );
+                }
+                Some(on)
+            }
+            None => None,
+        })
+    }
+
     /// Returns the output that a key names or equals, and adds a hidden one if there is none.
     fn output(
         &mut self,
@@ -162,7 +173,9 @@ impl Binder<'_> {
         self.level().clause = Some("GROUP BY");
         let (mut keys, width) = (Vec::new(), self.level().used.len());
         for key in &select.groups {
-            let is_input = matches!(key, Syntax::Column(None, name, _) if self.level().fields.iter().any(|it| it.name == *name));
+            let mut inputs = self.level().fields.iter().map(|it| &it.name);
+            let is_input =
+                matches!(key, Syntax::Column(None, name, _) if inputs.any(|it| it == name));
             let output = if is_input { None } else { named_output(key, fields, "GROUP BY")? };
             keys.push(output.map_or_else(
                 || self.expr(key).map(|it| it.expr),
@@ -209,7 +222,8 @@ impl Level {
                     .map(|(table, it)| format!("{table}.{}", it.name));
                 fail!(
                     GROUPING,
-                    "column \"{}\" must appear in the GROUP BY clause or be used in an aggregate function",
+                    "column \"{}\" must appear in the GROUP BY clause \
+                     or be used in an aggregate function",
                     name.unwrap_or_default()
                 );
             }

@@ -43,33 +43,7 @@ impl Context {
                 };
                 self.add_index(oid, &index, Some(*is_primary)).await
             }
-            Constraint::Check(expr) => {
-                let expr = self.bind(|it| {
-                    it.over_table(&table, expr)
-                        .and_then(|typed| it.require(typed, Type::Bool, "CHECK"))
-                })?;
-                let mut columns: Vec<&str> =
-                    expr.columns().into_iter().map(|it| &*table.columns[it].name).collect();
-                columns.dedup();
-                let name = name.map_or_else(
-                    || {
-                        self.choose_name(
-                            &table,
-                            if columns.len() == 1 { &columns } else { &[] },
-                            "check",
-                        )
-                    },
-                    String::from,
-                );
-                let error = error!(
-                    CHECK,
-                    "check constraint \"{name}\" of relation \"{}\" is violated by some row",
-                    table.name
-                );
-                self.validate(&table, &expr, error.with_constraint(&table.name, &name)).await?;
-                let check = Check { oid: self.new_oid(), name, text: self.deparse(&table, &expr)? };
-                self.edit_table(oid, |it| it.checks.push(check)).map(drop)
-            }
+            Constraint::Check(expr) => self.add_check(&table, name, expr).await,
             Constraint::Foreign { columns, parent, keys, on_delete, on_update } => {
                 let parent = self.catalog().find_table(parent)?.clone();
                 let stem: Vec<&str> = columns.iter().map(String::as_str).collect();
@@ -100,6 +74,31 @@ impl Context {
                 Ok(())
             }
         }
+    }
+
+    async fn add_check(
+        &mut self,
+        table: &Table,
+        name: Option<&str>,
+        expr: &ast::Expr,
+    ) -> Result<()> {
+        let expr = self.bind(|it| {
+            it.over_table(table, expr).and_then(|typed| it.require(typed, Type::Bool, "CHECK"))
+        })?;
+        let mut columns: Vec<&str> =
+            expr.columns().into_iter().map(|it| &*table.columns[it].name).collect();
+        columns.dedup();
+        let name = name.map_or_else(
+            || self.choose_name(table, if columns.len() == 1 { &columns } else { &[] }, "check"),
+            String::from,
+        );
+        let error = error!(
+            CHECK,
+            "check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name
+        );
+        self.validate(table, &expr, error.with_constraint(&table.name, &name)).await?;
+        let check = Check { oid: self.new_oid(), name, text: self.deparse(table, &expr)? };
+        self.edit_table(table.oid, |it| it.checks.push(check)).map(drop)
     }
 
     /// Adds an index. That of a constraint has a flag, which is true for the primary key.

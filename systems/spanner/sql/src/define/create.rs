@@ -129,7 +129,7 @@ impl Context {
         {
             fail!(
                 INVALID_PARAMETER,
-                "a sequence needs an increment, a cache, and a start within bounds that fit its type"
+                "invalid INCREMENT, CACHE, MINVALUE, MAXVALUE or START of a sequence"
             );
         }
         let (oid, name, cycles) = (self.new_oid(), name.into(), options.cycles);

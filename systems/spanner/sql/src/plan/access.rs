@@ -137,8 +137,7 @@ impl Path {
 /// Returns how a term bounds a key, by which value, and whether that is an array.
 fn bound<'a>(term: &'a Expr, key: &Expr) -> Option<(Bound, &'a Expr, bool)> {
     let is_key = |it: &Expr| {
-        it == key
-            || matches!(it, Expr::Cast(from, to, inner) if from.is_stored_as(*to) && **inner == *key)
+        it == key || matches!(it, Expr::Cast(a, b, inner) if a.is_stored_as(*b) && **inner == *key)
     };
     match (term, term.arguments()) {
         (Expr::Compare(Comparison::NotEqual, _), _) => None,

@@ -217,9 +217,15 @@ impl Context {
             self.describe(parent, &key.parent_columns, values),
             child.name
         );
-        error!(FOREIGN_KEY, "update or delete on table \"{}\" violates foreign key constraint \"{}\" on table \"{}\"", parent.name, key.name, child.name)
-            .with_detail(detail)
-            .with_constraint(&child.name, &key.name)
+        let error = error!(
+            FOREIGN_KEY,
+            "update or delete on table \"{}\" violates foreign key constraint \"{}\" \
+             on table \"{}\"",
+            parent.name,
+            key.name,
+            child.name
+        );
+        error.with_detail(detail).with_constraint(&child.name, &key.name)
     }
 
     fn describe(&self, table: &Table, columns: &[usize], values: &[Value]) -> String {

@@ -27,7 +27,10 @@ pub struct Sequences {
 impl Sequences {
     /// Drops the values that a statement has reserved, except those of a sequence with CACHE.
     pub fn release(&mut self, catalog: &catalog::Catalog) {
-        self.reserved.retain(|oid, _| matches!(catalog.relations.get(oid), Some(Relation::Sequence(it)) if it.cache > 1));
+        self.reserved.retain(|oid, _| match catalog.relations.get(oid) {
+            Some(Relation::Sequence(sequence)) => sequence.cache > 1,
+            _ => false,
+        });
     }
 
     pub fn forget(&mut self, oid: u32) {

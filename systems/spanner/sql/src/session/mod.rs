@@ -131,17 +131,27 @@ impl Session {
             self.open(&described.prepared)?;
             let types = &described.compiled.parameters;
             if values.len() != types.len() {
-                fail!(PROTOCOL_VIOLATION, "bind message supplies {} parameters, but prepared statement \"{statement}\" requires {}", values.len(), types.len());
+                let (given, needed) = (values.len(), types.len());
+                fail!(PROTOCOL_VIOLATION, "bind message supplies {given} parameters, not {needed}");
             }
-            let (formats, environment) = (expand(formats, values.len())?, &self.context.environment);
+            let (formats, environment) =
+                (expand(formats, values.len())?, &self.context.environment);
             let decode = |((value, ty), is_binary): ((&Option<Bytes>, &Type), bool)| match value {
                 None => Ok(Value::Null),
                 Some(bytes) if is_binary => ty.parse_binary(bytes, environment),
                 Some(bytes) => ty.parse(Type::decode_utf8(bytes)?, environment),
             };
-            let values = values.iter().zip(types).zip(formats).map(decode).collect::<Result<_>>()?;
-            let mut new = Portal::new(described.prepared, Arguments::Values(values, described.compiled.clone()));
-            new.formats = described.compiled.fields.as_ref().map_or(Ok(Vec::new()), |it| expand(result_formats, it.len()))?;
+            let values =
+                values.iter().zip(types).zip(formats).map(decode).collect::<Result<_>>()?;
+            let mut new = Portal::new(
+                described.prepared,
+                Arguments::Values(values, described.compiled.clone()),
+            );
+            new.formats = described
+                .compiled
+                .fields
+                .as_ref()
+                .map_or(Ok(Vec::new()), |it| expand(result_formats, it.len()))?;
             self.add_portal(portal, new)
         });
         self.settle(result)

@@ -26,7 +26,7 @@ const OWNER: u32 = 10;
 pub struct SystemTable {
     pub oid: u32,
     pub name: &'static str,
-    /// Each column as `NAME:TYPE`, or as `NAME:TYPE=VALUE` if all rows have that value. `~` is NULL.
+    /// Each column as `NAME:TYPE`, or `NAME:TYPE=VALUE` if all rows agree. `~` is NULL.
     layout: &'static str,
     /// Returns the values of the other columns.
     source: fn(&Catalog, &Settings) -> Vec<Row>,

@@ -13,15 +13,17 @@ pub const MAX_DEPTH: usize = 500;
 const MAX_TOKENS: usize = 5_000_000;
 
 /// Keywords that begin a statement or a clause which PostgreSQL has and Spanner lacks.
-const UNSUPPORTED: &str = "absolute aggregate attach backward binary call chain checkpoint cluster \
-    collation comment compression concurrently cube database deferrable deferred detach disable do \
-    domain enable event exclude extension first force foreign function generated global grant group \
-    grouping hold import include inherit inherits initially into last like listen load local lock \
-    locked materialized match merge move notify nowait nulls of operator over overlaps owned owner \
-    partition policy prepared prior procedure publication reassign recursive refresh reindex \
-    relative replica revoke role rollup routine rule schema scroll search security server set similar \
-    skip statistics storage stored subscription symmetric system tablesample tablespace temp \
-    temporary ties trigger type unlisten unlogged user using valid validate variadic window with within";
+const UNSUPPORTED: &str = "\
+    absolute aggregate attach backward binary call chain checkpoint cluster collation \
+    comment compression concurrently cube database deferrable deferred detach disable do \
+    domain enable event exclude extension first force foreign function generated global \
+    grant group grouping hold import include inherit inherits initially into last like \
+    listen load local lock locked materialized match merge move notify nowait nulls of \
+    operator over overlaps owned owner partition policy prepared prior procedure publication \
+    reassign recursive refresh reindex relative replica revoke role rollup routine rule \
+    schema scroll search security server set similar skip statistics storage stored \
+    subscription symmetric system tablesample tablespace temp temporary ties trigger type \
+    unlisten unlogged user using valid validate variadic window with within";
 
 /// Parses statements that are separated by semicolons.
 pub fn parse(text: &str) -> Result<Vec<Statement>> {
@@ -98,8 +100,12 @@ impl<'a> Parser<'a> {
     }
 
     pub fn is_at(&self, distance: usize, word: &str) -> bool {
-        matches!(self.ahead(distance), Token::Word(it) | Token::Operator(it) | Token::Punctuation(it)
-            if it.eq_ignore_ascii_case(word))
+        match self.ahead(distance) {
+            Token::Word(it) | Token::Operator(it) | Token::Punctuation(it) => {
+                it.eq_ignore_ascii_case(word)
+            }
+            _ => false,
+        }
     }
 
     /// Returns whether these keywords or symbols come next. Spaces separate them.

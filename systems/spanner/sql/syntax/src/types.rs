@@ -23,9 +23,11 @@ const KEYWORDS: &[(&str, Type)] = &[
 ];
 
 /// PostgreSQL's other types.
-const MISSING: &str = "jsonb jsonpath xml money inet cidr macaddr macaddr8 bit varbit timetz point \
-    line lseg box path polygon circle tsvector tsquery int4range int8range numrange tsrange tstzrange \
-    daterange regproc regprocedure regrole regconfig xid xid8 tid cid pg_lsn record unknown anyelement";
+const MISSING: &str = "\
+    jsonb jsonpath xml money inet cidr macaddr macaddr8 bit varbit timetz point line lseg \
+    box path polygon circle tsvector tsquery int4range int8range numrange tsrange tstzrange \
+    daterange regproc regprocedure regrole regconfig xid xid8 tid cid pg_lsn record unknown \
+    anyelement";
 
 impl Parser<'_> {
     pub fn type_name(&mut self) -> Result<TypeName> {

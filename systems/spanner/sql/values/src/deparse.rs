@@ -1,4 +1,4 @@
-//! Prints expressions as SQL. The catalog stores this text, so it must parse as the same expression.
+//! Prints expressions as SQL. The catalog stores this text, so it must parse back.
 
 use crate::{Environment, Expr, Type, Value};
 

@@ -282,10 +282,12 @@ fn any(how: Comparison, is_sorted: bool, value: &Value, array: &Value) -> Value 
 macro_rules! arguments {
     ($expr:expr, $one:path, $($reference:tt)*) => {
         match $expr {
-            Expr::Constant(..) | Expr::Column(_) | Expr::Parameter(_) | Expr::Outer(_) => $($reference)* [],
+            Expr::Constant(..) | Expr::Column(_) => $($reference)* [],
+            Expr::Parameter(_) | Expr::Outer(_) => $($reference)* [],
             Expr::Call(_, list) | Expr::And(list) | Expr::Or(list) | Expr::Case(list) => list,
             Expr::Coalesce(list) | Expr::Array(_, list) | Expr::Subquery(_, list) => list,
-            Expr::Compare(_, pair) | Expr::Any(_, _, pair) | Expr::Distinct(pair) => $($reference)* pair[..],
+            Expr::Compare(_, pair) | Expr::Any(_, _, pair) => $($reference)* pair[..],
+            Expr::Distinct(pair) => $($reference)* pair[..],
             Expr::Not(inner) | Expr::IsNull(inner) => $one(inner),
             Expr::Cast(_, _, inner) | Expr::Fit(_, _, _, inner) => $one(inner),
         }

@@ -107,7 +107,7 @@ fn with_regex<T>(
     ignores_case: bool,
     apply: impl FnOnce(&Regex) -> Result<T>,
 ) -> Result<T> {
-    thread_local!(static RECENT: RefCell<Vec<(String, bool, Regex)>> = const { RefCell::new(Vec::new()) });
+    thread_local!(static RECENT: RefCell<Vec<(String, bool, Regex)>> = RefCell::default());
     RECENT.with_borrow_mut(|recent| {
         if let Some(found) = recent.iter().find(|it| it.0 == pattern && it.1 == ignores_case) {
             return apply(&found.2);

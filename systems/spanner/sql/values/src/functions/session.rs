@@ -77,8 +77,8 @@ fn add_catalog(all: &mut Registry) {
 fn add_aggregates(all: &mut Registry) {
     use AggregateKind::*;
     let exact = "numeric: numeric, float8: float8, interval: interval, int8: numeric";
-    let ordered = "int2 int4 int8 numeric float4 float8 text bpchar date time timestamp timestamptz \
-        interval oid";
+    let ordered = "int2 int4 int8 numeric float4 float8 text bpchar date time timestamp \
+        timestamptz interval oid";
     let extremes: Vec<_> = ordered.split(' ').map(|ty| format!("{ty}: {ty}")).collect();
     let spread = "int2: numeric, int4: numeric, int8: numeric, numeric: numeric, float8: float8";
     for (names, signatures, kind) in [

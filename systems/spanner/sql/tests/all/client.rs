@@ -1,0 +1,99 @@
+//! A client that prints as `psql -At` does, and a map that counts and refuses calls.
+
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+use bytes::Bytes;
+use spanner_keys::{Refusal, Request, Response, Timestamp};
+use spanner_sql::{Client, Database, Limits, Map, MemoryMap, Message, Result, Session, Task};
+
+#[derive(Default)]
+pub struct TestMap {
+    pub inner: MemoryMap,
+    pub calls: AtomicUsize,
+    /// The answer to the next commit.
+    pub refusal: Mutex<Option<Refusal>>,
+}
+
+impl Map for TestMap {
+    fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
+        self.calls.fetch_add(1, SeqCst);
+        match self.refusal.lock().unwrap().take_if(|_| matches!(request, Request::Commit { .. })) {
+            Some(refusal) => Box::pin(async { Err(refusal) }),
+            None => self.inner.call(request),
+        }
+    }
+
+    fn abort(&self, number: u64) {
+        self.inner.abort(number);
+    }
+
+    fn now(&self) -> Timestamp {
+        self.inner.now()
+    }
+
+    fn random(&self) -> u64 {
+        self.inner.random()
+    }
+
+    fn sleep(&self, time: Duration) -> Task<'_, ()> {
+        self.inner.sleep(time)
+    }
+}
+
+struct Lines(Vec<String>);
+
+impl Client for Lines {
+    fn send(&mut self, message: Message<'_>) {
+        match message {
+            Message::Row(body) => {
+                let (mut rest, mut fields) = (&body[2..], Vec::new());
+                while let Some(size) = rest.split_off(..4) {
+                    let size = usize::try_from(i32::from_be_bytes(size.try_into().unwrap()));
+                    let field = size.map_or(&b"NULL"[..], |size| rest.split_off(..size).unwrap());
+                    fields.push(String::from_utf8_lossy(field));
+                }
+                self.0.push(fields.join("|"));
+            }
+            Message::Complete(tag)
+                if ["SELECT", "FETCH", "SHOW"].iter().any(|it| tag.starts_with(it)) => {}
+            Message::Complete(tag) => self.0.push(tag.into()),
+            Message::Notice(severity, notice) => {
+                self.0.push(format!("{severity}:  {}", notice.code))
+            }
+            _ => {}
+        }
+    }
+
+    fn flush(&mut self) -> Task<'_, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn receive(&mut self) -> Task<'_, Result<Option<Bytes>>> {
+        Box::pin(async { Ok(None) })
+    }
+}
+
+/// Connects to a new node, which has its own caches.
+pub fn node(map: &Arc<TestMap>) -> Session {
+    let limits = Limits { statement_bytes: 2 << 20, ..Limits::default() };
+    let parameters = ["user", "database"].map(|name| (name.into(), "postgres".into()));
+    Database::new(map.clone(), limits).connect(&parameters).unwrap()
+}
+
+pub fn wait<T>(task: impl Future<Output = T>) -> T {
+    match std::pin::pin!(task).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(result) => result,
+        Poll::Pending => panic!("The map in memory never waits."),
+    }
+}
+
+pub fn run(session: &mut Session, text: &str) -> String {
+    let mut lines = Lines(Vec::new());
+    if let Err(error) = wait(session.query(text, &mut lines)) {
+        lines.0.push(format!("ERROR:  {}", error.code));
+    }
+    lines.0.join("\n")
+}

@@ -1,0 +1,77 @@
+//! Sessions of several nodes, and the calls that they make.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
+
+use spanner_keys::Refusal;
+use spanner_sql::Session;
+
+use crate::client::{TestMap, node, run};
+
+fn two_nodes() -> (Arc<TestMap>, Session, Session) {
+    let map = Arc::default();
+    let (mut a, mut b) = (node(&map), node(&map));
+    run(&mut a, "create table t (k int primary key, v int); create table log (v int)");
+    run(&mut a, "insert into t select i, i from generate_series(1, 300) i");
+    assert_eq!(run(&mut b, "select v from t where k = 1"), "1");
+    (map, a, b)
+}
+
+#[test]
+fn short_statements_make_few_calls() {
+    let (map, mut a, _) = two_nodes();
+    for (text, calls) in [
+        ("select v from t where k = 7", 1),
+        ("select v from t order by k desc limit 2", 1),
+        ("insert into t values (500, 0)", 1),
+        ("begin", 0),
+        ("update t set v = v + 1 where k = 7", 1),
+        ("insert into log values (1)", 0),
+        ("commit", 1),
+    ] {
+        map.calls.store(0, SeqCst);
+        assert!(!run(&mut a, text).contains("ERROR"), "{text}");
+        assert_eq!(map.calls.load(SeqCst), calls, "{text}");
+    }
+}
+
+#[test]
+fn a_node_notices_the_definitions_of_another() {
+    let (_, mut a, mut b) = two_nodes();
+    run(&mut a, "create unique index on t (v)");
+    assert_eq!(run(&mut b, "insert into t values (400, 1)"), "ERROR:  23505");
+    run(&mut a, "alter table t add column w int default 5");
+    assert_eq!(run(&mut b, "select * from t where k = 1"), "1|1|5");
+    run(&mut b, "begin; insert into log values (1)");
+    run(&mut a, "alter table log add check (v > 1)");
+    assert_eq!(run(&mut b, "commit"), "ERROR:  40001");
+    run(&mut a, "drop table t");
+    assert_eq!(run(&mut b, "select * from t limit 0"), "ERROR:  42P01");
+}
+
+#[test]
+fn only_a_single_statement_that_has_surely_aborted_is_repeated() {
+    let (map, mut a, _) = two_nodes();
+    let update = "update t set v = v + 1 where k = 1";
+    for (refusal, text, end) in [
+        (Refusal::Aborted("wounded".into()), update.into(), "UPDATE 1"),
+        (Refusal::Aborted("wounded".into()), format!("begin; {update}; commit"), "40001"),
+        (Refusal::Unknown("no answer".into()), update.into(), "40003"),
+    ] {
+        *map.refusal.lock().unwrap() = Some(refusal);
+        assert!(run(&mut a, &text).ends_with(end), "{text}");
+        assert_eq!(run(&mut a, "select v from t where k = 1"), "2");
+    }
+}
+
+#[test]
+fn a_snapshot_keeps_its_rows_and_definitions() {
+    let (_, mut a, mut b) = two_nodes();
+    let time = run(&mut a, "show spanner.commit_timestamp");
+    run(&mut b, "begin read only; select v from t where k = 1");
+    run(&mut a, "update t set v = 0; alter table t drop column v");
+    assert_eq!(run(&mut b, "select v from t where k = 2"), "2");
+    run(&mut a, &format!("set spanner.read_timestamp = '{time}'"));
+    assert_eq!(run(&mut a, "select * from t where k = 3"), "3|3");
+    assert_eq!(run(&mut a, "delete from t"), "ERROR:  25006");
+}
