@@ -8,9 +8,9 @@ use bigtable::Settings;
 use clap::value_parser;
 use commands::failure::Failure;
 use commands::file;
-use gfs_beside::{GfsAccount, GfsFlags};
-use node::Address;
-use node::tls::{Credentials, Tls, TlsFiles};
+use gfs_beside::{GfsAccount, GfsFlags, address};
+use load::Access;
+use node::tls::{Credentials, TlsFiles};
 
 use crate::jobs::{LockAccess, Services};
 use crate::login::read_token;
@@ -76,8 +76,8 @@ pub struct AccessFlags {
 #[command(next_help_heading = SERVICES)]
 pub struct LockFlags {
     /// The client ports of the nodes of the lock service, which is synod-etcd
-    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
-    pub locks: Vec<Address>,
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = address)]
+    pub locks: Vec<String>,
     /// The user there, who must be allowed to read and write the keys below --root
     #[arg(long, value_name = "NAME", requires = "locks_password_file")]
     locks_user: Option<String>,
@@ -186,11 +186,13 @@ impl LockFlags {
             |file: &Path| file::read(file).map(|it| it.trim_end_matches(['\r', '\n']).into());
         let password = self.locks_password_file.as_deref().map(line).transpose()?;
         let own = self.locks_cert_file.clone().zip(self.locks_key_file.clone());
-        let trust = |file| Credentials::for_client(Some(file), own, false).map(Arc::new);
-        let clients = self.locks_trusted_ca_file.clone().map(trust).transpose();
-        let clients = clients.map_err(|why| Failure::new(why.to_string()))?;
-        let (tls, user) = (Tls { clients, peers: None }, self.locks_user.clone().zip(password));
-        Ok(LockAccess { nodes: self.locks.clone(), tls, user })
+        let mut access = Access::new(self.locks_user.clone().zip(password));
+        if let Some(trusted) = self.locks_trusted_ca_file.clone() {
+            let tls = Credentials::for_client(Some(trusted), own, false);
+            access =
+                access.with_config(&tls.map_err(|why| Failure::new(why.to_string()))?.client());
+        }
+        Ok(LockAccess { nodes: self.locks.clone(), access })
     }
 }
 

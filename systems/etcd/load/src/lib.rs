@@ -15,6 +15,7 @@ mod operation;
 mod watchers;
 
 pub use access::Access;
+pub use connection::{Connection, Failure, Stream};
 #[cfg(feature = "failover")]
 pub use failover::Ended;
 pub use measure::{Histogram, Measurement};

@@ -1,17 +1,18 @@
 //! Runs the jobs on the keys of one database.
 
-use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 
 use api::etcd::etcdserverpb::TxnResponse;
 use api::etcd::etcdserverpb::request_op::Request;
 use api::etcd::mvccpb::KeyValue;
 use bigtable::{Done, Fault, Job, Key};
-use tonic::{Code, Status};
 
 use super::Failure;
 use super::identity::{self, Identity};
-use super::keys::{get, get_prefix, has_revision, has_value, last_read, put, transaction};
-use super::locks::LockClient;
+use super::keys::{
+    get, get_prefix, has_revision, has_value, last_read, put, revision_of, transaction,
+};
+use super::locks::{LockClient, LockError};
 
 /// The keys of a database. Every transaction also compares the identity of the database, so a lock
 /// service that was replaced or wiped never looks like one without tables.
@@ -23,12 +24,20 @@ pub struct Keys {
     prefix: String,
     /// The lease that the node has last renewed or written a key with, or 0.
     lease: AtomicI64,
+    /// The highest revision of any response.
+    revision: AtomicU64,
 }
 
 impl Keys {
     pub fn new(client: LockClient, root: &str, identity: Identity) -> Keys {
-        let (prefix, lease) = (identity.folder(root) + "/", AtomicI64::new(0));
-        Keys { client, identity: (identity::key(root), identity.to_string()), prefix, lease }
+        let (prefix, (lease, revision)) = (identity.folder(root) + "/", Default::default());
+        Keys {
+            client,
+            identity: (identity::key(root), identity.to_string()),
+            prefix,
+            lease,
+            revision,
+        }
     }
 
     pub async fn run(&self, job: Job) -> Result<Done, Failure> {
@@ -53,7 +62,7 @@ impl Keys {
             }
             other => unreachable!("`{other}` is a job for GFS."),
         };
-        let revision = response.header.as_ref().map_or(0, |header| header.revision as u64);
+        let revision = revision_of(&response);
         let relative = |KeyValue { key, value, mod_revision, .. }| Key {
             name: String::from_utf8_lossy(key.get(self.prefix.len()..).unwrap_or_default()).into(),
             value,
@@ -84,6 +93,7 @@ impl Keys {
     ) -> Result<TxnResponse, Failure> {
         let (key, value) = &self.identity;
         let guarded = transaction(vec![has_value(key, value)], operations);
+        let seen = self.revision.load(Relaxed);
         let response = self.client.transact(guarded, is_repeatable).await?;
         if !response.succeeded {
             return Err(Failure::Fatal(format!(
@@ -91,15 +101,21 @@ impl Keys {
                  --locks names nodes of two services, or another cluster now serves the database"
             )));
         }
+        if revision_of(&response) < seen {
+            return Err(Failure::Fatal(identity::describe_rollback(revision_of(&response), seen)));
+        }
+        self.revision.fetch_max(revision_of(&response), Relaxed);
         Ok(response)
     }
 }
 
-impl From<Status> for Failure {
-    fn from(status: Status) -> Failure {
-        Failure::Fault(match status.code() {
-            Code::NotFound => Fault::NotFound,
-            _ => Fault::Failed(format!("the lock service: {}", status.message())),
+impl From<LockError> for Failure {
+    fn from(error: LockError) -> Failure {
+        Failure::Fault(match error {
+            LockError::NoLease => Fault::NotFound,
+            LockError::Denied(why) | LockError::Unavailable(why) => {
+                Fault::Failed(format!("the lock service: {why}"))
+            }
         })
     }
 }

@@ -10,12 +10,11 @@ use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 use std::{fs, io};
 
-use gfs_client::Client;
+use gfs_client::{Client, FileStatus};
 use tokio::task::spawn_blocking;
-use tonic::Status;
 
-use super::keys::{get, get_prefix, has_revision, last_read, put, transaction};
-use super::locks::{LockClient, is_answer};
+use super::keys::{get, get_prefix, has_revision, last_read, put, revision_of, transaction};
+use super::locks::{LockClient, LockError};
 
 /// The version of the key and of the file.
 pub const FORMAT: u64 = 1;
@@ -94,6 +93,14 @@ pub fn describe_missing_folder(folder: &str) -> String {
     )
 }
 
+/// Says that the lock service is at a lower revision than it has been.
+pub fn describe_rollback(revision: u64, seen: u64) -> String {
+    format!(
+        "the lock service is at revision {revision}, but has been at {seen}: it runs from an older \
+         copy of its data. Start it with its current data, or restore a backup into a new database"
+    )
+}
+
 impl Places<'_> {
     /// Makes one attempt to find or to create the database.
     pub async fn attach(&self) -> Result<Identity, Obstacle> {
@@ -124,6 +131,7 @@ impl Places<'_> {
         if !self.in_gfs(move |gfs, root| gfs.exists(&identity.folder(root))).await? {
             return Err(Obstacle::Lasting(describe_missing_folder(&identity.folder(self.root))));
         }
+        self.check_revision(identity).await?;
         let own = Identity { cluster: self.cluster, ..identity };
         if own != identity {
             self.take_over(own, found.mod_revision as u64).await?;
@@ -132,6 +140,18 @@ impl Places<'_> {
             self.write_file(own)?;
         }
         Ok(own)
+    }
+
+    /// Refuses a lock service that is older than the files. It would repeat their names.
+    async fn check_revision(&self, identity: Identity) -> Result<(), Obstacle> {
+        let seen = self.in_gfs(move |gfs, root| last_session(gfs, &identity.folder(root))).await?;
+        let read = transaction(vec![], vec![get(&key(self.root))]);
+        match revision_of(&self.locks.transact(read, true).await?) {
+            revision if revision < seen => {
+                Err(Obstacle::Lasting(describe_rollback(revision, seen)))
+            }
+            _ => Ok(()),
+        }
     }
 
     async fn create(&self) -> Result<Identity, Obstacle> {
@@ -208,28 +228,40 @@ impl Places<'_> {
     }
 }
 
-impl From<Status> for Obstacle {
-    fn from(status: Status) -> Obstacle {
-        match is_answer(&status) {
-            true => Obstacle::Lasting(format!(
-                "the lock service refuses this node: {}. Check --locks-user and its permissions",
-                status.message()
+impl From<LockError> for Obstacle {
+    fn from(error: LockError) -> Obstacle {
+        match error {
+            LockError::Denied(why) => Obstacle::Lasting(format!(
+                "the lock service refuses this node: {why}. Check --locks-user, its password and \
+                 its permissions"
             )),
-            false => Obstacle::Passing(format!("the lock service: {}", status.message())),
+            LockError::Unavailable(why) => Obstacle::Passing(format!("the lock service: {why}")),
+            LockError::NoLease => Obstacle::Passing("the lock service misses a lease".into()),
         }
+    }
+}
+
+/// Returns the highest revision in the name of a log. A log is `SESSION-NUMBER`, and a session is
+/// the revision of a server's lock.
+fn last_session(gfs: &Client, folder: &str) -> Result<u64, gfs_client::Error> {
+    let mut files = list(gfs, &format!("{folder}/logs"))?;
+    files.extend(list(gfs, &format!("{folder}/metadata-logs"))?);
+    Ok(files.iter().filter_map(|it| it.name.split('-').next()?.parse().ok()).max().unwrap_or(0))
+}
+
+fn list(gfs: &Client, path: &str) -> Result<Vec<FileStatus>, gfs_client::Error> {
+    match gfs.list(path) {
+        Err(error) if error.is_not_found() => Ok(Vec::new()),
+        entries => entries,
     }
 }
 
 /// Returns the numbers of the databases that have files below the root.
 fn used_folders(gfs: &Client, root: &str) -> Result<Vec<u64>, gfs_client::Error> {
-    let list = |path: &str| match gfs.list(path) {
-        Err(error) if error.is_not_found() => Ok(Vec::new()),
-        entries => entries,
-    };
     let mut used = Vec::new();
-    for entry in list(root)?.into_iter().filter(|entry| entry.name.len() == 16) {
+    for entry in list(gfs, root)?.into_iter().filter(|entry| entry.name.len() == 16) {
         if let Ok(database) = u64::from_str_radix(&entry.name, 16)
-            && !list(&format!("{root}/{}", entry.name))?.is_empty()
+            && !list(gfs, &format!("{root}/{}", entry.name))?.is_empty()
         {
             used.push(database);
         }

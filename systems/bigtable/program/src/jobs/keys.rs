@@ -39,6 +39,11 @@ pub fn put(key: &str, value: impl Into<Bytes>, lease: i64) -> Request {
     Request::RequestPut(pb::PutRequest { key, value, lease, ..Default::default() })
 }
 
+/// Returns the revision of the whole store after a transaction.
+pub fn revision_of(response: &pb::TxnResponse) -> u64 {
+    response.header.as_ref().map_or(0, |header| header.revision as u64)
+}
+
 /// Returns the keys that the last operation of a transaction has read.
 pub fn last_read(mut response: pb::TxnResponse) -> Vec<KeyValue> {
     match response.responses.pop().and_then(|it| it.response) {

@@ -191,7 +191,7 @@ impl Shared {
             Client::new(config).map_err(|error| error.to_string())
         };
         let (quick, patient) = (client(QUICK_TIMEOUT)?, client(file_timeout / 2)?);
-        let (locks, mut occupied_since) = (LockClient::new(locks)?, None);
+        let (locks, mut occupied_since) = (LockClient::new(locks), None);
         let places = Places { root: &root, gfs: &quick, locks: &locks, data, cluster };
         let identity = loop {
             match places.attach().await {

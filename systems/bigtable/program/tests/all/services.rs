@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use api::etcd::etcdserverpb::{PutRequest, PutResponse, RangeRequest, RangeResponse};
+use bytes::Bytes;
 use testkit::Cluster;
 
 use crate::support::{Caller, Services, run, serve, start_gfs, start_locks, values};
@@ -32,6 +34,15 @@ fn a_service_without_the_database_is_never_taken_for_an_empty_one() {
     let (mut stranger, _) = serve(&folder.path().join("stranger"), &other.flags());
     stranger.wait_for("\"serving\"");
     assert!(refusal(&old, &other.gfs, &other.locks).contains("has served the database"));
+    drop(stranger);
+
+    // An older copy of the lock service has the identity, and not the revisions of the logs.
+    let key = Bytes::from("/bigtable/database");
+    let read = RangeRequest { key: key.clone(), ..Default::default() };
+    let value = services.call::<RangeResponse>("KV", "Range", &read).kvs.remove(0).value;
+    let older = Services { gfs: other.gfs, locks: start_locks() };
+    let _: PutResponse = older.call("KV", "Put", &PutRequest { key, value, ..Default::default() });
+    assert!(refusal(&old, &services.gfs, &older.locks).contains("an older copy"));
 
     // A new cluster takes over from one that has stopped.
     let (mut server, [clients, _]) = serve(&new, &services.flags());

@@ -3,12 +3,9 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use api::etcd::etcdserverpb::kv_client::KvClient;
-use api::etcd::etcdserverpb::{PutRequest, RangeRequest};
+use api::etcd::etcdserverpb::{PutRequest, PutResponse, RangeRequest, RangeResponse};
 use bytes::Bytes;
 use gfs_client::{Client, Config, CreateOptions};
-use testkit::DEADLINE;
-use tonic::transport::Channel;
 
 use crate::backups::{create_sample, expect_sample};
 use crate::support::{Caller, Services, Values, run, tablets, values};
@@ -28,11 +25,10 @@ fn the_files_and_keys_of_format_1_are_served() {
     for (path, bytes) in files {
         gfs(&services).write(&path, &bytes, CreateOptions::default()).unwrap();
     }
-    commands::program::runtime().unwrap().block_on(async {
-        for (key, value) in keys {
-            locks(&services).put(PutRequest { key, value, ..Default::default() }).await.unwrap();
-        }
-    });
+    for (key, value) in keys {
+        let _: PutResponse =
+            services.call("KV", "Put", &PutRequest { key, value, ..Default::default() });
+    }
     let cluster = services.cluster(1, &[]);
     let caller = Caller::new(&cluster.endpoint(0));
     caller.expect(&rows());
@@ -69,17 +65,12 @@ fn record() -> Sample {
         }
     }
     let all = RangeRequest { key: "/".into(), range_end: "0".into(), ..Default::default() };
-    let found = caller.runtime.block_on(async { locks(&services).range(all).await }).unwrap();
-    let durable = found.into_inner().kvs.into_iter().filter(|key| key.lease == 0);
+    let found: RangeResponse = services.call("KV", "Range", &all);
+    let durable = found.kvs.into_iter().filter(|key| key.lease == 0);
     (files, durable.map(|key| (key.key, key.value)).collect())
 }
 
 fn gfs(services: &Services) -> Client {
     let user = gfs_client::own_user();
     Client::new(Config { user, ..Config::new([services.gfs.endpoint(0)]) }).unwrap()
-}
-
-fn locks(services: &Services) -> KvClient<Channel> {
-    let url = services.locks.endpoint(0).parse().unwrap();
-    KvClient::new(calls::channel(Default::default(), url, DEADLINE).unwrap())
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bigtable_api::{Client, ClientOptions};
 use bigtable_rows::{Error, Mutation, Read, Request, Response, Row, RowMutation, RowSet, Schema};
+use prost::Message;
 use serde_json::Value;
 use testkit::{Cluster, DEADLINE, Running, free_ports, wait_for};
 use tokio::runtime::Runtime;
@@ -48,6 +49,20 @@ impl Services {
 
     pub fn flags(&self) -> [String; 2] {
         [format!("--gfs={}", self.gfs.endpoint(0)), format!("--locks={}", self.locks.endpoint(0))]
+    }
+
+    /// Calls a method of the lock service.
+    pub fn call<R: Message + Default>(
+        &self,
+        service: &str,
+        method: &str,
+        request: &impl Message,
+    ) -> R {
+        commands::program::runtime().unwrap().block_on(async {
+            let (address, access) = (self.locks.endpoint(0), load::Access::default());
+            let connection = load::Connection::open(&address, &access).await.unwrap();
+            connection.request(service, method, &request.encode_to_vec()).await.unwrap()
+        })
     }
 
     pub fn cluster(&self, nodes: u16, more: &[&str]) -> Cluster {
