@@ -52,6 +52,11 @@ impl OwnCommand for Command {
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
+    commands::lab::built_in::STORIES.register(&[
+        ("bigtable-fence/recovery", include_str!("../../stories/recovery.story")),
+        ("bigtable-fence/fence", include_str!("../../stories/fence.story")),
+        ("bigtable-fence/no-fence", include_str!("../../stories/no-fence.story")),
+    ]);
     let code = commands::system::main_with::<flags::Bigtable, Command>();
     // The platform takes a node that its jobs have stopped for one that an operator has stopped.
     match jobs::reason_for_stop() {

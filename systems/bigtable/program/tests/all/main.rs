@@ -6,4 +6,5 @@ mod backups;
 mod failures;
 mod services;
 mod stored;
+mod stories;
 mod support;
