@@ -43,7 +43,8 @@ impl Map for TestMap {
     }
 }
 
-struct Lines(Vec<String>);
+/// The lines so far, and whether the current statement returns rows.
+struct Lines(Vec<String>, bool);
 
 impl Client for Lines {
     fn send(&mut self, message: Message<'_>) {
@@ -57,9 +58,11 @@ impl Client for Lines {
                 }
                 self.0.push(fields.join("|"));
             }
-            Message::Complete(tag)
-                if ["SELECT", "FETCH", "SHOW"].iter().any(|it| tag.starts_with(it)) => {}
-            Message::Complete(tag) => self.0.push(tag.into()),
+            Message::Columns(_) => self.1 = true,
+            Message::Complete(tag) => {
+                let is_change = ["INSERT", "UPDATE", "DELETE"].iter().any(|it| tag.starts_with(it));
+                self.0.extend((!std::mem::take(&mut self.1) || is_change).then(|| tag.into()));
+            }
             Message::Notice(severity, notice) => {
                 self.0.push(format!("{severity}:  {}", notice.code))
             }
@@ -91,7 +94,7 @@ pub fn wait<T>(task: impl Future<Output = T>) -> T {
 }
 
 pub fn run(session: &mut Session, text: &str) -> String {
-    let mut lines = Lines(Vec::new());
+    let mut lines = Lines(Vec::new(), false);
     if let Err(error) = wait(session.query(text, &mut lines)) {
         lines.0.push(format!("ERROR:  {}", error.code));
     }
