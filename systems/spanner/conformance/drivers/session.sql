@@ -6,7 +6,7 @@ CREATE TABLE owners (id serial PRIMARY KEY, name varchar(20) NOT NULL UNIQUE);
 CREATE TABLE accounts (
   id bigint PRIMARY KEY,
   owner int NOT NULL REFERENCES owners,
-  balance numeric(10, 2) DEFAULT 0 CHECK (balance >= 0),
+  balance numeric(10, 2) DEFAULT 0 CHECK (balance >= 0.00),
   opened date
 );
 CREATE INDEX ON accounts (owner);

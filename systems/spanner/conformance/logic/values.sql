@@ -41,7 +41,7 @@ SELECT replace('aXa', 'a', 'bb'), split_part('a,b', ',', 2), left('abc', -1), ri
 SELECT concat('a', NULL, 1), concat_ws('-', 'a', NULL, 'b'), format('%s %I %L', 1, 'A', 'b'), 1 || 'a'
 SELECT 'abc' LIKE 'a_c', 'a%c' LIKE 'a\%c', 'ABC' ILIKE 'a%', 'abc' NOT LIKE '%d', 'abc' ~ '^a.c$', 'abc' !~* 'B'
 SELECT substr('abc', 1, -1)
-SELECT '\x00ff'::bytea, 'a\000'::bytea, length('\x0102'::bytea), encode('abc', 'base64'), decode('6162', 'hex')
+SELECT '\x00ff'::bytea, 'a\000'::bytea, length('\x0102'::bytea), encode('abc', 'hex'), decode('6162', 'hex')
 SELECT 'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11'::uuid, gen_random_uuid() = gen_random_uuid()
 SELECT 'no'::uuid
 
@@ -61,5 +61,5 @@ SELECT TIMESTAMP '2012-07-01 12:00' AT TIME ZONE 'America/New_York', to_timestam
 -- Arrays, and mistakes
 SELECT ARRAY[1, NULL, 3], (ARRAY['a', 'b c'])[2], '{a,"b c"}'::text[], 2 = ANY (ARRAY[1, 2]), array_length(ARRAY[1], 1)
 SELECT 1 + true
-SELECT no_such_function(1)
+SELECT length(1)
 SELECT 1 +
