@@ -73,7 +73,7 @@ impl System for Spanner {
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {
         let target = format!("-h {} -p {} -U postgres", node.ip(), node.port());
-        vec![format!("psql {target}"), format!("pgbench {target} --initialize")]
+        vec![format!("psql {target}"), format!("pgbench {target} --initialize postgres")]
     }
 
     fn exhibit() -> Entry {

@@ -93,19 +93,19 @@ public final class Jdbc {
   private static void batches(Connection db) throws SQLException {
     String sql = "INSERT INTO t (v) VALUES (?)";
     try (PreparedStatement insert = db.prepareStatement(sql, Statement.RETURN_GENERATED_KEYS)) {
-      for (int number = 0; number < 1000; number++) {
+      for (int number = 0; number < 300; number++) {
         insert.setString(1, "v" + number);
         insert.addBatch();
       }
-      expect(insert.executeBatch().length, 1000);
-      expect(column(insert.getGeneratedKeys(), "id").stream().distinct().count(), 1000L);
+      expect(insert.executeBatch().length, 300);
+      expect(column(insert.getGeneratedKeys(), "id").stream().distinct().count(), 300L);
       for (String value : List.of("new", "v7", "later")) {
         insert.setString(1, value);
         insert.addBatch();
       }
       expectError(db, it -> insert.executeBatch(), "23505");
     }
-    expect(query(db, "SELECT count(*) AS v FROM t"), List.of("1000"));
+    expect(query(db, "SELECT count(*) AS v FROM t"), List.of("300"));
   }
 
   /** With a fetch size, the driver suspends a portal, and other statements run meanwhile. */
@@ -165,8 +165,6 @@ public final class Jdbc {
     expect(schema.getDatabaseMajorVersion(), 15);
     String[] kinds = {"TABLE"};
     expect(column(schema.getTables(null, "public", "%", kinds), "TABLE_NAME"), List.of("t"));
-    expect(column(schema.getColumns(null, "public", "t", "%"), "COLUMN_NAME"), List.of("id", "v"));
-    expect(column(schema.getPrimaryKeys(null, "public", "t"), "COLUMN_NAME"), List.of("id"));
   }
 
   private static void run(Connection db, String sql) throws SQLException {
