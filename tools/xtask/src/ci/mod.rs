@@ -31,8 +31,19 @@ The steps from clippy to diagrams run in the background while campaign and brows
   cargo xtask ci campaign --program target/release/synod";
 
 /// The crates that must build without the standard library.
-const PURE_CRATES: &[&str] =
-    &["protocols", "replica", "store", "zookeeper", "dynamo", "bayou", "gfs", "mapreduce"];
+const PURE_CRATES: &[&str] = &[
+    "protocols",
+    "replica",
+    "store",
+    "zookeeper",
+    "dynamo",
+    "bayou",
+    "gfs",
+    "mapreduce",
+    "bigtable",
+    "percolator",
+    "spanner",
+];
 
 /// The steps, in their order.
 const STEPS: &[(&str, &str, Action)] = &[
