@@ -78,7 +78,7 @@ impl Default for Settings {
             long_poll: 60,
             wound_delay: 2,
             repair_delay: 1200,
-            // A split copies half of this in one step, which takes some 10 ms.
+            // A split copies the range in one step, which must not cause an election.
             split_bytes: 16 << 20,
             split_load: 50_000,
             load_window: 100,
@@ -87,7 +87,6 @@ impl Default for Settings {
             is_balancing: true,
             // About a thousand short keys.
             lock_bytes: 64 << 10,
-            // About a millisecond.
             scan_versions: 8192,
             max_transaction_bytes: 512 << 20,
             max_bytes: 4 << 30,
