@@ -70,7 +70,8 @@ impl Worker {
                     (row, result.unwrap_or_else(Outcome::Failed))
                 }
                 found = &mut search, if queue.is_empty() => {
-                    queue.extend(found.iter().flatten().filter(|it| !active.contains(*it)).cloned());
+                    let rows = found.iter().flatten();
+                    queue.extend(rows.filter(|it| !active.contains(*it)).cloned());
                     let longer = (2 * pause).max(Duration::from_millis(1)).min(self.poll_interval);
                     pause = if queue.is_empty() { longer } else { Duration::ZERO };
                     search.set(self.search(pause));

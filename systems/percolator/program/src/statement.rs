@@ -100,6 +100,8 @@ pub fn read_line(input: &mut impl BufRead) -> Result<Option<Vec<u8>>, Error> {
     let mut line = Vec::new();
     match input.take(LINE_BYTES as u64).read_until(b'\n', &mut line) {
         Ok(0) => Ok(None),
+        // Some editors begin a file with a byte order mark, and no statement does.
+        Ok(..LINE_BYTES) if line.starts_with(b"\xef\xbb\xbf") => Ok(Some(line.split_off(3))),
         Ok(..LINE_BYTES) => Ok(Some(line)),
         Ok(_) => Err(Error::Invalid(format!("A line must have less than {LINE_BYTES} bytes."))),
         Err(error) => Err(Error::Invalid(format!("The statements cannot be read: {error}."))),

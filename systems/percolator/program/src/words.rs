@@ -27,7 +27,7 @@ pub fn name(bytes: &[u8]) -> String {
     value(bytes).replace(' ', "\\x20")
 }
 
-/// Returns the words of a line. Within double quotes, `\"`, `\\`, `\n`, `\t` and `\xFF` are escapes.
+/// Returns the words of a line. In double quotes, `\"`, `\\`, `\n`, `\t` and `\xFF` are escapes.
 pub fn split(line: &[u8]) -> Result<Vec<Bytes>, String> {
     let (mut words, mut rest) = (Vec::new(), line.trim_ascii());
     while !rest.is_empty() {

@@ -43,6 +43,9 @@ pub struct LocalBigtable {
 impl Up {
     pub fn run(self) -> Result<(), Failure> {
         let flags = &self.cluster;
+        if !flags.json {
+            print_or_continue("Starting the lock service, GFS and Bigtable.");
+        }
         let mut bigtable = LocalBigtable::start(flags)?;
         let stopped = watch_for_stop(flags.with_parent)?;
         runtime()?.block_on(async {

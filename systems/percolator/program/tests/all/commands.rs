@@ -34,7 +34,10 @@ fn a_transaction_on_standard_input_commits_only_when_told_and_reports_a_conflict
         BufReader::new(slow.stdout.as_mut().unwrap()).lines().next().unwrap().unwrap(),
         "none"
     );
-    assert_eq!(finish(bigtable.spawn("transaction"), "set accounts bob n 2\ncommit\n").0, 0);
+    assert_eq!(
+        finish(bigtable.spawn("transaction"), "\u{feff}set accounts bob n 2\r\ncommit\r\n").0,
+        0
+    );
     let (code, text) = finish(slow, "set accounts bob n 3\ncommit\n");
     assert!(code == 1 && text.contains("concurrent transaction writes accounts/bob/n"), "{text}");
 }
