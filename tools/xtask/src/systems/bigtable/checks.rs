@@ -73,7 +73,7 @@ const SESSION: &[(&str, &str)] = &[
     ("createfamily pages language", ""),
     ("deletefamily pages anchor", ""),
     ("deleteallrows pages", ""),
-    ("waitforreplication pages", ""),
+    ("waitforreplication pages", "to be replicated."),
     ("deletetable pages", ""),
     ("ls", ""),
 ];
