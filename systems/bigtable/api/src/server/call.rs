@@ -122,7 +122,8 @@ async fn read_rows(
     loop {
         let page = fetch(shared, &read, out).await?;
         let cells = page.rows.iter().map(|row| row.cells.len() as u64).sum();
-        let counts = [page.seen_rows, page.rows.len() as u64, page.seen_cells, cells];
+        // The cells that were seen include those returned, and so the duplicates of an interleave.
+        let counts = [page.seen_rows, page.rows.len() as u64, page.seen_cells.max(cells), cells];
         stats.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
         if !read.advance(&page) {
             read.rows = later.take_first(RANGES_IN_REQUEST, read.is_reversed);

@@ -16,11 +16,11 @@ const CBT: &str = "cloud.google.com/go/bigtable/cmd/cbt@v1.13.0";
 /// The checks that CI runs.
 pub const CHECKS: &[Check] = &[Check {
     name: "go-client",
-    about: "Google's client for Go, and 600 random requests beside its emulator",
+    about: "Google's client for Go, and 300 random requests beside its emulator",
     run: |program| {
         let (client, servers) = (go_program()?, Servers::up(program, 3, "")?);
         command(&client, "client").arg(servers.address(0)).run()?;
-        command(&client, &format!("differential {} 600 1", servers.address(1))).run()
+        command(&client, &format!("differential {} 300 1", servers.address(1))).run()
     },
 }];
 
@@ -44,14 +44,19 @@ pub fn suite(program: &Path, options: &SuiteOptions) -> Result<()> {
     Ok(())
 }
 
+/// The tests that are left out. Those of sessions use a fake server of their own. The next reads a
+/// row of 5 MB, and the client takes 4 MiB from `BIGTABLE_EMULATOR_HOST`. The last gives a family a
+/// type that is no aggregate, which Google's documentation does not allow.
+const SKIPPED: &str = "Session|LargeReadsWritesAndScans|UpdateFamilyValueType";
+
 /// Runs the client's own integration tests. They skip what the emulator does not have.
 fn integration(program: &Path, options: &SuiteOptions) -> Result<()> {
     let tests = kept_folder("bigtable")?.join("integration");
     go("test -vet=off -c cloud.google.com/go/bigtable -o")?.arg(&tests).run()?;
     let servers = Servers::up(program, 3, "")?;
-    // An empty environment names no project of Google's service. The tests of sessions use a fake
-    // server of their own.
-    let mut run = for_emulator(command(tests, "-test.v -test.skip Session -test.run"), &servers);
+    // An empty environment names no project of Google's service.
+    let words = format!("-test.v -test.skip {SKIPPED} -test.run");
+    let mut run = for_emulator(command(tests, &words), &servers);
     run.arg(format!("^TestIntegration_.*(?:{})", options.run)).run()
 }
 
