@@ -46,7 +46,7 @@ pub fn suite(program: &Path, options: &SuiteOptions) -> Result<()> {
 
 /// The tests that are left out. Those of sessions use a fake server of their own. The next reads a
 /// row of 5 MB, and the client takes 4 MiB from `BIGTABLE_EMULATOR_HOST`. The last gives a family a
-/// type that is no aggregate, which Google's documentation does not allow.
+/// type that is no aggregate, which Synod does not have.
 const SKIPPED: &str = "Session|LargeReadsWritesAndScans|UpdateFamilyValueType";
 
 /// Runs the client's own integration tests. They skip what the emulator does not have.
