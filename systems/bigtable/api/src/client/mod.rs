@@ -268,7 +268,7 @@ async fn pause(round: u32, deadline: Instant) -> bool {
     has_time
 }
 
-/// Returns an error as the caller must take it. Only Synod promises that `UNAVAILABLE` had no effect.
+/// Returns an error as the caller must take it. Only from Synod does `UNAVAILABLE` mean no effect.
 fn distrust(error: Error, is_synod: bool) -> Error {
     match error.code {
         Code::Unavailable if !is_synod => Error::unknown_outcome(error.message),
