@@ -48,7 +48,8 @@ impl View<'_> {
         let mut html = format!(
             "<h2>Servers</h2>{}",
             table(
-                "server|name|#tablets|#rows read|#rows written|#cache hits|#write amplification|role",
+                "server|name|#tablets|#rows read|#rows written|#cache hits|#write amplification|\
+                 role",
                 self.overview.servers.iter().map(|server| self.server(server)),
             )
         );

@@ -176,7 +176,7 @@ impl AccessFlags {
 }
 
 impl LockFlags {
-    /// Returns whether the flags name a user or TLS, which a service that `up` starts does not have.
+    /// Returns whether the flags name a user or TLS, which the service of `up` does not have.
     pub fn has_credentials(&self) -> bool {
         self.locks_user.is_some() || self.locks_trusted_ca_file.is_some()
     }

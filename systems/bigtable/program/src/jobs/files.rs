@@ -11,10 +11,10 @@ use node::request_queue::lock;
 use super::Failure;
 use super::identity::describe_missing_folder;
 
-/// The size of a chunk of a commit log, whatever the default of GFS is. A record may take a quarter.
+/// The size of a log's chunks, whatever the default of GFS is. A record may take a quarter.
 const LOG_CHUNK_BYTES: u64 = 64 << 20;
 
-/// The number of logs whose writers are kept. A node appends to the newest file of each of its logs.
+/// The number of logs whose writers are kept. A node appends to the newest file of each log.
 const KEPT_WRITERS: usize = 8;
 
 /// The folder of a database.
