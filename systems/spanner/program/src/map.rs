@@ -80,8 +80,8 @@ impl Map for Ranges {
 pub async fn pass_machine_time(node: Handle<Node>) {
     let mut after = Moment::ZERO;
     while !node.queue().is_stopping() {
-        // The node must assume that a reading is as old as the reply before it. So the second one of
-        // a pair gives the narrow interval.
+        // The node must assume that a reading is as old as the reply before it. So the second one
+        // of a pair gives the narrow interval.
         for _ in 0..2 {
             // The time service can change its bound between the readings.
             let (before, micros, later) = (error_bound(), time_of_day(), error_bound());

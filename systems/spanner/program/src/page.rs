@@ -95,6 +95,7 @@ fn ranges(ranges: &[Route], name: impl Fn(&[u8]) -> String) -> String {
 fn meter(value: u64, greatest: u64, class: &str) -> String {
     let percent = value.saturating_mul(100) / greatest.max(1);
     format!(
-        "<td class='number'>{value}<td class='meter'><i class='{class}' style='width:{percent}%'></i>"
+        "<td class='number'>{value}<td class='meter'>\
+         <i class='{class}' style='width:{percent}%'></i>"
     )
 }
