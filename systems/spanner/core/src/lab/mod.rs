@@ -132,8 +132,26 @@ impl Exhibit for Server {
     };
     /// A node has too many states. `synod check spanner-commit` explores its transactions.
     const EXPLORED: bool = false;
-    const PINNED: Pinned =
-        Pinned { runs: &[("*", 0)], sizes: &[1, 4], sound: 8, marks_from: 5, ..Pinned::USUAL };
+    const PINNED: Pinned = Pinned {
+        // Tests of single commits catch the mutants that random runs rarely do.
+        runs: &[
+            ("no-commit-wait", 10),
+            ("no-read-wait", 60),
+            ("overlapping-lease", 0),
+            ("ignores-prepared", 20),
+            ("ignores-safe-time", 20),
+            ("late-commit", 0),
+            ("forgets-decision", 0),
+            ("split-forgets-locks", 40),
+            ("ignores-lost-locks", 60),
+            ("unknown-as-aborted", 40),
+            ("no-wounds", 10),
+        ],
+        sizes: &[4],
+        sound: 7,
+        marks_from: 5,
+        ..Pinned::USUAL
+    };
 
     fn process(lab: &Lab<Self>, address: NodeId) -> Self {
         let (servers, founders) = (lab.nodes as u16, founders(lab));

@@ -4,3 +4,5 @@ mod cluster;
 mod commits;
 mod map;
 mod ranges;
+
+pinned::tests!(&spanner::lab::entries()[..1]);

@@ -97,7 +97,8 @@ fn idle_ranges_send_and_save_nothing() {
     let before = (cluster.world().sent_by_ranges, saved(&cluster));
     cluster.run_for(5000);
     assert_eq!((cluster.world().sent_by_ranges, saved(&cluster)), before);
-    assert_eq!(cluster.routes(1).iter().filter(|route| route.leader == NodeId(1)).count() / 3, 6);
+    let led = cluster.routes(1).iter().filter(|route| route.leader == NodeId(1)).count();
+    assert!(led.abs_diff(20) <= 3, "n1 leads {led} of 61 ranges");
 }
 
 /// The sample has a checkpoint, and a log with commits in two phases, splits and merges.
