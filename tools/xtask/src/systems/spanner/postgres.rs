@@ -22,7 +22,7 @@ const NOBODY: u32 = 65_534;
 
 /// The settings of every server. Its memory holds the data of pgbench, as Synod's does.
 const SETTINGS: &str = "-c listen_addresses=127.0.0.1 -c unix_socket_directories= \
-    -c default_transaction_isolation=serializable -c shared_buffers=512MB -c timezone=UTC";
+    -c shared_buffers=512MB -c timezone=UTC";
 
 /// Returns a program of PostgreSQL. Only CI installs it.
 pub fn program(name: &str) -> Result<PathBuf> {
@@ -59,7 +59,8 @@ impl Postgres {
         let mut postgres = Postgres { port: free_ports(2)?, servers: Vec::new(), folder };
         let words = "-D primary -U postgres -A trust -E UTF8 --locale=C.UTF-8 --no-sync";
         postgres.command(&server.with_file_name("initdb"), words).read()?;
-        postgres.serve(server, "primary", postgres.port)?;
+        let words = "-D primary -c default_transaction_isolation=serializable";
+        postgres.serve(server, words, postgres.port)?;
         Ok(postgres)
     }
 
@@ -68,7 +69,7 @@ impl Postgres {
         let port = self.port;
         let words = format!("-D standby -R -c fast -h 127.0.0.1 -p {port} -U postgres");
         self.command(&server.with_file_name("pg_basebackup"), &words).read()?;
-        self.serve(server, "standby", port + 1)?;
+        self.serve(server, "-D standby", port + 1)?;
         query(port, "ALTER SYSTEM SET synchronous_standby_names = '*'")?;
         query(port, "SELECT pg_reload_conf()")?;
         self.servers[1].wait_for(TIMEOUT, || {
@@ -78,8 +79,8 @@ impl Postgres {
         })
     }
 
-    fn serve(&mut self, server: &Path, data: &str, port: u16) -> Result<()> {
-        let mut server = self.command(server, &format!("-D {data} -p {port} {SETTINGS}"));
+    fn serve(&mut self, server: &Path, words: &str, port: u16) -> Result<()> {
+        let mut server = self.command(server, &format!("{words} -p {port} {SETTINGS}"));
         let mut server = server.stdout(Stdio::null()).stderr(Stdio::null()).start()?;
         server.wait_for(TIMEOUT, || query(port, "SELECT 1"))?;
         self.servers.push(server);
