@@ -7,6 +7,7 @@ mod steps;
 use std::fs::File;
 use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
+use std::thread::park_timeout;
 use std::time::{Duration, Instant};
 
 use commands::failure::Failure;
@@ -143,7 +144,7 @@ fn repeat(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
     loop {
         match slices::ask(contact, step) {
             Ok(outcome) => return Ok(outcome),
-            Err(Failed::ForNow(_)) if began.elapsed() < PATIENCE => std::thread::sleep(RETRY_DELAY),
+            Err(Failed::ForNow(_)) if began.elapsed() < PATIENCE => park_timeout(RETRY_DELAY),
             Err(Failed::ForNow(why) | Failed::ForGood(why)) => {
                 return Err(io::Error::other(format!("{}: {why}", contact.address)));
             }
