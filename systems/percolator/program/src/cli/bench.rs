@@ -40,7 +40,7 @@ pub struct Bench {
     #[arg(long, default_value_t = 64, value_parser = value_parser!(u16).range(1..=4_096))]
     clients: u16,
     /// The documents in the index, for `age`
-    #[arg(long, default_value_t = 10_000, value_parser = value_parser!(u64).range(1..=1 << 40))]
+    #[arg(long, default_value_t = 2_000, value_parser = value_parser!(u64).range(1..=1 << 40))]
     documents: u64,
     /// The documents that change in a second, for `age`
     #[arg(long, default_value_t = 50, value_parser = value_parser!(u64).range(1..=1_000_000))]

@@ -57,7 +57,7 @@ fn cost(round: &Round, samples: &mut Samples) -> Result<()> {
 }
 
 fn age(round: &Round, samples: &mut Samples) -> Result<()> {
-    for documents in [10_000, 100_000] {
+    for documents in [2_000, 10_000] {
         let point = format!("documents={documents}");
         let chosen = round.contenders.iter().filter(|_| round.size.includes(&point));
         let (peers, builds): (Vec<&&_>, Vec<_>) = chosen.partition(|it| it.is_peer);
