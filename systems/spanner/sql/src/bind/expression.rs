@@ -241,6 +241,9 @@ impl Binder<'_> {
     fn any(&mut self, how: Comparison, left: &Syntax, right: &Syntax) -> Result<Expr> {
         let mut left = self.exprs(row(left))?;
         let Syntax::Subquery(query) = right else {
+            if left.len() != 1 {
+                return Err(Error::unsupported("the comparison of a row with an array"));
+            }
             let (left, right) = (left.remove(0), self.expr(right)?);
             let element = right.ty.element().or((right.ty == Type::Unknown).then_some(right.ty));
             let element = element.ok_or_else(|| {

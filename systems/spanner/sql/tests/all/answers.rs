@@ -27,6 +27,7 @@ fn missing_features_and_large_statements_are_refused() {
         let mut session = node(&Arc::default());
         for (text, code) in [
             ("select count(*) over ()".into(), "0A000"),
+            ("select (1, 2) = any(array[1])".into(), "0A000"),
             ("create temp table t (a int)".into(), "0A000"),
             ("create table t (a jsonb)".into(), "0A000"),
             ("create table t (a int unique deferrable)".into(), "0A000"),
