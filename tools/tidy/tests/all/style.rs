@@ -35,6 +35,14 @@ const PURE: &[&str] = &[
     "platform/groups/",
     "systems/bigtable/rows/",
     "systems/bigtable/core/",
+    "systems/rpc/xdr/",
+    "systems/rpc/core/",
+    "systems/nfs/core/",
+    "systems/coda/core/",
+    "systems/kerberos/core/",
+    "systems/tracing/core/",
+    "systems/mesh/core/",
+    "systems/mesh/policy/",
 ];
 
 /// The one pure file with floating-point numbers. Redis defines scores as such numbers. The file

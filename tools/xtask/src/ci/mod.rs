@@ -43,6 +43,13 @@ const PURE_CRATES: &[&str] = &[
     "bigtable",
     "percolator",
     "spanner",
+    "rpc",
+    "nfs",
+    "coda",
+    "kerberos",
+    "dapper",
+    "mesh",
+    "mesh-policy",
 ];
 
 /// The steps, in their order.

@@ -1,0 +1,1 @@
+//! Trace contexts, sampling, and the export of spans by OTLP.

@@ -1,0 +1,2 @@
+//! Coda's server and cache manager, as deterministic processes.
+#![no_std]

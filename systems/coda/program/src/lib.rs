@@ -1,0 +1,1 @@
+//! A file system over GFS that goes on working offline.

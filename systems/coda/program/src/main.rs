@@ -1,0 +1,3 @@
+//! A file system over GFS that goes on working offline.
+
+fn main() {}

@@ -1,0 +1,2 @@
+//! The key distribution centre of Kerberos 5, as a deterministic machine.
+#![no_std]

@@ -1,0 +1,1 @@
+//! A key distribution centre for Kerberos 5, replicated by consensus.

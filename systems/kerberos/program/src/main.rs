@@ -1,0 +1,3 @@
+//! A key distribution centre for Kerberos 5, replicated by consensus.
+
+fn main() {}

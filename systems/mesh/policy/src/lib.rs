@@ -1,0 +1,2 @@
+//! The decisions of the proxy: balancing, timeouts, retries, breakers and bulkheads.
+#![no_std]

@@ -1,0 +1,1 @@
+//! Finds services, checks their health, and proxies their calls.

@@ -1,0 +1,3 @@
+//! Finds services, checks their health, and proxies their calls.
+
+fn main() {}

@@ -1,0 +1,1 @@
+//! Exports GFS as NFSv3.

@@ -1,0 +1,3 @@
+//! Exports GFS as NFSv3.
+
+fn main() {}

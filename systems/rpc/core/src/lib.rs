@@ -1,0 +1,2 @@
+//! Calls that execute at most once, and the binder, as deterministic processes.
+#![no_std]

@@ -1,0 +1,1 @@
+//! Remote procedure calls: a generator of stubs, and a binder.

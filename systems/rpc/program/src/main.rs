@@ -1,0 +1,3 @@
+//! Remote procedure calls: a generator of stubs, and a binder.
+
+fn main() {}

@@ -1,0 +1,1 @@
+//! Clients and servers of ONC RPC over UDP, TCP and shared memory.

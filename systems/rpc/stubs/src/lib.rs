@@ -1,0 +1,1 @@
+//! Turns an interface file of ONC RPC into Rust.

@@ -1,0 +1,2 @@
+//! XDR, the encoding of ONC RPC.
+#![no_std]

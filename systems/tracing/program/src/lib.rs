@@ -1,0 +1,1 @@
+//! Collects traces by OTLP, and draws them.

@@ -1,0 +1,3 @@
+//! Collects traces by OTLP, and draws them.
+
+fn main() {}
