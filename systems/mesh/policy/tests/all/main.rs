@@ -1,0 +1,5 @@
+//! Tests of the proxy's decisions. They form one program, which is linked once.
+
+mod upstream;
+
+pinned::tests!(&[mesh_policy::lab::SIDECAR]);

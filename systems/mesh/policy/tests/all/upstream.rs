@@ -1,0 +1,96 @@
+//! What the exhibit does not check: shares of load, and exact times.
+
+use std::time::Duration;
+
+use mesh_policy::{Attempt, Call, Outcome, Policy, Refusal, UNLIMITED, Upstream};
+use model::Moment;
+
+fn upstream(policy: Policy, instances: u8) -> Upstream<u8> {
+    let mut upstream = Upstream::new(policy, None);
+    upstream.set_instances(0..instances);
+    upstream
+}
+
+fn second(number: u64) -> Moment {
+    Moment::ZERO + Duration::from_secs(number)
+}
+
+fn begin(upstream: &mut Upstream<u8>, is_idempotent: bool, now: Moment) -> (Call, Attempt<u8>) {
+    let mut call = upstream.admit(is_idempotent, now).unwrap();
+    let attempt = upstream.attempt(&mut call, now).unwrap();
+    (call, attempt)
+}
+
+/// Makes a whole call, and returns the instances that it went to.
+fn call(upstream: &mut Upstream<u8>, is_idempotent: bool, of: impl Fn(u8) -> Outcome) -> Vec<u8> {
+    let (mut call, first) = begin(upstream, is_idempotent, second(0));
+    let next = |&last: &u8| Some(upstream.conclude(&mut call, of(last), true, second(0))?.to);
+    let path = std::iter::successors(Some(first.to), next).collect();
+    upstream.release(call);
+    path
+}
+
+#[test]
+fn idle_instances_take_turns_and_a_busy_one_is_passed_over() {
+    let mut upstream = upstream(Policy::default(), 3);
+    let six = |upstream: &mut _| {
+        Vec::from_iter((0..6).flat_map(|_| call(upstream, true, |_| Outcome::Success)))
+    };
+    assert_eq!(six(&mut upstream), [0, 1, 2, 0, 1, 2]);
+    let (_held, attempt) = begin(&mut upstream, true, second(0));
+    assert!(!six(&mut upstream).contains(&attempt.to));
+}
+
+#[test]
+fn the_default_budget_covers_the_death_of_an_instance_under_a_full_bulkhead() {
+    let mut upstream = upstream(Policy::default(), 3);
+    let calls = Vec::from_iter((0..1024).map(|_| begin(&mut upstream, true, second(0))));
+    assert_eq!(upstream.admit(true, second(0)), Err(Refusal::Full));
+    for (mut call, _) in calls.into_iter().filter(|(_, attempt)| attempt.to == 1) {
+        let retry = upstream.conclude(&mut call, Outcome::Broken, true, second(0));
+        assert_ne!(retry.unwrap().to, 1);
+    }
+}
+
+#[test]
+fn an_outage_raises_the_load_only_by_the_budget() {
+    let policy = Policy { breaker_failures: 0, retry_reserve: 10, ..Policy::default() };
+    let mut upstream = upstream(policy, 3);
+    let sent = (0..1000).flat_map(|_| call(&mut upstream, true, |_| Outcome::Unavailable)).count();
+    assert_eq!(sent, 1000 + 10 + 199);
+}
+
+#[test]
+fn an_unsent_request_tries_each_instance_once_without_a_budget() {
+    let mut upstream = upstream(Policy { retry_reserve: 0, ..Policy::default() }, 5);
+    assert_eq!(call(&mut upstream, false, |_| Outcome::Unsent), [0, 1, 2, 3, 4]);
+}
+
+#[test]
+fn only_an_attempt_that_can_be_repeated_ends_early() {
+    let attempt_timeout = Duration::from_secs(1);
+    let mut upstream = upstream(Policy { attempt_timeout, retries: 1, ..Policy::default() }, 2);
+    assert_eq!(begin(&mut upstream, false, second(0)).1.deadline, second(15));
+    let (mut call, first) = begin(&mut upstream, true, second(0));
+    assert_eq!(first.deadline, second(1));
+    let last = upstream.conclude(&mut call, Outcome::TimedOut, true, second(1)).unwrap();
+    assert_eq!(last.deadline, second(15));
+    assert!(last.max_idle < first.max_idle);
+    let (mut upload, _) = begin(&mut upstream, true, second(0));
+    assert_eq!(upstream.extend(&mut upload, second(20), true), second(21));
+    assert_eq!(upstream.extend(&mut upload, second(30), false), second(45));
+}
+
+#[test]
+fn a_probe_without_an_end_is_replaced_and_its_success_still_counts() {
+    let policy = Policy { timeout: UNLIMITED, breaker_failures: 1, ..Policy::default() };
+    let mut upstream = upstream(policy, 1);
+    call(&mut upstream, false, |_| Outcome::Broken);
+    let (mut probe, _) = begin(&mut upstream, true, second(2));
+    let mut next = upstream.admit(true, second(31)).unwrap();
+    let refusal = Refusal::Open(Duration::from_secs(1));
+    assert_eq!(upstream.attempt(&mut next, second(31)), Err(refusal));
+    assert!(upstream.attempt(&mut next, second(32)).is_ok());
+    upstream.conclude(&mut probe, Outcome::Success, true, second(40));
+    assert_eq!(upstream.instances().next().unwrap().breaker.name(), "closed");
+}
