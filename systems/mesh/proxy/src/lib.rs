@@ -1,1 +1,48 @@
-//! A sidecar proxy for HTTP/1.1, HTTP/2 and TCP.
+//! A sidecar proxy for HTTP/1.1, HTTP/2 and TCP. This crate moves bytes, and `mesh-policy` decides.
+//!
+//! A [`Port`] accepts connections for one or more [`Route`]s. A route leads to the instances of one
+//! service, and nowhere else: nothing in a request can name an address.
+//!
+//! | module | content |
+//! |---|---|
+//! | `port`, `socket` | accepts connections, with TLS, and tells the versions of HTTP apart |
+//! | `headers` | what an intermediary removes, adds and refuses (RFC 9110 and 9112) |
+//! | `exchange` | the attempts of one request |
+//! | `upload`, `download` | bodies, kept up to a limit so that an attempt can be repeated |
+//! | `pool` | connections to one instance |
+//! | `tunnel` | TCP, and connections after an upgrade |
+//! | `identity` | the certificates of services |
+//! | `admin` | metrics and the state of the breakers |
+
+pub mod admin;
+mod download;
+mod exchange;
+mod headers;
+pub mod identity;
+mod pool;
+mod port;
+mod problem;
+mod route;
+mod socket;
+mod tunnel;
+mod upload;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+pub use port::{MAX_CONNECTIONS, Port};
+pub use route::{Direction, Protocol, Route, Settings};
+
+/// The largest head of a request or a response, in bytes: twice what most servers take.
+const MAX_HEAD: usize = 64 << 10;
+
+/// The most bytes that a connection or a stream of HTTP/2 buffers in one direction.
+const WINDOW: u32 = 256 << 10;
+
+/// The name under which the log shows this crate's events.
+const LOG: &str = "synod_mesh";
+
+type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,175 @@
+//! The body of a response.
+//!
+//! An instance can die after the head of its response. So the proxy holds a small response back
+//! until it is complete, and can still ask another instance. A large or slow one streams, and if it
+//! breaks, so does the client's connection: no client takes a part for the whole.
+
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use bytes::{Bytes, BytesMut};
+use http_body_util::BodyExt;
+use hyper::HeaderMap;
+use hyper::body::{Body, Frame, Incoming, SizeHint};
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use crate::BoxError;
+use crate::pool::Lease;
+use crate::route::Place;
+
+/// The longest wait for the rest of a response whose length is announced and fits the buffer.
+const HOLD_SIZED: Duration = Duration::from_secs(1);
+
+/// The same for a response of unknown length. It may be a stream whose client needs each part soon.
+const HOLD_UNSIZED: Duration = Duration::from_millis(50);
+
+/// A frame, the proper end, or an error.
+type Piece = Option<Result<Frame<Bytes>, BoxError>>;
+
+/// A body that arrives from an instance.
+pub struct Download {
+    source: Incoming,
+    held: Bytes,
+    trailers: Option<HeaderMap>,
+    has_ended: bool,
+}
+
+/// A body that leaves for a client.
+pub struct ResponseBody {
+    held: Bytes,
+    trailers: Option<HeaderMap>,
+    rest: Option<mpsc::Receiver<Piece>>,
+}
+
+impl Download {
+    /// Reads what has arrived of a body. With `can_retry`, it waits a little for the rest.
+    pub async fn hold(source: Incoming, limit: usize, can_retry: bool) -> hyper::Result<Download> {
+        let patience = match source.size_hint().exact() {
+            Some(length) => (length <= limit as u64).then_some(HOLD_SIZED),
+            None => Some(HOLD_UNSIZED),
+        };
+        let has_ended = source.is_end_stream();
+        let mut download = Download { source, held: Bytes::new(), trailers: None, has_ended };
+        let arrived = poll_fn(|cx| Poll::Ready(download.poll_fill(limit, cx))).await;
+        match (arrived, patience.filter(|_| can_retry)) {
+            (Poll::Ready(result), _) => result?,
+            (Poll::Pending, Some(patience)) => {
+                let filling = poll_fn(|cx| download.poll_fill(limit, cx));
+                timeout(patience, filling).await.unwrap_or(Ok(()))?;
+            }
+            (Poll::Pending, None) => {}
+        }
+        Ok(download)
+    }
+
+    /// Returns whether the whole body has arrived.
+    pub fn has_ended(&self) -> bool {
+        self.has_ended
+    }
+
+    /// Returns the body for the client. The place and the connection are held until the instance
+    /// has sent everything, or until nothing has moved for `idle`.
+    pub fn deliver(self, lease: Lease, place: Place, idle: Duration) -> ResponseBody {
+        let Download { source, held, trailers, has_ended } = self;
+        if has_ended {
+            lease.recycle();
+            return ResponseBody::whole(held, trailers);
+        }
+        // A task of its own notices a client that never reads, and so never polls the body.
+        let (sender, receiver) = mpsc::channel(1);
+        tokio::spawn(pump(source, sender, (lease, place), idle));
+        ResponseBody { held, trailers, rest: Some(receiver) }
+    }
+
+    fn poll_fill(&mut self, limit: usize, cx: &mut Context<'_>) -> Poll<hyper::Result<()>> {
+        while !self.has_ended && self.held.len() <= limit {
+            let frame = ready!(Pin::new(&mut self.source).poll_frame(cx)).transpose()?;
+            self.has_ended = is_last(frame.as_ref(), &self.source);
+            match frame.map(Frame::into_data) {
+                Some(Ok(data)) if self.held.is_empty() => self.held = data,
+                Some(Ok(data)) => {
+                    // This copies `held` only while it is still a part of the connection's buffer.
+                    let mut joined = BytesMut::from(std::mem::take(&mut self.held));
+                    joined.extend_from_slice(&data);
+                    self.held = joined.freeze();
+                }
+                Some(Err(frame)) => self.trailers = frame.into_trailers().ok(),
+                None => {}
+            }
+        }
+        Poll::Ready(Ok(()))
+    }
+}
+
+fn is_last(frame: Option<&Frame<Bytes>>, source: &Incoming) -> bool {
+    frame.is_none_or(|frame| frame.is_trailers() || source.is_end_stream())
+}
+
+/// Passes frames on, one at a time.
+async fn pump(mut source: Incoming, to: mpsc::Sender<Piece>, held: (Lease, Place), idle: Duration) {
+    let mut left = pin!(to.closed());
+    let last = loop {
+        let read = tokio::select! {
+            read = timeout(idle, source.frame()) => read,
+            () = &mut left => return,
+        };
+        let piece = match read.map(Option::transpose) {
+            Ok(Ok(frame)) if is_last(frame.as_ref(), &source) => break frame,
+            Ok(Ok(frame)) => frame.map(Ok),
+            Ok(Err(error)) => Some(Err(error.into())),
+            Err(_) => return,
+        };
+        let is_error = matches!(piece, Some(Err(_)));
+        if !matches!(timeout(idle, to.send(piece)).await, Ok(Ok(()))) || is_error {
+            return;
+        }
+    };
+    // The client's next request must find the place free.
+    let (lease, place) = held;
+    lease.recycle();
+    drop(place);
+    if let Some(frame) = last {
+        _ = to.send(Some(Ok(frame))).await;
+    }
+    _ = to.send(None).await;
+}
+
+impl ResponseBody {
+    pub fn whole(held: Bytes, trailers: Option<HeaderMap>) -> ResponseBody {
+        ResponseBody { held, trailers, rest: None }
+    }
+}
+
+impl Body for ResponseBody {
+    type Data = Bytes;
+    type Error = BoxError;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Piece> {
+        if !self.held.is_empty() {
+            return Poll::Ready(Some(Ok(Frame::data(std::mem::take(&mut self.held)))));
+        }
+        let Some(rest) = &mut self.rest else {
+            return Poll::Ready(self.trailers.take().map(|it| Ok(Frame::trailers(it))));
+        };
+        let piece = ready!(rest.poll_recv(cx));
+        let piece = piece.unwrap_or_else(|| Some(Err("the response has stood still".into())));
+        if piece.is_none() {
+            self.rest = None;
+        }
+        Poll::Ready(piece)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.held.is_empty() && self.trailers.is_none() && self.rest.is_none()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        match self.trailers.is_none() && self.rest.is_none() {
+            true => SizeHint::with_exact(self.held.len() as u64),
+            false => SizeHint::new(),
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! The attempts of one request. Dropping the future cancels the request, and releases all it holds.
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use http_body_util::{BodyExt, Limited};
+use hyper::body::Incoming;
+use hyper::header::{CONNECTION, HeaderValue, UPGRADE};
+use hyper::http::response::Parts;
+use hyper::upgrade::OnUpgrade;
+use hyper::{Request, Response, StatusCode, Version};
+use mesh_policy::{Attempt, Outcome, is_idempotent};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use crate::download::{Download, ResponseBody};
+use crate::headers::{self, Head, UNSENT};
+use crate::pool::{Lease, Pool};
+use crate::problem::{Problem, cause};
+use crate::route::{Place, Route};
+use crate::tunnel;
+use crate::upload::Upload;
+
+/// The largest body that [`Route::fetch`] reads.
+const MAX_FETCHED: usize = 16 << 20;
+
+/// A request on its way through a route.
+pub struct Exchange<'a> {
+    pub route: &'a Arc<Route>,
+    pub head: Head,
+    pub upload: Option<Upload>,
+    /// The client's connection after an upgrade.
+    pub upgrade: Option<OnUpgrade>,
+}
+
+/// The response of one attempt.
+struct Reply {
+    head: Parts,
+    download: Download,
+    lease: Lease,
+    outcome: Outcome,
+}
+
+impl Exchange<'_> {
+    /// Returns the response of the last attempt.
+    pub async fn run(&mut self) -> Result<Response<ResponseBody>, Problem> {
+        let (mut place, mut attempt) =
+            self.route.enter(is_idempotent(self.head.method.as_str()))?;
+        loop {
+            let result = self.attempt(&attempt, &mut place).await;
+            let outcome = result.as_ref().map_or_else(|it| it.outcome, |reply| Some(reply.outcome));
+            let next = outcome.and_then(|it| place.conclude(&attempt.to, it, self.can_replay()));
+            let Some(next) = next else { return result.map(|reply| self.deliver(reply, place)) };
+            self.upload.iter().for_each(Upload::detach);
+            if let Some(reply) = result.ok().filter(|reply| reply.download.has_ended()) {
+                reply.lease.recycle();
+            }
+            if !next.delay.is_zero() {
+                sleep(next.delay).await;
+            }
+            attempt = next;
+        }
+    }
+
+    async fn attempt(&self, at: &Attempt<Arc<Pool>>, place: &mut Place) -> Result<Reply, Problem> {
+        let (response, lease) = self.send_in_time(at, place).await?;
+        let ((head, body), settings) = (response.into_parts(), &self.route.settings);
+        let broken = |error, why: &str| {
+            let why = format!("the response of {} {why}", at.to.address);
+            Problem::of_instance(Outcome::Broken, error, why)
+        };
+        if headers::has_other_coding(&head.headers) {
+            return Err(broken("http_response_transfer_coding", "has an unknown transfer coding"));
+        }
+        if head.status == StatusCode::SWITCHING_PROTOCOLS && !self.head.is_upgrade {
+            return Err(broken("http_upgrade_failed", "switches protocols unasked"));
+        }
+        let outcome = match head.status.as_u16() {
+            // TLS shows that a proxy speaks, and a proxy passes on no such field of its service.
+            502.. if settings.tls.is_some() && head.headers.contains_key(UNSENT) => Outcome::Unsent,
+            // 14 is gRPC's UNAVAILABLE.
+            200 if self.head.is_http2
+                && head.headers.get("grpc-status").is_some_and(|it| it == "14") =>
+            {
+                Outcome::Unavailable
+            }
+            status => Outcome::of_status(status),
+        };
+        let can_retry = at.can_retry && !headers::has_type(&head.headers, "text/event-stream");
+        match Download::hold(body, settings.retry_buffer, can_retry).await {
+            Ok(download) => Ok(Reply { head, download, lease, outcome }),
+            Err(error) => {
+                let why = format!("has broken off: {}", cause(&error));
+                Err(self.blame(broken("http_response_incomplete", &why)))
+            }
+        }
+    }
+
+    /// Waits for the head of a response. The deadline moves for as long as the request's body does.
+    async fn send_in_time(
+        &self,
+        at: &Attempt<Arc<Pool>>,
+        place: &mut Place,
+    ) -> Result<(Response<Incoming>, Lease), Problem> {
+        let mut sending = pin!(self.send(at));
+        let mut timer = pin!(sleep_until(self.route.instant(at.deadline)));
+        loop {
+            tokio::select! {
+                biased;
+                result = &mut sending => return result.map_err(|problem| self.blame(problem)),
+                () = &mut timer => {}
+            }
+            let Some(progress) = self.upload.as_ref().map(Upload::progress) else { break };
+            // Another instance would wait for the same client.
+            let can_replay = self.can_replay() && !progress.waits_for_client;
+            match place.extend(progress.moved, can_replay) {
+                deadline if deadline > Instant::now() => timer.as_mut().reset(deadline),
+                _ if progress.waits_for_client => {
+                    let why = "the body of the request has stood still";
+                    return Err(Problem::of_client(StatusCode::REQUEST_TIMEOUT, why));
+                }
+                _ => break,
+            }
+        }
+        at.to.retire_shared();
+        let why = format!("{} has not responded in time", at.to.address);
+        Err(Problem::of_instance(Outcome::TimedOut, "http_response_timeout", why))
+    }
+
+    async fn send(&self, at: &Attempt<Arc<Pool>>) -> Result<(Response<Incoming>, Lease), Problem> {
+        let mut max_idle = at.max_idle;
+        loop {
+            let mut lease = at.to.lease(&self.route.settings, self.head.is_http2, max_idle).await?;
+            let mut request = self.head.request();
+            let awaits_continue = self.head.awaits_continue;
+            if self.upload.as_ref().is_some_and(|it| !it.attach(&mut request, awaits_continue)) {
+                let why = "the body is too large to be sent again";
+                return Err(Problem::of_client(StatusCode::BAD_GATEWAY, why));
+            }
+            match lease.send(request).await {
+                Ok(response) => return Ok((response, lease)),
+                // The instance has closed a pooled connection in good order, which is no failure.
+                Err(Problem { outcome: Some(Outcome::Unsent), .. })
+                    if lease.is_reused && !max_idle.is_zero() && self.can_replay() =>
+                {
+                    max_idle = std::time::Duration::ZERO;
+                }
+                Err(problem) => return Err(problem),
+            }
+        }
+    }
+
+    /// Blames the client if its own body has failed, so that it cannot open a breaker.
+    fn blame(&self, problem: Problem) -> Problem {
+        match self.upload.as_ref().is_some_and(|upload| upload.progress().has_failed) {
+            true => {
+                Problem::of_client(StatusCode::BAD_REQUEST, "the body is incomplete or invalid")
+            }
+            false => problem,
+        }
+    }
+
+    fn can_replay(&self) -> bool {
+        self.upload.as_ref().is_none_or(Upload::can_replay)
+    }
+
+    fn deliver(&mut self, reply: Reply, place: Place) -> Response<ResponseBody> {
+        let Reply { mut head, download, lease, .. } = reply;
+        let idle = self.route.settings.idle_timeout;
+        let is_switching = head.status == StatusCode::SWITCHING_PROTOCOLS;
+        let protocol = is_switching.then(|| head.headers.remove(UPGRADE)).flatten();
+        headers::remove_hop_by_hop(&mut head.headers);
+        head.version = Version::HTTP_11;
+        if !is_switching {
+            return Response::from_parts(head, download.deliver(lease, place, idle));
+        }
+        head.headers.insert(CONNECTION, HeaderValue::from_static("upgrade"));
+        head.headers.extend(protocol.map(|protocol| (UPGRADE, protocol)));
+        if let Some(ends) = self.upgrade.take().zip(head.extensions.remove::<OnUpgrade>()) {
+            tokio::spawn(tunnel::join_upgraded(ends, place, idle));
+        }
+        Response::from_parts(head, ResponseBody::whole(Bytes::new(), None))
+    }
+}
+
+impl Route {
+    /// Sends a request of this process through the route, and returns the whole response.
+    ///
+    /// # Errors
+    /// Returns why no whole response has come, as a phrase.
+    pub async fn fetch(self: &Arc<Route>, request: Request<()>) -> Result<Response<Bytes>, String> {
+        let (request, ()) = request.into_parts();
+        let host = request.headers.get(hyper::header::HOST).cloned();
+        let head = Head::new(request, host, None, &self.settings).map_err(|it| it.why)?;
+        let mut exchange = Exchange { route: self, head, upload: None, upgrade: None };
+        let (head, body) = exchange.run().await.map_err(|it| it.why)?.into_parts();
+        let body = Limited::new(body, MAX_FETCHED).collect().await.map_err(|it| cause(&*it))?;
+        Ok(Response::from_parts(head, body.to_bytes()))
+    }
+}

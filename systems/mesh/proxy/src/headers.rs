@@ -1,0 +1,222 @@
+//! What an intermediary removes, adds and refuses (RFC 9110, 7.6; RFC 9112; RFC 9113, 8.2).
+//!
+//! Each side has its own framing. The proxy reads a message with that of one side and writes it with
+//! that of the other, so the two ends cannot disagree about where it ends.
+
+use hyper::header::{
+    CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, EXPECT, Entry, HOST, HeaderName, HeaderValue,
+    MAX_FORWARDS, PROXY_AUTHENTICATE, PROXY_AUTHORIZATION, TE, TRANSFER_ENCODING, UPGRADE, VIA,
+};
+use hyper::http::request::Parts;
+use hyper::http::uri::{Authority, PathAndQuery};
+use hyper::{HeaderMap, Method, Request, StatusCode, Uri, Version};
+
+use crate::problem::Problem;
+use crate::route::{Protocol, Settings};
+use crate::upload::{RequestBody, Upload};
+
+/// The field that tells a service which service calls it. Only its own proxy sets it.
+pub const CALLER: HeaderName = HeaderName::from_static("synod-caller");
+
+/// The field with which a proxy tells the caller's proxy that its service has not got the request.
+pub const UNSENT: HeaderName = HeaderName::from_static("synod-unsent");
+
+/// The fields that concern only one connection.
+static HOP_BY_HOP: [HeaderName; 10] = [
+    CONNECTION,
+    TE,
+    TRANSFER_ENCODING,
+    UPGRADE,
+    PROXY_AUTHENTICATE,
+    PROXY_AUTHORIZATION,
+    HeaderName::from_static("keep-alive"),
+    HeaderName::from_static("proxy-connection"),
+    CALLER,
+    UNSENT,
+];
+
+/// The head of a request, as each attempt sends it.
+pub struct Head {
+    pub method: Method,
+    pub uri: Uri,
+    pub headers: HeaderMap,
+    /// Whether it goes to the instance by HTTP/2.
+    pub is_http2: bool,
+    /// Whether it asks for another protocol.
+    pub is_upgrade: bool,
+    /// Whether its body waits for a 100 (Continue).
+    pub awaits_continue: bool,
+}
+
+/// Checks a client's request, and returns the host that it names.
+pub fn check(request: &Parts) -> Result<Option<HeaderValue>, Problem> {
+    let refuse = |status, why| Err(Problem::of_client(status, why));
+    if request.method == Method::CONNECT {
+        return refuse(StatusCode::NOT_IMPLEMENTED, "it opens no tunnels; use a port for TCP");
+    }
+    if has_other_coding(&request.headers) {
+        return refuse(StatusCode::NOT_IMPLEMENTED, "the only transfer coding is chunked");
+    }
+    let mut hosts = request.headers.get_all(HOST).iter();
+    let (host, second) = (hosts.next(), hosts.next());
+    // RFC 9112, 3.2.
+    let is_invalid = |host: &HeaderValue| !host.as_bytes().iter().all(is_host_character);
+    let is_missing = host.is_none() && request.version == Version::HTTP_11;
+    if is_missing || second.is_some() || host.is_some_and(is_invalid) {
+        return refuse(StatusCode::BAD_REQUEST, "it needs exactly one valid Host");
+    }
+    match request.uri.authority().map(Authority::as_str) {
+        Some(named) if named.contains('@') => {
+            refuse(StatusCode::BAD_REQUEST, "its target must not have a user")
+        }
+        // RFC 9112, 3.2.2: the target overrides the field.
+        Some(named) => Ok(HeaderValue::from_str(named).ok()),
+        None => Ok(host.filter(|host| !host.is_empty()).cloned()),
+    }
+}
+
+/// Counts this hop in a request that traces its path, and returns whether it must end here (RFC
+/// 9110, 7.6.2).
+pub fn is_last_hop(request: &mut Parts) -> bool {
+    if request.method != Method::OPTIONS && request.method != Method::TRACE {
+        return false;
+    }
+    let left = request.headers.get(MAX_FORWARDS).and_then(|it| it.to_str().ok()?.parse().ok());
+    if let Some(left @ 1..=u64::MAX) = left {
+        request.headers.insert(MAX_FORWARDS, (left - 1).into());
+    }
+    left == Some(0)
+}
+
+impl Head {
+    /// Translates the head of a client's request. `host` is the result of [`check`].
+    pub fn new(
+        request: Parts,
+        host: Option<HeaderValue>,
+        upload: Option<&Upload>,
+        settings: &Settings,
+    ) -> Result<Head, Problem> {
+        let Parts { method, uri, version, mut headers, .. } = request;
+        // An upgrade to HTTP/2 would turn all later requests into one tunnel, past the breakers.
+        let upgrade = headers.get(UPGRADE).filter(|_| version == Version::HTTP_11).cloned();
+        let upgrade = upgrade.filter(|_| lists(&headers, CONNECTION, "upgrade"));
+        let upgrade = upgrade.filter(|_| !lists(&headers, UPGRADE, "h2c"));
+        let takes_trailers = lists(&headers, TE, "trailers");
+        remove_hop_by_hop(&mut headers);
+        let is_grpc = version == Version::HTTP_2 && has_type(&headers, "application/grpc");
+        let is_http2 = upgrade.is_none() && (is_grpc || settings.protocol == Protocol::Http2);
+        let expects = lists(&headers, EXPECT, "100-continue");
+        let awaits_continue =
+            expects && !is_http2 && upload.is_some() && version == Version::HTTP_11;
+        if expects && !awaits_continue {
+            headers.remove(EXPECT);
+        }
+        headers.append(VIA, HeaderValue::from_static(via(version)));
+        if takes_trailers {
+            headers.insert(TE, HeaderValue::from_static("trailers"));
+        }
+        let host = host.or_else(|| HeaderValue::from_str(&settings.service).ok());
+        let uri = target(&uri, host.as_ref().filter(|_| is_http2))?;
+        let is_upgrade = upgrade.is_some();
+        if is_http2 {
+            headers.remove(HOST);
+            return Ok(Head { method, uri, headers, is_http2, is_upgrade, awaits_continue });
+        }
+        let mut set = |name, value: Option<HeaderValue>| value.map(|it| headers.insert(name, it));
+        let options = match (is_upgrade, takes_trailers) {
+            (true, true) => Some("upgrade, te"),
+            (true, false) => Some("upgrade"),
+            (false, takes_trailers) => takes_trailers.then_some("te"),
+        };
+        let is_chunked = upload.is_some_and(|upload| upload.length.is_none());
+        set(HOST, host);
+        set(UPGRADE, upgrade);
+        set(CONNECTION, options.map(HeaderValue::from_static));
+        set(TRANSFER_ENCODING, is_chunked.then(|| HeaderValue::from_static("chunked")));
+        if version == Version::HTTP_2 {
+            join_cookies(&mut headers);
+        }
+        Ok(Head { method, uri, headers, is_http2, is_upgrade, awaits_continue })
+    }
+
+    /// Returns the request of one attempt, without its body.
+    pub fn request(&self) -> Request<RequestBody> {
+        let mut request = Request::new(RequestBody::default());
+        *request.method_mut() = self.method.clone();
+        *request.uri_mut() = self.uri.clone();
+        *request.headers_mut() = self.headers.clone();
+        request
+    }
+}
+
+/// Removes the fields of one connection, and those that `Connection` names.
+pub fn remove_hop_by_hop(headers: &mut HeaderMap) {
+    // Most messages have none, and one pass is quicker than ten look-ups.
+    if !headers.keys().any(|name| HOP_BY_HOP.contains(name)) {
+        return;
+    }
+    let named = elements(headers, CONNECTION).filter_map(|name| HeaderName::from_bytes(name).ok());
+    let mut named = Vec::from_iter(named);
+    // RFC 9112, 6.3: the coding overrides the length.
+    named.extend(headers.contains_key(TRANSFER_ENCODING).then_some(CONTENT_LENGTH));
+    named.iter().chain(&HOP_BY_HOP).for_each(|name| _ = headers.remove(name));
+}
+
+/// Returns whether a message has a transfer coding that the proxy does not undo.
+pub fn has_other_coding(headers: &HeaderMap) -> bool {
+    let mut codings = elements(headers, TRANSFER_ENCODING);
+    codings
+        .next()
+        .is_some_and(|it| !it.eq_ignore_ascii_case(b"chunked") || codings.next().is_some())
+}
+
+/// Returns whether the media type of a message begins like this.
+pub fn has_type(headers: &HeaderMap, prefix: &str) -> bool {
+    let start = headers.get(CONTENT_TYPE).and_then(|it| it.as_bytes().get(..prefix.len()));
+    start.is_some_and(|start| start.eq_ignore_ascii_case(prefix.as_bytes()))
+}
+
+/// Returns the target for an instance: a path, after a host if it is for HTTP/2.
+fn target(uri: &Uri, host: Option<&HeaderValue>) -> Result<Uri, Problem> {
+    let invalid = || Problem::of_client(StatusCode::BAD_REQUEST, "its target is invalid");
+    let path = uri.path_and_query().ok_or_else(invalid)?;
+    let path: PathAndQuery = match path.as_str().starts_with('?') {
+        true => format!("/{}", path.as_str()).parse().map_err(|_| invalid())?,
+        false => path.clone(),
+    };
+    let Some(host) = host else { return Ok(path.into()) };
+    let builder = Uri::builder().scheme("http").authority(host.as_bytes());
+    builder.path_and_query(path).build().map_err(|_| invalid())
+}
+
+/// Joins the cookies that HTTP/2 sends apart (RFC 9113, 8.2.3).
+fn join_cookies(headers: &mut HeaderMap) {
+    let Entry::Occupied(mut cookies) = headers.entry(COOKIE) else { return };
+    let joined = Vec::from_iter(cookies.iter().map(HeaderValue::as_bytes)).join(&b"; "[..]);
+    if let Ok(joined) = HeaderValue::from_bytes(&joined) {
+        cookies.insert(joined);
+    }
+}
+
+fn elements(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {
+    let values = headers.get_all(name).into_iter();
+    let elements = values.flat_map(|value| value.as_bytes().split(|&byte| byte == b','));
+    elements.map(<[u8]>::trim_ascii).filter(|element| !element.is_empty())
+}
+
+fn lists(headers: &HeaderMap, name: HeaderName, wanted: &str) -> bool {
+    elements(headers, name).any(|element| element.eq_ignore_ascii_case(wanted.as_bytes()))
+}
+
+/// RFC 3986, 3.2.2 and 3.2.3.
+fn is_host_character(byte: &u8) -> bool {
+    byte.is_ascii_alphanumeric() || b".:-_~[]%!$&'()*+,;=".contains(byte)
+}
+
+fn via(version: Version) -> &'static str {
+    match version {
+        Version::HTTP_10 => "1.0 synod",
+        Version::HTTP_2 => "2 synod",
+        _ => "1.1 synod",
+    }
+}

@@ -1,0 +1,150 @@
+//! The identities of services.
+//!
+//! The certificate of the service `NAME` is for the host `NAME.mesh.internal`, and is signed by the
+//! mesh's authority. A caller checks that name for the service that it wants. The callee checks the
+//! caller's name against its list. A service's folder has `cert.pem`, `key.pem` and `ca.pem`, which
+//! any other issuer can write as well.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use node::private;
+use node::tls::{Certificate, Credentials, TlsFiles, TlsPolicy};
+use rcgen::{
+    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
+    KeyUsagePurpose,
+};
+use tokio_rustls::rustls::pki_types::CertificateDer;
+use tokio_rustls::rustls::pki_types::pem::PemObject;
+
+/// The longest validity of a service's certificate, in days. The authority's is twice that.
+pub const MAX_DAYS: u32 = 3650;
+
+const DOMAIN: &str = ".mesh.internal";
+const AUTHORITY: &str = "Synod mesh authority";
+const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// Checks that a name of a service is one label of DNS, in small letters.
+///
+/// # Errors
+/// Returns what a name must be.
+pub fn check_name(name: &str) -> Result<(), String> {
+    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+    let is_label = (1..=63).contains(&name.len()) && name.trim_matches('-') == name;
+    match is_label && name.bytes().all(is_allowed) {
+        true => Ok(()),
+        false => {
+            Err(format!("{name:?} cannot name a service: use 1 to 63 of a-z, 0-9 and inner -"))
+        }
+    }
+}
+
+/// Reads the folder of a service, and returns its name and its credentials. They admit the `allowed`
+/// services, or all if the list is empty. New connections use files that have changed.
+///
+/// # Errors
+/// A file cannot be used, or the certificate names no service.
+pub fn load(folder: &Path, allowed: &[String]) -> Result<(String, Arc<Credentials>), String> {
+    let certificate = folder.join("cert.pem");
+    let files = TlsFiles {
+        certificate: certificate.clone(),
+        key: folder.join("key.pem"),
+        trusted: Some(folder.join("ca.pem")),
+        requires_certificates: true,
+        is_self_signed: false,
+    };
+    let mut policy = TlsPolicy::default();
+    policy.allowed_callers.hosts = allowed.iter().map(|name| host(name)).collect();
+    let credentials = Credentials::load_with(files, policy).map_err(|error| error.to_string())?;
+    let name = CertificateDer::from_pem_file(&certificate).ok().and_then(|it| service_of(&it));
+    let unnamed = || format!("{} is for no host NAME{DOMAIN}", certificate.display());
+    Ok((name.ok_or_else(unnamed)?, Arc::new(credentials)))
+}
+
+/// Issues a certificate for a service, and returns the service's folder inside `authority`. A new
+/// authority is created if that folder has none. A service that has a key keeps it, so a renewal
+/// replaces one file, and a running proxy never reads a certificate with the wrong key.
+///
+/// # Errors
+/// The name is invalid, or a file cannot be read or written.
+pub fn issue(authority: &Path, service: &str, days: u32) -> Result<PathBuf, String> {
+    check_name(service)?;
+    let folder = authority.join(service);
+    let failed = |why: crate::BoxError| format!("cannot issue into {}: {why}", folder.display());
+    write_certificate(authority, &folder, service, days.min(MAX_DAYS)).map_err(failed)?;
+    Ok(folder)
+}
+
+/// Returns the host name in the certificate of a service.
+pub(crate) fn host(service: &str) -> String {
+    format!("{service}{DOMAIN}")
+}
+
+/// Returns the service that a certificate names.
+pub(crate) fn service_of(certificate: &CertificateDer<'_>) -> Option<String> {
+    let hosts = Certificate::parse(certificate).ok()?.hosts();
+    hosts.iter().find_map(|host| Some(host.strip_suffix(DOMAIN)?.to_string()))
+}
+
+fn write_certificate(
+    authority: &Path,
+    folder: &Path,
+    service: &str,
+    days: u32,
+) -> Result<(), crate::BoxError> {
+    private::create_dir_all(folder)?;
+    let (root_file, key_file) = (authority.join("ca.pem"), authority.join("ca-key.pem"));
+    if root_file.exists() && !key_file.exists() {
+        return Err(format!("the authority's key {} is missing", key_file.display()).into());
+    }
+    let (mut root, root_key) = (parameters(AUTHORITY, Vec::new(), 2 * MAX_DAYS)?, key(&key_file)?);
+    root.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    root.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    if !root_file.exists() {
+        replace(&root_file, &root.self_signed(&root_key)?.pem())?;
+    }
+    let root_der = CertificateDer::from_pem_file(&root_file)?;
+    if Certificate::parse(&root_der).is_ok_and(|it| it.common_name() != Some(AUTHORITY)) {
+        return Err("its ca.pem is another issuer's: issue with that one's tools".into());
+    }
+    let mut own = parameters(service, vec![host(service)], days)?;
+    own.use_authority_key_identifier_extension = true;
+    own.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+    own.extended_key_usages =
+        vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+    let own = own.signed_by(&key(&folder.join("key.pem"))?, &Issuer::new(root, root_key))?;
+    replace(&folder.join("ca.pem"), &fs::read_to_string(&root_file)?)?;
+    Ok(replace(&folder.join("cert.pem"), &own.pem())?)
+}
+
+fn parameters(
+    name: &str,
+    hosts: Vec<String>,
+    days: u32,
+) -> Result<CertificateParams, crate::BoxError> {
+    let now = rcgen::date_time_ymd(1970, 1, 1) + SystemTime::UNIX_EPOCH.elapsed()?;
+    let mut parameters = CertificateParams::new(hosts)?;
+    parameters.distinguished_name.push(DnType::CommonName, name);
+    // The clock of another machine may be behind.
+    parameters.not_before = now - DAY / 24;
+    parameters.not_after = now + DAY * days;
+    Ok(parameters)
+}
+
+/// Reads a key, and creates it first if it does not exist.
+fn key(file: &Path) -> Result<KeyPair, crate::BoxError> {
+    if !file.exists() {
+        replace(file, &KeyPair::generate()?.serialize_pem())?;
+    }
+    Ok(KeyPair::from_pem(&fs::read_to_string(file)?)?)
+}
+
+/// Writes a private file so that a reader or a crash sees the old content or the new one.
+fn replace(file: &Path, text: &str) -> std::io::Result<()> {
+    let draft = file.with_extension("new");
+    private::write(&draft, text)?;
+    fs::File::open(&draft)?.sync_all()?;
+    fs::rename(&draft, file)
+}

@@ -1,0 +1,247 @@
+//! The connections to one instance.
+
+use std::cmp::Ordering;
+use std::error::Error;
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use hyper::body::Incoming;
+use hyper::client::conn::{TrySendError, http1, http2};
+use hyper::{Request, Response};
+use hyper_util::rt::{TokioExecutor, TokioIo};
+use mesh_policy::{MAX_IDLE, Outcome};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout};
+use tokio_rustls::{TlsConnector, TlsStream};
+
+use crate::problem::{Problem, cause};
+use crate::route::Settings;
+use crate::socket::Socket;
+use crate::upload::RequestBody;
+use crate::{MAX_HEAD, WINDOW, identity, lock};
+
+/// The streams on one connection of HTTP/2 before another is opened: what RFC 9113 advises every
+/// server to allow.
+const MAX_STREAMS: usize = 100;
+
+/// The connections to one instance. Pools are equal if their addresses are.
+pub struct Pool {
+    pub address: SocketAddr,
+    /// The idle connections of HTTP/1.1, the most recently used one last.
+    idle: Mutex<Vec<(http1::SendRequest<RequestBody>, Instant)>>,
+    /// The connections of HTTP/2. Each lease holds a clone of the `Arc`.
+    shared: Mutex<Vec<Arc<http2::SendRequest<RequestBody>>>>,
+    /// Held while such a connection is opened, so that a burst of requests opens only one.
+    opening: tokio::sync::Mutex<()>,
+}
+
+/// The right to send one request on a connection. Dropping it closes a connection of HTTP/1.1.
+pub struct Lease {
+    pool: Arc<Pool>,
+    sender: Sender,
+    /// Whether the connection was open before.
+    pub is_reused: bool,
+}
+
+enum Sender {
+    Http1(http1::SendRequest<RequestBody>),
+    Http2(Arc<http2::SendRequest<RequestBody>>),
+}
+
+impl Pool {
+    pub fn new(address: SocketAddr) -> Pool {
+        let (idle, shared, opening) = Default::default();
+        Pool { address, idle, shared, opening }
+    }
+
+    /// Returns a connection of HTTP/2, or one of HTTP/1.1 that has been idle for less than this.
+    pub async fn lease(
+        self: &Arc<Pool>,
+        settings: &Settings,
+        is_http2: bool,
+        max_idle: Duration,
+    ) -> Result<Lease, Problem> {
+        let open = if is_http2 { self.find_shared() } else { self.take_idle(max_idle) };
+        let (sender, is_reused) = match open {
+            Some(sender) => (sender, true),
+            // A handshake has a large state, which most requests should not carry.
+            None => (Box::pin(self.in_time(settings, self.open(settings, is_http2))).await?, false),
+        };
+        Ok(Lease { pool: self.clone(), sender, is_reused })
+    }
+
+    /// Opens a connection for a tunnel.
+    pub async fn open_tunnel(&self, settings: &Settings) -> Result<Socket, Problem> {
+        self.in_time(settings, self.connect(settings, None)).await
+    }
+
+    /// Lets no further request use the open connections of HTTP/2, because one may be dead.
+    pub fn retire_shared(&self) {
+        lock(&self.shared).clear();
+    }
+
+    pub fn close_idle(&self) {
+        lock(&self.idle)
+            .retain(|(sender, since)| !sender.is_closed() && since.elapsed() < MAX_IDLE);
+        // One connection stays open, and those for a past peak of load do not.
+        let mut is_first = true;
+        lock(&self.shared).retain(|it| std::mem::take(&mut is_first) || Arc::strong_count(it) > 1);
+    }
+
+    fn take_idle(&self, max_idle: Duration) -> Option<Sender> {
+        let mut idle = lock(&self.idle);
+        loop {
+            // One that is too old is closed, so the pool does not grow when it is replaced.
+            let (sender, since) = idle.pop()?;
+            if !sender.is_closed() {
+                return (since.elapsed() < max_idle).then_some(Sender::Http1(sender));
+            }
+        }
+    }
+
+    fn find_shared(&self) -> Option<Sender> {
+        let mut shared = lock(&self.shared);
+        shared.retain(|sender| !sender.is_closed());
+        shared.iter().find(|it| Arc::strong_count(it) <= MAX_STREAMS).cloned().map(Sender::Http2)
+    }
+
+    async fn in_time<T>(
+        &self,
+        settings: &Settings,
+        opening: impl Future<Output = Result<T, Problem>>,
+    ) -> Result<T, Problem> {
+        let limit = settings.connect_timeout;
+        let late = |_| self.unreachable("connection_timeout", format!("no answer in {limit:?}"));
+        timeout(limit, opening).await.map_err(late)?
+    }
+
+    async fn open(&self, settings: &Settings, is_http2: bool) -> Result<Sender, Problem> {
+        let failed = |error| self.unreachable("connection_terminated", cause(&error));
+        if !is_http2 {
+            let socket = TokioIo::new(self.connect(settings, Some(b"http/1.1")).await?);
+            let mut builder = http1::Builder::new();
+            builder.max_header_size(MAX_HEAD).max_buf_size(WINDOW as usize);
+            let (sender, connection) = builder.handshake(socket).await.map_err(failed)?;
+            // The request that a connection carries gets its errors.
+            tokio::spawn(connection.with_upgrades());
+            return Ok(Sender::Http1(sender));
+        }
+        let _turn = self.opening.lock().await;
+        if let Some(sender) = self.find_shared() {
+            return Ok(sender);
+        }
+        let socket = TokioIo::new(self.connect(settings, Some(b"h2")).await?);
+        let mut builder = http2::Builder::new(TokioExecutor::new());
+        // Streams whose clients do not read cannot use up the window of the others.
+        builder.initial_connection_window_size(WINDOW * (MAX_STREAMS as u32 + 1));
+        builder.initial_stream_window_size(WINDOW).max_header_list_size(MAX_HEAD as u32);
+        let (sender, connection) = builder.handshake(socket).await.map_err(failed)?;
+        tokio::spawn(connection);
+        let sender = Arc::new(sender);
+        lock(&self.shared).push(sender.clone());
+        Ok(Sender::Http2(sender))
+    }
+
+    async fn connect(&self, settings: &Settings, alpn: Option<&[u8]>) -> Result<Socket, Problem> {
+        let stream =
+            TcpStream::connect(self.address).await.map_err(|error| match error.kind() {
+                ErrorKind::ConnectionRefused => self.unreachable("connection_refused", error),
+                _ => self.unreachable("destination_ip_unroutable", error),
+            })?;
+        // Nagle's algorithm would delay small requests. A failure costs only time.
+        _ = stream.set_nodelay(true);
+        let Some(credentials) = &settings.tls else {
+            return Ok(Socket::new(stream, settings.idle_timeout));
+        };
+        let failed = |why| self.unreachable("tls_protocol_error", why);
+        let name =
+            identity::host(&settings.service).try_into().map_err(|error| failed(cause(&error)))?;
+        let connector = TlsConnector::from(credentials.client());
+        let connector = connector.with_alpn(Vec::from_iter(alpn.map(<[u8]>::to_vec)));
+        let stream =
+            connector.connect(name, stream).await.map_err(|error| failed(cause(&error)))?;
+        Ok(Socket::new(TlsStream::from(stream), settings.idle_timeout))
+    }
+
+    fn unreachable(&self, error: &'static str, why: impl std::fmt::Display) -> Problem {
+        let why = format!("cannot connect to {}: {why}", self.address);
+        Problem::of_instance(Outcome::Unsent, error, why)
+    }
+}
+
+impl Lease {
+    /// Sends a request, and returns the head of its response.
+    pub async fn send(
+        &mut self,
+        request: Request<RequestBody>,
+    ) -> Result<Response<Incoming>, Problem> {
+        let result = match &mut self.sender {
+            Sender::Http1(sender) => sender.try_send_request(request).await,
+            Sender::Http2(sender) => (**sender).clone().try_send_request(request).await,
+        };
+        result.map_err(|error| self.classify(&error))
+    }
+
+    /// Returns the connection to its pool, after the whole response.
+    pub fn recycle(self) {
+        let Lease { pool, sender: Sender::Http1(mut sender), .. } = self else { return };
+        if sender.is_ready() {
+            lock(&pool.idle).push((sender, Instant::now()));
+        } else if !sender.is_closed() {
+            // The response has overtaken the end of its request.
+            tokio::spawn(async move {
+                if let Ok(Ok(())) = timeout(MAX_IDLE, sender.ready()).await {
+                    lock(&pool.idle).push((sender, Instant::now()));
+                }
+            });
+        }
+    }
+
+    fn classify(&self, failure: &TrySendError<Request<RequestBody>>) -> Problem {
+        let error = failure.error();
+        let of_stream = error.source().and_then(|source| source.downcast_ref::<h2::Error>());
+        // RFC 9113, 8.7: these two guarantee that the server has not processed the stream.
+        let is_unprocessed =
+            of_stream.is_some_and(|it| match it.reason().filter(|_| it.is_remote()) {
+                Some(h2::Reason::REFUSED_STREAM) => it.is_reset(),
+                Some(h2::Reason::NO_ERROR) => it.is_go_away(),
+                _ => false,
+            });
+        let is_invalid = error.is_parse() || of_stream.is_some_and(h2::Error::is_reset);
+        if let (Sender::Http2(used), false) = (&self.sender, is_invalid) {
+            lock(&self.pool.shared).retain(|sender| !Arc::ptr_eq(sender, used));
+        }
+        let (outcome, name) = match () {
+            () if failure.message().is_some() || is_unprocessed => {
+                (Outcome::Unsent, "connection_terminated")
+            }
+            () if is_invalid => (Outcome::Broken, "http_protocol_error"),
+            () if self.is_reused => (Outcome::Stale, "connection_terminated"),
+            () => (Outcome::Broken, "connection_terminated"),
+        };
+        let why = format!("no response from {}: {}", self.pool.address, cause(error));
+        Problem::of_instance(outcome, name, why)
+    }
+}
+
+impl Ord for Pool {
+    fn cmp(&self, other: &Pool) -> Ordering {
+        self.address.cmp(&other.address)
+    }
+}
+
+impl PartialOrd for Pool {
+    fn partial_cmp(&self, other: &Pool) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Pool {
+    fn eq(&self, other: &Pool) -> bool {
+        self.address == other.address
+    }
+}
+
+impl Eq for Pool {}

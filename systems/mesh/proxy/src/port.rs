@@ -1,0 +1,278 @@
+//! A port of the proxy, and the connections of its clients.
+
+use std::convert::Infallible;
+use std::io;
+use std::net::SocketAddr;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper::body::Incoming;
+use hyper::header::HeaderValue;
+use hyper::server::conn::{http1, http2};
+use hyper::service::service_fn;
+use hyper::upgrade::OnUpgrade;
+use hyper::{Request, Response, StatusCode};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use mesh_policy::{MAX_IDLE, Outcome};
+use node::LimitedPort;
+use node::tls::{Credentials, explain_io};
+use tokio::io::AsyncReadExt;
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio::time::{Instant, interval, timeout};
+use tokio_rustls::{TlsAcceptor, TlsStream};
+use tracing::{debug, warn};
+
+use crate::download::ResponseBody;
+use crate::exchange::Exchange;
+use crate::headers::{self, CALLER, Head, UNSENT};
+use crate::problem::Problem;
+use crate::route::{Protocol, Route};
+use crate::socket::Socket;
+use crate::upload::Upload;
+use crate::{LOG, MAX_HEAD, WINDOW, identity, tunnel};
+
+/// The most connections to one port: sixteen callers that each fill a default bulkhead.
+pub const MAX_CONNECTIONS: usize = 16_384;
+
+/// The most streams on one connection of HTTP/2.
+const MAX_STREAMS: u32 = 256;
+
+/// The time for the handshake of TLS.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time in which the head of the next request must arrive. It is longer than clients keep idle
+/// connections (90 s in Go), so they close first.
+const HEAD_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// How a client of HTTP/2 begins (RFC 9113, 3.4).
+const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
+/// A port of the proxy.
+pub struct Port {
+    listener: LimitedPort,
+    routes: Routes,
+    tls: Option<Arc<Credentials>>,
+}
+
+type Routes = Arc<[Arc<Route>]>;
+
+/// One connection of a client.
+struct Client {
+    routes: Routes,
+    /// The service that its certificate names.
+    name: Option<HeaderValue>,
+}
+
+impl Port {
+    /// Opens a port. If it has several routes, the first label of a request's host chooses one. With
+    /// `tls`, every client needs a certificate.
+    ///
+    /// # Errors
+    /// The address is in use, or is not one of this machine.
+    pub fn open(
+        address: SocketAddr,
+        routes: Vec<Arc<Route>>,
+        tls: Option<Arc<Credentials>>,
+    ) -> io::Result<Port> {
+        Ok(Port {
+            listener: LimitedPort::open(address, MAX_CONNECTIONS)?,
+            routes: routes.into(),
+            tls,
+        })
+    }
+
+    /// Serves clients until `stop` changes. Each connection then finishes its requests, and keeps
+    /// a clone of `stop` until it has.
+    pub async fn serve(self, mut stop: watch::Receiver<()>) {
+        let mut sweeps = interval(MAX_IDLE / 3);
+        loop {
+            let (stream, permit) = tokio::select! {
+                accepted = self.listener.accept() => accepted,
+                _ = sweeps.tick() => {
+                    self.routes.iter().for_each(|route| route.close_idle());
+                    continue;
+                }
+                _ = stop.changed() => return,
+            };
+            let Some(permit) = permit else { continue };
+            let (routes, tls, stop) = (self.routes.clone(), self.tls.clone(), stop.clone());
+            tokio::spawn(async move {
+                Client::serve(routes, tls, stream, stop).await;
+                drop(permit);
+            });
+        }
+    }
+}
+
+impl Client {
+    async fn serve(
+        routes: Routes,
+        tls: Option<Arc<Credentials>>,
+        stream: TcpStream,
+        mut stop: watch::Receiver<()>,
+    ) {
+        let Some(idle) = routes.iter().map(|route| route.settings.idle_timeout).max() else {
+            return;
+        };
+        let accepted = match tls {
+            Some(credentials) => Box::pin(handshake(&credentials, stream, idle)).await,
+            None => Some((Socket::new(stream, idle), None)),
+        };
+        let Some((mut socket, name)) = accepted else { return };
+        if routes[0].settings.protocol == Protocol::Tcp {
+            return Box::pin(relay(&routes[0], socket)).await;
+        }
+        let is_http2 = tokio::select! {
+            biased;
+            read = timeout(HEAD_TIMEOUT, has_preface(&mut socket)) => read,
+            _ = stop.changed() => return,
+        };
+        let Ok(Ok(is_http2)) = is_http2 else { return };
+        socket.is_http1_client = !is_http2;
+        let (client, socket) = (Arc::new(Client { routes, name }), TokioIo::new(socket));
+        let service = service_fn(move |request| client.clone().respond(request));
+        if is_http2 {
+            let mut builder = http2::Builder::new(TokioExecutor::new());
+            builder.max_concurrent_streams(MAX_STREAMS).max_header_list_size(MAX_HEAD as u32);
+            // Streams to a slow service cannot use up the window of the others.
+            builder.initial_connection_window_size(WINDOW * MAX_STREAMS);
+            builder.initial_stream_window_size(WINDOW);
+            let connection = builder.serve_connection(socket, service);
+            Box::pin(drive(connection, &mut stop, |it| it.graceful_shutdown())).await;
+        } else {
+            let mut builder = http1::Builder::new();
+            builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);
+            builder.max_header_size(MAX_HEAD).max_buf_size(WINDOW as usize);
+            let connection = builder.serve_connection(socket, service).with_upgrades();
+            drive(connection, &mut stop, |it| it.graceful_shutdown()).await;
+        }
+    }
+
+    async fn respond(
+        self: Arc<Client>,
+        request: Request<Incoming>,
+    ) -> Result<Response<ResponseBody>, Infallible> {
+        let began = Instant::now();
+        let mut exchange = match self.begin(request) {
+            Ok(exchange) => exchange,
+            Err(problem) => return Ok(problem.response(None)),
+        };
+        let route = exchange.route;
+        let response = exchange.run().await.unwrap_or_else(|problem| {
+            report(route, &problem);
+            let mut response = problem.response(Some(&route.settings.service));
+            if self.name.is_some() && problem.outcome == Some(Outcome::Unsent) {
+                response.headers_mut().insert(UNSENT, HeaderValue::from_static("1"));
+            }
+            response
+        });
+        route.metrics.count_response(response.status(), began.elapsed());
+        Ok(response)
+    }
+
+    fn begin(&self, request: Request<Incoming>) -> Result<Exchange<'_>, Problem> {
+        let (mut request, body) = request.into_parts();
+        let host = headers::check(&request)?;
+        let route = self.route(host.as_ref())?;
+        if headers::is_last_hop(&mut request) {
+            let why = "Max-Forwards ends at the proxy, which has no resources of its own";
+            return Err(Problem::of_client(StatusCode::NOT_IMPLEMENTED, why));
+        }
+        let upgrade = request.extensions.remove::<OnUpgrade>();
+        let upload = Upload::of(body, route.settings.retry_buffer);
+        let mut head = Head::new(request, host, upload.as_ref(), &route.settings)?;
+        if let Some(name) = &self.name {
+            head.headers.insert(CALLER, name.clone());
+        }
+        Ok(Exchange { route, head, upload, upgrade })
+    }
+
+    fn route(&self, host: Option<&HeaderValue>) -> Result<&Arc<Route>, Problem> {
+        if let [only] = &*self.routes {
+            return Ok(only);
+        }
+        let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
+        let label = host.split(['.', ':']).next().unwrap_or_default();
+        self.routes.iter().find(|it| it.settings.service.eq_ignore_ascii_case(label)).ok_or_else(
+            || {
+                let names = Vec::from_iter(self.routes.iter().map(|it| &*it.settings.service));
+                let why = format!("its host must be one of the services {}", names.join(", "));
+                Problem::of_client(StatusCode::MISDIRECTED_REQUEST, why)
+            },
+        )
+    }
+}
+
+/// Runs a connection to its end. An invalid request has had its response, and a client that has
+/// left needs none.
+async fn drive<C: Future>(connection: C, stop: &mut watch::Receiver<()>, close: fn(Pin<&mut C>)) {
+    let mut connection = pin!(connection);
+    tokio::select! {
+        biased;
+        _ = &mut connection => return,
+        _ = stop.changed() => close(connection.as_mut()),
+    }
+    connection.await;
+}
+
+/// Returns the connection of a caller that has proved its identity, and the name of its service.
+async fn handshake(
+    credentials: &Credentials,
+    stream: TcpStream,
+    idle: Duration,
+) -> Option<(Socket, Option<HeaderValue>)> {
+    let remote = stream.peer_addr().ok()?;
+    let accepting = TlsAcceptor::from(credentials.server()).accept(stream).into_fallible();
+    match timeout(HANDSHAKE_TIMEOUT, accepting).await.ok()? {
+        Ok(stream) => {
+            let name = identity::service_of(stream.get_ref().1.peer_certificates()?.first()?);
+            let name = name.and_then(|name| HeaderValue::from_str(&name).ok());
+            Some((Socket::new(TlsStream::from(stream), idle), name))
+        }
+        // A health check connects, and leaves at once.
+        Err((error, _)) if error.kind() != io::ErrorKind::InvalidData => None,
+        Err((error, mut stream)) => {
+            warn!(target: LOG, event = "refused", "refuses {remote}: {}", explain_io(&error));
+            // The caller may be sending its request, and a reset would destroy the alert.
+            _ = timeout(
+                Duration::from_secs(1),
+                tokio::io::copy(&mut stream, &mut tokio::io::sink()),
+            )
+            .await;
+            None
+        }
+    }
+}
+
+/// Returns whether a client speaks HTTP/2, and leaves its input unread.
+async fn has_preface(socket: &mut Socket) -> io::Result<bool> {
+    let mut start = Vec::with_capacity(1024);
+    while start.len() < PREFACE.len() && PREFACE.starts_with(&start) {
+        if socket.read_buf(&mut start).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    socket.unread(&start);
+    Ok(start.starts_with(PREFACE))
+}
+
+async fn relay(route: &Arc<Route>, client: Socket) {
+    match tunnel::open(route).await {
+        Ok((instance, _place)) => tunnel::join(client, instance, route.settings.idle_timeout).await,
+        Err(problem) => {
+            report(route, &problem);
+            client.abort();
+        }
+    }
+}
+
+fn report(route: &Route, problem: &Problem) {
+    let service = &route.settings.service;
+    // An outage would flood the log, so only the first problem of a kind is a warning.
+    match route.metrics.count_problem(problem.error) {
+        1 => warn!(target: LOG, event = "failure", "a call to {service} fails: {}", problem.why),
+        _ => debug!(target: LOG, event = "failure", "a call to {service} fails: {}", problem.why),
+    }
+}

@@ -1,0 +1,185 @@
+//! The way to one service: its settings, and its state in the core.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use mesh_policy::{Attempt, Call, Outcome, Policy, Refusal, Upstream};
+use model::Moment;
+use node::tls::Credentials;
+use tokio::time::Instant;
+use tracing::warn;
+
+use crate::admin::Metrics;
+use crate::pool::Pool;
+use crate::{LOG, lock};
+
+/// What the instances of a service speak.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Protocol {
+    /// HTTP/1.1. Requests of gRPC still go by HTTP/2, which it needs.
+    Http,
+    /// HTTP/2. Requests for an upgrade still go by HTTP/1.1, which they need.
+    Http2,
+    /// Any stream of bytes.
+    Tcp,
+}
+
+/// Where a route leads, seen from the service beside the proxy.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Direction {
+    /// From callers to that service.
+    Inbound,
+    /// From that service to another one.
+    Outbound,
+}
+
+/// The settings of a route.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// The name of the service. With TLS, its instances must have a certificate for it.
+    pub service: String,
+    /// Where the route leads.
+    pub direction: Direction,
+    /// What the instances speak.
+    pub protocol: Protocol,
+    /// The settings of the core.
+    pub policy: Policy,
+    /// The time for a connection to an instance, with its handshake.
+    pub connect_timeout: Duration,
+    /// The time for which a response or a tunnel may stand still.
+    pub idle_timeout: Duration,
+    /// The most bytes of a request, and of its response, that are kept for a further attempt.
+    pub retry_buffer: usize,
+    /// The credentials for mutual TLS with the instances' proxies.
+    pub tls: Option<Arc<Credentials>>,
+}
+
+impl Settings {
+    /// Returns the defaults. An inbound route leaves timeouts, retries and breakers to the callers'
+    /// proxies, which know the other instances.
+    pub fn new(service: &str, direction: Direction, protocol: Protocol) -> Settings {
+        let mut policy = Policy::default();
+        if direction == Direction::Inbound {
+            (policy.timeout, policy.retries, policy.breaker_failures) = (Duration::MAX, 0, 0);
+        }
+        Settings {
+            service: service.into(),
+            direction,
+            protocol,
+            policy,
+            connect_timeout: Duration::from_secs(2),
+            // The pools of database clients keep idle connections for half an hour.
+            idle_timeout: Duration::from_secs(if protocol == Protocol::Tcp { 3600 } else { 300 }),
+            retry_buffer: 256 << 10,
+            tls: None,
+        }
+    }
+}
+
+/// The way to the instances of one service.
+pub struct Route {
+    /// Its settings.
+    pub settings: Settings,
+    pub(crate) metrics: Metrics,
+    upstream: Mutex<Upstream<Arc<Pool>>>,
+    /// The zero of the core's clock.
+    origin: Instant,
+}
+
+impl Route {
+    /// Returns a route to these instances.
+    pub fn new(settings: Settings, instances: &[SocketAddr]) -> Arc<Route> {
+        let upstream = Mutex::new(Upstream::new(settings.policy.clone(), None));
+        let route =
+            Route { settings, metrics: Metrics::default(), upstream, origin: Instant::now() };
+        route.set_instances(instances);
+        Arc::new(route)
+    }
+
+    /// Replaces the healthy instances. Those that stay keep their breakers and their connections.
+    pub fn set_instances(&self, instances: &[SocketAddr]) {
+        let pools = Vec::from_iter(instances.iter().map(|&address| Arc::new(Pool::new(address))));
+        self.upstream().set_instances(pools);
+    }
+
+    /// Returns the number of requests and tunnels in flight.
+    pub fn in_flight(&self) -> u32 {
+        self.upstream().in_flight()
+    }
+
+    /// Closes the connections that have been idle for too long.
+    pub(crate) fn close_idle(&self) {
+        let instances = Vec::from_iter(self.upstream().instances());
+        instances.iter().for_each(|instance| instance.address.close_idle());
+    }
+
+    /// Takes a place in the bulkhead, and begins the first attempt.
+    pub(crate) fn enter(
+        self: &Arc<Route>,
+        is_idempotent: bool,
+    ) -> Result<(Place, Attempt<Arc<Pool>>), Refusal> {
+        let mut upstream = self.upstream();
+        let now = self.moment(Instant::now());
+        let mut call = upstream.admit(is_idempotent, now)?;
+        match upstream.attempt(&mut call, now) {
+            Ok(attempt) => Ok((Place { route: self.clone(), call: Some(call) }, attempt)),
+            Err(refusal) => {
+                upstream.release(call);
+                Err(refusal)
+            }
+        }
+    }
+
+    pub(crate) fn upstream(&self) -> MutexGuard<'_, Upstream<Arc<Pool>>> {
+        lock(&self.upstream)
+    }
+
+    pub(crate) fn instant(&self, moment: Moment) -> Instant {
+        self.origin + (moment - Moment::ZERO)
+    }
+
+    fn moment(&self, instant: Instant) -> Moment {
+        Moment::ZERO + (instant - self.origin)
+    }
+}
+
+/// A place in a bulkhead. Dropping it releases the place and any probe, however the request ends.
+pub struct Place {
+    route: Arc<Route>,
+    /// Only dropping takes it.
+    call: Option<Call>,
+}
+
+impl Place {
+    /// Records the outcome of an attempt at an instance, and returns the next attempt.
+    pub fn conclude(
+        &mut self,
+        at: &Pool,
+        outcome: Outcome,
+        can_replay: bool,
+    ) -> Option<Attempt<Arc<Pool>>> {
+        let mut upstream = self.route.upstream();
+        let (now, trips) = (self.route.moment(Instant::now()), upstream.counters().trips);
+        let next = upstream.conclude(self.call.as_mut()?, outcome, can_replay, now);
+        if upstream.counters().trips > trips {
+            let (service, address) = (&self.route.settings.service, at.address);
+            warn!(target: LOG, event = "breaker", "opens the breaker of {service} at {address}: {outcome}");
+        }
+        next
+    }
+
+    /// Returns the deadline of the attempt, given that its body has last moved at this instant.
+    pub fn extend(&mut self, sent: Instant, can_replay: bool) -> Instant {
+        let Some(call) = &mut self.call else { return sent };
+        self.route.instant(self.route.upstream().extend(call, self.route.moment(sent), can_replay))
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        if let Some(call) = self.call.take() {
+            self.route.upstream().release(call);
+        }
+    }
+}

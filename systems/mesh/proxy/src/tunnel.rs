@@ -1,0 +1,93 @@
+//! Streams of bytes in both directions: TCP, and connections of HTTP after an upgrade.
+
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use hyper::upgrade::OnUpgrade;
+use hyper_util::rt::TokioIo;
+use mesh_policy::Outcome;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split};
+use tokio::time::{Instant, sleep};
+
+use crate::lock;
+use crate::problem::Problem;
+use crate::route::{Place, Route};
+use crate::socket::Socket;
+
+/// The buffer of each direction grows from the first size to the second while reads fill it.
+const BUFFER: (usize, usize) = (4 << 10, 64 << 10);
+
+/// Connects to an instance. Nothing is sent yet, so any instance may replace one that refuses.
+pub async fn open(route: &Arc<Route>) -> Result<(Socket, Place), Problem> {
+    let (mut place, mut attempt) = route.enter(false)?;
+    loop {
+        let result = attempt.to.open_tunnel(&route.settings).await;
+        let outcome = if result.is_ok() { Outcome::Success } else { Outcome::Unsent };
+        match place.conclude(&attempt.to, outcome, true) {
+            Some(next) => attempt = next,
+            None => return Ok((result?, place)),
+        }
+    }
+}
+
+/// Joins two connections once both have switched protocols.
+pub async fn join_upgraded(ends: (OnUpgrade, OnUpgrade), _place: Place, idle: Duration) {
+    if let (Some(client), Some(instance)) = tokio::join!(socket(ends.0), socket(ends.1)) {
+        join(client, instance, idle).await;
+    }
+}
+
+/// Copies until both directions have ended. The end of one is passed on while the other goes on.
+/// An error, or silence in both directions for `idle`, resets both connections.
+pub async fn join(client: Socket, instance: Socket, idle: Duration) {
+    let ((mut from_client, mut to_client), (mut from_instance, mut to_instance)) =
+        (split(client), split(instance));
+    let moved = Mutex::new(Instant::now());
+    let up = copy(&mut from_client, &mut to_instance, &moved);
+    let down = copy(&mut from_instance, &mut to_client, &moved);
+    let left = || idle.checked_sub(lock(&moved).elapsed());
+    let silence = async {
+        while let Some(left) = left() {
+            sleep(left).await;
+        }
+    };
+    let is_complete = tokio::select! {
+        result = async { tokio::try_join!(up, down) } => result.is_ok(),
+        () = silence => false,
+    };
+    if !is_complete {
+        from_client.unsplit(to_client).abort();
+        from_instance.unsplit(to_instance).abort();
+    }
+}
+
+async fn copy(
+    from: &mut ReadHalf<Socket>,
+    to: &mut WriteHalf<Socket>,
+    moved: &Mutex<Instant>,
+) -> io::Result<()> {
+    let mut buffer = vec![0; BUFFER.0];
+    loop {
+        let count = from.read(&mut buffer).await?;
+        if count == 0 {
+            // It fails if that end has closed already, and the other direction then ends by itself.
+            _ = to.shutdown().await;
+            return Ok(());
+        }
+        to.write_all(&buffer[..count]).await?;
+        to.flush().await?;
+        *lock(moved) = Instant::now();
+        if count == buffer.len() {
+            buffer.resize(BUFFER.1.min(4 * count), 0);
+        }
+    }
+}
+
+async fn socket(upgrade: OnUpgrade) -> Option<Socket> {
+    let parts = upgrade.await.ok()?.downcast::<TokioIo<Socket>>().ok()?;
+    let mut socket = parts.io.into_inner();
+    socket.unread(&parts.read_buf);
+    socket.is_http1_client = false;
+    Some(socket)
+}
