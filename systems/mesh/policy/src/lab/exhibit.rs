@@ -102,27 +102,27 @@ impl Exhibit for Node {
     };
     const PINNED: Pinned = Pinned {
         states: &[
-            state_space!(nodes = 3, states = 1, depth = 1),
-            state_space!(nodes = 4, settings = "removal=true", states = 1),
-            state_space!(nodes = 3, settings = "gets=0 posts=3 behaviours=2", states = 1),
+            state_space!(nodes = 3, states = 3_823, depth = 11),
+            state_space!(nodes = 4, settings = "removal=true", states = 173_950),
+            state_space!(nodes = 3, settings = "gets=0 posts=3 behaviours=2", states = 6_324),
         ],
         steps: &[
             shortest!(
                 mutant = "unprotected",
                 nodes = 3,
                 settings = "gets=2 neighbours=1",
-                steps = 1
+                steps = 4
             ),
-            shortest!(mutant = "retries-everything", nodes = 4, steps = 1),
-            shortest!(mutant = "trusts-stale", nodes = 4, steps = 1),
-            shortest!(mutant = "no-budget", nodes = 4, settings = "gets=2 failures=2", steps = 1),
-            shortest!(mutant = "many-probes", nodes = 3, settings = "gets=2", steps = 1),
-            shortest!(mutant = "endless-probe", nodes = 3, settings = "gets=2", steps = 1),
-            shortest!(mutant = "keeps-probe", nodes = 3, steps = 1),
-            shortest!(mutant = "leaks-place", nodes = 3, steps = 1),
-            shortest!(mutant = "late-success", nodes = 3, steps = 1),
+            shortest!(mutant = "retries-everything", nodes = 4, steps = 4),
+            shortest!(mutant = "trusts-stale", nodes = 4, steps = 4),
+            shortest!(mutant = "no-budget", nodes = 4, settings = "gets=2 failures=2", steps = 4),
+            shortest!(mutant = "many-probes", nodes = 3, settings = "gets=2", steps = 5),
+            shortest!(mutant = "endless-probe", nodes = 3, settings = "gets=2", steps = 5),
+            shortest!(mutant = "keeps-probe", nodes = 3, steps = 5),
+            shortest!(mutant = "leaks-place", nodes = 3, steps = 2),
+            shortest!(mutant = "late-success", nodes = 3, steps = 5),
         ],
-        runs: &[("*", 60)],
+        runs: &[("*", 200)],
         sizes: &[3, 5],
         sound: 30,
         ..Pinned::USUAL
@@ -180,6 +180,6 @@ impl Exhibit for Node {
 
     /// Requests follow each other within milliseconds, so that bulkheads fill.
     fn scale() -> Scale {
-        Scale { faults: 500 * MILLIS, settle: 20 * SECONDS, operations: 400, max_faults: 10 }
+        Scale { faults: 100 * MILLIS, settle: 60 * SECONDS, operations: 1000, max_faults: 10 }
     }
 }

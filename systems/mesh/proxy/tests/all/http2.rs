@@ -1,0 +1,90 @@
+//! HTTP/2 on either side.
+
+use bytes::Bytes;
+use h2::Reason;
+use h2::client::SendRequest;
+use hyper::header::HeaderValue;
+use hyper::{HeaderMap, Request, Response};
+use mesh_proxy::Protocol;
+use tokio::sync::mpsc;
+
+use crate::support::{Instance, OK, POST, Proxy, assert_has, settings, soon};
+
+type Stream = (Request<h2::RecvStream>, h2::server::SendResponse<Bytes>);
+
+async fn connect(proxy: &Proxy) -> SendRequest<Bytes> {
+    let (client, connection) = h2::client::handshake(proxy.send("").await.0).await.unwrap();
+    tokio::spawn(connection);
+    client
+}
+
+/// Returns the streams of all connections to an instance.
+fn streams(instance: Instance) -> mpsc::UnboundedReceiver<Stream> {
+    let (sender, receiver) = mpsc::unbounded_channel();
+    tokio::spawn(async move {
+        loop {
+            let (socket, sender) = (instance.accept().await.0, sender.clone());
+            tokio::spawn(async move {
+                let mut connection = h2::server::handshake(socket).await.unwrap();
+                while let Some(Ok(stream)) = connection.accept().await {
+                    _ = sender.send(stream);
+                }
+            });
+        }
+    });
+    receiver
+}
+
+#[tokio::test]
+async fn grpc_streams_both_ways_and_keeps_its_trailers() {
+    let instance = Instance::new();
+    let proxy = Proxy::new(settings(Protocol::Http), &[instance.address]);
+    let (mut streams, mut client) = (streams(instance), connect(&proxy).await);
+    let request = Request::post("http://shop/a.B/C").header("content-type", "application/grpc");
+    let request = request.header("te", "trailers").body(()).unwrap();
+    let (response, mut up) = client.send_request(request, false).unwrap();
+    let (mut seen, mut responder) = soon(streams.recv()).await.unwrap();
+    assert_eq!(seen.uri(), "http://shop/a.B/C");
+    assert_eq!(seen.headers()["te"], "trailers");
+    let mut down = responder.send_response(Response::new(()), false).unwrap();
+    let mut response = soon(response).await.unwrap().into_body();
+    up.send_data("ping".into(), false).unwrap();
+    assert_eq!(soon(seen.body_mut().data()).await.unwrap().unwrap(), "ping");
+    down.send_data("pong".into(), false).unwrap();
+    assert_eq!(soon(response.data()).await.unwrap().unwrap(), "pong");
+    let trailers = HeaderMap::from_iter([("grpc-status".parse().unwrap(), HeaderValue::from(0))]);
+    down.send_trailers(trailers.clone()).unwrap();
+    assert_eq!(soon(response.trailers()).await.unwrap(), Some(trailers));
+}
+
+#[tokio::test]
+async fn a_request_of_http2_becomes_one_of_http1_and_a_reset_cancels_it() {
+    let instance = Instance::new();
+    let proxy = Proxy::new(settings(Protocol::Http), &[instance.address]);
+    let mut client = connect(&proxy).await;
+    let request = Request::get("http://shop:1/a").header("cookie", "a=1").header("cookie", "b=2");
+    let request = request.body(()).unwrap();
+    let (response, _) = client.send_request(request.clone(), true).unwrap();
+    let (mut server, seen) = instance.receive("\r\n\r\n").await;
+    assert_has(&seen, &["GET /a HTTP/1.1", "host: shop:1", "cookie: a=1; b=2", "via: 2 synod"]);
+    server.send(OK).await;
+    assert_eq!(soon(response).await.unwrap().headers()["content-length"], "4");
+    let (_response, mut stream) = client.send_request(request, true).unwrap();
+    server.until("\r\n\r\n").await;
+    stream.send_reset(Reason::CANCEL);
+    server.rest().await;
+    proxy.wait_until_idle().await;
+}
+
+#[tokio::test]
+async fn a_post_is_repeated_after_a_refused_stream_and_after_no_other_reset() {
+    let ([first, second], addresses) = Instance::pair();
+    let proxy = Proxy::new(settings(Protocol::Http2), &addresses);
+    let (mut first, mut second) = (streams(first), streams(second));
+    let mut client = proxy.send(POST).await;
+    soon(first.recv()).await.unwrap().1.send_reset(Reason::REFUSED_STREAM);
+    let (mut request, mut responder) = soon(second.recv()).await.unwrap();
+    assert_eq!(soon(request.body_mut().data()).await.unwrap().unwrap(), "body");
+    responder.send_reset(Reason::INTERNAL_ERROR);
+    assert_has(&client.until(".\n").await, &["502", "http_protocol_error"]);
+}

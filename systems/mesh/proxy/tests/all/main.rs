@@ -1,0 +1,7 @@
+//! Tests of the proxy with real sockets. Each test plays both the client and the instances.
+
+mod failures;
+mod http1;
+mod http2;
+mod support;
+mod tls;
