@@ -6,6 +6,7 @@ mod dynamo;
 mod etcd;
 mod gfs;
 mod mapreduce;
+mod mesh;
 mod percolator;
 mod spanner;
 mod zookeeper;
@@ -23,6 +24,7 @@ pub const SYSTEMS: &[System] = &[
     bigtable::SYSTEM,
     percolator::SYSTEM,
     spanner::SYSTEM,
+    mesh::SYSTEM,
 ];
 
 /// Returns the programs that users install, each with the name of its package.
