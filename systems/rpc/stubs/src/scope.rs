@@ -1,0 +1,245 @@
+//! Resolves the names of an interface. A name may be used before its definition.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::error::{Error, Place};
+use crate::names::{Namespace, camel_case};
+use crate::shape::Shape;
+use crate::syntax::{Body, Definition, Field, Name, Type, Value};
+use crate::tokens::Token;
+
+/// The length of a chain of typedefs or constants. A longer one is taken for a cycle.
+const MAX_CHAIN: usize = 32;
+
+/// The number of definitions: ten times those of NFS version 4. The work on recursive types grows
+/// with its square.
+const MAX_DEFINITIONS: usize = 5_000;
+
+/// The names that generated code uses without a path.
+const PRELUDE: &[&str] = &["Option", "Result", "Sync", "Send"];
+
+/// The definitions of an interface, by their names.
+pub struct Scope {
+    pub definitions: Vec<Definition>,
+    /// For each definition, its name as a type of Rust, or nothing.
+    pub type_names: Vec<String>,
+    types: BTreeMap<String, usize>,
+    /// Each number as a value and what is added to it.
+    numbers: BTreeMap<String, (Value, i128)>,
+    c_constants: BTreeMap<String, Vec<Token>>,
+}
+
+impl Scope {
+    pub fn new(
+        mut definitions: Vec<Definition>,
+        c_constants: BTreeMap<String, Vec<Token>>,
+    ) -> Result<Scope, Error> {
+        if let Some(extra) = definitions.get(MAX_DEFINITIONS) {
+            return extra.name.place.fail(format!("there are over {MAX_DEFINITIONS} definitions"));
+        }
+        add_netbuf(&mut definitions);
+        let (mut types, mut numbers) = (BTreeMap::new(), BTreeMap::new());
+        let (mut namespace, mut type_names) = (Namespace::without(PRELUDE), Vec::new());
+        for (index, Definition { name, body }) in definitions.iter().enumerate() {
+            let is_type =
+                !matches!(body, Body::Constant(_) | Body::StringConstant(_) | Body::Program(..));
+            if is_type && types.insert(name.text.clone(), index).is_some() {
+                return name.place.fail(format!("the type `{}` is defined twice", name.text));
+            }
+            let rust = is_type.then(|| namespace.take(camel_case(&name.text)));
+            type_names.push(rust.unwrap_or_default());
+            add_numbers(name, body, &mut numbers)?;
+        }
+        Ok(Scope { definitions, type_names, types, numbers, c_constants })
+    }
+
+    /// Returns the number that a value stands for.
+    pub fn number(&self, value: &Value) -> Result<i128, Error> {
+        self.follow(value, 0)
+    }
+
+    /// Returns a number that must fit into 32 bits without a sign.
+    pub fn unsigned(&self, value: &Value, place: &Place) -> Result<u32, Error> {
+        let number = self.number(value)?;
+        u32::try_from(number)
+            .or_else(|_| place.fail(format!("{number} is not a number from 0 to {}", u32::MAX)))
+    }
+
+    /// Returns the shape of a type that stands at this place.
+    pub fn shape(&self, of: &Type, place: &Place) -> Result<Shape, Error> {
+        self.resolve(of, place, 0)
+    }
+
+    /// Returns the fields of a struct, without the pointer that makes it a linked list, or the arms
+    /// of a union.
+    pub fn fields(&self, index: usize) -> Vec<&Field> {
+        match &self.definitions[index].body {
+            Body::Struct(fields) => {
+                fields[..fields.len() - usize::from(self.is_list(index))].iter().collect()
+            }
+            Body::Union(union) => {
+                union.cases.iter().map(|it| &it.1).chain(&union.default).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns whether a definition is a struct whose last field points to such a struct.
+    pub fn is_list(&self, index: usize) -> bool {
+        let Body::Struct(fields) = &self.definitions[index].body else { return false };
+        let Some(Type::Optional(target)) = fields.last().map(|it| self.without_typedefs(&it.of))
+        else {
+            return false;
+        };
+        let own = &self.definitions[index].name.text;
+        matches!(self.without_typedefs(target), Type::Named(name) if name.text == *own)
+    }
+
+    fn without_typedefs<'a>(&'a self, mut of: &'a Type) -> &'a Type {
+        for _ in 0..MAX_CHAIN {
+            let Type::Named(name) = of else { break };
+            let body = self.types.get(&name.text).map(|&index| &self.definitions[index].body);
+            let Some(Body::Typedef(meaning)) = body else { break };
+            of = meaning;
+        }
+        of
+    }
+
+    fn resolve(&self, of: &Type, place: &Place, depth: usize) -> Result<Shape, Error> {
+        let limit =
+            |it: &Option<Value>| it.as_ref().map_or(Ok(u32::MAX), |it| self.unsigned(it, place));
+        let size = |value| match self.unsigned(value, place)? {
+            0 => place.fail("a fixed size must be at least 1"),
+            size => Ok(size),
+        };
+        let item = |of| self.resolve(of, place, depth).map(Box::new);
+        Ok(match of {
+            Type::Void => Shape::Void,
+            Type::Scalar(name) => Shape::Scalar(name),
+            Type::Named(name) => self.named(name, depth)?,
+            Type::FixedOpaque(value) => Shape::FixedOpaque(size(value)?),
+            Type::Opaque(value) => Shape::Opaque(limit(value)?),
+            Type::String(value) => Shape::String(limit(value)?),
+            Type::FixedArray(of, value) => Shape::FixedArray(item(of)?, size(value)?),
+            Type::Array(of, value) => Shape::Array(item(of)?, limit(value)?),
+            Type::Optional(of) => {
+                let target = item(of)?;
+                match target.plain() {
+                    Shape::NonemptyList(element) => Shape::List(element.clone()),
+                    _ => Shape::Optional(target),
+                }
+            }
+        })
+    }
+
+    fn named(&self, name: &Name, depth: usize) -> Result<Shape, Error> {
+        let Name { text, place } = name;
+        if depth > MAX_CHAIN {
+            return place.fail(format!("the typedef `{text}` leads to itself"));
+        }
+        let Some(&index) = self.types.get(text) else {
+            let missing = || place.fail(format!("the type `{text}` is not defined"));
+            return library_type(text).map_or_else(missing, Ok);
+        };
+        let (definition, rust) = (&self.definitions[index], self.type_names[index].clone());
+        Ok(match &definition.body {
+            Body::Typedef(meaning) => {
+                Shape::Alias(rust, self.resolve(meaning, &definition.name.place, depth + 1)?.into())
+            }
+            _ if self.is_list(index) => Shape::NonemptyList(Shape::Defined(rust, index).into()),
+            _ => Shape::Defined(rust, index),
+        })
+    }
+
+    fn follow(&self, value: &Value, depth: usize) -> Result<i128, Error> {
+        let Name { text, place } = match value {
+            Value::Number(number) => return Ok(*number),
+            Value::Named(name) => name,
+        };
+        if depth > MAX_CHAIN {
+            return place.fail(format!("the constant `{text}` leads to itself"));
+        }
+        if let Some((value, offset)) = self.numbers.get(text) {
+            return Ok(self.follow(value, depth + 1)? + offset);
+        }
+        let named = |text: &String| Value::Named(Name { text: text.clone(), place: place.clone() });
+        match (self.c_constants.get(text).map(Vec::as_slice), text.as_str()) {
+            (Some([Token::Number(number)]), _) => Ok((*number).into()),
+            (Some([Token::Word(other)]), _) => self.follow(&named(other), depth + 1),
+            (Some([Token::Word(other), Token::Sign('+'), Token::Number(more)]), _) => {
+                Ok(self.follow(&named(other), depth + 1)? + i128::from(*more))
+            }
+            (_, "FALSE") => Ok(0),
+            (_, "TRUE") => Ok(1),
+            (_, "MAXNETNAMELEN") => Ok(255),
+            _ => place.fail(format!("the constant `{text}` is not defined as a number")),
+        }
+    }
+}
+
+/// Adds the numbers that a definition names.
+fn add_numbers(
+    name: &Name,
+    body: &Body,
+    numbers: &mut BTreeMap<String, (Value, i128)>,
+) -> Result<(), Error> {
+    let mut add = |name: &Name, number| match numbers.insert(name.text.clone(), number) {
+        Some(_) => name.place.fail(format!("the constant `{}` is defined twice", name.text)),
+        None => Ok(()),
+    };
+    match body {
+        Body::Constant(value) => add(name, (value.clone(), 0))?,
+        Body::Enum(members) => {
+            let mut next = (Value::Number(0), 0);
+            for (name, value) in members {
+                next = value.clone().map_or(next, |value| (value, 0));
+                add(name, next.clone())?;
+                next.1 += 1;
+            }
+        }
+        Body::Program(value, versions) => {
+            add(name, (value.clone(), 0))?;
+            versions.iter().try_for_each(|it| add(&it.name, (it.number.clone(), 0)))?;
+            // The versions of a program repeat the names of their procedures.
+            for procedure in versions.iter().flat_map(|it| &it.procedures) {
+                numbers.entry(procedure.name.text.clone()).or_insert((procedure.number.clone(), 0));
+            }
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Returns a type that the C library defines for every interface.
+fn library_type(name: &str) -> Option<Shape> {
+    Some(match name {
+        "int8_t" | "int16_t" | "int32_t" | "enum_t" => Shape::Scalar("i32"),
+        "u_char" | "u_short" | "u_int" | "u_long" | "uint8_t" | "uint16_t" | "uint32_t"
+        | "u_int8_t" | "u_int16_t" | "u_int32_t" | "rpcprog_t" | "rpcvers_t" | "rpcproc_t"
+        | "rpcprot_t" | "rpcport_t" => Shape::Scalar("u32"),
+        "int64_t" | "quad_t" | "longlong_t" => Shape::Scalar("i64"),
+        "uint64_t" | "u_int64_t" | "u_quad_t" | "u_longlong_t" | "u_hyper" => Shape::Scalar("u64"),
+        "bool_t" => Shape::Scalar("bool"),
+        "netobj" => Shape::Opaque(1024),
+        "des_block" => Shape::FixedOpaque(8),
+        _ => return None,
+    })
+}
+
+/// Defines the C library's one struct, if a procedure uses it and the interface does not define it.
+fn add_netbuf(definitions: &mut Vec<Definition>) {
+    let defined: BTreeSet<&str> = definitions.iter().map(|it| it.name.text.as_str()).collect();
+    let versions = definitions.iter().flat_map(|definition| match &definition.body {
+        Body::Program(_, versions) => &versions[..],
+        _ => &[],
+    });
+    let procedures = versions.flat_map(|version| &version.procedures);
+    let used = procedures.flat_map(|it| it.arguments.iter().chain([&it.result])).find_map(|of| {
+        let Type::Named(name) = of else { return None };
+        (name.text == "netbuf" && !defined.contains("netbuf")).then(|| name.clone())
+    });
+    let Some(name) = used else { return };
+    let field = |text: &str, of| Field { name: Name { text: text.into(), ..name.clone() }, of };
+    let fields = vec![field("maxlen", Type::Scalar("u32")), field("buf", Type::Opaque(None))];
+    definitions.push(Definition { name, body: Body::Struct(fields) });
+}
