@@ -1,3 +1,10 @@
-//! Finds services, checks their health, and proxies their calls.
+//! The program `synod-mesh`.
 
-fn main() {}
+/// Requests are allocated on one thread and freed on another, for which glibc is slower.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+fn main() -> std::process::ExitCode {
+    commands::version::set_commit(git_commit::hash!());
+    synod_mesh::main()
+}

@@ -1,0 +1,82 @@
+//! Follows the healthy instances of a service, with blocking queries to any agent.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper::Request;
+use mesh_proxy::{Direction, Protocol, Route, Settings};
+use serde_json::Value;
+use tokio::sync::oneshot;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+/// The seconds for which an agent may hold a query. It has five more to answer.
+const WAIT_SECONDS: u64 = 10;
+
+/// The pause between two queries, so that an agent that answers at once is not flooded.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// Keeps the instances of a route current, and reports the first answer. While no agent answers,
+/// the last instances stay in use, and their breakers notice those that die.
+pub fn follow(route: Arc<Route>, agents: &[SocketAddr]) -> oneshot::Receiver<()> {
+    let mut settings = Settings::new("agents", Direction::Outbound, Protocol::Http);
+    settings.policy.timeout = Duration::from_secs(WAIT_SECONDS + 5);
+    // A query that blocks would be a slow probe, and the agents take turns anyway.
+    (settings.policy.retries, settings.policy.breaker_failures) = (0, 0);
+    let (agents, (answered, answer)) = (Route::new(settings, agents), oneshot::channel());
+    tokio::spawn(async move {
+        let (service, mut answered) = (&route.settings.service, Some(answered));
+        let (mut index, mut last) = (0, None);
+        loop {
+            let result = query(&agents, &route, &mut index).await;
+            match &result {
+                _ if last.as_ref() == Some(&result.clone().ok()) => {}
+                Ok(instances) => {
+                    route.set_instances(instances);
+                    info!(event = "instances", "{service} has the instances {instances:?}");
+                    _ = answered.take().map(|answered| answered.send(()));
+                }
+                Err(why) => warn!(event = "instances", "keeps the instances of {service}: {why}"),
+            }
+            last = Some(result.ok());
+            sleep(PAUSE).await;
+        }
+    });
+    answer
+}
+
+/// Returns the healthy instances, once they have changed since `index` or the wait is over.
+async fn query(
+    agents: &Arc<Route>,
+    route: &Route,
+    index: &mut u64,
+) -> Result<Vec<SocketAddr>, String> {
+    // After a failure, the next agent answers at once.
+    let (service, since) = (&route.settings.service, std::mem::take(index));
+    let path = format!("/v1/health/service/{service}?passing&index={since}&wait={WAIT_SECONDS}s");
+    let request = Request::get(path).header("host", "localhost").body(());
+    let response = agents.fetch(request.map_err(|error| error.to_string())?).await?;
+    if !response.status().is_success() {
+        return Err(format!("an agent responds with {}", response.status()));
+    }
+    let entries: Vec<Value> = serde_json::from_slice(response.body())
+        .map_err(|error| format!("an agent's response is invalid: {error}"))?;
+    let next = response.headers().get("x-consul-index").and_then(|it| it.to_str().ok());
+    *index = next.and_then(|next| next.parse().ok()).unwrap_or_default();
+    Ok(entries.iter().filter_map(|entry| address(entry, route.settings.tls.is_some())).collect())
+}
+
+/// Returns the address of an instance. Mutual TLS goes to the port of its proxy, if that differs
+/// from the registered one.
+fn address(entry: &Value, has_tls: bool) -> Option<SocketAddr> {
+    let service = &entry["Service"];
+    let hosts = [&service["Address"], &entry["Node"]["Address"]];
+    let host: IpAddr =
+        hosts.iter().find_map(|it| it.as_str().filter(|it| !it.is_empty()))?.parse().ok()?;
+    let port = match service["Meta"]["sidecar_port"].as_str().filter(|_| has_tls) {
+        Some(port) => port.parse().ok()?,
+        None => service["Port"].as_u64()?.try_into().ok()?,
+    };
+    Some((host, port).into())
+}

@@ -1,0 +1,110 @@
+//! The commands of the proxy.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::process::Command;
+
+use model::Random;
+use testkit::{Running, free_ports, wait_for};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-mesh");
+const SAMPLE: &str = include_str!("../../../../../deploy/sidecar.toml");
+
+/// Returns the exit code and both outputs.
+fn run(folder: &Path, words: &str) -> (i32, String) {
+    let output = Command::new(PROGRAM).current_dir(folder).args(words.split(' ')).output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    (output.status.code().unwrap(), text)
+}
+
+fn start(words: &str) -> Running {
+    let words = Vec::from_iter(words.split(' ').chain(["--with-parent"]).map(String::from));
+    let mut process = Running::spawn(PROGRAM, &words);
+    process.wait_for("listening");
+    process
+}
+
+fn get(port: u16) -> String {
+    let (mut stream, mut text) = (TcpStream::connect(("127.0.0.1", port)).unwrap(), String::new());
+    stream.write_all(b"GET / HTTP/1.0\r\n\r\n").unwrap();
+    stream.read_to_string(&mut text).unwrap();
+    text
+}
+
+#[test]
+fn a_file_is_obeyed_or_refused_with_the_reason() {
+    let folder = tempfile::tempdir().unwrap();
+    assert_eq!(run(folder.path(), "certify front --authority .").0, 0);
+    for (old, new, code, text) in [
+        ("", "", 0, "0.0.0.0:9443 leads to front at 127.0.0.1:8080, with mutual TLS"),
+        ("\"2s\"", "\"1.5 s\"", 0, "127.0.0.1:9002 leads to orders at 10.0.0.7:5432\n"),
+        ("\"2s\"", "\"2\"", 2, "write a time such as 250ms"),
+        ("max_requests", "max_request", 2, "at `max_request = 16`: unknown field"),
+        ("certificates =", "# ", 2, "`allow` needs `certificates`"),
+        ("[\"gateway\"]", "[]", 2, "`allow` is empty"),
+        ("agents =", "# ", 2, "reviews: give the addresses"),
+        ("tls = false", "retries = 1", 2, "tcp has no requests"),
+        (":9002", ":9001", 2, "can share 127.0.0.1:9001"),
+        ("10.0.0.7:5432", "127.0.0.1:9002", 2, "is the proxy itself"),
+        ("[inbound]", "[inbound]\nservice = 'shop'", 2, "the certificate is for front, not shop"),
+    ] {
+        std::fs::write(folder.path().join("a.toml"), SAMPLE.replacen(old, new, 1)).unwrap();
+        let result = run(folder.path(), "proxy --config a.toml --check");
+        assert!(result.0 == code && result.1.contains(text), "{new}: {result:?}");
+    }
+    assert_eq!(run(folder.path(), "proxy --config a.toml --retries 1").0, 2);
+}
+
+#[test]
+fn damaged_files_never_panic() {
+    let mut random = Random::new(1);
+    let is_valid = |_: &u32| {
+        let mut text = SAMPLE.as_bytes().to_vec();
+        let mut place = || random.below(SAMPLE.len() as u64) as usize;
+        text.swap(place(), place());
+        synod_mesh::proxy::is_config(&text)
+    };
+    let valid = (0..500).filter(is_valid).count();
+    assert!((1..500).contains(&valid), "{valid}");
+}
+
+#[test]
+fn instances_follow_an_agent_and_stay_when_it_is_gone() {
+    let (port, agent) = (free_ports(1), TcpListener::bind("127.0.0.1:0").unwrap());
+    let _services =
+        [1, 2].map(|it| start(&format!("example s{it} --listen 127.0.0.1:{}", port + it)));
+    let address = agent.local_addr().unwrap();
+    let mut proxy =
+        start(&format!("proxy --listen 127.0.0.1:{port} --service a --agents {address}"));
+    assert!(get(port).contains("no instance is healthy"));
+    for number in [1, 2] {
+        wait_for("the instance", || {
+            let mut query = agent.accept().unwrap().0;
+            let lines = BufReader::new(&query).lines().map_while(Result::ok);
+            lines.take_while(|line| !line.is_empty()).for_each(drop);
+            let service = format!(r#"{{"Address":"127.0.0.1","Port":{}}}"#, port + number);
+            _ = write!(query, "HTTP/1.0 200 OK\r\n\r\n[{{\"Service\":{service}}}]");
+            drop(query);
+            get(port).contains(&format!("s{number} at")).then_some(())
+        });
+    }
+    drop(agent);
+    proxy.wait_for("keeps the instances");
+    assert!(get(port).contains("s2 at"));
+    assert_eq!(proxy.stop().code, Some(0));
+}
+
+#[test]
+fn no_get_fails_while_instances_and_their_proxies_are_killed() {
+    let (code, text) = run(Path::new("."), "proxy-chaos --seconds 0 --clients 8 --no-pauses");
+    assert!(code == 0 && text.contains("3 faults"), "{text}");
+}
+
+#[test]
+fn only_the_story_without_protection_lets_catalog_wait() {
+    for (story, waits) in [("cascade", 3), ("contained", 0)] {
+        let (code, text) = run(Path::new("."), &format!("story sidecar/{story}"));
+        assert_eq!((code, text.matches("waits for a worker").count()), (0, waits), "{text}");
+    }
+}
