@@ -1,1 +1,30 @@
-//! Trace contexts, sampling, and the export of spans by OTLP.
+//! Trace contexts, sampling, and the export of spans by OTLP, after Dapper.
+//!
+//! A front end begins a [`Span`] for each request, and runs the request [inside](Span::around) it.
+//! The code below finds the [`current`] context there, so no function needs an argument for it. A
+//! span that is not recorded allocates nothing and reads no clock.
+//!
+//! A finished span goes to the [`recent`] ones, which the console draws. If its trace is sampled
+//! and an [`Exporter`] runs, it also goes to a collector. Neither ever blocks a request.
+
+mod context;
+mod endpoint;
+mod export;
+mod otlp;
+mod record;
+mod sampling;
+mod scope;
+mod span;
+
+pub use context::{Context, HEADER};
+pub use endpoint::Endpoint;
+pub use export::{Counts, Exporter, MAX_QUEUED, Settings, counts};
+pub use record::{Kind, MAX_TEXT, Record, Value, now, recent};
+pub use sampling::{Rate, record_next};
+pub use scope::{Scoped, current, inside};
+pub use span::Span;
+
+/// Locks a value even after a panic elsewhere: no update here leaves one half changed.
+fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+}

@@ -1,0 +1,186 @@
+//! The queue of finished spans, and the thread that sends them to a collector.
+
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use tokio::runtime::{Builder, Runtime};
+
+use crate::endpoint::Endpoint;
+use crate::record::{Record, Value};
+use crate::sampling::{Rate, is_exporting, set_rate};
+use crate::{lock, otlp};
+
+/// The number of spans that wait for the collector: about 4 MiB. Further ones are dropped.
+pub const MAX_QUEUED: usize = 16_384;
+
+/// The spans of one request. With 1 KiB each, they stay below gRPC's usual limit of 4 MiB.
+const MAX_BATCH: usize = 2048;
+
+/// The time between two exports, which lets 32,768 spans a second leave.
+const INTERVAL: Duration = Duration::from_millis(500);
+
+/// The time that a collector has for a request.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The attempts to send a batch, one in each interval. They outlast a collector's restart.
+const MAX_ATTEMPTS: u32 = 10;
+
+/// The time for which a process that stops waits for the collector.
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The shortest time between two warnings about the collector.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+static QUEUE: Mutex<Vec<Record>> = Mutex::new(Vec::new());
+static SENT: AtomicU64 = AtomicU64::new(0);
+static DROPPED: AtomicU64 = AtomicU64::new(0);
+
+/// Where spans go, and how their process is named there.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// The collector.
+    pub endpoint: Endpoint,
+    /// The attribute `service.name`.
+    pub service: String,
+    /// The attribute `service.instance.id`.
+    pub instance: String,
+    /// The share of the requests without a `traceparent` that are sampled.
+    pub rate: Rate,
+}
+
+/// The numbers of sampled spans since the start of the process.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Counts {
+    /// The collector has accepted these.
+    pub sent: u64,
+    /// These were lost, because the collector was too slow, absent, or refused them.
+    pub dropped: u64,
+}
+
+/// The export of this process's spans. Dropping it sends the last ones, for a second at most.
+#[must_use = "The export ends when this is dropped."]
+pub struct Exporter {
+    stop: Sender<()>,
+    ended: Receiver<()>,
+}
+
+impl Exporter {
+    /// Starts the export. A process has at most one at a time.
+    ///
+    /// # Errors
+    /// Fails if one runs already, or if the operating system refuses a thread.
+    pub fn start(settings: Settings) -> io::Result<Exporter> {
+        if is_exporting() {
+            return Err(io::Error::other("this process exports its spans already"));
+        }
+        let Settings { endpoint, service, instance, rate } = settings;
+        let mut resource =
+            vec![("service.name", (*service).into()), ("service.instance.id", (*instance).into())];
+        // A collector knows by this name which spans have the same clock.
+        let host = std::fs::read_to_string("/proc/sys/kernel/hostname");
+        resource.extend(host.map(|name| ("host.name", name.trim().into())));
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        let (quiet_until, batch) = (Instant::now(), Vec::new());
+        let mut uploads = Uploads { endpoint, resource, runtime, batch, attempts: 0, quiet_until };
+        let ((stop, stopping), (end, ended)) = (mpsc::channel(), mpsc::channel());
+        thread::Builder::new().name("spans".into()).spawn(move || {
+            while stopping.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                uploads.send_all();
+            }
+            uploads.send_all();
+            drop(end);
+        })?;
+        set_rate(Some(rate));
+        Ok(Exporter { stop, ended })
+    }
+}
+
+impl Drop for Exporter {
+    fn drop(&mut self) {
+        set_rate(None);
+        _ = self.stop.send(());
+        _ = self.ended.recv_timeout(STOP_TIMEOUT);
+    }
+}
+
+/// Returns what has become of the sampled spans.
+pub fn counts() -> Counts {
+    Counts { sent: SENT.load(Relaxed), dropped: DROPPED.load(Relaxed) }
+}
+
+/// Queues a span if an exporter runs.
+pub(crate) fn push(record: &Record) {
+    if is_exporting() {
+        let mut queue = lock(&QUEUE);
+        match queue.len() < MAX_QUEUED {
+            true => queue.push(record.clone()),
+            false => _ = DROPPED.fetch_add(1, Relaxed),
+        }
+    }
+}
+
+/// The state of the thread.
+struct Uploads {
+    endpoint: Endpoint,
+    resource: Vec<(&'static str, Value)>,
+    runtime: Runtime,
+    /// The spans that are being sent, and how often that has failed.
+    batch: Vec<Record>,
+    attempts: u32,
+    quiet_until: Instant,
+}
+
+impl Uploads {
+    /// Sends batches until one fails or is not full.
+    fn send_all(&mut self) {
+        loop {
+            let mut queue = lock(&QUEUE);
+            let count = queue.len().min(MAX_BATCH - self.batch.len());
+            self.batch.extend(queue.drain(..count));
+            drop(queue);
+            let count = self.batch.len();
+            if count == 0 {
+                return;
+            }
+            if let Err(why) = self.post() {
+                return self.note_failure(&why);
+            }
+            self.end_batch(&SENT);
+            if count < MAX_BATCH {
+                return;
+            }
+        }
+    }
+
+    fn post(&self) -> Result<(), String> {
+        let message = otlp::encode(&self.resource, &self.batch);
+        let post = async { tokio::time::timeout(TIMEOUT, self.endpoint.post(&message)).await };
+        let result = self.runtime.block_on(post).map_err(|_| "it does not answer")?;
+        result.map_err(|error| error.to_string())
+    }
+
+    fn note_failure(&mut self, why: &str) {
+        self.attempts += 1;
+        if self.attempts == MAX_ATTEMPTS {
+            self.end_batch(&DROPPED);
+        }
+        if self.quiet_until <= Instant::now() {
+            self.quiet_until = Instant::now() + WARNING_INTERVAL;
+            tracing::warn!(
+                event = "tracing",
+                "cannot send spans to {}: {why}. Check that a collector runs there. Collectors \
+                 usually take http:// on port 4318 and grpc:// on 4317",
+                self.endpoint
+            );
+        }
+    }
+
+    fn end_batch(&mut self, count: &AtomicU64) {
+        count.fetch_add(self.batch.len() as u64, Relaxed);
+        self.batch.clear();
+        self.attempts = 0;
+    }
+}

@@ -1,0 +1,55 @@
+//! Sampling and the export. They are global, so one test goes through all their states.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpListener;
+
+use spans::{Exporter, Kind, MAX_QUEUED, Rate, Settings, Span};
+
+const CALLER: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+
+#[test]
+fn sampled_spans_reach_a_collector_that_fails_at_first() {
+    let request = |caller: &str| Span::server("request", Some(caller.as_bytes()));
+    assert!(!request(CALLER).is_recorded() && request("").context().is_none());
+    assert_eq!(request(CALLER).run(spans::current).unwrap().to_string(), CALLER);
+    spans::record_next();
+    assert!(request("").context().is_some_and(|it| it.is_recorded && !it.is_sampled));
+    assert_eq!((spans::recent().len(), request("").context()), (1, None));
+
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
+    let (service, instance, rate) = ("shop".into(), "n0".into(), Rate::one_in(16));
+    let exporter = Exporter::start(Settings { endpoint, service, instance, rate }).unwrap();
+    assert!(!request(&CALLER.replace("-01", "-00")).is_recorded());
+    let span = request(CALLER);
+    span.run(|| Span::here("inner", Kind::Client).fail("it broke"));
+    let context = span.context().unwrap();
+    let first = answer(&listener, "503 Service Unavailable");
+    assert_eq!(answer(&listener, "200 OK"), first);
+    let (trace, parent) = (context.trace.to_be_bytes(), context.span.to_be_bytes());
+    for part in [&b"shop"[..], b"inner", b"it broke", &trace, &parent] {
+        assert!(first.windows(part.len()).any(|it| it == part), "{part:?}");
+    }
+
+    // The mean is 1,000 and the standard deviation 31.
+    let sampled = (0..16_000).filter(|_| request("").is_recorded()).count();
+    assert!((750..1250).contains(&sampled), "{sampled}");
+    drop(listener);
+    (0..2 * MAX_QUEUED).for_each(|_| drop(request(CALLER)));
+    assert!(spans::counts().dropped > 0);
+    drop(exporter);
+    assert_eq!(spans::counts().sent, 1);
+}
+
+/// Answers one request with a status, and returns its body.
+fn answer(listener: &TcpListener, status: &str) -> Vec<u8> {
+    let mut stream = BufReader::new(listener.accept().unwrap().0);
+    let head =
+        Vec::from_iter((&mut stream).lines().map(Result::unwrap).take_while(|it| !it.is_empty()));
+    assert_eq!(head[0], "POST /v1/traces HTTP/1.1");
+    let length = head.iter().find_map(|line| line.strip_prefix("content-length: ")).unwrap();
+    let mut body = vec![0; length.parse().unwrap()];
+    stream.read_exact(&mut body).unwrap();
+    write!(stream.get_mut(), "HTTP/1.1 {status}\r\ncontent-length: 0\r\n\r\n").unwrap();
+    body
+}

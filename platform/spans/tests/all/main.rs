@@ -1,0 +1,4 @@
+//! Tests of contexts and of the export.
+
+mod context;
+mod export;
