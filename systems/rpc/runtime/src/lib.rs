@@ -1,1 +1,29 @@
-//! Clients and servers of ONC RPC over UDP, TCP and shared memory.
+//! Clients and servers of ONC RPC, for the stubs that `rpc-stubs` generates.
+//!
+//! [`Client`] and [`Server`] use threads, and call at most once. The module [`tasks`] serves
+//! idempotent programs on tokio. The crate `rpc` makes every decision; this one moves the bytes.
+
+mod caller;
+mod client;
+mod link;
+mod procedure;
+mod server;
+mod stream;
+pub mod tasks;
+
+pub use caller::{Caller, Transport};
+pub use client::Client;
+pub use procedure::{Procedure, Service};
+pub use rpc::client::{CallError, Cause, Semantics};
+pub use rpc::message::{AuthError, AuthSys, Credential, Refusal};
+pub use rpc::record::MAX_RECORD;
+pub use rpc::server::Limits;
+pub use server::{Listener, Server};
+
+/// The size of a message over UDP in bytes: what one datagram of IPv4 carries.
+pub const MAX_DATAGRAM: usize = 65_507;
+
+/// Returns a number that no other process has drawn.
+fn random() -> u64 {
+    getrandom::u64().expect("The operating system has random numbers.")
+}
