@@ -30,7 +30,7 @@ use serde_json::{Value, json};
 
 use crate::lock;
 use crate::pool::Pool;
-use crate::route::{Direction, Route};
+use crate::route::Route;
 
 /// The time after which a connection is closed. Each carries one request.
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -150,6 +150,14 @@ impl Collector for Routes {
                 ConstCounter::new(count).encode(family.encode_family(&labels)?)?;
             }
         }
+        let spans::Counts { sent, dropped } = spans::counts();
+        for (name, help, count) in [
+            ("spans_sent", "The spans that the collector has accepted.", sent),
+            ("spans_dropped", "The spans that were lost.", dropped),
+        ] {
+            ConstCounter::new(count)
+                .encode(encoder.encode_descriptor(name, help, None, Counter)?)?;
+        }
         let (name, help) = ("response_duration_seconds", "The time until a response begins.");
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
         self.0.iter().try_for_each(|route| {
@@ -164,15 +172,11 @@ impl fmt::Debug for Routes {
     }
 }
 
-fn direction(route: &Route) -> &'static str {
-    match route.settings.direction {
-        Direction::Inbound => "inbound",
-        Direction::Outbound => "outbound",
-    }
-}
-
 fn labels(route: &Route, further: Option<(&'static str, String)>) -> Vec<(&'static str, String)> {
-    let own = [("service", route.settings.service.clone()), ("direction", direction(route).into())];
+    let own = [
+        ("service", route.settings.service.clone()),
+        ("direction", route.settings.direction.name().into()),
+    ];
     own.into_iter().chain(further).collect()
 }
 
@@ -184,7 +188,7 @@ fn describe(route: &Route) -> Value {
     }));
     json!({
         "service": route.settings.service,
-        "direction": direction(route),
+        "direction": route.settings.direction.name(),
         "in_flight": upstream.in_flight(),
         "instances": instances,
     })

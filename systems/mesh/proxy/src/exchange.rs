@@ -11,6 +11,7 @@ use hyper::http::response::Parts;
 use hyper::upgrade::OnUpgrade;
 use hyper::{Request, Response, StatusCode, Version};
 use mesh_policy::{Attempt, Outcome, is_idempotent};
+use spans::Span;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::download::{Download, ResponseBody};
@@ -18,8 +19,8 @@ use crate::headers::{self, Head, UNSENT};
 use crate::pool::{Lease, Pool};
 use crate::problem::{Problem, cause};
 use crate::route::{Place, Route};
-use crate::tunnel;
 use crate::upload::Upload;
+use crate::{trace, tunnel};
 
 /// The largest body that [`Route::fetch`] reads.
 const MAX_FETCHED: usize = 16 << 20;
@@ -31,6 +32,8 @@ pub struct Exchange<'a> {
     pub upload: Option<Upload>,
     /// The client's connection after an upgrade.
     pub upgrade: Option<OnUpgrade>,
+    /// The span of the request.
+    pub span: Span,
 }
 
 /// The response of one attempt.
@@ -47,10 +50,23 @@ impl Exchange<'_> {
         let (mut place, mut attempt) =
             self.route.enter(is_idempotent(self.head.method.as_str()))?;
         loop {
+            let mut span = trace::attempt(&self.span, &mut self.head, attempt.to.address);
             let result = self.attempt(&attempt, &mut place).await;
             let outcome = result.as_ref().map_or_else(|it| it.outcome, |reply| Some(reply.outcome));
             let next = outcome.and_then(|it| place.conclude(&attempt.to, it, self.can_replay()));
-            let Some(next) = next else { return result.map(|reply| self.deliver(reply, place)) };
+            match &result {
+                Ok(reply) => trace::respond(&mut span, reply.head.status),
+                Err(problem) => span.fail(&problem.why),
+            }
+            let Some(next) = next else {
+                let reply = result?;
+                if span.is_recorded() {
+                    trace::respond(&mut self.span, reply.head.status);
+                    place.spans = Some(Box::new([span, std::mem::take(&mut self.span)]));
+                }
+                return Ok(self.deliver(reply, place));
+            };
+            drop(span);
             self.upload.iter().for_each(Upload::detach);
             if let Some(reply) = result.ok().filter(|reply| reply.download.has_ended()) {
                 reply.lease.recycle();
@@ -192,7 +208,8 @@ impl Route {
         let (request, ()) = request.into_parts();
         let host = request.headers.get(hyper::header::HOST).cloned();
         let head = Head::new(request, host, None, &self.settings).map_err(|it| it.why)?;
-        let mut exchange = Exchange { route: self, head, upload: None, upgrade: None };
+        let span = Span::default();
+        let mut exchange = Exchange { route: self, head, upload: None, upgrade: None, span };
         let (head, body) = exchange.run().await.map_err(|it| it.why)?.into_parts();
         let body = Limited::new(body, MAX_FETCHED).collect().await.map_err(|it| cause(&*it))?;
         Ok(Response::from_parts(head, body.to_bytes()))

@@ -22,7 +22,7 @@ pub const CALLER: HeaderName = HeaderName::from_static("synod-caller");
 pub const UNSENT: HeaderName = HeaderName::from_static("synod-unsent");
 
 /// The fields that concern only one connection.
-static HOP_BY_HOP: [HeaderName; 10] = [
+static HOP_BY_HOP: [HeaderName; 11] = [
     CONNECTION,
     TE,
     TRANSFER_ENCODING,
@@ -32,6 +32,8 @@ static HOP_BY_HOP: [HeaderName; 10] = [
     HeaderName::from_static("keep-alive"),
     HeaderName::from_static("proxy-connection"),
     CALLER,
+    // CGI and WSGI give both spellings the same name.
+    HeaderName::from_static("synod_caller"),
     UNSENT,
 ];
 
@@ -65,9 +67,19 @@ pub fn check(request: &Parts) -> Result<Option<HeaderValue>, Problem> {
     if is_missing || second.is_some() || host.is_some_and(is_invalid) {
         return refuse(StatusCode::BAD_REQUEST, "it needs exactly one valid Host");
     }
+    if request.uri.path() == "*" && request.method != Method::OPTIONS {
+        return refuse(StatusCode::BAD_REQUEST, "only OPTIONS can have the target *");
+    }
+    let differs = |named: &str| {
+        host.is_some_and(|host| !host.as_bytes().eq_ignore_ascii_case(named.as_bytes()))
+    };
     match request.uri.authority().map(Authority::as_str) {
         Some(named) if named.contains('@') => {
             refuse(StatusCode::BAD_REQUEST, "its target must not have a user")
+        }
+        // RFC 9113, 8.3.1.
+        Some(named) if request.version == Version::HTTP_2 && differs(named) => {
+            refuse(StatusCode::BAD_REQUEST, "its Host differs from its :authority")
         }
         // RFC 9112, 3.2.2: the target overrides the field.
         Some(named) => Ok(HeaderValue::from_str(named).ok()),
@@ -151,7 +163,7 @@ impl Head {
 
 /// Removes the fields of one connection, and those that `Connection` names.
 pub fn remove_hop_by_hop(headers: &mut HeaderMap) {
-    // Most messages have none, and one pass is quicker than ten look-ups.
+    // Most messages have none, and one pass is quicker than a look-up of each.
     if !headers.keys().any(|name| HOP_BY_HOP.contains(name)) {
         return;
     }

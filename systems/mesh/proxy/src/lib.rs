@@ -12,6 +12,7 @@
 //! | `pool` | connections to one instance |
 //! | `tunnel` | TCP, and connections after an upgrade |
 //! | `identity` | the certificates of services |
+//! | `trace` | the spans of requests and attempts |
 //! | `admin` | metrics and the state of the breakers |
 
 pub mod admin;
@@ -24,6 +25,7 @@ mod port;
 mod problem;
 mod route;
 mod socket;
+mod trace;
 mod tunnel;
 mod upload;
 

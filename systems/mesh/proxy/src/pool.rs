@@ -18,7 +18,7 @@ use tokio_rustls::{TlsConnector, TlsStream};
 
 use crate::problem::{Problem, cause};
 use crate::route::Settings;
-use crate::socket::Socket;
+use crate::socket::{Peer, Socket};
 use crate::upload::RequestBody;
 use crate::{MAX_HEAD, WINDOW, identity, lock};
 
@@ -120,7 +120,9 @@ impl Pool {
     async fn open(&self, settings: &Settings, is_http2: bool) -> Result<Sender, Problem> {
         let failed = |error| self.unreachable("connection_terminated", cause(&error));
         if !is_http2 {
-            let socket = TokioIo::new(self.connect(settings, Some(b"http/1.1")).await?);
+            let mut socket = self.connect(settings, Some(b"http/1.1")).await?;
+            socket.peer = Peer::Http1Instance;
+            let socket = TokioIo::new(socket);
             let mut builder = http1::Builder::new();
             builder.max_header_size(MAX_HEAD).max_buf_size(WINDOW as usize);
             let (sender, connection) = builder.handshake(socket).await.map_err(failed)?;

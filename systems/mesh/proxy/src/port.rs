@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,9 +29,9 @@ use crate::exchange::Exchange;
 use crate::headers::{self, CALLER, Head, UNSENT};
 use crate::problem::Problem;
 use crate::route::{Protocol, Route};
-use crate::socket::Socket;
+use crate::socket::{Peer, Socket};
 use crate::upload::Upload;
-use crate::{LOG, MAX_HEAD, WINDOW, identity, tunnel};
+use crate::{LOG, MAX_HEAD, WINDOW, identity, trace, tunnel};
 
 /// The most connections to one port: sixteen callers that each fill a default bulkhead.
 pub const MAX_CONNECTIONS: usize = 16_384;
@@ -130,7 +130,7 @@ impl Client {
             _ = stop.changed() => return,
         };
         let Ok(Ok(is_http2)) = is_http2 else { return };
-        socket.is_http1_client = !is_http2;
+        socket.peer = if is_http2 { Peer::Other } else { Peer::Http1Client };
         let (client, socket) = (Arc::new(Client { routes, name }), TokioIo::new(socket));
         let service = service_fn(move |request| client.clone().respond(request));
         if is_http2 {
@@ -139,14 +139,18 @@ impl Client {
             // Streams to a slow service cannot use up the window of the others.
             builder.initial_connection_window_size(WINDOW * MAX_STREAMS);
             builder.initial_stream_window_size(WINDOW);
-            let connection = builder.serve_connection(socket, service);
-            Box::pin(drive(connection, &mut stop, |it| it.graceful_shutdown())).await;
+            let mut connection = Box::new(builder.serve_connection(socket, service));
+            _ = drive(&mut *connection, &mut stop, |it| it.graceful_shutdown()).await;
         } else {
             let mut builder = http1::Builder::new();
             builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);
             builder.max_header_size(MAX_HEAD).max_buf_size(WINDOW as usize);
-            let connection = builder.serve_connection(socket, service).with_upgrades();
-            drive(connection, &mut stop, |it| it.graceful_shutdown()).await;
+            let mut connection = builder.serve_connection(socket, service).with_upgrades();
+            let result = drive(&mut connection, &mut stop, |it| it.graceful_shutdown()).await;
+            // A body has broken off. A client of HTTP/1.0 would take a plain close for its end.
+            if result.is_err_and(|error| error.is_user()) {
+                connection.into_parts().into_iter().for_each(|it| it.io.into_inner().abort());
+            }
         }
     }
 
@@ -162,6 +166,7 @@ impl Client {
         let route = exchange.route;
         let response = exchange.run().await.unwrap_or_else(|problem| {
             report(route, &problem);
+            trace::fail(&mut exchange.span, &problem);
             let mut response = problem.response(Some(&route.settings.service));
             if self.name.is_some() && problem.outcome == Some(Outcome::Unsent) {
                 response.headers_mut().insert(UNSENT, HeaderValue::from_static("1"));
@@ -186,7 +191,8 @@ impl Client {
         if let Some(name) = &self.name {
             head.headers.insert(CALLER, name.clone());
         }
-        Ok(Exchange { route, head, upload, upgrade })
+        let span = trace::request(&route.settings, &head, self.name.as_ref());
+        Ok(Exchange { route, head, upload, upgrade, span })
     }
 
     fn route(&self, host: Option<&HeaderValue>) -> Result<&Arc<Route>, Problem> {
@@ -207,14 +213,17 @@ impl Client {
 
 /// Runs a connection to its end. An invalid request has had its response, and a client that has
 /// left needs none.
-async fn drive<C: Future>(connection: C, stop: &mut watch::Receiver<()>, close: fn(Pin<&mut C>)) {
-    let mut connection = pin!(connection);
+async fn drive<C: Future + Unpin>(
+    connection: &mut C,
+    stop: &mut watch::Receiver<()>,
+    close: fn(Pin<&mut C>),
+) -> C::Output {
     tokio::select! {
         biased;
-        _ = &mut connection => return,
-        _ = stop.changed() => close(connection.as_mut()),
+        result = &mut *connection => return result,
+        _ = stop.changed() => close(Pin::new(connection)),
     }
-    connection.await;
+    connection.await
 }
 
 /// Returns the connection of a caller that has proved its identity, and the name of its service.
@@ -259,10 +268,12 @@ async fn has_preface(socket: &mut Socket) -> io::Result<bool> {
 }
 
 async fn relay(route: &Arc<Route>, client: Socket) {
+    let mut span = trace::tunnel(&route.settings);
     match tunnel::open(route).await {
         Ok((instance, _place)) => tunnel::join(client, instance, route.settings.idle_timeout).await,
         Err(problem) => {
             report(route, &problem);
+            span.fail(&problem.why);
             client.abort();
         }
     }

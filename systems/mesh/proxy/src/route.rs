@@ -7,6 +7,7 @@ use std::time::Duration;
 use mesh_policy::{Attempt, Call, Outcome, Policy, Refusal, Upstream};
 use model::Moment;
 use node::tls::Credentials;
+use spans::Span;
 use tokio::time::Instant;
 use tracing::warn;
 
@@ -32,6 +33,15 @@ pub enum Direction {
     Inbound,
     /// From that service to another one.
     Outbound,
+}
+
+impl Direction {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Direction::Inbound => "inbound",
+            Direction::Outbound => "outbound",
+        }
+    }
 }
 
 /// The settings of a route.
@@ -123,7 +133,9 @@ impl Route {
         let now = self.moment(Instant::now());
         let mut call = upstream.admit(is_idempotent, now)?;
         match upstream.attempt(&mut call, now) {
-            Ok(attempt) => Ok((Place { route: self.clone(), call: Some(call) }, attempt)),
+            Ok(attempt) => {
+                Ok((Place { route: self.clone(), call: Some(call), spans: None }, attempt))
+            }
             Err(refusal) => {
                 upstream.release(call);
                 Err(refusal)
@@ -149,6 +161,8 @@ pub struct Place {
     route: Arc<Route>,
     /// Only dropping takes it.
     call: Option<Call>,
+    /// The recorded spans of the last attempt and of the request, which last as long as the place.
+    pub spans: Option<Box<[Span; 2]>>,
 }
 
 impl Place {

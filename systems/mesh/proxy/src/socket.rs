@@ -41,14 +41,28 @@ impl Transport for TlsStream<TcpStream> {
 
 type Timer = Option<Pin<Box<Sleep>>>;
 
+/// What is at the other end of a connection.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub enum Peer {
+    /// A client of HTTP/1.1, to which [`HALF_CLOSE_GRACE`] and [`LINGER`] apply.
+    Http1Client,
+    /// An instance of HTTP/1.1. It may respond and close while an upload goes on (RFC 9112, 9.5).
+    /// Writes are then discarded, so that the response is still read.
+    Http1Instance,
+    /// A peer of HTTP/2, or one end of a tunnel.
+    #[default]
+    Other,
+}
+
 /// A connection whose writes fail if the other end reads nothing for too long.
 pub struct Socket {
     transport: Box<dyn Transport>,
     /// Bytes that were read ahead, and are read again.
     ahead: Bytes,
     max_stall: Duration,
-    /// Whether [`HALF_CLOSE_GRACE`] and [`LINGER`] apply.
-    pub is_http1_client: bool,
+    pub peer: Peer,
+    /// Whether a discarded write has met a reset. The system reports that only once.
+    was_reset: bool,
     stall: Timer,
     grace: Timer,
     linger: Timer,
@@ -59,9 +73,9 @@ impl Socket {
         // Without it, only the timeouts notice a machine that has vanished.
         let keep_alive = TcpKeepalive::new().with_time(KEEP_ALIVE);
         _ = SockRef::from(transport.tcp()).set_tcp_keepalive(&keep_alive);
-        let (ahead, is_http1_client, stall, grace, linger) = Default::default();
+        let (ahead, peer, was_reset, stall, grace, linger) = Default::default();
         let transport = Box::new(transport);
-        Socket { transport, ahead, max_stall, is_http1_client, stall, grace, linger }
+        Socket { transport, ahead, max_stall, peer, was_reset, stall, grace, linger }
     }
 
     /// Puts bytes back in front of the input.
@@ -74,10 +88,22 @@ impl Socket {
         _ = SockRef::from(self.transport.tcp()).set_linger(Some(Duration::ZERO));
     }
 
-    fn watch<T>(&mut self, cx: &mut Context<'_>, poll: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
-        if poll.is_ready() {
+    /// Returns the result of a write. If it is discarded, `whole` gives that of a complete one.
+    fn watch<T>(
+        &mut self,
+        cx: &mut Context<'_>,
+        poll: Poll<io::Result<T>>,
+        whole: impl FnOnce() -> T,
+    ) -> Poll<io::Result<T>> {
+        if let Poll::Ready(result) = poll {
             self.stall = None;
-            return poll;
+            return Poll::Ready(result.or_else(|error| match (self.peer, error.kind()) {
+                (Peer::Http1Instance, ErrorKind::BrokenPipe | ErrorKind::ConnectionReset) => {
+                    self.was_reset |= error.kind() == ErrorKind::ConnectionReset;
+                    Ok(whole())
+                }
+                _ => Err(error),
+            }));
         }
         ready!(wait(&mut self.stall, self.max_stall, cx));
         Poll::Ready(Err(io::Error::new(ErrorKind::TimedOut, "the other end reads nothing")))
@@ -102,7 +128,11 @@ impl AsyncRead for Socket {
             return Poll::Ready(Ok(()));
         }
         ready!(Pin::new(&mut self.transport).poll_read(cx, buffer))?;
-        if self.is_http1_client && room > 0 && buffer.remaining() == room {
+        let has_ended = room > 0 && buffer.remaining() == room;
+        if has_ended && self.was_reset {
+            return Poll::Ready(Err(ErrorKind::ConnectionReset.into()));
+        }
+        if has_ended && self.peer == Peer::Http1Client {
             ready!(wait(&mut self.grace, HALF_CLOSE_GRACE, cx));
         }
         Poll::Ready(Ok(()))
@@ -116,7 +146,7 @@ impl AsyncWrite for Socket {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let poll = Pin::new(&mut self.transport).poll_write(cx, bytes);
-        self.watch(cx, poll)
+        self.watch(cx, poll, || bytes.len())
     }
 
     fn poll_write_vectored(
@@ -129,7 +159,7 @@ impl AsyncWrite for Socket {
             [bytes] => Pin::new(&mut self.transport).poll_write(cx, bytes),
             _ => Pin::new(&mut self.transport).poll_write_vectored(cx, slices),
         };
-        self.watch(cx, poll)
+        self.watch(cx, poll, || slices.iter().map(|slice| slice.len()).sum())
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -139,17 +169,17 @@ impl AsyncWrite for Socket {
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match Pin::new(&mut self.transport).poll_flush(cx) {
             // A flush of nothing says nothing about a write that still waits.
-            Poll::Ready(result) => Poll::Ready(result),
-            Poll::Pending => self.watch(cx, Poll::Pending),
+            Poll::Ready(Ok(())) => Poll::Ready(Ok(())),
+            poll => self.watch(cx, poll, || ()),
         }
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if self.linger.is_none() {
             let poll = Pin::new(&mut self.transport).poll_shutdown(cx);
-            ready!(self.watch(cx, poll))?;
+            ready!(self.watch(cx, poll, || ()))?;
         }
-        while self.is_http1_client && wait(&mut self.linger, LINGER, cx).is_pending() {
+        while self.peer == Peer::Http1Client && wait(&mut self.linger, LINGER, cx).is_pending() {
             let mut discarded = [0; 4096];
             let mut buffer = ReadBuf::new(&mut discarded);
             let read = ready!(Pin::new(&mut self.transport).poll_read(cx, &mut buffer));

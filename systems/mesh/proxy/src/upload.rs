@@ -12,6 +12,7 @@ use hyper::{HeaderMap, Request, StatusCode};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
+use crate::headers::remove_hop_by_hop;
 use crate::{BoxError, lock};
 
 /// The wait for an instance's 100 (Continue), which one of HTTP/1.0 never sends.
@@ -128,7 +129,9 @@ impl Upload {
 impl State {
     fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<hyper::Result<Frame<Bytes>>>> {
         self.progress.waits_for_client = true;
-        let frame = ready!(Pin::new(&mut self.source).poll_frame(cx));
+        let mut frame = ready!(Pin::new(&mut self.source).poll_frame(cx));
+        // Some servers merge trailers into the head, where one could then name a caller.
+        frame.iter_mut().flatten().filter_map(Frame::trailers_mut).for_each(remove_hop_by_hop);
         (self.progress.moved, self.progress.waits_for_client) = (Instant::now(), false);
         match &frame {
             None => self.has_ended = true,

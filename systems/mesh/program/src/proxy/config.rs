@@ -27,6 +27,8 @@ pub struct Config {
     pub agents: Vec<String>,
     pub admin: Option<String>,
     pub certificates: Option<PathBuf>,
+    pub otlp_endpoint: Option<String>,
+    pub trace_one_in: Option<u32>,
     pub inbound: Option<RouteConfig>,
     #[serde(default)]
     pub upstream: Vec<RouteConfig>,
@@ -113,6 +115,9 @@ impl Config {
         if !(1..=MAX_ROUTES).contains(&(self.upstream.len() + self.inbound.iter().len())) {
             return Err(format!("write 1 to {MAX_ROUTES} tables [inbound] and [[upstream]]"));
         }
+        if self.collector()?.is_none() && self.trace_one_in.is_some() {
+            return Err("`trace_one_in` needs the collector's address in `otlp_endpoint`".into());
+        }
         if let Some(route) = &self.inbound {
             self.check_inbound(route).map_err(|why| format!("inbound: {why}"))?;
         }
@@ -121,6 +126,12 @@ impl Config {
             self.check_upstream(route).map_err(|why| format!("{name}: {why}"))?;
         }
         Ok(())
+    }
+
+    /// Returns where spans go.
+    pub fn collector(&self) -> Result<Option<spans::Endpoint>, String> {
+        let parsed = self.otlp_endpoint.as_deref().map(str::parse).transpose();
+        parsed.map_err(|why| format!("`otlp_endpoint`: {why}"))
     }
 
     fn check_inbound(&self, route: &RouteConfig) -> Result<(), String> {

@@ -1,12 +1,13 @@
 //! Follows the healthy instances of a service, with blocking queries to any agent.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::Request;
 use mesh_proxy::{Direction, Protocol, Route, Settings};
 use serde_json::Value;
+use tokio::net::lookup_host;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -64,19 +65,30 @@ async fn query(
         .map_err(|error| format!("an agent's response is invalid: {error}"))?;
     let next = response.headers().get("x-consul-index").and_then(|it| it.to_str().ok());
     *index = next.and_then(|next| next.parse().ok()).unwrap_or_default();
-    Ok(entries.iter().filter_map(|entry| address(entry, route.settings.tls.is_some())).collect())
+    let (mut instances, mut failure) = (Vec::new(), None);
+    for entry in &entries {
+        match address(entry, route.settings.tls.is_some()).await {
+            Some(address) => instances.push(address),
+            None => failure = Some(format!("cannot find the address of {}", entry["Service"])),
+        }
+    }
+    match failure {
+        Some(why) if instances.is_empty() => return Err(why),
+        Some(why) if *index != since => warn!(event = "instances", "leaves one out: {why}"),
+        _ => {}
+    }
+    Ok(instances)
 }
 
 /// Returns the address of an instance. Mutual TLS goes to the port of its proxy, if that differs
 /// from the registered one.
-fn address(entry: &Value, has_tls: bool) -> Option<SocketAddr> {
+async fn address(entry: &Value, has_tls: bool) -> Option<SocketAddr> {
     let service = &entry["Service"];
     let hosts = [&service["Address"], &entry["Node"]["Address"]];
-    let host: IpAddr =
-        hosts.iter().find_map(|it| it.as_str().filter(|it| !it.is_empty()))?.parse().ok()?;
-    let port = match service["Meta"]["sidecar_port"].as_str().filter(|_| has_tls) {
+    let host = hosts.iter().find_map(|it| it.as_str().filter(|it| !it.is_empty()))?;
+    let port: u16 = match service["Meta"]["sidecar_port"].as_str().filter(|_| has_tls) {
         Some(port) => port.parse().ok()?,
         None => service["Port"].as_u64()?.try_into().ok()?,
     };
-    Some((host, port).into())
+    lookup_host((host, port)).await.ok()?.min_by_key(SocketAddr::is_ipv6)
 }

@@ -17,6 +17,7 @@ use model::NodeId;
 use node::LimitedPort;
 use node::tls::Credentials;
 use rustix::process::{Resource, getrlimit, setrlimit};
+use spans::{Exporter, Rate};
 use tokio::runtime::Builder;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -31,6 +32,9 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time for which the ports stay closed while no agent answers.
 const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The flags beside those of the route that a file replaces.
+const IN_FILE: [&str; 5] = ["agents", "admin", "certificates", "otlp_endpoint", "trace_one_in"];
+
 const EXAMPLES: &str = "\
 Examples:
   synod mesh proxy --listen 127.0.0.1:9000 --to 127.0.0.1:8001,127.0.0.1:8002
@@ -42,7 +46,7 @@ Examples:
 #[command(arg_required_else_help = true, after_help = EXAMPLES)]
 pub struct Serve {
     /// A file in TOML with any number of routes, instead of the flags for one
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["agents", "admin", "certificates"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = IN_FILE)]
     config: Option<PathBuf>,
     #[command(flatten)]
     route: RouteConfig,
@@ -55,6 +59,12 @@ pub struct Serve {
     /// The folder of this service's certificate, for mutual TLS with the instances' proxies
     #[arg(long, value_name = "FOLDER")]
     certificates: Option<PathBuf>,
+    /// The collector of spans, such as http://127.0.0.1:4318 or grpc://127.0.0.1:4317
+    #[arg(long, value_name = "URL")]
+    otlp_endpoint: Option<String>,
+    /// Trace one in this many of the requests that have no traceparent; 0 for none [default: 1024]
+    #[arg(long, value_name = "COUNT")]
+    trace_one_in: Option<u32>,
     /// The number of threads that move bytes
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..))]
     threads: u8,
@@ -76,6 +86,7 @@ struct Plan {
     discovered: Vec<Arc<Route>>,
     agents: Vec<SocketAddr>,
     admin: Option<SocketAddr>,
+    spans: Option<spans::Settings>,
     /// One line for each route.
     summary: Vec<String>,
     warnings: Vec<String>,
@@ -89,7 +100,9 @@ struct Listener {
 
 impl Serve {
     pub fn run(self) -> Result<(), Failure> {
-        let Serve { config, route, agents, admin, certificates, .. } = self;
+        let Serve {
+            config, route, agents, admin, certificates, otlp_endpoint, trace_one_in, ..
+        } = self;
         let plan = match config {
             Some(path) => {
                 let folder = path.parent().unwrap_or(Path::new(""));
@@ -97,8 +110,15 @@ impl Serve {
                 plan.map_err(|why| file::fail(&path, why))?
             }
             None => {
-                let config =
-                    Config { agents, admin, certificates, inbound: None, upstream: vec![route] };
+                let config = Config {
+                    agents,
+                    admin,
+                    certificates,
+                    otlp_endpoint,
+                    trace_one_in,
+                    inbound: None,
+                    upstream: vec![route],
+                };
                 config
                     .check()
                     .and_then(|()| Plan::new(&config, Path::new("")))
@@ -121,7 +141,10 @@ impl Serve {
         };
         let runtime = builder.worker_threads(self.threads.into()).enable_all().build();
         let runtime = runtime.map_err(|error| Failure::new(error.to_string()))?;
+        let exporter = plan.spans.clone().map(Exporter::start).transpose();
+        let exporter = exporter.map_err(|error| Failure::new(error.to_string()))?;
         let result = runtime.block_on(plan.serve(self.with_parent));
+        drop(exporter);
         log.finish();
         result
     }
@@ -140,6 +163,7 @@ impl Plan {
         let load = |path: &PathBuf| identity::load(&folder.join(path), allowed);
         let (name, tls) = config.certificates.as_ref().map(load).transpose()?.unzip();
         plan.warnings.extend(tls.as_ref().and_then(|credentials| credentials.warning()));
+        let own = name.clone().or_else(|| config.inbound.as_ref()?.service.clone());
         if let Some(route) = &config.inbound {
             let mut settings = route.settings(Direction::Inbound)?;
             match name {
@@ -156,6 +180,15 @@ impl Plan {
             settings.tls = tls.clone().filter(|_| config.has_tls(route));
             plan.add(route, settings, None)?;
         }
+        plan.spans = config.collector()?.map(|endpoint| spans::Settings {
+            endpoint,
+            service: own.unwrap_or("proxy".into()),
+            instance: plan.listeners.keys().next().map(ToString::to_string).unwrap_or_default(),
+            rate: Rate::one_in(config.trace_one_in.unwrap_or(Rate::USUAL)),
+        });
+        if let Some(admin) = plan.admin.filter(|admin| plan.listeners.contains_key(admin)) {
+            return Err(format!("{admin} is both `admin` and the port of a route"));
+        }
         Ok(plan)
     }
 
@@ -170,7 +203,11 @@ impl Plan {
         let instances = config.to.iter().flatten().map(|it| resolve(it));
         let instances = instances.collect::<Result<Vec<_>, _>>()?;
         let service = &settings.service;
-        if instances.contains(&address) {
+        let is_own = |it: &SocketAddr| {
+            let is_covered = address.ip().is_unspecified() && it.ip().is_loopback();
+            *it == address || is_covered && it.port() == address.port()
+        };
+        if instances.iter().any(is_own) {
             return Err(format!(
                 "{service}: {address} is the proxy itself; listen on another port"
             ));

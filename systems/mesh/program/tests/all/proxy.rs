@@ -47,6 +47,9 @@ fn a_file_is_obeyed_or_refused_with_the_reason() {
         ("tls = false", "retries = 1", 2, "tcp has no requests"),
         (":9002", ":9001", 2, "can share 127.0.0.1:9001"),
         ("10.0.0.7:5432", "127.0.0.1:9002", 2, "is the proxy itself"),
+        ("127.0.0.1:8080", "127.0.0.1:9443", 2, "is the proxy itself"),
+        (":9901", ":9001", 2, "is both `admin` and"),
+        ("otlp_endpoint =", "# ", 2, "`trace_one_in` needs"),
         ("[inbound]", "[inbound]\nservice = 'shop'", 2, "the certificate is for front, not shop"),
     ] {
         std::fs::write(folder.path().join("a.toml"), SAMPLE.replacen(old, new, 1)).unwrap();
@@ -78,12 +81,12 @@ fn instances_follow_an_agent_and_stay_when_it_is_gone() {
     let mut proxy =
         start(&format!("proxy --listen 127.0.0.1:{port} --service a --agents {address}"));
     assert!(get(port).contains("no instance is healthy"));
-    for number in [1, 2] {
+    for (number, host) in [(1, "127.0.0.1"), (2, "localhost")] {
         wait_for("the instance", || {
             let mut query = agent.accept().unwrap().0;
             let lines = BufReader::new(&query).lines().map_while(Result::ok);
             lines.take_while(|line| !line.is_empty()).for_each(drop);
-            let service = format!(r#"{{"Address":"127.0.0.1","Port":{}}}"#, port + number);
+            let service = format!(r#"{{"Address":"{host}","Port":{}}}"#, port + number);
             _ = write!(query, "HTTP/1.0 200 OK\r\n\r\n[{{\"Service\":{service}}}]");
             drop(query);
             get(port).contains(&format!("s{number} at")).then_some(())
@@ -93,6 +96,29 @@ fn instances_follow_an_agent_and_stay_when_it_is_gone() {
     proxy.wait_for("keeps the instances");
     assert!(get(port).contains("s2 at"));
     assert_eq!(proxy.stop().code, Some(0));
+}
+
+#[test]
+fn a_sampled_request_reaches_the_collector() {
+    let (port, collector) = (free_ports(1), TcpListener::bind("127.0.0.1:0").unwrap());
+    let _proxy = start(&format!(
+        "proxy --listen 127.0.0.1:{port} --service shop --to 127.0.0.1:{} --trace-one-in 1 \
+         --otlp-endpoint http://{}",
+        port + 1,
+        collector.local_addr().unwrap()
+    ));
+    assert!(get(port).contains("connection_refused"));
+    collector.set_nonblocking(true).unwrap();
+    let mut seen = String::new();
+    wait_for("the span", || {
+        let (mut stream, mut bytes) = (collector.accept().ok()?.0, [0; 4096]);
+        while !seen.contains("GET shop") {
+            let count = stream.read(&mut bytes).ok().filter(|count| *count > 0)?;
+            seen += &String::from_utf8_lossy(&bytes[..count]);
+        }
+        Some(())
+    });
+    assert!(seen.starts_with("POST /v1/traces"), "{seen}");
 }
 
 #[test]

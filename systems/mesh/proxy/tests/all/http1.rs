@@ -3,13 +3,7 @@
 use mesh_proxy::{Protocol, Route, Settings};
 use tokio::io::AsyncWriteExt;
 
-use crate::support::{GET, Instance, OK, Proxy, assert_has, dead_instance, settings, soon};
-
-fn start(protocol: Protocol) -> (Instance, Proxy) {
-    let instance = Instance::new();
-    let proxy = Proxy::new(settings(protocol), &[instance.address]);
-    (instance, proxy)
-}
+use crate::support::{GET, Instance, OK, Proxy, assert_has, dead_instance, settings, soon, start};
 
 #[tokio::test]
 async fn fields_of_one_hop_stay_behind_and_the_target_names_no_address() {
@@ -40,6 +34,11 @@ async fn ambiguous_requests_reach_no_instance() {
         ("GET / HTTP/1.1\r\nHost: a b\r\n\r\n", "400"),
         ("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", "400"),
         ("PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip, chunked\r\n\r\n", "501"),
+        ("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length:\r\n\r\n", "400"),
+        ("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: +1\r\n\r\na", "400"),
+        ("PUT / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "400"),
+        ("GET / HTTP/1.1\r\nHost: a\r\nA: b\r\n folded\r\n\r\n", "400"),
+        ("GET * HTTP/1.1\r\nHost: a\r\n\r\n", "400"),
         ("TRACE / HTTP/1.1\r\nHost: a\r\nMax-Forwards: 0\r\n\r\n", "501"),
         (&large, "431"),
     ] {

@@ -88,3 +88,18 @@ async fn a_post_is_repeated_after_a_refused_stream_and_after_no_other_reset() {
     responder.send_reset(Reason::INTERNAL_ERROR);
     assert_has(&client.until(".\n").await, &["502", "http_protocol_error"]);
 }
+
+#[tokio::test]
+async fn a_request_of_http2_that_http1_would_read_differently_reaches_no_instance() {
+    let instance = Instance::new();
+    let proxy = Proxy::new(settings(Protocol::Http), &[instance.address]);
+    let mut client = connect(&proxy).await;
+    for (name, value) in [("content-length", "5"), ("host", "other")] {
+        let request = Request::post("http://shop/").header(name, value).body(()).unwrap();
+        let (response, _) = client.send_request(request, true).unwrap();
+        tokio::select! {
+            response = soon(response) => assert!(!response.is_ok_and(|it| it.status() != 400)),
+            _ = instance.accept() => panic!("The request with {name} has passed."),
+        }
+    }
+}

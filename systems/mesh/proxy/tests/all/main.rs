@@ -1,7 +1,9 @@
 //! Tests of the proxy with real sockets. Each test plays both the client and the instances.
 
 mod failures;
+mod framing;
 mod http1;
 mod http2;
 mod support;
 mod tls;
+mod trace;

@@ -22,6 +22,13 @@ pub fn settings(protocol: Protocol) -> Settings {
     settings
 }
 
+/// Returns an instance, and a proxy in front of it.
+pub fn start(protocol: Protocol) -> (Instance, Proxy) {
+    let instance = Instance::new();
+    let proxy = Proxy::new(settings(protocol), &[instance.address]);
+    (instance, proxy)
+}
+
 pub async fn soon<T>(event: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(60), event).await.expect("The event never comes.")
 }
