@@ -1,2 +1,30 @@
-//! Coda's server and cache manager, as deterministic processes.
-#![no_std]
+//! Coda (Kistler and Satyanarayanan, 1992), without any I/O.
+//!
+//! The servers replicate one [`Volume`]: the names and attributes of all files. Contents are
+//! immutable [blobs](object::Blob) in GFS. Each client runs [`Venus`], the cache manager, which
+//! serves every call from the local disk and logs what it changes. Whenever it reaches the servers,
+//! it reintegrates: the volume merges the log in one step, and keeps both sides of each conflict.
+//! A callback tells a client that the volume has changed, and the client then pulls the changes.
+
+#![cfg_attr(not(feature = "lab"), no_std)]
+
+extern crate alloc;
+
+pub mod conflict;
+pub mod interface;
+#[cfg(feature = "lab")]
+pub mod lab;
+mod merge;
+mod mutant;
+mod namespace;
+pub mod object;
+mod rows;
+pub mod transaction;
+pub mod venus;
+pub mod version;
+pub mod volume;
+
+pub use mutant::Mutant;
+pub use namespace::{Namespace, Totals};
+pub use venus::Venus;
+pub use volume::Volume;

@@ -1,0 +1,80 @@
+//! The flags that a merge leaves where two clients have made changes that contradict each other.
+
+use alloc::format;
+
+use model::named;
+use serde::{Deserialize, Serialize};
+
+use crate::object::{Access, Link, MAX_NAME_BYTES};
+use crate::version::ClientId;
+
+/// A conflict, as a flag on the object that preserves it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct Conflict {
+    /// The contradiction.
+    pub kind: ConflictKind,
+    /// The client whose change reached the servers first, or 0 if that is no longer known.
+    pub earlier: ClientId,
+    /// The client whose reintegration met that change.
+    pub later: ClientId,
+}
+
+/// The ways in which two changes contradict each other.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum ConflictKind {
+    /// Both sides have written or created this name. The later side has it now, and the flagged
+    /// object is the earlier side.
+    Displaced(Link),
+    /// This side has removed the object, which the other side has changed or needs. It stays.
+    Removed(Side),
+    /// The earlier side has removed a file so long ago that its contents are gone. The later side
+    /// has renamed it or changed its permissions, and an empty file stands for it.
+    Expired,
+    /// Both sides have moved the object. The earlier side has chosen this name.
+    Moved(Link),
+    /// The later side has moved the folder to this name, which is now inside it. It has not moved.
+    Cycle(Link),
+    /// Both sides have changed the owner or the permissions. These are the earlier side's.
+    Access(Access),
+}
+
+named! {
+    /// One of the two changes of a conflict.
+    pub enum Side {
+        /// The change that reached the servers first.
+        Earlier,
+        /// The change that met it.
+        Later,
+    }
+}
+
+impl Conflict {
+    /// Returns the name that it mentions.
+    pub fn link(&self) -> Option<&Link> {
+        match &self.kind {
+            ConflictKind::Displaced(link) | ConflictKind::Moved(link) | ConflictKind::Cycle(link) => {
+                Some(link)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the side of a client, if it has made exactly one of the changes.
+    pub fn side_of(&self, client: ClientId) -> Option<Side> {
+        match (self.earlier == client, self.later == client) {
+            (true, false) => Some(Side::Earlier),
+            (false, true) => Some(Side::Later),
+            _ => None,
+        }
+    }
+}
+
+/// Returns `NAME.conflict-NUMBER` in the same folder. A long name is shortened between characters.
+pub(crate) fn beside(link: &Link, number: u64) -> Link {
+    let suffix = format!(".conflict-{number}");
+    let mut length = link.name.len().min(MAX_NAME_BYTES - suffix.len());
+    while length > 0 && link.name.get(length).is_some_and(|byte| byte & 0xc0 == 0x80) {
+        length -= 1;
+    }
+    Link::new(link.parent, &[&link.name[..length], suffix.as_bytes()].concat())
+}

@@ -1,0 +1,203 @@
+//! The commands, queries and replies of the volume.
+
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use serde::{Deserialize, Serialize};
+
+use crate::object::{Access, Blob, Link, Object, Time};
+use crate::transaction::{Change, Identity, TransactionId};
+use crate::version::Id;
+
+/// A change of the volume. Each may be repeated.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Command {
+    /// Asks for the number of a new cache. The first one founds the volume.
+    Register(Founding),
+    /// Stores a part of a transaction, which nobody sees yet.
+    Stage {
+        /// The transaction.
+        id: TransactionId,
+        /// The number of parts before it.
+        index: u32,
+        /// Its changes.
+        changes: Vec<Change>,
+    },
+    /// Merges a transaction whose parts are staged and whose blobs are in GFS.
+    Commit(TransactionId),
+    /// Forgets old tombstones, and releases old garbage for collection.
+    Expire,
+    /// Notes that GFS no longer has the garbage up to this sequence number.
+    Collected(u64),
+}
+
+/// The values with which a volume begins.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Founding {
+    /// A random number, which names the volume.
+    pub volume: u64,
+    /// The owner and the permissions of the root.
+    pub access: Access,
+    /// The time of the root.
+    pub now: Time,
+}
+
+/// A question to the volume.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Query {
+    /// Asks for the version of the volume, which grows with every change.
+    Version,
+    /// Asks for the next page of changes.
+    Changes(Identity, Cursor),
+    /// Asks how many parts of a transaction are staged.
+    Progress(TransactionId),
+    /// Asks for the object with a name.
+    Lookup(Link),
+    /// Asks for blobs that GFS may delete.
+    Garbage,
+}
+
+/// The place of a client in the changes of the volume.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Cursor {
+    /// The version up to which it has all changes. At 0, it gets every object.
+    pub after: u64,
+    /// The version after which it must not miss a removal. A client without objects has none.
+    pub floor: Option<u64>,
+}
+
+/// The objects that have changed after some version. Once a client has the last page, the latest
+/// state of each object in all pages is that of one moment.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Page {
+    /// The objects, or `None` for those that are removed.
+    pub objects: Vec<(Id, Option<Object>)>,
+    /// The cursor after this page.
+    pub next: Cursor,
+    /// Whether no change follows.
+    pub is_last: bool,
+    /// The number of transactions that the client has committed.
+    pub transactions: u64,
+}
+
+/// The reply to a command or a query.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Reply {
+    /// The cache has this identity.
+    Registered(Identity),
+    /// The volume has this many parts of the transaction.
+    Staged(u32),
+    /// The transaction has taken effect.
+    Committed,
+    /// The volume has this version.
+    Version(u64),
+    /// These objects have changed.
+    Page(Page),
+    /// The volume has forgotten a removal that the client needs. It must read every object again.
+    TooOld,
+    /// The name leads to this object.
+    Found(Option<Object>),
+    /// The volume with this number no longer needs these blobs, each with its sequence number.
+    Garbage(u64, Vec<(u64, Blob)>),
+    /// The clean-up is noted.
+    Done,
+    /// Nothing has changed.
+    Refused(Refusal),
+}
+
+/// The reason why the volume refuses a client.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Refusal {
+    /// The volume does not know the cache.
+    OtherVolume,
+    /// The volume and the cache remember different transactions.
+    Forked,
+    /// The volume has too many objects or clients.
+    Full,
+    /// No correct client sends this.
+    Malformed,
+}
+
+impl Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Refusal::OtherVolume => {
+                "the cache belongs to other servers, or they have lost their data: check \
+                 --servers, or mount with a new --cache and copy your changes there"
+            }
+            Refusal::Forked => {
+                "the cache or the servers' data is an old copy: mount with a new --cache, and copy \
+                 your changes there"
+            }
+            Refusal::Full => "the volume is full: remove files through another mount",
+            Refusal::Malformed => "the request is malformed",
+        })
+    }
+}
+
+impl Display for Command {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Command::Register(_) => f.write_str("Register"),
+            Command::Stage { id, index, changes } => {
+                write!(f, "Stage #{} {}/{}", id.number, u64::from(*index) + 1, id.parts)?;
+                changes.iter().try_for_each(|change| match (&change.before, &change.after) {
+                    (before, after) if before == after => Ok(()),
+                    (_, Some(after)) => describe(f, "", after),
+                    (before, None) => before.iter().try_for_each(|it| describe(f, "-", it)),
+                })
+            }
+            Command::Commit(id) => write!(f, "Commit #{}", id.number),
+            Command::Expire => f.write_str("Expire"),
+            Command::Collected(number) => write!(f, "Collected {number}"),
+        }
+    }
+}
+
+impl Display for Query {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Query::Version => f.write_str("Version"),
+            Query::Changes(_, cursor) => write!(f, "Pull after={}", cursor.after),
+            Query::Progress(id) => write!(f, "Progress #{}", id.number),
+            Query::Lookup(link) => write!(f, "Lookup {}", link.name.escape_ascii()),
+            Query::Garbage => f.write_str("Garbage"),
+        }
+    }
+}
+
+impl Display for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Reply::Registered(identity) => write!(f, "Registered {}", identity.client),
+            Reply::Staged(parts) => write!(f, "Staged {parts}"),
+            Reply::Committed => f.write_str("Committed"),
+            Reply::Version(version) => write!(f, "Version {version}"),
+            Reply::Page(page) => {
+                write!(f, "Changes version={}", page.next.after)?;
+                page.objects.iter().try_for_each(|(id, object)| match object {
+                    Some(object) => describe(f, "", object),
+                    None => write!(f, " -{id}"),
+                })
+            }
+            Reply::TooOld => f.write_str("TooOld"),
+            Reply::Found(object) => {
+                f.write_str("Found")?;
+                object.iter().try_for_each(|object| describe(f, "", object))
+            }
+            Reply::Garbage(_, blobs) => write!(f, "Garbage blobs={}", blobs.len()),
+            Reply::Done => f.write_str("Done"),
+            Reply::Refused(refusal) => write!(f, "Refused {refusal:?}"),
+        }
+    }
+}
+
+/// Writes the name of an object, with the version of a file, and `!` if it has a conflict.
+fn describe(f: &mut fmt::Formatter<'_>, sign: &str, object: &Object) -> fmt::Result {
+    let name = object.links.first().map_or(&[][..], |link| &link.name).escape_ascii();
+    let flag = if object.conflicts.is_empty() { "" } else { "!" };
+    match object.is_folder() {
+        true => write!(f, " {sign}{name}/{flag}"),
+        false => write!(f, " {sign}{name}{}{flag}", object.contents.version),
+    }
+}

@@ -1,0 +1,35 @@
+//! Deliberate bugs, which the simulator must catch.
+
+use model::named;
+
+named! {
+    /// A mutant of Coda.
+    pub enum Mutant {
+        /// The volume compares no version vectors, so the later write replaces the earlier one.
+        LastWriterWins,
+        /// A removal also takes effect if another client has written the file.
+        RemovalWins,
+        /// The volume keeps both sides of a conflict, but does not flag it.
+        SilentConflict,
+        /// The volume accepts two renames that put two folders into each other.
+        AllowsCycles,
+        /// The volume merges a transaction again if its acknowledgement was lost.
+        ReplaysTwice,
+        /// The volume collects the blob of a version that lives on as a conflict copy.
+        CollectsCopies,
+        /// A client that has missed a forgotten removal gets only the changes that remain.
+        IgnoresHorizon,
+        /// A client commits before it has uploaded its blobs.
+        CommitsEarly,
+        /// A client sends a transaction before its own disk has it.
+        SendsUnsynced,
+        /// Recovery believes a record of the journal whose contents have not reached the disk.
+        TrustsJournal,
+        /// The cache evicts contents that the servers do not have yet.
+        EvictsDirty,
+        /// A file that was open during a callback counts as based on the new version.
+        RebasesOpenFile,
+        /// A client ignores writes that arrive after `close`, as those through `mmap` can.
+        DropsLateWrites,
+    }
+}

@@ -1,0 +1,407 @@
+//! The state that the servers replicate.
+//!
+//! Each blob belongs to one open transaction, one object or one tombstone, or it is garbage.
+//! Garbage never returns, so GFS may delete it without asking again.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use bytes::Bytes;
+use replica::Machine;
+use serde::{Deserialize, Serialize};
+
+use crate::interface::{Command, Cursor, Founding, Page, Query, Refusal, Reply};
+use crate::merge::{Counters, Tombstone, merge};
+use crate::mutant::Mutant;
+use crate::namespace::Namespace;
+use crate::object::{Blob, Kind, Object};
+use crate::rows::{Rows, Table, encode, key};
+use crate::transaction::{Change, Identity, PART_BYTES, TransactionId};
+use crate::version::{ClientId, Id};
+
+/// The version of the commands and the checkpoints.
+pub const FORMAT: u64 = 1;
+
+/// The number of objects beyond which a client creates none. Every client keeps all names, in
+/// about 200 bytes of memory each.
+pub const MAX_OBJECTS: u64 = 2_000_000;
+
+/// The number of objects beyond which the volume refuses a transaction that adds some. Clients that
+/// are offline do not see each other's new files, so it is higher.
+const MAX_MERGED_OBJECTS: u64 = 2 * MAX_OBJECTS;
+
+/// The number of caches that can ever register: all that an [`Id`] has room for.
+const MAX_CLIENTS: u32 = (1 << 24) - 1;
+
+/// The number of parts of a transaction: 4 GiB, or 1 KiB for each object that it adds or removes.
+const MAX_PARTS: u32 = 16_384;
+
+/// The number of tombstones or blobs that one command cleans up.
+const CLEANED_AT_ONCE: usize = 1000;
+
+/// Names, attributes, versions and conflicts.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Volume {
+    names: Namespace,
+    header: Header,
+    policy: Policy,
+}
+
+/// The times and sizes by which a volume works. Only simulations and tests change them.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Policy {
+    /// The milliseconds for which garbage stays, for transfers that are still in flight.
+    pub grace: u64,
+    /// The milliseconds for which a tombstone stays.
+    pub retention: u64,
+    /// The size of a page of changes in bytes.
+    pub page_bytes: usize,
+    /// The deliberate bug, if any.
+    pub mutant: Option<Mutant>,
+}
+
+/// A part of a checkpoint.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Part {
+    header: Header,
+    rows: Vec<(Bytes, Bytes)>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+struct Header {
+    volume: u64,
+    clients: u32,
+    /// The number of changes of objects so far.
+    version: u64,
+    /// The version of the latest removal that is forgotten.
+    horizon: u64,
+    tombstones: u64,
+    /// The last sequence number of all garbage, of that whose grace has ended, and of that which
+    /// GFS has deleted.
+    garbage: u64,
+    released: u64,
+    collected: u64,
+    counters: Counters,
+}
+
+/// The transactions of one client.
+#[derive(Default, Serialize, Deserialize)]
+struct Client {
+    last: Option<TransactionId>,
+    /// The open transaction, and the number of its staged parts.
+    open: Option<(TransactionId, u32)>,
+}
+
+impl Default for Policy {
+    /// Returns a grace of ten minutes, which outlasts any request to GFS, and a retention of a week.
+    fn default() -> Policy {
+        Policy { grace: 600_000, retention: 7 * 86_400_000, page_bytes: PART_BYTES, mutant: None }
+    }
+}
+
+impl Volume {
+    /// Returns an empty volume.
+    pub fn new(policy: Policy) -> Volume {
+        Volume { policy, ..Volume::default() }
+    }
+
+    /// Returns its objects.
+    pub fn names(&self) -> &Namespace {
+        &self.names
+    }
+
+    /// Returns the staged changes of a client.
+    pub fn staged(&self, client: ClientId) -> impl Iterator<Item = Change> {
+        let parts = self.names.rows.scan::<Vec<Change>>(Table::Parts, part_number(client, 0));
+        parts.take_while(move |(number, _)| number >> 32 == client.0.into()).flat_map(|it| it.1)
+    }
+
+    fn rows(&mut self) -> &mut Rows {
+        &mut self.names.rows
+    }
+
+    fn register(&mut self, Founding { volume, access, now }: Founding) -> Result<Reply, Refusal> {
+        if self.header.clients == 0 {
+            let root = Object::new(Id::ROOT, Kind::Folder, None, access, now);
+            if !root.is_valid() {
+                return Err(Refusal::Malformed);
+            }
+            self.header.volume = volume;
+            self.names.insert(&root);
+            self.stamp(Id::ROOT);
+        }
+        if self.header.clients == MAX_CLIENTS {
+            return Err(Refusal::Full);
+        }
+        self.header.clients += 1;
+        let Header { volume, clients, .. } = self.header;
+        Ok(Reply::Registered(Identity { volume, client: ClientId(clients) }))
+    }
+
+    fn client(&self, Identity { volume, client }: Identity) -> Result<Client, Refusal> {
+        if volume != self.header.volume || !(1..=self.header.clients).contains(&client.0) {
+            return Err(Refusal::OtherVolume);
+        }
+        Ok(self.names.rows.get(&key(Table::Clients, client.0.into())).unwrap_or_default())
+    }
+
+    /// Returns the number of staged parts of a transaction, or `None` if it has committed. A client
+    /// begins a transaction only after the last one has committed, and never changes one.
+    fn progress(&self, id: TransactionId) -> Result<Option<u32>, Refusal> {
+        let client = self.client(id.identity)?;
+        match client.open {
+            Some((open, parts)) if open == id => Ok(Some(parts)),
+            None if client.last == Some(id) && self.policy.mutant == Some(Mutant::ReplaysTwice) => {
+                Ok(Some(0))
+            }
+            _ if client.last == Some(id) => Ok(None),
+            None if id.number == client.last.map_or(0, |last| last.number) + 1 => Ok(Some(0)),
+            _ => Err(Refusal::Forked),
+        }
+    }
+
+    fn stage(&mut self, id: TransactionId, index: u32, changes: &[Change]) -> Result<Reply, Refusal> {
+        let (client, Some(staged)) = (id.identity.client, self.progress(id)?) else {
+            return Ok(Reply::Committed);
+        };
+        if index >= id.parts || id.parts > MAX_PARTS || !changes.iter().all(|it| it.is_valid(client)) {
+            return Err(Refusal::Malformed);
+        }
+        if index != staged {
+            return Ok(Reply::Staged(staged));
+        }
+        let state = Client { open: Some((id, staged + 1)), ..self.client(id.identity)? };
+        self.rows().put(&key(Table::Clients, client.0.into()), &state);
+        self.rows().put(&key(Table::Parts, part_number(client, index)), &changes);
+        Ok(Reply::Staged(staged + 1))
+    }
+
+    fn commit(&mut self, id: TransactionId, time: u64) -> Result<Reply, Refusal> {
+        match self.progress(id)? {
+            None => return Ok(Reply::Committed),
+            Some(staged) if staged < id.parts.max(1) => return Ok(Reply::Staged(staged)),
+            Some(_) => {}
+        }
+        let client = id.identity.client;
+        let changes = Vec::from_iter(self.staged(client));
+        let [before, after] = [|it: &&Change| it.before.is_some(), |it: &&Change| it.after.is_some()]
+            .map(|exists| changes.iter().filter(exists).count() as u64);
+        if after > before && self.names.totals().objects + after - before > MAX_MERGED_OBJECTS {
+            return Err(Refusal::Full);
+        }
+        (0..id.parts).for_each(|it| self.rows().remove(&key(Table::Parts, part_number(client, it))));
+        self.rows().put(&key(Table::Clients, client.0.into()), &Client { last: Some(id), open: None });
+        let mut unused = BTreeSet::from_iter(changes.iter().filter_map(Change::new_blob));
+        let (counters, mutant) = (&mut self.header.counters, self.policy.mutant);
+        let outcome = merge(&mut self.names, client, changes.into_iter(), counters, mutant);
+        let mut used = BTreeSet::new();
+        for (id, former) in outcome.former {
+            let is_copy = former.is_none() && id.client() != client;
+            let former = former.map(|it| Tombstone { contents: it.contents, remover: client });
+            let former = self.take_tombstone(id).or(former).unwrap_or_default();
+            unused.extend(former.contents.blob());
+            let version = self.stamp(id);
+            match self.names.get(id) {
+                Some(_) if is_copy && mutant == Some(Mutant::CollectsCopies) => {}
+                Some(object) => used.extend(object.contents.blob()),
+                None => {
+                    used.extend(former.contents.blob());
+                    self.rows().put(&key(Table::Tombstones, id.0), &former);
+                    self.rows().put(&key(Table::Removals, version), &(time, id));
+                    self.header.tombstones += 1;
+                }
+            }
+        }
+        unused.difference(&used).for_each(|blob| self.discard(*blob, time));
+        Ok(Reply::Committed)
+    }
+
+    /// Makes an object the latest change, and returns the new version of the volume.
+    fn stamp(&mut self, id: Id) -> u64 {
+        self.unstamp(id);
+        self.header.version += 1;
+        let version = self.header.version;
+        self.rows().put(&key(Table::Changes, version), &id);
+        self.rows().put(&key(Table::Stamps, id.0), &version);
+        version
+    }
+
+    fn unstamp(&mut self, id: Id) {
+        if let Some(version) = self.rows().take(&key(Table::Stamps, id.0)) {
+            self.rows().remove(&key(Table::Changes, version));
+            self.rows().remove(&key(Table::Removals, version));
+        }
+    }
+
+    fn take_tombstone(&mut self, id: Id) -> Option<Tombstone> {
+        self.rows().take(&key(Table::Tombstones, id.0)).inspect(|_| self.header.tombstones -= 1)
+    }
+
+    fn discard(&mut self, blob: Blob, time: u64) {
+        self.header.garbage += 1;
+        self.names.rows.put(&key(Table::Garbage, self.header.garbage), &(time, blob));
+    }
+
+    /// Returns the oldest tombstone: the time at which it expires, its version and its id.
+    fn oldest_removal(&self) -> Option<(u64, u64, Id)> {
+        let (version, (time, id)) = self.names.rows.scan::<(u64, Id)>(Table::Removals, 0).next()?;
+        let retention = if self.header.tombstones > MAX_OBJECTS { 0 } else { self.policy.retention };
+        Some((time + retention, version, id))
+    }
+
+    /// Returns the time at which the next grace ends.
+    fn next_release(&self) -> Option<u64> {
+        let next = self.names.rows.get(&key(Table::Garbage, self.header.released + 1));
+        next.map(|(time, _): (u64, Blob)| time + self.policy.grace)
+    }
+
+    fn expire(&mut self, time: u64) {
+        for _ in 0..CLEANED_AT_ONCE {
+            if let Some((_, version, id)) = self.oldest_removal().filter(|it| it.0 <= time) {
+                let blob = self.take_tombstone(id).and_then(|it| it.contents.blob());
+                blob.into_iter().for_each(|blob| self.discard(blob, time));
+                self.unstamp(id);
+                self.header.horizon = version;
+            } else if self.next_release().is_some_and(|end| end <= time) {
+                self.header.released += 1;
+            } else {
+                return;
+            }
+        }
+    }
+
+    fn note_collected(&mut self, number: u64) {
+        let Header { collected, released, .. } = self.header;
+        for number in (collected + 1..=number.min(released)).take(CLEANED_AT_ONCE) {
+            self.rows().remove(&key(Table::Garbage, number));
+            self.header.collected = number;
+        }
+    }
+
+    fn changes(&self, identity: Identity, cursor: Cursor) -> Result<Reply, Refusal> {
+        let transactions = self.client(identity)?.last.map_or(0, |last| last.number);
+        let Header { version, horizon, .. } = self.header;
+        if cursor.after > version {
+            return Err(Refusal::Forked);
+        }
+        let floor = cursor.floor.unwrap_or(version);
+        if floor.max(cursor.after) < horizon && self.policy.mutant != Some(Mutant::IgnoresHorizon) {
+            return Ok(Reply::TooOld);
+        }
+        let next = Cursor { after: version, floor: Some(floor) };
+        let (mut page, mut size) = (Page { objects: Vec::new(), next, is_last: true, transactions }, 0);
+        for (stamp, id) in self.names.rows.scan(Table::Changes, cursor.after + 1) {
+            if size >= self.policy.page_bytes {
+                (page.next.after, page.is_last) = (stamp - 1, false);
+                break;
+            }
+            let row = (id, self.names.get(id));
+            size += encode(&row).len();
+            page.objects.push(row);
+        }
+        Ok(Reply::Page(page))
+    }
+
+    fn garbage(&self) -> Reply {
+        let all = self.names.rows.scan(Table::Garbage, 0).take(CLEANED_AT_ONCE);
+        let released = all.take_while(|(number, _)| *number <= self.header.released);
+        let blobs = released.map(|(number, (_, blob)): (u64, (u64, Blob))| (number, blob));
+        Reply::Garbage(self.header.volume, blobs.collect())
+    }
+}
+
+impl Machine for Volume {
+    type Command = Command;
+    type Query = Query;
+    type Reply = Reply;
+    type Part = Part;
+
+    fn apply(&mut self, command: Command, time: u64) -> Reply {
+        let reply = match command {
+            Command::Register(founding) => self.register(founding),
+            Command::Stage { id, index, changes } => self.stage(id, index, &changes),
+            Command::Commit(id) => self.commit(id, time),
+            Command::Expire => {
+                self.expire(time);
+                Ok(Reply::Done)
+            }
+            Command::Collected(number) => {
+                self.note_collected(number);
+                Ok(Reply::Done)
+            }
+        };
+        reply.unwrap_or_else(Reply::Refused)
+    }
+
+    fn query(&self, query: &Query) -> Reply {
+        let reply = match query {
+            Query::Version => Ok(Reply::Version(self.header.version)),
+            Query::Changes(identity, cursor) => self.changes(*identity, *cursor),
+            Query::Progress(id) => self.progress(*id).map(|it| it.map_or(Reply::Committed, Reply::Staged)),
+            Query::Lookup(link) => Ok(Reply::Found(self.names.lookup(link).and_then(|id| self.names.get(id)))),
+            Query::Garbage => Ok(self.garbage()),
+        };
+        reply.unwrap_or_else(Reply::Refused)
+    }
+
+    fn part(&self, from: &Bytes) -> (Part, Option<Bytes>) {
+        let (mut part, mut size) = (Part { header: self.header.clone(), rows: Vec::new() }, 0);
+        for (key, value) in self.names.rows.from(from) {
+            if size >= PART_BYTES {
+                return (part, Some(Bytes::copy_from_slice(key)));
+            }
+            size += key.len() + value.len();
+            part.rows.push((Bytes::copy_from_slice(key), Bytes::copy_from_slice(value)));
+        }
+        (part, None)
+    }
+
+    fn add_part(&mut self, part: Part) {
+        self.header = part.header;
+        part.rows.iter().for_each(|(key, value)| self.rows().put_bytes(key, value));
+    }
+
+    fn is_long(&self, command: &Command) -> bool {
+        matches!(command, Command::Commit(id) if id.parts > 1)
+    }
+
+    /// Waits a tenth of the grace longer than it must, so that one command serves many blobs.
+    fn due(&self) -> Option<(u64, Command)> {
+        let times = self.oldest_removal().map(|it| it.0).into_iter().chain(self.next_release());
+        Some((times.min()? + self.policy.grace / 10, Command::Expire))
+    }
+
+    fn weight(command: &Command) -> usize {
+        let Command::Stage { changes, .. } = command else { return 32 };
+        encode(changes).len()
+    }
+
+    fn size(&self) -> u64 {
+        self.names.rows.size()
+    }
+
+    fn gauges(&self) -> Vec<(&'static str, &'static str, i64)> {
+        let (totals, header) = (self.names.totals(), &self.header);
+        let gauges = [
+            ("coda_objects", "Files, folders and links in the volume.", totals.objects),
+            ("coda_bytes", "Bytes in the current versions of all files.", totals.bytes),
+            ("coda_conflicts", "Conflicts that nobody has repaired.", totals.conflicts),
+            ("coda_clients", "Caches that have ever registered.", header.clients.into()),
+            ("coda_version", "Changes of objects so far.", header.version),
+            ("coda_tombstones", "Removed objects that are remembered.", header.tombstones),
+            ("coda_garbage", "Old versions that GFS still has.", header.garbage - header.collected),
+        ];
+        gauges.map(|(name, help, value)| (name, help, value as i64)).into()
+    }
+}
+
+impl Display for Part {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "volume version={} rows={}", self.header.version, self.rows.len())
+    }
+}
+
+fn part_number(client: ClientId, index: u32) -> u64 {
+    u64::from(client.0) << 32 | u64::from(index)
+}
