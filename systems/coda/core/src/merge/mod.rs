@@ -128,11 +128,11 @@ impl Merge<'_> {
             return;
         }
         if after.contents == before.contents {
-            if tombstone.is_none() && after.contents.size > 0 {
+            let kept = tombstone.filter(|_| after.kind == Kind::File).unwrap_or_default().contents;
+            if kept.version.latest().is_none() && after.contents.size > 0 {
                 conflict.kind = ConflictKind::Expired;
             }
-            let contents = tombstone.map(|it| it.contents);
-            after.contents = contents.filter(|_| after.kind == Kind::File).unwrap_or_default();
+            after.contents = kept;
         }
         self.flag(after.id, conflict);
         self.keep_with_names(after);

@@ -1,0 +1,172 @@
+//! The ways in which blobs enter and leave the cache: downloads, the hoard and eviction.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use files::Files;
+
+use super::cache::{self, Prefix};
+use super::state::{Cached, Record};
+use super::{Error, Venus};
+use crate::mutant::Mutant;
+use crate::namespace::Namespace;
+use crate::object::{Blob, PIECE_BYTES, Piece};
+use crate::version::Id;
+
+/// The number of hoarded paths. Each eviction resolves them all.
+const MAX_HOARDED_PATHS: usize = 10_000;
+
+/// The share of the cache that an eviction frees beyond the need: one in this many bytes.
+const SPARE: u64 = 16;
+
+/// A blob that is being downloaded. It holds its room in the cache until it has ended.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[must_use = "it must be passed to `end_download`"]
+pub struct Download {
+    cached: Cached,
+    received: Prefix,
+}
+
+impl Download {
+    /// Returns the piece that it needs next.
+    pub fn next_piece(&self) -> Option<Piece> {
+        let (blob, size) = (self.cached.blob, self.received.size);
+        (size < blob.size).then_some(Piece { blob, index: (size / PIECE_BYTES) as u32 })
+    }
+
+    /// Writes that piece.
+    ///
+    /// # Errors
+    /// Fails if the disk does, or if the piece has another size than it should.
+    pub fn add(&mut self, files: &mut impl Files, bytes: &[u8]) -> Result<(), Error> {
+        if self.next_piece().map(|piece| piece.size()) != Some(bytes.len()) {
+            return Err(Error::Disk("GFS has a piece of another size than was written".into()));
+        }
+        files.write(&cache::name(self.cached.file), self.received.size, bytes)?;
+        self.received.add(bytes);
+        Ok(())
+    }
+}
+
+impl<F: Files> Venus<F> {
+    /// Returns whether the cache has a blob.
+    pub fn is_cached(&self, blob: &Blob) -> bool {
+        self.cache.entries.contains_key(&blob.id)
+    }
+
+    /// Makes room for the blob of an object.
+    ///
+    /// # Errors
+    /// Fails if the cache has none.
+    pub fn begin_download(&mut self, object: Id, blob: Blob) -> Result<Download, Error> {
+        if blob.size > self.settings.limit {
+            return Err(Error::TooLarge);
+        }
+        self.make_room(blob.size)?;
+        let file = self.cache.create(&mut self.files)?;
+        self.cache.resize(file, blob.size);
+        Ok(Download { cached: Cached { blob, file, object }, received: Prefix::default() })
+    }
+
+    /// Adds a complete download to the cache, and drops any other.
+    ///
+    /// # Errors
+    /// Fails if the bytes do not fit their checksum.
+    pub fn end_download(&mut self, download: Download) -> Result<(), Error> {
+        let Download { cached, received } = download;
+        let result = match received.size == cached.blob.size {
+            true if received.checksum != cached.blob.checksum => {
+                Err(Error::Disk("GFS has other bytes than were written".into()))
+            }
+            true if !self.is_cached(&cached.blob) && self.state.needs(&cached) => {
+                self.record(Record::Downloaded(cached))
+            }
+            _ => Ok(()),
+        };
+        self.cache.end_writing(cached.file);
+        result
+    }
+
+    /// Returns the bytes of a piece of a cached blob.
+    ///
+    /// # Errors
+    /// Fails if the cache lacks the blob, or has it damaged.
+    pub fn read_piece(&mut self, piece: Piece) -> Result<Vec<u8>, Error> {
+        self.verify(piece.blob)?;
+        self.peek(piece)
+    }
+
+    /// Does the same without a look at the checksum.
+    pub(crate) fn peek(&self, piece: Piece) -> Result<Vec<u8>, Error> {
+        let entry = self.cache.entries.get(&piece.blob.id).ok_or(Error::NotCached(piece.blob))?;
+        self.read_exactly(entry.cached.file, piece.range().start, piece.size())
+    }
+
+    /// Returns the paths of the trees that stay in the cache.
+    pub fn hoard(&self) -> &BTreeSet<Bytes> {
+        &self.state.hoard
+    }
+
+    /// Replaces those paths.
+    ///
+    /// # Errors
+    /// Fails if new paths do not fit into the cache.
+    pub fn set_hoard(&mut self, paths: BTreeSet<Bytes>) -> Result<(), Error> {
+        let bytes = || self.names().blobs_below(&paths).iter().map(|it| it.1.size).sum::<u64>();
+        if !paths.is_subset(self.hoard()) && (paths.len() > MAX_HOARDED_PATHS || bytes() > self.settings.limit) {
+            return Err(Error::TooLarge);
+        }
+        self.record(Record::Hoard(paths))
+    }
+
+    /// Checks a blob when it is first used after a start. A damaged one leaves the cache.
+    pub(super) fn verify(&mut self, blob: Blob) -> Result<(), Error> {
+        if let Some(entry) = self.cache.entries.get_mut(&blob.id) {
+            entry.is_verified = entry.is_verified || Prefix::default().verify(&self.files, &entry.cached)?;
+            if entry.is_verified {
+                return Ok(());
+            }
+        }
+        if self.state.is_dirty(blob.id) {
+            return Err(Error::Disk("the cache has damaged the only copy of a file".into()));
+        }
+        self.cache.remove(blob.id);
+        Err(Error::NotCached(blob))
+    }
+
+    /// Evicts the least recently used blobs until further bytes fit. It spares those that are open,
+    /// hoarded or not at the servers yet.
+    pub(super) fn make_room(&mut self, bytes: u64) -> Result<(), Error> {
+        let limit = self.settings.limit;
+        if self.cache.bytes + bytes <= limit {
+            return Ok(());
+        }
+        let hoarded = BTreeSet::from_iter(self.hoard().iter().filter_map(|it| self.names().resolve(it)));
+        let mut next = 0;
+        while self.cache.bytes + bytes > limit - limit / SPARE
+            && let Some((&used, &blob)) = self.cache.by_use.range(next..).next()
+        {
+            next = used + 1;
+            let entry = &self.cache.entries[&blob];
+            let is_dirty = self.state.is_dirty(blob) && !self.has(Mutant::EvictsDirty);
+            if entry.pins == 0 && !is_dirty && !self.names().is_within(entry.cached.object, &hoarded) {
+                self.cache.remove(blob);
+            }
+        }
+        if self.cache.bytes + bytes <= limit || bytes == 0 { Ok(()) } else { Err(Error::NoSpace) }
+    }
+}
+
+impl Namespace {
+    /// Returns the files with contents at or below some paths.
+    pub fn blobs_below(&self, paths: &BTreeSet<Bytes>) -> BTreeSet<(Id, Blob)> {
+        let objects = paths.iter().filter_map(|path| self.resolve(path)).flat_map(|top| self.tree(top));
+        objects.filter_map(|object| Some((object.id, object.contents.blob()?))).collect()
+    }
+
+    fn is_within(&self, id: Id, tops: &BTreeSet<Id>) -> bool {
+        let links = self.get(id).filter(|_| !tops.is_empty()).into_iter().flat_map(|it| it.links);
+        tops.contains(&id) || links.flat_map(|it| self.ancestors(it.parent)).any(|it| tops.contains(&it.id))
+    }
+}

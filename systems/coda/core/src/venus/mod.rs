@@ -1,0 +1,175 @@
+//! Venus, the cache manager of a client.
+//!
+//! It keeps all names of the volume, and whole copies of some files. It serves every call from
+//! these, whether or not it reaches the servers, so the paper's three states are one.
+//!
+//! A call that changes something appends one record to the journal, which survives the end of the
+//! process. A [sync](Venus::begin_sync) makes all records so far survive a power cut. Without one,
+//! a power cut leaves the state after some earlier call, and every file in it is whole.
+
+mod cache;
+mod downloads;
+mod durability;
+mod error;
+mod journal;
+mod names;
+mod open_files;
+mod reintegration;
+mod repair;
+mod state;
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+
+use files::Files;
+
+use crate::mutant::Mutant;
+use crate::namespace::Namespace;
+use crate::transaction::{Change, Identity, PART_BYTES};
+use crate::version::Id;
+use cache::Cache;
+use journal::Journal;
+use open_files::OpenFile;
+use reintegration::Progress;
+use state::{Record, State};
+
+pub use downloads::Download;
+pub use durability::SyncPlan;
+pub use error::Error;
+pub use journal::FORMAT;
+pub use names::{AttributeChange, MAX_LINKS, Replacement};
+pub use open_files::OpenMode;
+pub use reintegration::{Invalidations, Step};
+pub use repair::Keep;
+
+/// The cache manager.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Venus<F> {
+    files: F,
+    settings: Settings,
+    state: State,
+    journal: Journal,
+    cache: Cache,
+    open: BTreeMap<Id, OpenFile>,
+    /// The files that another client has written since they were last opened here.
+    rewritten: BTreeSet<Id>,
+    progress: Progress,
+    /// The error of a sync. Nobody knows what the disk has after it, so nothing more is written.
+    failure: Option<String>,
+}
+
+/// The sizes by which a cache manager works.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Settings {
+    /// The bytes of contents that the cache may hold.
+    pub limit: u64,
+    /// The size of a part of a transaction.
+    pub part_bytes: usize,
+    /// The bytes by which the journal may exceed twice its snapshot.
+    pub journal_slack: u64,
+    /// The deliberate bug, if any.
+    pub mutant: Option<Mutant>,
+}
+
+/// The size of the cache and of the log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Usage {
+    /// The number of cached files.
+    pub files: usize,
+    /// Their bytes.
+    pub bytes: u64,
+    /// The bytes that the cache may hold.
+    pub limit: u64,
+    /// The number of objects whose changes the servers have not acknowledged.
+    pub changes: usize,
+}
+
+impl Settings {
+    /// Returns the usual settings of a cache with this limit.
+    pub fn new(limit: u64) -> Settings {
+        Settings { limit, part_bytes: PART_BYTES, journal_slack: 16 << 20, mutant: None }
+    }
+}
+
+impl<F: Files> Venus<F> {
+    /// Returns the objects as programs see them, without writes that are not closed yet.
+    pub fn names(&self) -> &Namespace {
+        &self.state.names
+    }
+
+    /// Returns the identity that the servers have given to this cache.
+    pub fn identity(&self) -> Option<Identity> {
+        self.state.identity
+    }
+
+    /// Returns the version of the volume that was pulled last. At 0, there is no root yet.
+    pub fn version(&self) -> u64 {
+        self.state.version
+    }
+
+    /// Returns whether the servers have acknowledged every change.
+    pub fn is_clean(&self) -> bool {
+        self.state.log.is_empty() && self.state.sealed.is_none()
+    }
+
+    /// Returns the changes that the servers have not acknowledged.
+    pub fn changes(&self) -> impl Iterator<Item = Change> {
+        let sealed = self.state.sealed.iter().flat_map(|it| it.changes());
+        sealed.filter(|it| it.before != it.after).cloned().chain(self.state.changes())
+    }
+
+    /// Returns the size of the cache and of the log.
+    pub fn usage(&self) -> Usage {
+        let sealed = self.state.sealed.iter().flat_map(|it| it.changes());
+        Usage {
+            files: self.cache.entries.len(),
+            bytes: self.cache.bytes,
+            limit: self.settings.limit,
+            changes: self.state.log.len() + sealed.filter(|it| it.before != it.after).count(),
+        }
+    }
+
+    /// Returns whether the user has asked to work offline.
+    pub fn is_disconnected(&self) -> bool {
+        self.state.is_disconnected
+    }
+
+    /// Notes whether the user asks to work offline.
+    ///
+    /// # Errors
+    /// Fails if the journal cannot be written.
+    pub fn set_disconnected(&mut self, is_disconnected: bool) -> Result<(), Error> {
+        self.record(Record::Disconnected(is_disconnected))
+    }
+
+    /// Returns its disk.
+    pub fn files(&self) -> &F {
+        &self.files
+    }
+
+    /// Returns its disk, for the injection of faults.
+    pub fn files_mut(&mut self) -> &mut F {
+        &mut self.files
+    }
+
+    /// Appends a record to the journal, and applies it.
+    fn record(&mut self, record: Record) -> Result<(), Error> {
+        self.failure.clone().map_or(Ok(()), |why| Err(Error::Disk(why)))?;
+        self.journal.append(&mut self.files, &record)?;
+        record.cached().iter().for_each(|cached| self.cache.insert(*cached, true));
+        self.state.apply(record);
+        Ok(())
+    }
+
+    /// Drops a blob from the cache, unless something needs it.
+    fn release(&mut self, blob: Id) {
+        let entry = self.cache.entries.get(&blob);
+        if entry.is_some_and(|it| it.pins == 0 && !self.state.needs(&it.cached)) {
+            self.cache.remove(blob);
+        }
+    }
+
+    fn has(&self, mutant: Mutant) -> bool {
+        self.settings.mutant == Some(mutant)
+    }
+}

@@ -1,0 +1,300 @@
+//! Files that programs have open.
+//!
+//! An open file keeps the version with which it was opened. Writes go to a draft, and a
+//! [store](Venus::store) makes the draft the next version.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use files::Files;
+
+use super::cache::{self, BLOCK_BYTES, Prefix};
+use super::state::{Cached, Edit};
+use super::{Error, Venus};
+use crate::conflict::{Conflict, ConflictKind, Side, beside};
+use crate::mutant::Mutant;
+use crate::object::{Contents, Kind, Link, MAX_FILE_BYTES, Object, Time};
+use crate::version::{ClientId, Id};
+
+/// The purpose of one handle.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum OpenMode {
+    /// It only reads.
+    Read,
+    /// It may write.
+    Write,
+    /// It may write, and begins with an empty file. It needs no download.
+    Truncate,
+}
+
+/// The state that all handles of one file share.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct OpenFile {
+    handles: u32,
+    writers: u32,
+    /// The file with the contents that the handles see. Its other fields count once it is removed.
+    pub object: Object,
+    pub draft: Option<Draft>,
+    /// The blob that stays in the cache for the handles.
+    pinned: Option<Id>,
+    /// Whether this client has removed it, so that nobody wants its writes.
+    is_unlinked: bool,
+}
+
+/// Contents that are being written.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Draft {
+    file: u64,
+    size: u64,
+    /// The bytes at its beginning that belong to a blob.
+    shared: Prefix,
+    pub modified: Time,
+    pub changed: Time,
+}
+
+impl<F: Files> Venus<F> {
+    /// Returns an object as `stat` shows it. One that is open and removed has no links.
+    pub fn attributes(&self, id: Id) -> Option<Object> {
+        let (object, Some(open)) = (self.names().get(id), self.open.get(&id)) else {
+            return self.names().get(id);
+        };
+        let mut object = object.unwrap_or(Object { links: BTreeSet::new(), ..open.object.clone() });
+        object.contents = open.object.contents.clone();
+        if let Some(draft) = &open.draft {
+            (object.contents.size, object.modified) = (draft.size, draft.modified);
+            object.changed = object.changed.max(draft.changed);
+        }
+        Some(object)
+    }
+
+    /// Adds a handle. All handles then see the newest version, unless one of the others can write.
+    /// Returns whether that may be another version than programs have read before.
+    ///
+    /// # Errors
+    /// Fails with [`Error::NotCached`] if the contents must be downloaded first.
+    pub fn open(&mut self, id: Id, mode: OpenMode, now: Time) -> Result<bool, Error> {
+        let is_held = self.open.get(&id).is_some_and(|it| it.writers > 0 || it.draft.is_some());
+        let newest = self.names().get(id).filter(|_| !is_held);
+        let is_rewritten = newest.is_some() && self.rewritten.contains(&id);
+        let object = newest.or_else(|| Some(self.open.get(&id)?.object.clone())).ok_or(Error::Stale)?;
+        if object.kind != Kind::File {
+            return Err(if object.is_folder() { Error::IsFolder } else { Error::Invalid });
+        }
+        let blob = object.contents.blob().filter(|_| !is_held && mode != OpenMode::Truncate);
+        blob.iter().try_for_each(|blob| self.verify(*blob))?;
+        let empty = (mode == OpenMode::Truncate).then(|| self.cache.create(&mut self.files)).transpose()?;
+        let (draft, pinned, is_unlinked) = (None, None, false);
+        let new = OpenFile { handles: 0, writers: 0, object: object.clone(), draft, pinned, is_unlinked };
+        let open = self.open.entry(id).or_insert(new);
+        open.object = object;
+        open.handles += 1;
+        open.writers += u32::from(mode != OpenMode::Read);
+        if let Some(file) = empty {
+            self.set_draft(id, Draft { file, size: 0, shared: Prefix::default(), modified: now, changed: now });
+        } else if !is_held {
+            self.pin(id, blob.map(|it| it.id));
+        }
+        Ok(is_rewritten && self.rewritten.remove(&id))
+    }
+
+    /// Returns `length` bytes of an open file, or fewer at its end.
+    ///
+    /// # Errors
+    /// Fails if the disk does.
+    pub fn read(&self, id: Id, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
+        let Some((file, size)) = self.source(id)? else { return Ok(Vec::new()) };
+        match size.saturating_sub(offset).min(length as u64) as usize {
+            0 => Ok(Vec::new()),
+            length => self.read_exactly(file, offset, length),
+        }
+    }
+
+    /// Writes to an open file: at an offset, or else at its end. Returns the offset.
+    ///
+    /// # Errors
+    /// Fails if the cache has no room, or if the disk fails.
+    pub fn write(&mut self, id: Id, offset: Option<u64>, bytes: &[u8], now: Time) -> Result<u64, Error> {
+        let old = self.source(id)?.map_or(0, |(_, size)| size);
+        let offset = offset.unwrap_or(old);
+        let size = old.max(offset.saturating_add(bytes.len() as u64));
+        let file = self.prepare(id, offset, size, now)?;
+        self.files.write(&cache::name(file), offset, bytes).inspect_err(|_| {
+            // Bytes beyond the draft would show through a later gap.
+            _ = self.files.truncate(&cache::name(file), old);
+        })?;
+        self.resize_draft(id, size, now);
+        Ok(offset)
+    }
+
+    /// Shortens an open file, or adds zeros to it.
+    ///
+    /// # Errors
+    /// Fails as [`Venus::write`] does.
+    pub fn truncate(&mut self, id: Id, size: u64, now: Time) -> Result<(), Error> {
+        if size > self.source(id)?.map_or(0, |(_, size)| size) {
+            return self.write(id, Some(size - 1), &[0], now).map(drop);
+        }
+        let file = self.prepare(id, size, size, now)?;
+        self.files.truncate(&cache::name(file), size)?;
+        self.resize_draft(id, size, now);
+        Ok(())
+    }
+
+    /// Makes the writes so far the next version of an open file, and logs that. Returns whether
+    /// there were any.
+    ///
+    /// # Errors
+    /// Fails if the disk does. The draft then stays.
+    pub fn store(&mut self, id: Id) -> Result<bool, Error> {
+        let open = self.open.get(&id).ok_or(Error::Stale)?;
+        let Some(Draft { file, size, mut shared, modified, changed }) = open.draft else {
+            return Ok(false);
+        };
+        let (mut edit, mut base) = (self.begin_edit(), open.object.contents.clone());
+        match self.names().get(id) {
+            None if open.is_unlinked => return Ok(false),
+            None => self.bring_back(&mut edit, open.object.clone(), changed)?,
+            Some(it) if it.contents == base => {}
+            Some(it) if self.has(Mutant::RebasesOpenFile) => base = it.contents,
+            Some(_) => edit.seen = Some((id, base.clone())),
+        }
+        shared.extend(&self.files, file, size)?;
+        if shared.size != size {
+            return Err(Error::Disk("a file of the cache has been shortened".into()));
+        }
+        let version = base.version.followed_by(self.next_id(&mut edit)?);
+        let contents = Contents { version, size, checksum: shared.checksum };
+        let changed = self.names().get(id).map_or(changed, |it| it.changed.max(changed));
+        let object = self.change(&mut edit, id, changed)?;
+        (object.contents, object.modified) = (contents.clone(), modified);
+        edit.written = contents.blob().map(|blob| Cached { blob, file, object: id });
+        self.end_edit(edit)?;
+        self.cache.end_writing(file);
+        self.pin(id, contents.blob().map(|blob| blob.id));
+        self.open.entry(id).and_modify(|it| (it.draft, it.object.contents) = (None, contents));
+        Ok(true)
+    }
+
+    /// Removes a handle, once nothing can write through it. Pages of `mmap` can arrive after a
+    /// program's `close`, so it stores again. Returns whether `stat` now shows another version.
+    ///
+    /// # Errors
+    /// Fails if those writes are lost.
+    pub fn close(&mut self, id: Id, mode: OpenMode) -> Result<bool, Error> {
+        let may_have_written = mode != OpenMode::Read && !self.has(Mutant::DropsLateWrites);
+        let stored = if may_have_written { self.store(id) } else { Ok(false) };
+        let open = self.open.get_mut(&id).ok_or(Error::Stale)?;
+        open.handles -= 1;
+        open.writers -= u32::from(mode != OpenMode::Read);
+        if open.handles > 0 {
+            return stored.map(|_| false);
+        }
+        self.pin(id, None);
+        let draft = self.open.remove(&id).and_then(|it| it.draft);
+        draft.iter().for_each(|draft| self.cache.end_writing(draft.file));
+        stored.map(|_| self.rewritten.contains(&id))
+    }
+
+    /// Keeps the last attributes of a removed file for its handles.
+    pub(super) fn note_removal(&mut self, object: Object, is_own: bool) {
+        self.rewritten.remove(&object.id);
+        if let Some(open) = self.open.get_mut(&object.id) {
+            open.object = Object { contents: open.object.contents.clone(), ..object };
+            open.is_unlinked = is_own;
+        }
+    }
+
+    pub(super) fn read_exactly(&self, file: u64, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
+        let bytes = Some(self.files.read(&cache::name(file), offset, length)?);
+        let short = || Error::Disk("a file of the cache has been shortened".into());
+        bytes.filter(|it| it.len() == length).ok_or_else(short)
+    }
+
+    /// Gives a name to a file that another client has removed while it was written here.
+    fn bring_back(&self, edit: &mut Edit, mut object: Object, now: Time) -> Result<(), Error> {
+        let Link { parent, name } = object.links.pop_first().ok_or(Error::Stale)?;
+        let old = Link { parent: self.names().get(parent).map_or(Id::ROOT, |it| it.id), name };
+        let mut names = [old.clone()].into_iter().chain((1..).map(|number| beside(&old, number)));
+        object.links = names.find(|it| self.names().lookup(it).is_none()).into_iter().collect();
+        let (kind, earlier) = (ConflictKind::Removed(Side::Earlier), ClientId::default());
+        let later = self.identity().ok_or(Error::Stale)?.client;
+        object.conflicts = [Conflict { kind, earlier, later }].into();
+        edit.objects.insert(object.id, Some(object));
+        self.change_folder(edit, old.parent, now).map(drop)
+    }
+
+    /// Returns the file of the cache that the handles read, and the number of its bytes that count.
+    fn source(&self, id: Id) -> Result<Option<(u64, u64)>, Error> {
+        let open = self.open.get(&id).ok_or(Error::Stale)?;
+        let stored = || open.pinned.map(|blob| self.cache.entries[&blob].cached);
+        let draft = open.draft.as_ref().map(|draft| (draft.file, draft.size));
+        Ok(draft.or_else(|| stored().map(|it| (it.file, it.blob.size))))
+    }
+
+    /// Returns the file of a draft that may change from an offset on, and has room for `size`.
+    fn prepare(&mut self, id: Id, from: u64, size: u64, now: Time) -> Result<u64, Error> {
+        if size > self.settings.limit.min(MAX_FILE_BYTES) {
+            return Err(Error::TooLarge);
+        }
+        let open = self.open.get(&id).ok_or(Error::Stale)?;
+        let stored = open.pinned.map(|blob| self.cache.entries[&blob].cached);
+        let stored = stored.filter(|it| open.draft.is_none() && from >= it.blob.size);
+        if let Some(Cached { blob, file, .. }) = stored {
+            self.make_room(size - blob.size)?;
+            if self.cache.continue_after(&Cached { blob, file, object: id }) {
+                // A crash may have left bytes after the blob.
+                let cut = self.files.truncate(&cache::name(file), blob.size);
+                cut.inspect_err(|_| self.cache.end_writing(file))?;
+                let shared = Prefix { size: blob.size, checksum: blob.checksum };
+                self.set_draft(id, Draft { file, size: blob.size, shared, modified: now, changed: now });
+            }
+        }
+        match self.open[&id].draft {
+            Some(Draft { file, size: old, shared, .. }) if from >= shared.size => {
+                self.make_room(size.saturating_sub(old)).map(|()| file)
+            }
+            _ => self.copy(id, size, now),
+        }
+    }
+
+    /// Begins a draft in a new file, with at most `size` bytes of what the handles see.
+    fn copy(&mut self, id: Id, size: u64, now: Time) -> Result<u64, Error> {
+        self.make_room(size)?;
+        let (source, size) = self.source(id)?.map_or((0, 0), |(file, old)| (file, old.min(size)));
+        let file = self.cache.create(&mut self.files)?;
+        let copied = (0..size).step_by(BLOCK_BYTES as usize).try_for_each(|offset| {
+            let bytes = self.read_exactly(source, offset, BLOCK_BYTES.min(size - offset) as usize)?;
+            Ok::<(), Error>(self.files.write(&cache::name(file), offset, &bytes)?)
+        });
+        copied.inspect_err(|_| self.cache.end_writing(file))?;
+        self.set_draft(id, Draft { file, size, shared: Prefix::default(), modified: now, changed: now });
+        Ok(file)
+    }
+
+    fn set_draft(&mut self, id: Id, draft: Draft) {
+        self.cache.resize(draft.file, draft.size);
+        let old = self.open.get_mut(&id).and_then(|open| open.draft.replace(draft));
+        old.iter().for_each(|old| self.cache.end_writing(old.file));
+        self.pin(id, None);
+    }
+
+    fn resize_draft(&mut self, id: Id, size: u64, now: Time) {
+        if let Some(draft) = self.open.get_mut(&id).and_then(|open| open.draft.as_mut()) {
+            (draft.size, draft.modified, draft.changed) = (size, now, now);
+            self.cache.resize(draft.file, size);
+        }
+    }
+
+    /// Keeps a blob in the cache for an open file, in place of the last one.
+    fn pin(&mut self, id: Id, blob: Option<Id>) {
+        let old = self.open.get_mut(&id).and_then(|open| core::mem::replace(&mut open.pinned, blob));
+        if let Some(blob) = blob {
+            self.cache.entries.entry(blob).and_modify(|entry| entry.pins += 1);
+            self.cache.touch(blob);
+        }
+        if let Some(old) = old {
+            self.cache.entries.entry(old).and_modify(|entry| entry.pins -= 1);
+            self.release(old);
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! The state of a client that survives a crash, and the records that change it.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::namespace::Namespace;
+use crate::object::{Blob, Contents, Object};
+use crate::transaction::{Change, Identity, Transaction};
+use crate::version::Id;
+
+/// Objects by id. `None` stands for one that does not exist.
+pub type Objects = BTreeMap<Id, Option<Object>>;
+
+/// Everything but the contents of files.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct State {
+    pub identity: Option<Identity>,
+    /// The objects as programs see them: those of the servers, with the client's own changes.
+    pub names: Namespace,
+    /// The version of the volume that was pulled last.
+    pub version: u64,
+    /// The log: the former state of each object that differs from it now. A change that undoes or
+    /// repeats another one thus adds nothing.
+    pub log: Objects,
+    /// The changes before the log, which the servers may or may not have.
+    pub sealed: Option<Transaction>,
+    /// The number of transactions that the servers have acknowledged.
+    pub transactions: u64,
+    /// The last value of the counter for ids: now, at the latest seal, and at the latest seal that
+    /// the servers have acknowledged.
+    pub counter: u64,
+    pub sealed_counter: u64,
+    pub committed_counter: u64,
+    /// The paths of the trees that stay in the cache.
+    pub hoard: BTreeSet<Bytes>,
+    /// Whether the user has asked to work offline.
+    pub is_disconnected: bool,
+}
+
+/// A blob in a file of the cache, and the object that has it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Cached {
+    pub blob: Blob,
+    pub file: u64,
+    pub object: Id,
+}
+
+/// The effect of one call of a program. The objects, the log and the cache change together.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Edit {
+    pub objects: Objects,
+    pub counter: u64,
+    pub written: Option<Cached>,
+    /// The contents on which a write is based, if newer ones have arrived while its file was open.
+    pub seen: Option<(Id, Contents)>,
+}
+
+/// A record of the journal.
+#[derive(Serialize, Deserialize)]
+pub enum Record {
+    /// The state, and the cached blobs from the least recently used one on.
+    Snapshot(State, Vec<Cached>),
+    Registered(Identity),
+    Edited(Edit),
+    /// The log becomes a transaction with parts of this size.
+    Sealed(usize),
+    Acknowledged,
+    Pulled {
+        version: u64,
+        objects: Objects,
+        log: Objects,
+    },
+    Downloaded(Cached),
+    Hoard(BTreeSet<Bytes>),
+    Disconnected(bool),
+}
+
+impl State {
+    /// Applies a record. The cache handles the blobs that it names.
+    pub fn apply(&mut self, record: Record) {
+        match record {
+            Record::Snapshot(state, _) => *self = state,
+            Record::Registered(identity) => self.identity = Some(identity),
+            Record::Edited(edit) => self.edit(edit),
+            Record::Sealed(part_bytes) => self.seal(part_bytes),
+            Record::Acknowledged => {
+                (self.sealed, self.committed_counter) = (None, self.sealed_counter);
+                self.transactions += 1;
+            }
+            Record::Pulled { version, objects, log } => {
+                self.names.update(objects.iter().map(|(id, object)| (*id, object.as_ref())));
+                (self.version, self.log) = (version, log);
+            }
+            Record::Downloaded(_) => {}
+            Record::Hoard(paths) => self.hoard = paths,
+            Record::Disconnected(is_disconnected) => self.is_disconnected = is_disconnected,
+        }
+    }
+
+    /// Returns the log as changes.
+    pub fn changes(&self) -> impl Iterator<Item = Change> {
+        let change = |(id, before): (&Id, &Option<Object>)| Change { before: before.clone(), after: self.names.get(*id) };
+        self.log.iter().map(change)
+    }
+
+    /// Returns whether only this client has a blob.
+    pub fn is_dirty(&self, blob: Id) -> bool {
+        self.identity.is_some_and(|it| it.client == blob.client()) && blob.counter() > self.committed_counter
+    }
+
+    /// Returns whether an object or the sealed transaction needs a blob.
+    pub fn needs(&self, Cached { blob, object, .. }: &Cached) -> bool {
+        (self.is_dirty(blob.id) && blob.id.counter() <= self.sealed_counter)
+            || self.names.get(*object).is_some_and(|it| it.contents.blob() == Some(*blob))
+    }
+
+    fn edit(&mut self, Edit { objects, counter, seen, .. }: Edit) {
+        for (id, after) in &objects {
+            if self.log.entry(*id).or_insert_with(|| self.names.get(*id)) == after {
+                self.log.remove(id);
+            }
+        }
+        if let Some((id, contents)) = seen
+            && let Some(Some(before)) = self.log.get_mut(&id)
+        {
+            before.contents = contents;
+        }
+        self.names.update(objects.iter().map(|(id, object)| (*id, object.as_ref())));
+        self.counter = counter;
+    }
+
+    /// Adds the folders above all changes, so that the servers can bring removed ones back.
+    fn seal(&mut self, part_bytes: usize) {
+        let Some(identity) = self.identity else { return };
+        let (mut changes, mut visited) = (Vec::from_iter(self.changes()), BTreeSet::new());
+        let links = changes.iter().flat_map(|it| &it.after).flat_map(|it| &it.links);
+        for parent in BTreeSet::from_iter(links.map(|link| link.parent)) {
+            let folders = self.names.ancestors(parent).take_while(|it| visited.insert(it.id));
+            let unchanged = folders.filter(|it| it.id != Id::ROOT && !self.log.contains_key(&it.id));
+            changes.extend(unchanged.map(|it| Change { before: Some(it.clone()), after: Some(it) }));
+        }
+        self.sealed = Some(Transaction::new(identity, self.transactions + 1, changes, part_bytes));
+        self.sealed_counter = self.counter;
+        self.log.clear();
+    }
+}
+
+impl Record {
+    /// Returns the blobs that it puts into the cache.
+    pub fn cached(&self) -> &[Cached] {
+        match self {
+            Record::Snapshot(_, all) => all,
+            Record::Edited(edit) => edit.written.as_slice(),
+            Record::Downloaded(cached) => core::slice::from_ref(cached),
+            _ => &[],
+        }
+    }
+}
