@@ -52,9 +52,9 @@ impl Conflict {
     /// Returns the name that it mentions.
     pub fn link(&self) -> Option<&Link> {
         match &self.kind {
-            ConflictKind::Displaced(link) | ConflictKind::Moved(link) | ConflictKind::Cycle(link) => {
-                Some(link)
-            }
+            ConflictKind::Displaced(link)
+            | ConflictKind::Moved(link)
+            | ConflictKind::Cycle(link) => Some(link),
             _ => None,
         }
     }

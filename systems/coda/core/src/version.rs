@@ -13,8 +13,9 @@ const COUNTER_BITS: u32 = 40;
 pub const MAX_WRITERS: usize = 8;
 
 /// The number that the volume has given to a cache. The volume itself has the number 0.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-#[derive(Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
 pub struct ClientId(pub u32);
 
 /// A client's number and a value of its counter. It names an object, where it is also the inode
@@ -60,7 +61,8 @@ impl VersionVector {
 
     /// Returns whether this version descends from another one. If not, the two are concurrent.
     pub fn descends_from(&self, other: &VersionVector) -> bool {
-        let covers = |write: Id| self.0.iter().any(|it| it.client() == write.client() && *it >= write);
+        let covers =
+            |write: Id| self.0.iter().any(|it| it.client() == write.client() && *it >= write);
         other.latest().is_none_or(covers)
     }
 }

@@ -161,11 +161,19 @@ impl Volume {
         }
     }
 
-    fn stage(&mut self, id: TransactionId, index: u32, changes: &[Change]) -> Result<Reply, Refusal> {
+    fn stage(
+        &mut self,
+        id: TransactionId,
+        index: u32,
+        changes: &[Change],
+    ) -> Result<Reply, Refusal> {
         let (client, Some(staged)) = (id.identity.client, self.progress(id)?) else {
             return Ok(Reply::Committed);
         };
-        if index >= id.parts || id.parts > MAX_PARTS || !changes.iter().all(|it| it.is_valid(client)) {
+        if index >= id.parts
+            || id.parts > MAX_PARTS
+            || !changes.iter().all(|it| it.is_valid(client))
+        {
             return Err(Refusal::Malformed);
         }
         if index != staged {
@@ -185,13 +193,16 @@ impl Volume {
         }
         let client = id.identity.client;
         let changes = Vec::from_iter(self.staged(client));
-        let [before, after] = [|it: &&Change| it.before.is_some(), |it: &&Change| it.after.is_some()]
-            .map(|exists| changes.iter().filter(exists).count() as u64);
+        let [before, after] =
+            [|it: &&Change| it.before.is_some(), |it: &&Change| it.after.is_some()]
+                .map(|exists| changes.iter().filter(exists).count() as u64);
         if after > before && self.names.totals().objects + after - before > MAX_MERGED_OBJECTS {
             return Err(Refusal::Full);
         }
-        (0..id.parts).for_each(|it| self.rows().remove(&key(Table::Parts, part_number(client, it))));
-        self.rows().put(&key(Table::Clients, client.0.into()), &Client { last: Some(id), open: None });
+        (0..id.parts)
+            .for_each(|it| self.rows().remove(&key(Table::Parts, part_number(client, it))));
+        self.rows()
+            .put(&key(Table::Clients, client.0.into()), &Client { last: Some(id), open: None });
         let mut unused = BTreeSet::from_iter(changes.iter().filter_map(Change::new_blob));
         let (counters, mutant) = (&mut self.header.counters, self.policy.mutant);
         let outcome = merge(&mut self.names, client, changes.into_iter(), counters, mutant);
@@ -246,7 +257,8 @@ impl Volume {
     /// Returns the oldest tombstone: the time at which it expires, its version and its id.
     fn oldest_removal(&self) -> Option<(u64, u64, Id)> {
         let (version, (time, id)) = self.names.rows.scan::<(u64, Id)>(Table::Removals, 0).next()?;
-        let retention = if self.header.tombstones > MAX_OBJECTS { 0 } else { self.policy.retention };
+        let retention =
+            if self.header.tombstones > MAX_OBJECTS { 0 } else { self.policy.retention };
         Some((time + retention, version, id))
     }
 
@@ -290,7 +302,8 @@ impl Volume {
             return Ok(Reply::TooOld);
         }
         let next = Cursor { after: version, floor: Some(floor) };
-        let (mut page, mut size) = (Page { objects: Vec::new(), next, is_last: true, transactions }, 0);
+        let (mut page, mut size) =
+            (Page { objects: Vec::new(), next, is_last: true, transactions }, 0);
         for (stamp, id) in self.names.rows.scan(Table::Changes, cursor.after + 1) {
             if size >= self.policy.page_bytes {
                 (page.next.after, page.is_last) = (stamp - 1, false);
@@ -338,8 +351,12 @@ impl Machine for Volume {
         let reply = match query {
             Query::Version => Ok(Reply::Version(self.header.version)),
             Query::Changes(identity, cursor) => self.changes(*identity, *cursor),
-            Query::Progress(id) => self.progress(*id).map(|it| it.map_or(Reply::Committed, Reply::Staged)),
-            Query::Lookup(link) => Ok(Reply::Found(self.names.lookup(link).and_then(|id| self.names.get(id)))),
+            Query::Progress(id) => {
+                self.progress(*id).map(|it| it.map_or(Reply::Committed, Reply::Staged))
+            }
+            Query::Lookup(link) => {
+                Ok(Reply::Found(self.names.lookup(link).and_then(|id| self.names.get(id))))
+            }
             Query::Garbage => Ok(self.garbage()),
         };
         reply.unwrap_or_else(Reply::Refused)

@@ -72,8 +72,10 @@ pub fn merge(
 ) -> Outcome {
     let changes = BTreeMap::from_iter(changes.filter_map(|change| Some((change.id()?, change))));
     let (former, merged, removed, claims, found) = Default::default();
-    let mut merge = Merge { names, client, counters, mutant, former, merged, removed, claims, found };
-    let copies = Vec::from_iter(changes.into_iter().filter_map(|(id, change)| merge.add(id, change)));
+    let mut merge =
+        Merge { names, client, counters, mutant, former, merged, removed, claims, found };
+    let copies =
+        Vec::from_iter(changes.into_iter().filter_map(|(id, change)| merge.add(id, change)));
     copies.into_iter().for_each(|copy| merge.add_copy(copy));
     merge.connect_all();
     merge.assign_names();
@@ -109,7 +111,8 @@ impl Merge<'_> {
             (before, Some(after), Some(current)) => {
                 // Without a past, both sides have brought back the same removed file.
                 let (links, contents, conflicts) = Default::default();
-                let before = before.unwrap_or(Object { links, contents, conflicts, ..current.clone() });
+                let before =
+                    before.unwrap_or(Object { links, contents, conflicts, ..current.clone() });
                 return self.combine(&before, &after, current);
             }
         }
@@ -151,7 +154,9 @@ impl Merge<'_> {
         if merged.links.is_empty() && id != Id::ROOT {
             let (remover, links) = match (has_work(before, after), has_work(before, &current)) {
                 (true, _) => (Side::Earlier, &after.links),
-                (_, true) if self.mutant != Some(Mutant::RemovalWins) => (Side::Later, &current.links),
+                (_, true) if self.mutant != Some(Mutant::RemovalWins) => {
+                    (Side::Later, &current.links)
+                }
                 _ => {
                     let conflict = self.conflict(ConflictKind::Removed(Side::Later), earlier);
                     self.removed.extend(current.is_folder().then_some((id, (current, conflict))));
@@ -186,13 +191,21 @@ impl Merge<'_> {
     }
 
     /// Applies the names that the client has added and removed.
-    fn combine_links(&mut self, before: &Object, after: &Object, current: &Object) -> BTreeSet<Link> {
+    fn combine_links(
+        &mut self,
+        before: &Object,
+        after: &Object,
+        current: &Object,
+    ) -> BTreeSet<Link> {
         let (id, earlier) = (current.id, current.writer);
         let mut links = combine_sets(&before.links, &after.links, &current.links);
-        let mut added = after.links.difference(&before.links).filter(|it| !current.links.contains(it));
-        let mut theirs = current.links.difference(&before.links).filter(|it| !after.links.contains(it));
+        let mut added =
+            after.links.difference(&before.links).filter(|it| !current.links.contains(it));
+        let mut theirs =
+            current.links.difference(&before.links).filter(|it| !after.links.contains(it));
         self.claims.extend(added.clone().map(|link| (id, link.clone())));
-        let is_contested = before.links.difference(&after.links).any(|it| !current.links.contains(it));
+        let is_contested =
+            before.links.difference(&after.links).any(|it| !current.links.contains(it));
         let kind = match (added.next(), theirs.next()) {
             (Some(_), Some(link)) if is_contested || current.is_folder() => {
                 links.remove(link);

@@ -51,8 +51,11 @@ impl Merge<'_> {
             }
         }
         let mut displaced = Vec::new();
-        for (id, link) in self.merged.values().flat_map(|it| it.links.iter().map(|link| (it.id, link))) {
-            let holder = self.names.lookup(link).unwrap_or_else(|| *taken.entry(link.clone()).or_insert(id));
+        for (id, link) in
+            self.merged.values().flat_map(|it| it.links.iter().map(|link| (it.id, link)))
+        {
+            let holder =
+                self.names.lookup(link).unwrap_or_else(|| *taken.entry(link.clone()).or_insert(id));
             displaced.extend((holder != id).then(|| (id, link.clone(), holder)));
         }
         for (id, link, holder) in displaced {
@@ -104,7 +107,9 @@ impl Merge<'_> {
         if let Some(conflict) = walks.restored.get(&link.parent).filter(|_| !is_explained) {
             self.flag(link.parent, conflict.clone());
         }
-        if walks.rooted.contains(&link.parent) || self.get(link.parent).is_some_and(|it| it.is_folder()) {
+        if walks.rooted.contains(&link.parent)
+            || self.get(link.parent).is_some_and(|it| it.is_folder())
+        {
             return link.parent;
         }
         self.move_to_root(child, link);
@@ -125,14 +130,19 @@ impl Merge<'_> {
     /// them leaves none.
     fn break_cycle(&mut self, cycle: &[Id]) {
         let moved = cycle.iter().find_map(|id| {
-            let (former, now) = (self.former.get(id)?.as_ref()?, self.merged.get(id)?.links.first()?);
+            let (former, now) =
+                (self.former.get(id)?.as_ref()?, self.merged.get(id)?.links.first()?);
             let was = former.links.first().filter(|was| was.parent != now.parent)?;
             Some((*id, now.clone(), was.clone()))
         });
         if let Some((id, now, was)) = moved {
-            let other = cycle.iter().filter_map(|it| self.get(*it)).find(|it| it.writer != self.client);
+            let other =
+                cycle.iter().filter_map(|it| self.get(*it)).find(|it| it.writer != self.client);
             self.relink(id, &now, was);
-            self.found.entry(id).or_default().retain(|it| !matches!(it.kind, ConflictKind::Moved(_)));
+            self.found
+                .entry(id)
+                .or_default()
+                .retain(|it| !matches!(it.kind, ConflictKind::Moved(_)));
             let earlier = other.map(|it| it.writer).unwrap_or_default();
             return self.flag(id, self.conflict(ConflictKind::Cycle(now), earlier));
         }

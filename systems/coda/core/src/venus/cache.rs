@@ -90,7 +90,8 @@ impl Prefix {
     pub fn verify(&mut self, files: &impl Files, cached: &Cached) -> Result<bool, files::Error> {
         match self.extend(files, cached.file, cached.blob.size) {
             Err(files::Error::Missing) => Ok(false),
-            read => read.map(|()| (self.size, self.checksum) == (cached.blob.size, cached.blob.checksum)),
+            read => read
+                .map(|()| (self.size, self.checksum) == (cached.blob.size, cached.blob.checksum)),
         }
     }
 }

@@ -114,7 +114,9 @@ impl<F: Files> Venus<F> {
     /// Fails if new paths do not fit into the cache.
     pub fn set_hoard(&mut self, paths: BTreeSet<Bytes>) -> Result<(), Error> {
         let bytes = || self.names().blobs_below(&paths).iter().map(|it| it.1.size).sum::<u64>();
-        if !paths.is_subset(self.hoard()) && (paths.len() > MAX_HOARDED_PATHS || bytes() > self.settings.limit) {
+        if !paths.is_subset(self.hoard())
+            && (paths.len() > MAX_HOARDED_PATHS || bytes() > self.settings.limit)
+        {
             return Err(Error::TooLarge);
         }
         self.record(Record::Hoard(paths))
@@ -123,7 +125,8 @@ impl<F: Files> Venus<F> {
     /// Checks a blob when it is first used after a start. A damaged one leaves the cache.
     pub(super) fn verify(&mut self, blob: Blob) -> Result<(), Error> {
         if let Some(entry) = self.cache.entries.get_mut(&blob.id) {
-            entry.is_verified = entry.is_verified || Prefix::default().verify(&self.files, &entry.cached)?;
+            entry.is_verified =
+                entry.is_verified || Prefix::default().verify(&self.files, &entry.cached)?;
             if entry.is_verified {
                 return Ok(());
             }
@@ -142,7 +145,8 @@ impl<F: Files> Venus<F> {
         if self.cache.bytes + bytes <= limit {
             return Ok(());
         }
-        let hoarded = BTreeSet::from_iter(self.hoard().iter().filter_map(|it| self.names().resolve(it)));
+        let hoarded =
+            BTreeSet::from_iter(self.hoard().iter().filter_map(|it| self.names().resolve(it)));
         let mut next = 0;
         while self.cache.bytes + bytes > limit - limit / SPARE
             && let Some((&used, &blob)) = self.cache.by_use.range(next..).next()
@@ -150,7 +154,10 @@ impl<F: Files> Venus<F> {
             next = used + 1;
             let entry = &self.cache.entries[&blob];
             let is_dirty = self.state.is_dirty(blob) && !self.has(Mutant::EvictsDirty);
-            if entry.pins == 0 && !is_dirty && !self.names().is_within(entry.cached.object, &hoarded) {
+            if entry.pins == 0
+                && !is_dirty
+                && !self.names().is_within(entry.cached.object, &hoarded)
+            {
                 self.cache.remove(blob);
             }
         }
@@ -161,12 +168,14 @@ impl<F: Files> Venus<F> {
 impl Namespace {
     /// Returns the files with contents at or below some paths.
     pub fn blobs_below(&self, paths: &BTreeSet<Bytes>) -> BTreeSet<(Id, Blob)> {
-        let objects = paths.iter().filter_map(|path| self.resolve(path)).flat_map(|top| self.tree(top));
+        let objects =
+            paths.iter().filter_map(|path| self.resolve(path)).flat_map(|top| self.tree(top));
         objects.filter_map(|object| Some((object.id, object.contents.blob()?))).collect()
     }
 
     fn is_within(&self, id: Id, tops: &BTreeSet<Id>) -> bool {
         let links = self.get(id).filter(|_| !tops.is_empty()).into_iter().flat_map(|it| it.links);
-        tops.contains(&id) || links.flat_map(|it| self.ancestors(it.parent)).any(|it| tops.contains(&it.id))
+        tops.contains(&id)
+            || links.flat_map(|it| self.ancestors(it.parent)).any(|it| tops.contains(&it.id))
     }
 }

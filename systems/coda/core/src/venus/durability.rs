@@ -69,10 +69,12 @@ impl<F: Files> Venus<F> {
         blobs.into_iter().filter(|it| state.needs(it)).for_each(|it| cache.insert(it, false));
         // After a crash of the process alone, the kernel may not have written these yet.
         cache.unsynced.retain(|file| read.contains_key(file));
-        cache.unused = present.into_iter().filter(|it| !cache.uses(*it)).map(|it| (it, 0)).collect();
+        cache.unused =
+            present.into_iter().filter(|it| !cache.uses(*it)).map(|it| (it, 0)).collect();
         let (progress, journal) = (Progress::new(), Journal::default());
         let (open, rewritten, failure) = Default::default();
-        let mut venus = Venus { files, settings, state, journal, cache, open, rewritten, progress, failure };
+        let mut venus =
+            Venus { files, settings, state, journal, cache, open, rewritten, progress, failure };
         // The limit may be lower than before.
         _ = venus.make_room(0);
         venus.compact()?;
@@ -107,7 +109,8 @@ impl<F: Files> Venus<F> {
         let result = result.and_then(|()| {
             self.journal.durable = plan.length.unwrap_or(self.journal.durable);
             self.progress.note_durable(self.journal.durable);
-            let is_long = self.journal.length > 2 * self.journal.compacted + self.settings.journal_slack;
+            let is_long =
+                self.journal.length > 2 * self.journal.compacted + self.settings.journal_slack;
             // A compaction that runs out of room could not be told from one that has failed later.
             let has_room = || self.files.space().is_ok_and(|it| it.free > 2 * self.journal.length);
             if is_long && has_room() { self.compact() } else { Ok(()) }

@@ -85,7 +85,9 @@ pub fn read<T: DeserializeOwned>(files: &impl Files) -> Result<Vec<(T, bool)>, E
     match bytes.strip_prefix(MAGIC) {
         Some([FORMAT, ..]) => {}
         Some([other, ..]) => {
-            return Err(Error::Disk(format!("the cache has the format {other}, and this program reads {FORMAT}")));
+            return Err(Error::Disk(format!(
+                "the cache has the format {other}, and this program reads {FORMAT}"
+            )));
         }
         _ => return Err(damage(0)),
     }

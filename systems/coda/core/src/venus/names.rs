@@ -65,7 +65,13 @@ impl<F: Files> Venus<F> {
     ///
     /// # Errors
     /// Fails as `mknod` does.
-    pub fn create(&mut self, link: Link, kind: Kind, access: Access, now: Time) -> Result<Id, Error> {
+    pub fn create(
+        &mut self,
+        link: Link,
+        kind: Kind,
+        access: Access,
+        now: Time,
+    ) -> Result<Id, Error> {
         self.lookup(&link)?.map_or(Ok(()), |_| Err(Error::Exists))?;
         if matches!(&kind, Kind::Symlink(target) if target.len() > MAX_TARGET_BYTES) {
             return Err(Error::NameTooLong);
@@ -116,7 +122,13 @@ impl<F: Files> Venus<F> {
     ///
     /// # Errors
     /// Fails as `renameat2` does.
-    pub fn rename(&mut self, from: &Link, to: &Link, how: Replacement, now: Time) -> Result<(), Error> {
+    pub fn rename(
+        &mut self,
+        from: &Link,
+        to: &Link,
+        how: Replacement,
+        now: Time,
+    ) -> Result<(), Error> {
         let (mut edit, id) = (self.begin_edit(), self.lookup(from)?.ok_or(Error::NotFound)?);
         match (self.lookup(to)?, how) {
             (Some(_), Replacement::Refuse) => return Err(Error::Exists),
@@ -137,7 +149,12 @@ impl<F: Files> Venus<F> {
     ///
     /// # Errors
     /// Fails if the object is gone.
-    pub fn set_attributes(&mut self, id: Id, change: AttributeChange, now: Time) -> Result<(), Error> {
+    pub fn set_attributes(
+        &mut self,
+        id: Id,
+        change: AttributeChange,
+        now: Time,
+    ) -> Result<(), Error> {
         let set = |object: &mut Object| {
             let access = &mut object.access;
             access.mode = change.mode.unwrap_or(access.mode) & 0o7777;
@@ -185,7 +202,12 @@ impl<F: Files> Venus<F> {
     }
 
     /// Returns an object as part of an edit.
-    pub(super) fn change<'e>(&self, edit: &'e mut Edit, id: Id, now: Time) -> Result<&'e mut Object, Error> {
+    pub(super) fn change<'e>(
+        &self,
+        edit: &'e mut Edit,
+        id: Id,
+        now: Time,
+    ) -> Result<&'e mut Object, Error> {
         let object = edit.objects.entry(id).or_insert_with(|| self.names().get(id));
         let object = object.as_mut().ok_or(Error::Stale)?;
         object.changed = now;
@@ -194,13 +216,24 @@ impl<F: Files> Venus<F> {
     }
 
     /// Notes that the entries of a folder change, and returns its owner and permissions.
-    pub(super) fn change_folder(&self, edit: &mut Edit, id: Id, now: Time) -> Result<Access, Error> {
+    pub(super) fn change_folder(
+        &self,
+        edit: &mut Edit,
+        id: Id,
+        now: Time,
+    ) -> Result<Access, Error> {
         let folder = self.change(edit, id, now)?;
         folder.modified = now;
         Ok(folder.access)
     }
 
-    pub(super) fn unlink(&self, edit: &mut Edit, id: Id, link: &Link, now: Time) -> Result<(), Error> {
+    pub(super) fn unlink(
+        &self,
+        edit: &mut Edit,
+        id: Id,
+        link: &Link,
+        now: Time,
+    ) -> Result<(), Error> {
         self.change_folder(edit, link.parent, now)?;
         let object = self.change(edit, id, now)?;
         object.links.remove(link);
@@ -210,7 +243,14 @@ impl<F: Files> Venus<F> {
         Ok(())
     }
 
-    pub(super) fn relink(&self, edit: &mut Edit, id: Id, from: &Link, to: &Link, now: Time) -> Result<(), Error> {
+    pub(super) fn relink(
+        &self,
+        edit: &mut Edit,
+        id: Id,
+        from: &Link,
+        to: &Link,
+        now: Time,
+    ) -> Result<(), Error> {
         self.change_folder(edit, from.parent, now)?;
         self.change_folder(edit, to.parent, now)?;
         let object = self.change(edit, id, now)?;

@@ -76,21 +76,27 @@ impl<F: Files> Venus<F> {
         let is_held = self.open.get(&id).is_some_and(|it| it.writers > 0 || it.draft.is_some());
         let newest = self.names().get(id).filter(|_| !is_held);
         let is_rewritten = newest.is_some() && self.rewritten.contains(&id);
-        let object = newest.or_else(|| Some(self.open.get(&id)?.object.clone())).ok_or(Error::Stale)?;
+        let object =
+            newest.or_else(|| Some(self.open.get(&id)?.object.clone())).ok_or(Error::Stale)?;
         if object.kind != Kind::File {
             return Err(if object.is_folder() { Error::IsFolder } else { Error::Invalid });
         }
         let blob = object.contents.blob().filter(|_| !is_held && mode != OpenMode::Truncate);
         blob.iter().try_for_each(|blob| self.verify(*blob))?;
-        let empty = (mode == OpenMode::Truncate).then(|| self.cache.create(&mut self.files)).transpose()?;
+        let empty =
+            (mode == OpenMode::Truncate).then(|| self.cache.create(&mut self.files)).transpose()?;
         let (draft, pinned, is_unlinked) = (None, None, false);
-        let new = OpenFile { handles: 0, writers: 0, object: object.clone(), draft, pinned, is_unlinked };
+        let new =
+            OpenFile { handles: 0, writers: 0, object: object.clone(), draft, pinned, is_unlinked };
         let open = self.open.entry(id).or_insert(new);
         open.object = object;
         open.handles += 1;
         open.writers += u32::from(mode != OpenMode::Read);
         if let Some(file) = empty {
-            self.set_draft(id, Draft { file, size: 0, shared: Prefix::default(), modified: now, changed: now });
+            self.set_draft(
+                id,
+                Draft { file, size: 0, shared: Prefix::default(), modified: now, changed: now },
+            );
         } else if !is_held {
             self.pin(id, blob.map(|it| it.id));
         }
@@ -113,7 +119,13 @@ impl<F: Files> Venus<F> {
     ///
     /// # Errors
     /// Fails if the cache has no room, or if the disk fails.
-    pub fn write(&mut self, id: Id, offset: Option<u64>, bytes: &[u8], now: Time) -> Result<u64, Error> {
+    pub fn write(
+        &mut self,
+        id: Id,
+        offset: Option<u64>,
+        bytes: &[u8],
+        now: Time,
+    ) -> Result<u64, Error> {
         let old = self.source(id)?.map_or(0, |(_, size)| size);
         let offset = offset.unwrap_or(old);
         let size = old.max(offset.saturating_add(bytes.len() as u64));
@@ -204,7 +216,12 @@ impl<F: Files> Venus<F> {
         }
     }
 
-    pub(super) fn read_exactly(&self, file: u64, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
+    pub(super) fn read_exactly(
+        &self,
+        file: u64,
+        offset: u64,
+        length: usize,
+    ) -> Result<Vec<u8>, Error> {
         let bytes = Some(self.files.read(&cache::name(file), offset, length)?);
         let short = || Error::Disk("a file of the cache has been shortened".into());
         bytes.filter(|it| it.len() == length).ok_or_else(short)
@@ -246,7 +263,10 @@ impl<F: Files> Venus<F> {
                 let cut = self.files.truncate(&cache::name(file), blob.size);
                 cut.inspect_err(|_| self.cache.end_writing(file))?;
                 let shared = Prefix { size: blob.size, checksum: blob.checksum };
-                self.set_draft(id, Draft { file, size: blob.size, shared, modified: now, changed: now });
+                self.set_draft(
+                    id,
+                    Draft { file, size: blob.size, shared, modified: now, changed: now },
+                );
             }
         }
         match self.open[&id].draft {
@@ -263,11 +283,15 @@ impl<F: Files> Venus<F> {
         let (source, size) = self.source(id)?.map_or((0, 0), |(file, old)| (file, old.min(size)));
         let file = self.cache.create(&mut self.files)?;
         let copied = (0..size).step_by(BLOCK_BYTES as usize).try_for_each(|offset| {
-            let bytes = self.read_exactly(source, offset, BLOCK_BYTES.min(size - offset) as usize)?;
+            let bytes =
+                self.read_exactly(source, offset, BLOCK_BYTES.min(size - offset) as usize)?;
             Ok::<(), Error>(self.files.write(&cache::name(file), offset, &bytes)?)
         });
         copied.inspect_err(|_| self.cache.end_writing(file))?;
-        self.set_draft(id, Draft { file, size, shared: Prefix::default(), modified: now, changed: now });
+        self.set_draft(
+            id,
+            Draft { file, size, shared: Prefix::default(), modified: now, changed: now },
+        );
         Ok(file)
     }
 
@@ -287,7 +311,8 @@ impl<F: Files> Venus<F> {
 
     /// Keeps a blob in the cache for an open file, in place of the last one.
     fn pin(&mut self, id: Id, blob: Option<Id>) {
-        let old = self.open.get_mut(&id).and_then(|open| core::mem::replace(&mut open.pinned, blob));
+        let old =
+            self.open.get_mut(&id).and_then(|open| core::mem::replace(&mut open.pinned, blob));
         if let Some(blob) = blob {
             self.cache.entries.entry(blob).and_modify(|entry| entry.pins += 1);
             self.cache.touch(blob);

@@ -73,7 +73,8 @@ struct Pull {
 
 impl Progress {
     pub fn new() -> Progress {
-        let (unsynced_seal, staged, uploads, newest, pull, has_pulled, is_blocked) = Default::default();
+        let (unsynced_seal, staged, uploads, newest, pull, has_pulled, is_blocked) =
+            Default::default();
         Progress { unsynced_seal, staged, uploads, newest, pull, has_pulled, is_blocked }
     }
 
@@ -125,7 +126,9 @@ impl<F: Files> Venus<F> {
             Reply::Registered(identity) if self.identity().is_none() => {
                 self.record(Record::Registered(identity))?;
             }
-            Reply::Version(version) => self.progress.newest = self.progress.newest.map(|it| it.max(version)),
+            Reply::Version(version) => {
+                self.progress.newest = self.progress.newest.map(|it| it.max(version))
+            }
             Reply::Staged(parts) => self.progress.staged = parts,
             Reply::Committed => self.acknowledge()?,
             Reply::TooOld => self.progress.pull = self.progress.pull.take().map(|_| Pull::after(0)),
@@ -171,7 +174,8 @@ impl<F: Files> Venus<F> {
         if let Some(stage) = transaction.stage(self.progress.staged) {
             return Some(Step::Call(Operation::Update(stage)));
         }
-        let all = || transaction.changes().filter_map(Change::new_blob).flat_map(Blob::pieces).collect();
+        let all =
+            || transaction.changes().filter_map(Change::new_blob).flat_map(Blob::pieces).collect();
         let uploads = self.progress.uploads.get_or_insert_with(all);
         Some(match Vec::from_iter(uploads.iter().copied().take(UPLOADS_AT_ONCE)) {
             pieces if pieces.is_empty() || self.has(Mutant::CommitsEarly) => {
@@ -235,13 +239,19 @@ impl<F: Files> Venus<F> {
         Some((objects.filter(|(id, new)| self.names().get(*id) != *new).collect(), log.collect()))
     }
 
-    fn install(&mut self, version: u64, objects: Objects, log: Objects) -> Result<Invalidations, Error> {
+    fn install(
+        &mut self,
+        version: u64,
+        objects: Objects,
+        log: Objects,
+    ) -> Result<Invalidations, Error> {
         let (former, ids) = (self.names().clone(), Vec::from_iter(objects.keys().copied()));
         self.record(Record::Pulled { version, objects, log })?;
         let (mut links, mut blobs) = (Vec::new(), Vec::new());
         for &id in &ids {
             let (old, new) = (former.get(id), self.names().get(id));
-            let [had, has] = [&old, &new].map(|it| it.as_ref().map(|it| it.links.clone()).unwrap_or_default());
+            let [had, has] =
+                [&old, &new].map(|it| it.as_ref().map(|it| it.links.clone()).unwrap_or_default());
             links.extend(had.symmetric_difference(&has).cloned());
             let blob = |object: &Option<Object>| object.as_ref().and_then(|it| it.contents.blob());
             // A version that has become a conflict copy stays in the cache.

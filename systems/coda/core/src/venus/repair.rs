@@ -25,7 +25,13 @@ impl<F: Files> Venus<F> {
     ///
     /// # Errors
     /// Fails if the object lacks that conflict, or if the chosen name can no longer be given.
-    pub fn repair(&mut self, id: Id, conflict: &Conflict, keep: Keep, now: Time) -> Result<(), Error> {
+    pub fn repair(
+        &mut self,
+        id: Id,
+        conflict: &Conflict,
+        keep: Keep,
+        now: Time,
+    ) -> Result<(), Error> {
         let mut edit = self.begin_edit();
         let object = self.change(&mut edit, id, now)?;
         if !object.conflicts.remove(conflict) {
@@ -49,7 +55,9 @@ impl<F: Files> Venus<F> {
             }
             (ConflictKind::Moved(to), Keep::Only(Side::Earlier), Some(link))
             | (ConflictKind::Cycle(to), Keep::Only(Side::Later), Some(link)) => {
-                self.lookup(to)?.filter(|other| *other != id).map_or(Ok(()), |_| Err(Error::Exists))?;
+                self.lookup(to)?
+                    .filter(|other| *other != id)
+                    .map_or(Ok(()), |_| Err(Error::Exists))?;
                 self.relink(&mut edit, id, &link, to, now)?;
             }
             _ => {}
@@ -74,11 +82,17 @@ impl<F: Files> Venus<F> {
     /// that were displaced from it.
     pub fn conflicts_at(&self, path: &[u8]) -> Vec<(Id, Conflict)> {
         let names = self.names();
-        let own = names.resolve(path).and_then(|id| names.get(id)).filter(|it| !it.conflicts.is_empty());
+        let own =
+            names.resolve(path).and_then(|id| names.get(id)).filter(|it| !it.conflicts.is_empty());
         if let Some(object) = own {
             return object.conflicts.into_iter().map(|conflict| (object.id, conflict)).collect();
         }
-        let all = names.in_conflict().flat_map(|it| it.conflicts.into_iter().map(move |conflict| (it.id, conflict)));
-        all.filter(|(_, it)| matches!(&it.kind, ConflictKind::Displaced(link) if names.path(link) == path)).collect()
+        let all = names
+            .in_conflict()
+            .flat_map(|it| it.conflicts.into_iter().map(move |conflict| (it.id, conflict)));
+        all.filter(
+            |(_, it)| matches!(&it.kind, ConflictKind::Displaced(link) if names.path(link) == path),
+        )
+        .collect()
     }
 }

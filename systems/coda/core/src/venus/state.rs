@@ -102,13 +102,17 @@ impl State {
 
     /// Returns the log as changes.
     pub fn changes(&self) -> impl Iterator<Item = Change> {
-        let change = |(id, before): (&Id, &Option<Object>)| Change { before: before.clone(), after: self.names.get(*id) };
+        let change = |(id, before): (&Id, &Option<Object>)| Change {
+            before: before.clone(),
+            after: self.names.get(*id),
+        };
         self.log.iter().map(change)
     }
 
     /// Returns whether only this client has a blob.
     pub fn is_dirty(&self, blob: Id) -> bool {
-        self.identity.is_some_and(|it| it.client == blob.client()) && blob.counter() > self.committed_counter
+        self.identity.is_some_and(|it| it.client == blob.client())
+            && blob.counter() > self.committed_counter
     }
 
     /// Returns whether an object or the sealed transaction needs a blob.
@@ -139,8 +143,10 @@ impl State {
         let links = changes.iter().flat_map(|it| &it.after).flat_map(|it| &it.links);
         for parent in BTreeSet::from_iter(links.map(|link| link.parent)) {
             let folders = self.names.ancestors(parent).take_while(|it| visited.insert(it.id));
-            let unchanged = folders.filter(|it| it.id != Id::ROOT && !self.log.contains_key(&it.id));
-            changes.extend(unchanged.map(|it| Change { before: Some(it.clone()), after: Some(it) }));
+            let unchanged =
+                folders.filter(|it| it.id != Id::ROOT && !self.log.contains_key(&it.id));
+            changes
+                .extend(unchanged.map(|it| Change { before: Some(it.clone()), after: Some(it) }));
         }
         self.sealed = Some(Transaction::new(identity, self.transactions + 1, changes, part_bytes));
         self.sealed_counter = self.counter;

@@ -1,0 +1,3 @@
+//! Tests of the core. They form one program, which is linked once.
+
+pinned::tests!(coda::lab::entries());
