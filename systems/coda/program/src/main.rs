@@ -1,3 +1,6 @@
-//! A file system over GFS that goes on working offline.
+//! The program `synod-coda`.
 
-fn main() {}
+fn main() -> std::process::ExitCode {
+    commands::version::set_commit(git_commit::hash!());
+    synod_coda::main()
+}

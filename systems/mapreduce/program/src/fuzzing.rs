@@ -8,7 +8,7 @@ use replica::{Machine, Operation};
 
 use crate::job::options::Options;
 use crate::job::{Settings, inputs};
-use crate::net::wire::{self, Greeting, Request};
+use crate::net::wire::{GfsAccount, Request, SERVICE};
 use crate::task::tracker::Tracker;
 
 /// Gives the same bytes to every parser.
@@ -17,9 +17,9 @@ use crate::task::tracker::Tracker;
 /// Panics only if it has found a bug.
 pub fn decode(input: &[u8]) {
     let frame = [&(input.len() as u32).to_be_bytes(), input].concat();
-    _ = wire::decode::<Greeting>(&mut &frame[..]);
+    _ = login::decode::<login::Greeting<GfsAccount>>(&mut &frame[..], SERVICE.max_frame);
     let mut master = Master::default();
-    match wire::decode(&mut &frame[..]).ok().and_then(Request::into_operation) {
+    match login::decode(&mut &frame[..], SERVICE.max_frame).ok().and_then(Request::into_operation) {
         Some(Operation::Update(command)) => _ = master.apply(command, 0),
         Some(Operation::Read(query) | Operation::LocalRead(query)) => _ = master.query(&query),
         None => {}

@@ -78,8 +78,6 @@ pub struct Usage {
     pub files: usize,
     /// Their bytes.
     pub bytes: u64,
-    /// The bytes that the cache may hold.
-    pub limit: u64,
     /// The number of objects whose changes the servers have not acknowledged.
     pub changes: usize,
 }
@@ -118,13 +116,17 @@ impl<F: Files> Venus<F> {
         sealed.filter(|it| it.before != it.after).cloned().chain(self.state.changes())
     }
 
+    /// Returns the bytes of contents that the cache may hold.
+    pub fn limit(&self) -> u64 {
+        self.settings.limit
+    }
+
     /// Returns the size of the cache and of the log.
     pub fn usage(&self) -> Usage {
         let sealed = self.state.sealed.iter().flat_map(|it| it.changes());
         Usage {
             files: self.cache.entries.len(),
             bytes: self.cache.bytes,
-            limit: self.settings.limit,
             changes: self.state.log.len() + sealed.filter(|it| it.before != it.after).count(),
         }
     }

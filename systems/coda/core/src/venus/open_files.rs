@@ -207,6 +207,11 @@ impl<F: Files> Venus<F> {
         stored.map(|_| self.rewritten.contains(&id))
     }
 
+    /// Makes the next [`Venus::open`] report another version, so that no old page of it is used.
+    pub fn forget_pages(&mut self, id: Id) {
+        self.rewritten.insert(id);
+    }
+
     /// Keeps the last attributes of a removed file for its handles.
     pub(super) fn note_removal(&mut self, object: Object, is_own: bool) {
         self.rewritten.remove(&object.id);

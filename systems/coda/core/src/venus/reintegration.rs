@@ -36,7 +36,7 @@ pub enum Step {
     Wait,
 }
 
-/// The names and attributes that a pull has changed, which the kernel must forget.
+/// The names and attributes that a pull or a repair has changed, which the kernel must forget.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Invalidations {
     /// The objects.
@@ -69,6 +69,15 @@ struct Pull {
     /// Whether it has all objects, and not only the changed ones.
     is_complete: bool,
     objects: Objects,
+}
+
+impl Invalidations {
+    pub(super) fn add(&mut self, id: Id, old: &Option<Object>, new: &Option<Object>) {
+        let links =
+            |it: &Option<Object>| it.as_ref().map(|it| it.links.clone()).unwrap_or_default();
+        self.links.extend(links(old).symmetric_difference(&links(new)).cloned());
+        self.objects.push(id);
+    }
 }
 
 impl Progress {
@@ -150,6 +159,11 @@ impl<F: Files> Venus<F> {
     /// Returns whether it has every change of the volume that it has heard of.
     pub fn is_current(&self) -> bool {
         self.progress.newest.is_some_and(|newest| newest <= self.state.version)
+    }
+
+    /// Returns whether the servers have answered a pull since the last transaction or doubt.
+    pub fn has_pulled(&self) -> bool {
+        self.progress.newest.is_some()
     }
 
     /// Returns the number of transactions that the servers have acknowledged, and the number that
@@ -247,12 +261,10 @@ impl<F: Files> Venus<F> {
     ) -> Result<Invalidations, Error> {
         let (former, ids) = (self.names().clone(), Vec::from_iter(objects.keys().copied()));
         self.record(Record::Pulled { version, objects, log })?;
-        let (mut links, mut blobs) = (Vec::new(), Vec::new());
-        for &id in &ids {
+        let (mut changed, mut blobs) = (Invalidations::default(), Vec::new());
+        for id in ids {
             let (old, new) = (former.get(id), self.names().get(id));
-            let [had, has] =
-                [&old, &new].map(|it| it.as_ref().map(|it| it.links.clone()).unwrap_or_default());
-            links.extend(had.symmetric_difference(&has).cloned());
+            changed.add(id, &old, &new);
             let blob = |object: &Option<Object>| object.as_ref().and_then(|it| it.contents.blob());
             // A version that has become a conflict copy stays in the cache.
             if let Some(entry) = blob(&new).and_then(|it| self.cache.entries.get_mut(&it.id)) {
@@ -268,6 +280,6 @@ impl<F: Files> Venus<F> {
             }
         }
         blobs.iter().for_each(|blob| self.release(blob.id));
-        Ok(Invalidations { objects: ids, links })
+        Ok(changed)
     }
 }

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use files::Files;
 
 use super::state::Edit;
-use super::{Error, Venus};
+use super::{Error, Invalidations, Venus};
 use crate::conflict::{Conflict, ConflictKind, Side};
 use crate::object::{Link, Time};
 use crate::version::Id;
@@ -21,7 +21,7 @@ pub enum Keep {
 }
 
 impl<F: Files> Venus<F> {
-    /// Repairs one conflict of an object, in one step.
+    /// Repairs one conflict of an object, in one step. Returns what that has changed.
     ///
     /// # Errors
     /// Fails if the object lacks that conflict, or if the chosen name can no longer be given.
@@ -31,7 +31,7 @@ impl<F: Files> Venus<F> {
         conflict: &Conflict,
         keep: Keep,
         now: Time,
-    ) -> Result<(), Error> {
+    ) -> Result<Invalidations, Error> {
         let mut edit = self.begin_edit();
         let object = self.change(&mut edit, id, now)?;
         if !object.conflicts.remove(conflict) {
@@ -62,7 +62,9 @@ impl<F: Files> Venus<F> {
             }
             _ => {}
         }
-        self.end_edit(edit)
+        let mut changed = Invalidations::default();
+        edit.objects.iter().for_each(|(id, new)| changed.add(*id, &self.names().get(*id), new));
+        self.end_edit(edit).map(|()| changed)
     }
 
     /// Removes a name and everything below it. Files keep the names that they have elsewhere.

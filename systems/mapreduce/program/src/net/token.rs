@@ -1,12 +1,11 @@
-//! The secret that the nodes of a cluster share with its clients. It never leaves a process.
+//! The secret that the nodes of a cluster share with its clients, and what it signs.
 
-use std::fs;
-use std::io::{self, ErrorKind, Write};
+use std::io;
 use std::path::Path;
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
-use aws_lc_rs::hmac::{self, HMAC_SHA256, Key};
 use bytes::Bytes;
+pub use login::random;
 
 use crate::plan::{FORMAT, FileSplit, Plan};
 
@@ -16,84 +15,37 @@ pub const TOKEN_VARIABLE: &str = "SYNOD_MAPREDUCE_TOKEN_FILE";
 /// The file that `up` writes without flags.
 pub const USUAL_TOKEN_FILE: &str = "synod-mapreduce-data/token";
 
-/// The minimum length of a token in bytes. An eavesdropper can try out a short one.
-const MIN_LENGTH: usize = 16;
-
 /// The bytes that are kept of the keyed hash of a split. A submission has one for each map.
 const SPLIT_TAG: usize = 16;
 
-/// A keyed hash, or a random challenge.
-pub type Tag = [u8; 32];
+/// The purposes of keyed hashes, after those of the login.
+const PLAN: u8 = 2;
+const SPLIT: u8 = 3;
 
 /// A token.
 #[derive(Clone)]
-pub struct Token(Key);
-
-/// The reason for a keyed hash. One that was made for one purpose is useless for another.
-#[derive(Clone, Copy)]
-pub enum Purpose {
-    Client,
-    Server,
-    Plan,
-    Split,
-}
-
-/// Returns bytes that nobody can predict.
-pub fn random<const N: usize>() -> [u8; N] {
-    let mut bytes = [0; N];
-    aws_lc_rs::rand::fill(&mut bytes).expect("The system has random numbers.");
-    bytes
-}
+pub struct Token(pub(super) login::Token);
 
 impl Token {
     /// Returns a token that only this process knows.
     pub fn ephemeral() -> Token {
-        Token(Key::new(HMAC_SHA256, &random::<32>()))
+        Token(login::Token::ephemeral())
     }
 
     pub fn read(file: &Path) -> Result<Token, String> {
-        let name = file.display();
-        let text = fs::read(file).map_err(|it| format!("cannot read the token {name}: {it}"))?;
-        match text.trim_ascii() {
-            text if text.len() >= MIN_LENGTH => Ok(Token(Key::new(HMAC_SHA256, text))),
-            _ => Err(format!(
-                "the token in {name} has fewer than {MIN_LENGTH} bytes: make one with \
-                 openssl rand -hex 32"
-            )),
-        }
-    }
-
-    /// Writes a new token into a private file, unless that exists.
-    pub fn create(file: &Path) -> io::Result<()> {
-        let folder = file.parent().unwrap_or(Path::new("."));
-        let mut new = tempfile::NamedTempFile::new_in(folder)?;
-        writeln!(new, "{}", random::<32>().map(|byte| format!("{byte:02x}")).concat())?;
-        new.as_file().sync_all()?;
-        match new.persist_noclobber(file) {
-            Err(failure) if failure.error.kind() != ErrorKind::AlreadyExists => Err(failure.error),
-            _ => Ok(()),
-        }
-    }
-
-    pub fn sign(&self, purpose: Purpose, bytes: &[u8]) -> Tag {
-        let tag = hmac::sign(&self.0, &[&[purpose as u8], bytes].concat());
-        tag.as_ref().try_into().expect("SHA-256 has 32 bytes.")
-    }
-
-    pub fn has_signed(&self, purpose: Purpose, bytes: &[u8], tag: &Tag) -> bool {
-        hmac::verify(&self.0, &[&[purpose as u8], bytes].concat(), tag).is_ok()
+        login::Token::read(file).map(Token)
     }
 
     /// Encodes and signs a plan. A worker thus runs no command that has merely reached the log.
     pub fn seal(&self, plan: &Plan) -> Bytes {
         let bytes = postcard::to_extend(plan, vec![FORMAT]).expect("Every plan has an encoding.");
-        [&self.sign(Purpose::Plan, &bytes), &bytes[..]].concat().into()
+        [&self.0.sign(PLAN, &bytes), &bytes[..]].concat().into()
     }
 
     /// Signs the encoded split of the map with this index. A worker thus reads no other file.
     pub fn seal_split(&self, plan: &Plan, index: u32, split: &[u8]) -> Bytes {
         let signed = postcard::to_allocvec(&(&plan.staging, index, split));
-        let tag = self.sign(Purpose::Split, &signed.expect("Every split has an encoding."));
+        let tag = self.0.sign(SPLIT, &signed.expect("Every split has an encoding."));
         [&tag[..SPLIT_TAG], split].concat().into()
     }
 
@@ -108,7 +60,7 @@ impl Token {
     /// Returns a plan that a holder of this token has sealed.
     pub fn open(&self, sealed: &[u8]) -> Result<Plan, String> {
         let signed = sealed.split_first_chunk();
-        match signed.filter(|(tag, bytes)| self.has_signed(Purpose::Plan, bytes, tag)) {
+        match signed.filter(|(tag, bytes)| self.0.has_signed(PLAN, bytes, tag)) {
             Some((_, [FORMAT, bytes @ ..])) => {
                 postcard::from_bytes(bytes).map_err(|it| it.to_string())
             }

@@ -20,7 +20,6 @@ use node::Handle;
 use node::admin::Page;
 use tokio::net::TcpStream;
 
-use crate::net::wire::{self, Greeting};
 pub use flags::MapReduce;
 use replication::{Masters, NodeState, Process};
 
@@ -63,7 +62,7 @@ impl System for MapReduce {
     }
 
     fn refusal(reason: &str) -> Vec<u8> {
-        wire::encode(&Greeting::Refused(reason.into()))
+        login::refusal(reason)
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

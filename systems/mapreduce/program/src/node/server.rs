@@ -10,7 +10,7 @@ use node::request_queue::lock;
 
 use crate::driver::Jobs;
 use crate::net::connection::Dialer;
-use crate::net::wire::{self, GfsAccount, Greeting, MasterCall, Request};
+use crate::net::wire::{GfsAccount, MasterCall, Request};
 use crate::task::shuffle;
 
 /// What the connections of a node share.
@@ -25,7 +25,7 @@ impl Port {
     /// Serves one connection on the calling thread, until it ends.
     pub fn serve(&self, mut socket: TcpStream) -> io::Result<()> {
         let Some(dialer) = &self.dialer else {
-            socket.write_all(&wire::encode(&Greeting::Refused("it has no --token-file".into())))?;
+            socket.write_all(&login::refusal("it has no --token-file"))?;
             // A close with unread input could discard the reason.
             socket.set_read_timeout(Some(Duration::from_secs(1)))?;
             return socket.read_exact(&mut [0; 40]);

@@ -8,9 +8,10 @@ use commands::failure::Failure;
 use commands::print::print_notice;
 use commands::system::Surroundings;
 use commands::{file, installed};
+use login::Token;
 
 use super::flags::MapReduce;
-use crate::net::token::{Token, USUAL_TOKEN_FILE};
+use crate::net::token::USUAL_TOKEN_FILE;
 
 /// The usual port for clients. It is that of YARN's web page.
 pub const PORT: u16 = 8088;

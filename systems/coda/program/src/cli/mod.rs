@@ -1,0 +1,207 @@
+//! The commands that only Coda has.
+
+pub mod archive;
+mod backup;
+
+use std::io::IsTerminal;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf, absolute};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
+
+use bytes::Bytes;
+use commands::failure::Failure;
+use commands::file;
+use commands::print::{print_line, print_report, visible};
+use commands::system::OwnCommand;
+use commands::watch::ProgressLine;
+
+use crate::mount::MountCommand;
+use crate::mount::control::{self, Answer, Choice, Order};
+use crate::mount::status::size;
+use crate::mount::table::{self, Mounted};
+use crate::remote::ServerFlags;
+
+/// The time between two updates of a progress line.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
+
+#[derive(clap::Subcommand)]
+pub enum Command {
+    /// Mount the volume as a file system, until Ctrl-C
+    Mount(MountCommand),
+    /// Show the state of a mount, its log and all conflicts
+    Status {
+        #[command(flatten)]
+        mount: Which,
+        /// Print the result as JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// Download trees, and keep them in the cache and current
+    Hoard {
+        /// Files or folders in a mount
+        #[arg(required = true)]
+        paths: Vec<PathBuf>,
+        /// Let the cache evict them again
+        #[arg(long)]
+        remove: bool,
+    },
+    /// Resolve a conflict
+    Repair {
+        /// The path that `status` lists, inside the mount
+        path: PathBuf,
+        /// The side that stays. The other one is undone, and its files are removed
+        #[arg(long, value_name = "SIDE")]
+        keep: Choice,
+    },
+    /// Wait until the servers have all changes of a mount, and it has all of theirs
+    Sync(Exchange),
+    /// Work offline, also after the next mount
+    Disconnect(Which),
+    /// End a disconnection, and sync
+    Reconnect(Exchange),
+    /// Write all files, as they are at one moment, into one file
+    Backup(Transfer),
+    /// Fill an empty volume from a backup, in one transaction
+    Restore(Transfer),
+}
+
+#[derive(clap::Args)]
+pub struct Which {
+    /// Any path in the mount. Without it, the current folder or the only mount
+    #[arg(value_name = "DIR")]
+    path: Option<PathBuf>,
+}
+
+#[derive(clap::Args)]
+pub struct Exchange {
+    #[command(flatten)]
+    mount: Which,
+    /// Seconds after which a failure of the servers ends the wait
+    #[arg(long, value_name = "SECONDS", default_value_t = 15)]
+    patience: u32,
+}
+
+#[derive(clap::Args)]
+pub struct Transfer {
+    /// The backup
+    file: PathBuf,
+    #[command(flatten)]
+    servers: ServerFlags,
+}
+
+impl OwnCommand for Command {
+    fn run(self) -> Result<(), Failure> {
+        let sync = |it: &Exchange| Order::Sync(Duration::from_secs(it.patience.into()));
+        match self {
+            Command::Mount(mount) => mount.run(),
+            Command::Status { mount, json } => match ask(&mount.find()?, &Order::Status)? {
+                Answer::Status(status) => print_report(&status, json),
+                Answer::Done(_) => Err(Failure::new(crate::remote::unexpected())),
+            },
+            Command::Hoard { paths, remove } => {
+                let mut by_mount = std::collections::BTreeMap::new();
+                for path in paths {
+                    let real = path
+                        .canonicalize()
+                        .or_else(|error| if remove { Ok(path.clone()) } else { Err(error) });
+                    let (mount, inside) = locate(&real.map_err(|error| file::fail(&path, error))?)?;
+                    by_mount
+                        .entry(mount.folder.clone())
+                        .or_insert((mount, Vec::new()))
+                        .1
+                        .push(inside);
+                }
+                let order = if remove { Order::Unhoard } else { Order::Hoard };
+                by_mount.into_values().try_for_each(|(mount, paths)| tell(&mount, order(paths)))
+            }
+            Command::Repair { path, keep } => {
+                let (mount, inside) = locate(&path)?;
+                tell(&mount, Order::Repair(inside, keep))
+            }
+            Command::Sync(exchange) => tell(&exchange.mount.find()?, sync(&exchange)),
+            Command::Disconnect(mount) => tell(&mount.find()?, Order::SetDisconnected(true)),
+            Command::Reconnect(exchange) => {
+                let mount = exchange.mount.find()?;
+                ask(&mount, &Order::SetDisconnected(false))?;
+                tell(&mount, sync(&exchange))
+            }
+            Command::Backup(it) => backup::write(&it.servers.remote()?, &it.file),
+            Command::Restore(it) => backup::restore(&it.servers.remote()?, &it.file),
+        }
+    }
+}
+
+impl Which {
+    fn find(&self) -> Result<Mounted, Failure> {
+        let path = self.path.as_deref().unwrap_or(Path::new("."));
+        let found = locate(&path.canonicalize().unwrap_or(path.into())).map(|(mount, _)| mount);
+        match (&self.path, &table::mounts()[..]) {
+            (None, [only]) if found.is_err() => Ok(only.clone()),
+            (None, _) => found.map_err(|_| Failure::new("name the folder of a mount")),
+            _ => found,
+        }
+    }
+}
+
+/// Returns the mount of a path, and the path from the root of its volume. The last name need not
+/// exist, and is not followed if it is a symbolic link.
+fn locate(path: &Path) -> Result<(Mounted, Bytes), Failure> {
+    let resolve = |path: PathBuf| match path.parent().zip(path.file_name()) {
+        Some((above, name)) => Ok(above.canonicalize().unwrap_or(above.into()).join(name)),
+        None => path.canonicalize(),
+    };
+    let real = absolute(path).and_then(resolve).map_err(|error| file::fail(path, error))?;
+    let inside = |mount: Mounted| {
+        let inside = PathBuf::from_iter(
+            mount.top.iter().skip(1).chain(real.strip_prefix(&mount.folder).ok()?),
+        );
+        Some((mount, Bytes::copy_from_slice(inside.as_os_str().as_bytes())))
+    };
+    let deepest =
+        table::mounts().into_iter().filter_map(inside).max_by_key(|it| it.0.folder.iter().count());
+    deepest.ok_or_else(|| file::fail(path, "it is in no mount of synod-coda"))
+}
+
+fn ask(mount: &Mounted, order: &Order) -> Result<Answer, Failure> {
+    // The kernel reports the last close of a file late. This request queues up after that report.
+    _ = rustix::fs::statvfs(&mount.folder);
+    let answer = control::send(&mount.cache, order).map_err(|error| {
+        file::fail(
+            &mount.folder,
+            format!(
+                "its process does not answer this user ({error}). If it has ended, mount again"
+            ),
+        )
+    })?;
+    answer.map_err(|why| Failure::new(visible(why)))
+}
+
+/// Gives an order, shows its progress on a terminal, and prints its result.
+fn tell(mount: &Mounted, order: Order) -> Result<(), Failure> {
+    let (mut line, (sender, answers), own) = (ProgressLine::new(), mpsc::channel(), mount.clone());
+    thread::spawn(move || sender.send(ask(&own, &order)));
+    let answer = loop {
+        match answers.recv_timeout(PROGRESS_INTERVAL) {
+            Ok(answer) => break answer,
+            Err(RecvTimeoutError::Disconnected) => {
+                break Err(Failure::new(crate::remote::unexpected()));
+            }
+            Err(RecvTimeoutError::Timeout) if !std::io::stderr().is_terminal() => {}
+            Err(RecvTimeoutError::Timeout) => {
+                let Ok(Answer::Status(it)) = ask(mount, &Order::Status) else { continue };
+                let (changes, bytes, files) =
+                    (it.changes, size(it.bytes_to_upload), it.hoard_missing);
+                line.show(format_args!(
+                    "{changes} changes and {bytes} to send, {files} files to download"
+                ));
+            }
+        }
+    };
+    line.clear();
+    if let Answer::Done(text) = answer? {
+        print_line(text);
+    }
+    Ok(())
+}

@@ -1,0 +1,317 @@
+//! The cache manager as the threads of a mount share it, and the calls that wait for the network.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::fmt::{self, Display};
+use std::sync::{Condvar, Mutex, MutexGuard, OnceLock};
+use std::time::{Duration, Instant};
+
+use coda::Venus;
+use coda::interface::Query;
+use coda::object::Blob;
+use coda::venus::Error;
+use coda::version::Id;
+use commands::print::{print_notice, visible};
+use fuser::Notifier;
+use replica::Operation;
+
+use super::disk::Disk;
+use crate::remote::{Remote, in_parallel};
+
+/// The number of files that `status` lists as missed.
+const MAX_MISSES: usize = 20;
+
+/// The number of downloads for one call. A file may change again during each.
+const MAX_DOWNLOADS: usize = 10;
+
+/// The time for which a program's call waits for servers that fail.
+const CALL_PATIENCE: Duration = Duration::from_secs(2);
+
+/// A mounted client.
+pub struct Client {
+    shared: Mutex<Shared>,
+    /// Signals every change of `shared` for which a thread may wait.
+    news: Condvar,
+    /// The disk, for one sync at a time.
+    syncer: Mutex<Disk>,
+    pub disk: Disk,
+    pub remote: Remote,
+    pub kernel: OnceLock<Notifier>,
+}
+
+pub struct Shared {
+    pub venus: Venus<Disk>,
+    /// The reason why the last attempt at the servers has failed.
+    pub outage: Option<Outage>,
+    /// The number of attempts that have failed.
+    pub failures: u64,
+    /// The version up to which the kernel has forgotten what other clients have changed.
+    pub shown: u64,
+    /// The number of threads that wait for the log to be sent.
+    pub waiting: u32,
+    /// The latest paths that programs could not open offline.
+    pub misses: VecDeque<String>,
+    downloading: BTreeSet<Id>,
+}
+
+pub struct Outage {
+    pub why: String,
+    /// Whether the attempt took long. A program does not try again by itself then.
+    pub is_slow: bool,
+}
+
+/// The reason why a call that may need the servers has failed.
+pub enum Failed {
+    Local(Error),
+    Offline(String),
+}
+
+impl Client {
+    pub fn new(venus: Venus<Disk>, remote: Remote) -> Client {
+        let (disk, shown) = (venus.files().clone(), venus.version());
+        let (outage, failures, waiting, misses, downloading) = Default::default();
+        let shared = Shared { venus, outage, failures, shown, waiting, misses, downloading };
+        let (news, kernel) = Default::default();
+        Client { shared: shared.into(), news, syncer: disk.clone().into(), disk, remote, kernel }
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, Shared> {
+        self.shared.lock().expect("A panic ends the process.")
+    }
+
+    pub fn notify(&self) {
+        self.news.notify_all();
+    }
+
+    /// Waits for news, or for some time.
+    pub fn wait<'a>(
+        &self,
+        shared: MutexGuard<'a, Shared>,
+        time: Duration,
+    ) -> MutexGuard<'a, Shared> {
+        self.news.wait_timeout(shared, time).expect("A panic ends the process.").0
+    }
+
+    /// Calls the cache manager, and wakes the other threads if it has a log now.
+    pub fn with<T>(&self, call: impl FnOnce(&mut Venus<Disk>) -> T) -> T {
+        let mut shared = self.lock();
+        let was_clean = shared.venus.is_clean();
+        let result = call(&mut shared.venus);
+        if was_clean && !shared.venus.is_clean() {
+            self.notify();
+        }
+        result
+    }
+
+    /// Repeats a call about a file after it has provided the contents or the room that it lacks.
+    pub fn insist<T>(
+        &self,
+        id: Id,
+        call: impl Fn(&mut Venus<Disk>) -> Result<T, Error>,
+    ) -> Result<T, Failed> {
+        for _ in 0..MAX_DOWNLOADS {
+            match self.with_room(&call) {
+                Err(Error::NotCached(blob)) => {
+                    self.download(id, blob).inspect_err(|it| self.note_miss(id, it))?
+                }
+                result => return Ok(result?),
+            }
+        }
+        Err(Error::Disk("it changes or leaves the cache faster than it arrives".into()).into())
+    }
+
+    /// Makes everything so far survive a power cut. Other calls go on meanwhile.
+    pub fn sync_disk(&self) -> Result<(), Error> {
+        let mut disk = self.syncer.lock().expect("A panic ends the process.");
+        let plan = self.lock().venus.begin_sync();
+        let result = plan.run(&mut *disk);
+        self.lock().venus.end_sync(plan, result)
+    }
+
+    /// Waits until the servers have every change so far.
+    pub fn send_log(&self, patience: Duration) -> Result<(), String> {
+        let (_, needed) = self.lock().venus.transactions();
+        self.wait_for(patience, |it| it.venus.is_clean() || it.venus.transactions().0 >= needed)
+    }
+
+    /// Waits until programs see every change that the servers have now.
+    pub fn catch_up(&self, patience: Duration) -> Result<(), String> {
+        let began = Instant::now();
+        let reply = loop {
+            self.check_connected(&self.lock())?;
+            match self.remote.call(Operation::Read(Query::Version)) {
+                Err(_) if began.elapsed() < patience => {
+                    std::thread::park_timeout(super::threads::RETRY_PAUSE)
+                }
+                reply => break reply?,
+            }
+        };
+        let coda::interface::Reply::Version(version) = reply else {
+            return Err(crate::remote::unexpected());
+        };
+        let mut shared = self.lock();
+        // Servers that are behind the cache must be asked, so that they refuse it.
+        if version < shared.shown || shared.outage.is_some() {
+            shared.venus.doubt();
+        }
+        shared.venus.receive(reply).map_err(|error| error.to_string())?;
+        drop(shared);
+        self.wait_for(patience, |it| {
+            it.shown >= version.max(1) && it.venus.has_pulled() && it.outage.is_none()
+        })
+    }
+
+    /// Downloads the hoarded files that the cache lacks. Returns the number and size of all.
+    pub fn fill_hoard(&self) -> Result<(usize, u64), Failed> {
+        let (names, paths) = self.with(|venus| (venus.names().clone(), venus.hoard().clone()));
+        let all = names.blobs_below(&paths);
+        let missing =
+            self.with(|venus| Vec::from_iter(all.iter().filter(|it| !venus.is_cached(&it.1))));
+        // A file that cannot be had must not keep the others out.
+        let first_error = OnceLock::new();
+        in_parallel(&missing, |(id, blob)| match self.download(*id, *blob) {
+            Err(Failed::Local(error)) => {
+                _ = first_error.set(error);
+                Ok(())
+            }
+            result => result,
+        })?;
+        first_error.into_inner().map_or(Ok(()), Err)?;
+        Ok((all.len(), all.iter().map(|(_, blob)| blob.size).sum()))
+    }
+
+    /// Makes a call, and again after the servers have taken the log if the cache is full.
+    fn with_room<T>(
+        &self,
+        call: impl Fn(&mut Venus<Disk>) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        match self.with(&call) {
+            Err(Error::NoSpace) => {
+                if self.lock().outage.is_none() {
+                    _ = self.send_log(CALL_PATIENCE);
+                }
+                self.sync_disk().and_then(|()| self.with(&call))
+            }
+            result => result,
+        }
+    }
+
+    /// Brings a blob into the cache, or else the version that has replaced it.
+    fn download(&self, id: Id, blob: Blob) -> Result<(), Failed> {
+        let mut shared = self.lock();
+        while shared.downloading.contains(&blob.id) {
+            shared = self.wait(shared, Duration::MAX);
+        }
+        if shared.venus.is_cached(&blob) {
+            return Ok(());
+        }
+        self.check_connected(&shared).map_err(Failed::Offline)?;
+        if let Some(outage) = shared.outage.as_ref().filter(|it| it.is_slow) {
+            return Err(Failed::Offline(outage.why.clone()));
+        }
+        shared.downloading.insert(blob.id);
+        drop(shared);
+        let result = self.transfer(id, blob);
+        self.lock().downloading.remove(&blob.id);
+        self.notify();
+        if result? {
+            return Ok(());
+        }
+        self.catch_up(CALL_PATIENCE).map_err(Failed::Offline)?;
+        match self.with(|venus| venus.names().get(id)).and_then(|it| it.contents.blob()) {
+            Some(current) if current == blob => {
+                Err(Error::Disk("GFS lacks its contents".into()).into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Downloads all pieces of a blob. Returns whether GFS has them.
+    fn transfer(&self, id: Id, blob: Blob) -> Result<bool, Failed> {
+        let volume = self.with(|venus| venus.identity()).ok_or(Error::Stale)?.volume;
+        let (mut download, mut disk) =
+            (self.with_room(|it| it.begin_download(id, blob))?, self.disk.clone());
+        let mut receive = || {
+            if self.with(|venus| venus.is_overfull()) {
+                self.sync_disk()?;
+            }
+            while let Some(piece) = download.next_piece() {
+                let Some(bytes) = self.remote.download(volume, piece).map_err(Failed::Offline)?
+                else {
+                    return Ok(false);
+                };
+                download.add(&mut disk, &bytes)?;
+            }
+            Ok(true)
+        };
+        let received = receive();
+        self.with(|venus| venus.end_download(download))?;
+        received
+    }
+
+    /// Waits for a condition. It gives up at the first failure after `patience`.
+    fn wait_for(
+        &self,
+        patience: Duration,
+        is_done: impl Fn(&Shared) -> bool,
+    ) -> Result<(), String> {
+        let (began, mut shared) = (Instant::now(), self.lock());
+        let (mut failures, mut result) = (shared.failures, Ok(()));
+        shared.waiting += 1;
+        self.notify();
+        while !is_done(&shared) && result.is_ok() {
+            let has_failed = std::mem::replace(&mut failures, shared.failures) < failures;
+            result = match shared
+                .outage
+                .as_ref()
+                .filter(|_| has_failed && began.elapsed() >= patience)
+            {
+                Some(outage) => Err(outage.why.clone()),
+                None => self.check_connected(&shared),
+            };
+            if result.is_ok() {
+                shared = self.wait(shared, Duration::MAX);
+            }
+        }
+        shared.waiting -= 1;
+        result
+    }
+
+    fn check_connected(&self, shared: &Shared) -> Result<(), String> {
+        match shared.venus.is_disconnected() {
+            true => Err("the mount is disconnected until `synod-coda reconnect`".into()),
+            false => Ok(()),
+        }
+    }
+
+    fn note_miss(&self, id: Id, failed: &Failed) {
+        let mut shared = self.lock();
+        let names = shared.venus.names();
+        let path =
+            names.get(id).and_then(|it| Some(names.path(it.links.first()?))).unwrap_or_default();
+        let path = String::from_utf8_lossy(&path).into_owned();
+        if !shared.misses.contains(&path) {
+            shared.misses.push_front(path.clone());
+            shared.misses.truncate(MAX_MISSES);
+            drop(shared);
+            print_notice(format_args!(
+                "cannot open {}: it is not cached, and {failed}",
+                visible(path)
+            ));
+        }
+    }
+}
+
+impl From<Error> for Failed {
+    fn from(error: Error) -> Failed {
+        Failed::Local(error)
+    }
+}
+
+impl Display for Failed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Failed::Local(error) => error.fmt(f),
+            Failed::Offline(why) => write!(f, "the servers cannot be used ({why})"),
+        }
+    }
+}

@@ -1,0 +1,475 @@
+//! Translates the requests of FUSE into calls of the cache manager.
+//!
+//! One thread reads the requests. One that must wait for the network or the disk gets a thread of
+//! its own, so there are at most as many as programs that wait.
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::SystemTime;
+
+use bytes::Bytes;
+use coda::Venus;
+use coda::object::{Access, Kind, Link, MAX_NAME_BYTES};
+use coda::venus::{AttributeChange, Error, OpenMode, Replacement};
+use coda::version::Id;
+use coda::volume::MAX_OBJECTS;
+use files::Files;
+use fuser::{
+    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
+    INodeNo, InitFlags, KernelConfig, LockOwner, OpenFlags, Owner, RenameFlags, ReplyAttr,
+    ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs,
+    ReplyWrite, Request, TimeOrNow, WriteFlags,
+};
+use node::request_queue::lock;
+
+use super::client::{Client, Failed};
+use super::disk::Disk;
+use super::posix::{self, BLOCK, TTL, errno, stat};
+use crate::remote::{now, to_time};
+
+/// The two kinds of handles of files. The cache manager counts the handles of each file.
+const READER: FileHandle = FileHandle(0);
+const WRITER: FileHandle = FileHandle(1);
+
+/// The entries of an open folder, as they were when its listing began.
+type Listing = Vec<(Id, FileType, Bytes)>;
+
+pub struct Mount {
+    client: Arc<Client>,
+    syncs_on_close: bool,
+    listings: Mutex<BTreeMap<u64, Listing>>,
+}
+
+impl Mount {
+    pub fn new(client: Arc<Client>, syncs_on_close: bool) -> Mount {
+        Mount { client, syncs_on_close, listings: Mutex::default() }
+    }
+
+    /// Makes a call that may lack contents or room, and passes its result on.
+    fn attempt<T>(
+        &self,
+        id: Id,
+        call: impl Fn(&mut Venus<Disk>) -> Result<T, Error> + Send + 'static,
+        finish: impl FnOnce(&Client, Result<T, Failed>) + Send + 'static,
+    ) {
+        match self.client.with(&call) {
+            Err(Error::NotCached(_) | Error::NoSpace) => {
+                self.aside(move |it| finish(it, it.insist(id, call)))
+            }
+            result => finish(&self.client, result.map_err(Failed::Local)),
+        }
+    }
+
+    /// Runs work on a new thread. If none can start, its dropped reply tells the kernel `EIO`.
+    fn aside(&self, work: impl FnOnce(&Client) + Send + 'static) {
+        let client = self.client.clone();
+        _ = thread::Builder::new().spawn(move || work(&client));
+    }
+
+    fn make(&self, link: Link, kind: Kind, mode: u32, owner: Owner, reply: ReplyEntry) {
+        let create = |venus: &mut Venus<Disk>| {
+            let id = venus.create(link, kind, access(mode, owner), now())?;
+            stat(venus, id)
+        };
+        enter(reply, self.client.with(create));
+    }
+
+    fn sync(&self, reply: ReplyEmpty) {
+        self.aside(|client| confirm(reply, client.sync_disk()));
+    }
+}
+
+impl Filesystem for Mount {
+    fn init(&mut self, _: &Request, config: &mut KernelConfig) -> std::io::Result<()> {
+        // An older kernel works without them.
+        for wish in [
+            InitFlags::FUSE_ATOMIC_O_TRUNC,
+            InitFlags::FUSE_CACHE_SYMLINKS,
+            InitFlags::FUSE_PARALLEL_DIROPS,
+        ] {
+            _ = config.add_capabilities(wish);
+        }
+        Ok(())
+    }
+
+    fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
+        // The reply leaves under the lock, so that it is not older than an invalidation before it.
+        self.client.with(|venus| {
+            let found = venus.lookup(&link(parent, name));
+            enter(reply, found.and_then(|id| id.map_or(Ok(posix::ABSENT), |id| stat(venus, id))));
+        });
+    }
+
+    fn getattr(&self, _: &Request, ino: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
+        self.client.with(|venus| describe(reply, stat(venus, Id(ino.0)).map_err(Failed::Local)));
+    }
+
+    fn setattr(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        mode: Option<u32>,
+        owner: Option<u32>,
+        group: Option<u32>,
+        size: Option<u64>,
+        accessed: Option<TimeOrNow>,
+        modified: Option<TimeOrNow>,
+        _: Option<SystemTime>,
+        handle: Option<FileHandle>,
+        _: Option<SystemTime>,
+        _: Option<SystemTime>,
+        _: Option<SystemTime>,
+        _: Option<BsdFileFlags>,
+        _: bool,
+        reply: ReplyAttr,
+    ) {
+        let (id, now) = (Id(ino.0), now());
+        let time =
+            |time| if let TimeOrNow::SpecificTime(time) = time { to_time(time) } else { now };
+        let (mode, accessed, modified) =
+            (mode.map(|it| it as u16), accessed.map(time), modified.map(time));
+        let change = AttributeChange { mode, owner, group, accessed, modified };
+        let set = move |venus: &mut Venus<Disk>| {
+            match size {
+                Some(size) if handle == Some(WRITER) => venus.truncate(id, size, now)?,
+                Some(size) => {
+                    let mode = if size == 0 { OpenMode::Truncate } else { OpenMode::Write };
+                    venus.open(id, mode, now)?;
+                    let cut = venus.truncate(id, size, now);
+                    venus.close(id, mode).and(cut)?;
+                    venus.forget_pages(id);
+                }
+                None => {}
+            }
+            if size.is_none() || change != AttributeChange::default() {
+                venus.set_attributes(id, change, now)?;
+            }
+            stat(venus, id)
+        };
+        self.attempt(id, set, |_, result| describe(reply, result));
+    }
+
+    fn readlink(&self, _: &Request, ino: INodeNo, reply: ReplyData) {
+        match self.client.with(|venus| venus.names().get(Id(ino.0))).map(|it| it.kind) {
+            Some(Kind::Symlink(target)) => reply.data(&target),
+            Some(_) => reply.error(Errno::EINVAL),
+            None => reply.error(Errno::ESTALE),
+        }
+    }
+
+    fn mknod(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        _: u32,
+        device: u32,
+        owner: Owner,
+        reply: ReplyEntry,
+    ) {
+        match posix::kind(mode, device) {
+            Some(kind) => self.make(link(parent, name), kind, mode, owner, reply),
+            None => reply.error(Errno::EINVAL),
+        }
+    }
+
+    fn mkdir(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        _: u32,
+        owner: Owner,
+        reply: ReplyEntry,
+    ) {
+        self.make(link(parent, name), Kind::Folder, mode, owner, reply);
+    }
+
+    fn symlink(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        target: &Path,
+        owner: Owner,
+        reply: ReplyEntry,
+    ) {
+        let kind = Kind::Symlink(Bytes::copy_from_slice(target.as_os_str().as_bytes()));
+        self.make(link(parent, name), kind, 0o777, owner, reply);
+    }
+
+    fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        confirm(reply, self.client.with(|venus| venus.remove(&link(parent, name), false, now())));
+    }
+
+    fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        confirm(reply, self.client.with(|venus| venus.remove(&link(parent, name), true, now())));
+    }
+
+    fn rename(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        new_parent: INodeNo,
+        new_name: &OsStr,
+        flags: RenameFlags,
+        _: Option<Owner>,
+        reply: ReplyEmpty,
+    ) {
+        let how = match flags.bits() {
+            0 => Replacement::Replace,
+            1 => Replacement::Refuse,
+            2 => Replacement::Exchange,
+            _ => return reply.error(Errno::EINVAL),
+        };
+        let (from, to) = (link(parent, name), link(new_parent, new_name));
+        confirm(reply, self.client.with(|venus| venus.rename(&from, &to, how, now())));
+    }
+
+    fn link(&self, _: &Request, ino: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
+        let id = Id(ino.0);
+        enter(
+            reply,
+            self.client
+                .with(|it| it.link(id, link(parent, name), now()).and_then(|()| stat(it, id))),
+        );
+    }
+
+    fn open(&self, _: &Request, ino: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
+        let (id, mode) = (Id(ino.0), posix::open_mode(flags.0));
+        self.attempt(
+            id,
+            move |venus| venus.open(id, mode, now()),
+            move |client, result| match result {
+                Ok(is_rewritten) => {
+                    let mut flags = FopenFlags::empty();
+                    flags.set(FopenFlags::FOPEN_KEEP_CACHE, !is_rewritten);
+                    flags.set(FopenFlags::FOPEN_NOFLUSH, mode == OpenMode::Read);
+                    forget_attributes(client, id, is_rewritten);
+                    reply.opened(if mode == OpenMode::Read { READER } else { WRITER }, flags);
+                }
+                Err(failed) => reply.error(errno(failed)),
+            },
+        );
+    }
+
+    fn create(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        _: u32,
+        flags: i32,
+        _: bool,
+        owner: Owner,
+        reply: ReplyCreate,
+    ) {
+        let create = |venus: &mut Venus<Disk>| {
+            let id = venus.create(link(parent, name), Kind::File, access(mode, owner), now())?;
+            venus.open(id, OpenMode::Write, now()).and_then(|_| stat(venus, id))
+        };
+        match self.client.with(create) {
+            Ok(it) => reply.created(&TTL, &it, Generation(0), WRITER, FopenFlags::FOPEN_KEEP_CACHE),
+            // Another client has just created it. This error makes the kernel look again.
+            Err(Error::Exists) if flags & libc::O_EXCL == 0 => reply.error(Errno::ESTALE),
+            Err(error) => reply.error(errno(error)),
+        }
+    }
+
+    fn read(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        _: FileHandle,
+        offset: u64,
+        size: u32,
+        _: OpenFlags,
+        _: Option<LockOwner>,
+        reply: ReplyData,
+    ) {
+        match self.client.with(|venus| venus.read(Id(ino.0), offset, size as usize)) {
+            Ok(bytes) => reply.data(&bytes),
+            Err(error) => reply.error(errno(error)),
+        }
+    }
+
+    fn write(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        _: FileHandle,
+        offset: u64,
+        bytes: &[u8],
+        how: WriteFlags,
+        flags: OpenFlags,
+        _: Option<LockOwner>,
+        reply: ReplyWrite,
+    ) {
+        // The kernel appends at the size that it remembers, which may be that of an older version.
+        let appends = flags.0 & libc::O_APPEND != 0 && !how.contains(WriteFlags::FUSE_WRITE_CACHE);
+        let (id, at, length) = (Id(ino.0), (!appends).then_some(offset), bytes.len() as u32);
+        let write = move |venus: &mut Venus<Disk>, bytes: &[u8]| {
+            venus
+                .write(id, at, bytes, now())
+                .map(|at| (at != offset).then(|| venus.forget_pages(id)))
+        };
+        let finish = move |result: Result<_, Failed>| match result {
+            Ok(_) => reply.written(length),
+            Err(failed) => reply.error(errno(failed)),
+        };
+        match self.client.with(|venus| write(venus, bytes)) {
+            Err(Error::NoSpace) => {
+                let bytes = bytes.to_vec();
+                self.aside(move |client| finish(client.insist(id, |venus| write(venus, &bytes))));
+            }
+            result => finish(result.map_err(Failed::Local)),
+        }
+    }
+
+    fn flush(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        handle: FileHandle,
+        _: LockOwner,
+        reply: ReplyEmpty,
+    ) {
+        match (handle == WRITER).then(|| self.client.with(|venus| venus.store(Id(ino.0)))) {
+            Some(Ok(_)) if self.syncs_on_close => self.sync(reply),
+            stored => confirm(reply, stored.transpose().map(drop)),
+        }
+    }
+
+    fn release(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        handle: FileHandle,
+        _: OpenFlags,
+        _: Option<LockOwner>,
+        _: bool,
+        reply: ReplyEmpty,
+    ) {
+        let mode = if handle == READER { OpenMode::Read } else { OpenMode::Write };
+        let closed = self.client.with(|venus| venus.close(Id(ino.0), mode));
+        confirm(
+            reply,
+            closed.map(|is_rewritten| forget_attributes(&self.client, Id(ino.0), is_rewritten)),
+        );
+    }
+
+    fn fsync(&self, _: &Request, ino: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
+        match self.client.with(|venus| venus.store(Id(ino.0))) {
+            Ok(_) => self.sync(reply),
+            Err(error) => reply.error(errno(error)),
+        }
+    }
+
+    fn opendir(&self, _: &Request, _: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+        let mut listings = lock(&self.listings);
+        let handle = listings.last_key_value().map_or(0, |(last, _)| last + 1);
+        listings.insert(handle, Listing::new());
+        reply.opened(FileHandle(handle), FopenFlags::empty());
+    }
+
+    fn readdir(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        handle: FileHandle,
+        offset: u64,
+        mut reply: ReplyDirectory,
+    ) {
+        let mut listings = lock(&self.listings);
+        let listing = listings.entry(handle.0).or_default();
+        if offset == 0 || listing.is_empty() {
+            let names = self.client.with(|venus| venus.names().clone());
+            let Some(folder) = names.get(Id(ino.0)) else { return reply.error(Errno::ENOENT) };
+            let dots = [
+                (&b"."[..], folder.id),
+                (b"..", folder.links.first().map_or(Id::ROOT, |it| it.parent)),
+            ];
+            let entry = |(name, id)| {
+                Some((id, posix::file_type(&names.get(id)?.kind), Bytes::copy_from_slice(name)))
+            };
+            *listing = dots.into_iter().chain(names.entries(folder.id)).filter_map(entry).collect();
+        }
+        for (index, (id, kind, name)) in listing.iter().enumerate().skip(offset as usize) {
+            if reply.add(INodeNo(id.0), index as u64 + 1, *kind, OsStr::from_bytes(name)) {
+                break;
+            }
+        }
+        reply.ok();
+    }
+
+    fn releasedir(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        handle: FileHandle,
+        _: OpenFlags,
+        reply: ReplyEmpty,
+    ) {
+        lock(&self.listings).remove(&handle.0);
+        reply.ok();
+    }
+
+    fn fsyncdir(&self, _: &Request, _: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
+        self.sync(reply);
+    }
+
+    /// Reports the bytes of the volume as used, and the room for one more file as free.
+    fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
+        let (totals, limit) = self.client.with(|venus| (venus.names().totals(), venus.limit()));
+        let free = limit.min(self.client.disk.space().unwrap_or_default().free) / u64::from(BLOCK);
+        let (blocks, objects) = (
+            totals.bytes.div_ceil(BLOCK.into()) + free,
+            MAX_OBJECTS.saturating_sub(totals.objects),
+        );
+        reply.statfs(blocks, free, free, MAX_OBJECTS, objects, BLOCK, MAX_NAME_BYTES as u32, BLOCK);
+    }
+}
+
+fn link(parent: INodeNo, name: &OsStr) -> Link {
+    Link::new(Id(parent.0), name.as_bytes())
+}
+
+/// Returns the access of a new object. The kernel has applied the umask.
+fn access(mode: u32, owner: Owner) -> Access {
+    Access { mode: mode as u16, owner: owner.uid, group: owner.gid }
+}
+
+fn forget_attributes(client: &Client, id: Id, are_stale: bool) {
+    if let Some(kernel) = client.kernel.get().filter(|_| are_stale) {
+        _ = kernel.inval_inode(INodeNo(id.0), -1, 0);
+    }
+}
+
+fn confirm(reply: ReplyEmpty, result: Result<(), Error>) {
+    match result {
+        Ok(()) => reply.ok(),
+        Err(error) => reply.error(errno(error)),
+    }
+}
+
+fn enter(reply: ReplyEntry, result: Result<FileAttr, Error>) {
+    match result {
+        Ok(attributes) => reply.entry(&TTL, &attributes, Generation(0)),
+        Err(error) => reply.error(errno(error)),
+    }
+}
+
+fn describe(reply: ReplyAttr, result: Result<FileAttr, Failed>) {
+    match result {
+        Ok(attributes) => reply.attr(&TTL, &attributes),
+        Err(failed) => reply.error(errno(failed)),
+    }
+}

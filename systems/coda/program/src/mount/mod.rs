@@ -1,0 +1,207 @@
+//! `mount`: a client, as a file system of FUSE.
+
+mod client;
+pub mod control;
+mod disk;
+mod filesystem;
+mod posix;
+pub mod status;
+pub mod table;
+mod threads;
+
+use std::path::{Path, PathBuf, absolute};
+use std::sync::{Arc, mpsc};
+use std::time::Duration;
+use std::{fs, io, thread};
+
+use coda::Venus;
+use coda::venus::Settings;
+use commands::failure::Failure;
+use commands::file;
+use commands::print::{print_notice, print_or_continue};
+use commands::service::stop::watch_for_stop;
+use fuser::{Config, MountOption, Session, SessionACL};
+
+use crate::remote::ServerFlags;
+use client::Client;
+use disk::Disk;
+
+/// The smallest cache.
+const MIN_CACHE_BYTES: u64 = 1 << 20;
+
+/// The time for which a client with a cache waits for the servers before it mounts, and after it
+/// has unmounted.
+const START_TIMEOUT: Duration = Duration::from_secs(3);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The arguments of `mount`.
+#[derive(clap::Args)]
+pub struct MountCommand {
+    /// An empty folder. It is created if it is missing
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+    /// The folder of the cache and the log. It has the only copy of changes that were made offline.
+    /// Without it, DIR.cache
+    #[arg(long, value_name = "DIR")]
+    cache: Option<PathBuf>,
+    /// The bytes of contents that the cache may hold, such as 500M or 20G
+    #[arg(long, value_name = "SIZE", default_value = "10G", value_parser = parse_size)]
+    cache_size: u64,
+    /// Let other users in. The permissions of the files apply
+    #[arg(long)]
+    allow_other: bool,
+    /// Make every close wait for the disk, as fsync does
+    #[arg(long)]
+    sync_on_close: bool,
+    /// Unmount at the end of standard input
+    #[arg(long, hide = true)]
+    with_parent: bool,
+    #[command(flatten)]
+    servers: ServerFlags,
+}
+
+impl MountCommand {
+    /// Serves the folder until it is unmounted, or until a signal arrives.
+    pub fn run(self) -> Result<(), Failure> {
+        let remote = self.servers.remote()?;
+        let folder = prepare(&self.folder).map_err(|error| file::fail(&self.folder, error))?;
+        let cache = self.cache.clone().unwrap_or_else(|| folder.with_added_extension("cache"));
+        if absolute(&cache).is_ok_and(|it| it.starts_with(&folder)) {
+            return Err(file::fail(
+                &cache,
+                "the cache must be outside the mount: name another --cache",
+            ));
+        }
+        let disk = Disk::open(&cache).map_err(|error| file::fail(&cache, error))?;
+        let venus = Venus::recover(disk, Settings::new(self.cache_size)).map_err(|error| {
+            Failure::damaged(format!(
+                "{}: {error}. Keep this folder, and mount with another --cache",
+                cache.display()
+            ))
+        })?;
+        end_at_panic();
+        let client = Arc::new(Client::new(venus, remote));
+        threads::start(&client);
+        let is_new = client.with(|venus| venus.version() == 0);
+        if let Err(why) =
+            within(&client, if is_new { Duration::MAX } else { START_TIMEOUT }, Client::catch_up)
+            && is_new
+        {
+            return Err(Failure::new(format!(
+                "a new cache needs the servers: {why}\nStart them, or check --servers"
+            )));
+        }
+        control::listen(client.clone()).map_err(|error| file::fail(&cache, error))?;
+        self.serve(&client, &folder)?;
+        client.sync_disk().map_err(|error| file::fail(&cache, error))?;
+        _ = within(&client, STOP_TIMEOUT, Client::send_log);
+        match client.with(|venus| venus.usage().changes) {
+            0 => print_or_continue("unmounted. The servers have every change"),
+            count => print_or_continue(format_args!(
+                "unmounted. The next mount of {} sends {count} changes",
+                cache.display()
+            )),
+        }
+        Ok(())
+    }
+
+    fn serve(&self, client: &Arc<Client>, folder: &Path) -> Result<(), Failure> {
+        let mut config = Config::default();
+        config.acl = if self.allow_other { SessionACL::All } else { SessionACL::Owner };
+        config.mount_options = vec![
+            MountOption::FSName(table::source(&client.disk.root)),
+            MountOption::Subtype("synod-coda".into()),
+            MountOption::DefaultPermissions,
+            MountOption::NoAtime,
+            MountOption::NoSuid,
+            MountOption::NoDev,
+        ];
+        let stop = watch_for_stop(self.with_parent)?;
+        let mount = filesystem::Mount::new(client.clone(), self.sync_on_close);
+        let session = Session::new(mount, folder, &config).map_err(|error| {
+            file::fail(
+                folder,
+                format!(
+                    "cannot mount: {error}. It needs Linux with /dev/fuse, and the package fuse3"
+                ),
+            )
+        })?;
+        _ = client.kernel.set(session.notifier());
+        let (signalled, ended) = mpsc::channel();
+        let unmounted = signalled.clone();
+        thread::spawn(move || unmounted.send(Some(session.run())));
+        thread::spawn(move || stop.blocking_recv().map(|()| signalled.send(None)));
+        print_or_continue(format_args!(
+            "mounted {} with the cache {}",
+            folder.display(),
+            client.disk.root.display()
+        ));
+        let served = ended.recv().ok().flatten().or_else(|| {
+            if !table::detach(folder) {
+                print_notice(format_args!(
+                    "cannot unmount: run fusermount3 -uz {}",
+                    folder.display()
+                ));
+            }
+            // The kernel ends the session once programs have closed their files.
+            ended.recv_timeout(START_TIMEOUT).ok().flatten()
+        });
+        served.transpose().map(drop).map_err(|error| file::fail(folder, error))
+    }
+}
+
+/// Waits for the servers, but not beyond their first failure or a timeout.
+fn within(
+    client: &Arc<Client>,
+    timeout: Duration,
+    wait: fn(&Client, Duration) -> Result<(), String>,
+) -> Result<(), String> {
+    let (client, (sender, result)) = (client.clone(), mpsc::channel());
+    thread::spawn(move || sender.send(wait(&client, Duration::ZERO)));
+    result.recv_timeout(timeout).unwrap_or_else(|_| Err("they do not answer".into()))
+}
+
+/// Returns the real path of an empty folder. It takes away a mount whose process was killed.
+fn prepare(folder: &Path) -> io::Result<PathBuf> {
+    let folder = absolute(folder)?;
+    let real = folder
+        .parent()
+        .zip(folder.file_name())
+        .and_then(|(above, name)| Some(above.canonicalize().ok()?.join(name)));
+    if let Some(old) = table::mounts().into_iter().find(|it| Some(&it.folder) == real.as_ref()) {
+        let is_dead = rustix::fs::statvfs(&old.folder).err() == Some(rustix::io::Errno::NOTCONN);
+        if !is_dead || !table::detach(&old.folder) {
+            return Err(io::Error::other("it is mounted already"));
+        }
+    }
+    fs::create_dir_all(&folder)?;
+    match fs::read_dir(&folder)?.next() {
+        Some(_) => Err(io::Error::other("a mount would hide its files: name an empty folder")),
+        None => folder.canonicalize(),
+    }
+}
+
+/// Makes a panic of any thread end the process. Programs then get errors instead of waiting.
+fn end_at_panic() {
+    let report = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        report(panic);
+        std::process::exit(101);
+    }));
+}
+
+pub fn parse_size(text: &str) -> Result<u64, String> {
+    let (digits, unit) =
+        text.split_at(text.find(|it: char| !it.is_ascii_digit()).unwrap_or(text.len()));
+    let unit = unit.to_ascii_uppercase();
+    let unit = unit.strip_suffix("IB").or(unit.strip_suffix('B')).unwrap_or(&unit);
+    let power = ["", "K", "M", "G", "T"].iter().position(|it| *it == unit);
+    let bytes = digits
+        .parse::<u64>()
+        .ok()
+        .zip(power)
+        .and_then(|(count, power)| count.checked_mul(1 << (10 * power)));
+    bytes
+        .filter(|it| (MIN_CACHE_BYTES..=1 << 50).contains(it))
+        .ok_or("write a size from 1M to 1024T".into())
+}

@@ -1,0 +1,208 @@
+//! The work of a mount in the background.
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use coda::interface::{Query, Reply};
+use coda::object::Piece;
+use coda::transaction::TransactionId;
+use coda::venus::{Invalidations, Step};
+use commands::print::{print_notice, print_or_continue};
+use fuser::INodeNo;
+use replica::Operation;
+
+use super::client::{Client, Outage};
+use crate::remote::in_parallel;
+use crate::wire::Request;
+
+/// The pause after a failure.
+pub const RETRY_PAUSE: Duration = Duration::from_millis(250);
+
+/// The time between two syncs of the disk, and between two looks at the hoard.
+const TICK: Duration = Duration::from_secs(1);
+
+/// The time for which a change waits for those that follow it, such as the write after a create.
+const FIRST_DELAY: Duration = Duration::from_millis(10);
+
+/// The pause after a transaction, as a multiple of its duration and at most. A busy client thus
+/// spends a tenth of its time on the servers, and its temporary files never leave it.
+const PAUSE_FACTOR: u32 = 9;
+const MAX_PAUSE: Duration = Duration::from_secs(2);
+
+/// The duration from which a failed attempt counts as slow.
+const SLOW: Duration = Duration::from_secs(1);
+
+/// Starts the threads. They end with the process.
+pub fn start(client: &Arc<Client>) {
+    let all: [fn(&Client); 4] = [reintegrate, await_callbacks, sync_disk, keep_hoard];
+    for work in all {
+        let client = client.clone();
+        thread::spawn(move || work(&client));
+    }
+}
+
+/// The times that decide when the log is sent.
+struct Pace {
+    /// The end of the pause after the last transaction.
+    earliest: Instant,
+    /// The time at which the log is sent, once it has a change.
+    due: Option<Instant>,
+}
+
+fn reintegrate(client: &Client) {
+    let mut pace = Pace { earliest: Instant::now(), due: None };
+    // A log that is sealed cancels nothing more, so it is sealed only after a sign of life.
+    let mut known_failures = None;
+    loop {
+        let (began, mut shared) = (Instant::now(), client.lock());
+        if shared.venus.is_disconnected() {
+            known_failures = None;
+            drop(client.wait(shared, Duration::MAX));
+            continue;
+        }
+        let step = match known_failures.replace(shared.failures) == Some(shared.failures) {
+            true => {
+                let may_send = shared.waiting > 0 || pace.due.is_some_and(|due| due <= began);
+                shared.venus.step(may_send)
+            }
+            false => {
+                shared.venus.doubt();
+                Ok(Step::Call(Operation::Read(Query::Version)))
+            }
+        };
+        if step == Ok(Step::Wait) {
+            let due = pace.due.unwrap_or(pace.earliest.max(began + FIRST_DELAY));
+            pace.due = Some(due).filter(|_| !shared.venus.is_clean());
+            drop(client.wait(shared, pace.due.map_or(Duration::MAX, |due| due - began)));
+            continue;
+        }
+        drop(shared);
+        if let Err(why) =
+            step.map_err(|it| it.to_string()).and_then(|it| take(client, it, &mut pace))
+        {
+            note_failure(client, why, began);
+        }
+    }
+}
+
+fn take(client: &Client, step: Step, pace: &mut Pace) -> Result<(), String> {
+    let reply = match step {
+        Step::Wait => return Ok(()),
+        Step::Sync => return client.sync_disk().map_err(|error| error.to_string()),
+        Step::Upload(id, pieces) => return in_parallel(&pieces, |it| upload(client, id, *it)),
+        Step::Register => Reply::Registered(client.remote.register()?),
+        Step::Call(operation) => client.remote.call(operation)?,
+    };
+    if reply == Reply::Committed {
+        let taken = pace.due.take().map_or(Duration::ZERO, |due| due.elapsed());
+        pace.earliest = Instant::now() + MAX_PAUSE.min(taken * PAUSE_FACTOR);
+    }
+    let (is_success, mut shared) =
+        (matches!(reply, Reply::Committed | Reply::Page(_)), client.lock());
+    let known = shared.venus.names().totals().conflicts;
+    let changed = shared.venus.receive(reply).map_err(|error| error.to_string())?;
+    let (version, conflicts) = (shared.venus.version(), shared.venus.names().totals().conflicts);
+    drop(shared);
+    // The kernel may need answers from this process before it forgets a name, so no lock is held.
+    invalidate(client, &changed);
+    let mut shared = client.lock();
+    shared.shown = version;
+    let has_returned = shared.outage.take_if(|_| is_success).is_some();
+    drop(shared);
+    client.notify();
+    if has_returned {
+        print_or_continue("connected");
+    }
+    if conflicts > known {
+        print_or_continue(format_args!("conflicts: {conflicts}. `synod-coda status` lists them"));
+    }
+    Ok(())
+}
+
+fn upload(client: &Client, id: TransactionId, piece: Piece) -> Result<(), String> {
+    let read =
+        || client.with(|it| it.read_piece(piece)).map(Into::into).map_err(|it| it.to_string());
+    match client.remote.upload(id, piece, read)? {
+        None => client.with(|venus| venus.note_uploaded(piece)),
+        // The next attempt finds out what the volume has.
+        Some(reply @ Reply::Staged(_)) => _ = client.with(|venus| venus.receive(reply)),
+        Some(Reply::Committed) => client.with(|venus| venus.note_uploaded(piece)),
+        Some(Reply::Refused(refusal)) => return Err(refusal.to_string()),
+        Some(_) => return Err(crate::remote::unexpected()),
+    }
+    Ok(())
+}
+
+/// Makes the kernel forget attributes and names. It drops the pages of a file at the next `open`.
+pub fn invalidate(client: &Client, changed: &Invalidations) {
+    let Some(kernel) = client.kernel.get() else { return };
+    // An error means that the kernel does not know the object.
+    changed.objects.iter().for_each(|id| _ = kernel.inval_inode(INodeNo(id.0), -1, 0));
+    for link in &changed.links {
+        _ = kernel.inval_entry(INodeNo(link.parent.0), OsStr::from_bytes(&link.name));
+    }
+}
+
+fn await_callbacks(client: &Client) {
+    let mut heard = 0;
+    loop {
+        let mut shared = client.lock();
+        while shared.venus.is_disconnected() || shared.outage.is_some() {
+            shared = client.wait(shared, Duration::MAX);
+        }
+        let (known, began) = (heard.max(shared.venus.version()), Instant::now());
+        drop(shared);
+        match client.remote.ask(&Request::Watch(known)) {
+            Ok(reply) => {
+                if let Reply::Version(version) = reply {
+                    heard = version;
+                }
+                _ = client.with(|venus| venus.receive(reply));
+                client.notify();
+            }
+            // The wait for a callback does not make a failure slow.
+            Err(why) => note_failure(client, why, began + 2 * SLOW),
+        }
+    }
+}
+
+fn note_failure(client: &Client, why: String, began: Instant) {
+    let mut shared = client.lock();
+    let outage = Outage { why: why.clone(), is_slow: began.elapsed() > SLOW };
+    let is_new = shared.outage.replace(outage).is_none();
+    shared.failures += 1;
+    drop(shared);
+    client.notify();
+    if is_new {
+        print_or_continue(format_args!("offline: {why}"));
+    }
+    thread::park_timeout(RETRY_PAUSE);
+}
+
+fn sync_disk(client: &Client) {
+    loop {
+        thread::park_timeout(TICK);
+        if client.with(|venus| venus.needs_sync())
+            && let Err(error) = client.sync_disk()
+        {
+            return print_notice(format_args!(
+                "{error}. Nothing can be changed until the next mount"
+            ));
+        }
+    }
+}
+
+fn keep_hoard(client: &Client) {
+    let mut filled = None;
+    loop {
+        let version = Some(client.with(|venus| venus.version()));
+        let began = Instant::now();
+        if version != filled && client.lock().outage.is_none() && client.fill_hoard().is_ok() {
+            filled = version;
+        }
+        thread::park_timeout(TICK.max(began.elapsed().min(TICK) * PAUSE_FACTOR));
+    }
+}

@@ -1,0 +1,82 @@
+//! The flags of a server.
+
+use std::path::PathBuf;
+use std::sync::OnceLock;
+
+use gfs_beside::{GfsAccount, GfsFlags};
+use login::{Login, Token};
+use node::tls::{Credentials, TlsFiles};
+
+use super::blobs::Blobs;
+use crate::wire::SERVICE;
+
+// The flags.
+#[derive(clap::Args)]
+pub struct Coda {
+    /// The file with the secret that all servers and clients share. Its holders can read and change
+    /// every file. `up` creates one
+    #[arg(long, value_name = "FILE")]
+    pub(super) token_file: Option<PathBuf>,
+    /// The certificate of the port for clients, in PEM. Clients then need TLS
+    #[arg(long, value_name = "FILE", requires = "key_file")]
+    cert_file: Option<PathBuf>,
+    /// The key of that certificate
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    key_file: Option<PathBuf>,
+    /// The folder in GFS for the contents of files. Without it, /coda
+    #[arg(long, value_name = "PATH")]
+    gfs_folder: Option<String>,
+    #[command(flatten)]
+    pub(super) gfs: GfsFlags,
+    #[arg(skip)]
+    loaded: OnceLock<Settings>,
+}
+
+/// The token and the GFS that the flags name.
+#[derive(Clone)]
+pub struct Settings {
+    pub login: Option<Login>,
+    pub blobs: Option<Blobs>,
+}
+
+impl Coda {
+    /// Reads the files that the flags name.
+    pub(super) fn load(&self) -> Result<(), String> {
+        let load = |(certificate, key)| {
+            let (trusted, requires_certificates, is_self_signed) = (None, false, false);
+            Credentials::load(TlsFiles {
+                certificate,
+                key,
+                trusted,
+                requires_certificates,
+                is_self_signed,
+            })
+        };
+        let tls = self.cert_file.clone().zip(self.key_file.clone()).map(load).transpose();
+        let tls = tls.map_err(|error| error.to_string())?.map(Into::into);
+        let token = self.token_file.as_deref().map(Token::read).transpose()?;
+        let folder = self.gfs_folder.as_deref().unwrap_or("/coda");
+        if !folder.starts_with('/') {
+            return Err(format!("--gfs-folder must begin with a slash, as /{folder} does"));
+        }
+        let blobs =
+            self.gfs.config(GfsAccount::default())?.map(|it| Blobs::new(it, folder)).transpose()?;
+        let login = token.map(|token| Login { service: &SERVICE, token, tls });
+        // `up` and `chaos` add both flags for their nodes.
+        if std::env::args_os().nth(1).is_some_and(|it| it == "serve")
+            && (login.is_none() || blobs.is_none())
+        {
+            return Err("a server needs --token-file and --gfs. `up` provides both".into());
+        }
+        _ = self.loaded.set(Settings { login, blobs });
+        Ok(())
+    }
+
+    pub(super) fn settings(&self) -> Settings {
+        self.loaded.get().expect("The platform prepares a system first.").clone()
+    }
+
+    pub(super) fn has_tls(&self) -> bool {
+        self.cert_file.is_some()
+    }
+}

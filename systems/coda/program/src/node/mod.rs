@@ -1,0 +1,74 @@
+//! A server: a replica of the volume, and the port for clients.
+
+mod blobs;
+mod client;
+mod flags;
+mod port;
+mod replication;
+pub mod simulation;
+mod surroundings;
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+
+use commands::failure::Failure;
+use commands::system::{Surroundings, System};
+use exhibit::Entry;
+use tokio::net::TcpStream;
+
+pub use flags::Coda;
+use port::Port;
+use replication::Volumes;
+
+impl System for Coda {
+    const NAME: &str = "coda";
+    const ABOUT: &str = "A file system over GFS that goes on working offline";
+    const NUMBER: u8 = 11;
+    const PORT: u16 = surroundings::PORT;
+    const FORMATS: &[(&str, u64)] = &[
+        ("volume format", coda::volume::FORMAT),
+        ("cache format", coda::venus::FORMAT as u64),
+        ("backup format", crate::cli::archive::FORMAT as u64),
+    ];
+
+    type Replication = Volumes;
+    type Client = client::FileClient;
+
+    fn prepare(&self) -> Result<(), Failure> {
+        self.load().map_err(Failure::new)
+    }
+
+    fn surround(&self, data: &Path, base_port: Option<u16>) -> Result<Surroundings, Failure> {
+        surroundings::create(self, data, base_port)
+    }
+
+    fn replication(&self) -> Volumes {
+        Volumes(self.settings())
+    }
+
+    /// Gives the connection a thread, because the client of GFS blocks.
+    async fn serve(&self, stream: TcpStream, port: &Arc<Port>) -> io::Result<()> {
+        let (port, (done, end)) = (port.clone(), tokio::sync::oneshot::channel());
+        let socket = stream.into_std()?;
+        std::thread::Builder::new().spawn(move || done.send(port.serve(socket)))?;
+        end.await.unwrap_or(Ok(()))
+    }
+
+    fn refusal(reason: &str) -> Vec<u8> {
+        login::refusal(reason)
+    }
+
+    fn hints(&self, node: SocketAddr) -> Vec<String> {
+        surroundings::hints(node)
+    }
+
+    fn exhibit() -> Entry {
+        simulation::entry()
+    }
+
+    fn further_exhibits() -> &'static [Entry] {
+        coda::lab::entries()
+    }
+}
