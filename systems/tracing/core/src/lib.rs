@@ -1,2 +1,41 @@
-//! The store of spans, critical paths and the map of services.
-#![no_std]
+//! The collector of Dapper (Sigelman and others, 2010), without any I/O: the store of spans, the
+//! tree of a trace with its critical path, and the map of services.
+//!
+//! Spans stay in OTLP's protobuf from the wire to the disk, and are read in place. A collector
+//! stores whatever it receives, also twice. A reader asks all collectors, and drops the repeats.
+//! So collectors need no consensus, and an exporter may retry at any of them.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`wire`], [`schema`], [`otlp`] | protobuf, the messages of OTLP, and views of them |
+//! | [`batch`], [`block`] | an export as compressed blocks, and their format |
+//! | [`store`], [`index`] | segments with a bound, their recovery, and their Bloom filters |
+//! | [`question`], [`filter`] | what one collector answers |
+//! | [`trace`], [`critical_path`] | the tree of one trace |
+//! | [`overview`] | the results of a search, and the map of services |
+
+#![cfg_attr(not(feature = "lab"), no_std)]
+
+extern crate alloc;
+
+pub mod batch;
+pub mod block;
+pub mod critical_path;
+pub mod draft;
+pub mod filter;
+mod id;
+pub mod index;
+#[cfg(feature = "lab")]
+pub mod lab;
+pub mod limits;
+mod mutant;
+pub mod otlp;
+pub mod overview;
+pub mod question;
+pub mod schema;
+pub mod store;
+pub mod trace;
+pub mod wire;
+
+pub use id::{SpanId, TraceId};
+pub use mutant::Mutant;

@@ -1,0 +1,114 @@
+//! Checks an export, and packs its spans into blocks. This needs no store, so any thread does it.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::block::{Block, Summary};
+use crate::index::{EXTENT_KEYS, Key};
+use crate::limits::{BLOCK_BYTES, MAX_ORIGIN_BYTES, MAX_SERVICE_BYTES, MAX_SPAN_BYTES};
+use crate::otlp::{self, Encoder, Origin, Span};
+use crate::schema::Message;
+
+/// The spans of an export.
+#[derive(Clone, Debug, Default)]
+pub struct Batch {
+    /// The blocks with the valid spans.
+    pub blocks: Vec<Block>,
+    /// The number of valid spans.
+    pub accepted: u64,
+    /// The number of the others.
+    pub rejected: u64,
+    /// Why the first of those is invalid.
+    pub reason: Option<&'static str>,
+}
+
+/// The block that is being filled.
+#[derive(Default)]
+struct OpenBlock {
+    encoder: Encoder,
+    summary: Summary,
+    /// The position of the last span's resource.
+    resource: Option<usize>,
+}
+
+impl Batch {
+    /// Packs a message `ExportTraceServiceRequest`.
+    ///
+    /// # Errors
+    /// Returns a sentence if the message is malformed. An invalid span is only counted.
+    pub fn of(export: &[u8]) -> Result<Batch, String> {
+        Message::ExportTraceServiceRequest.validate(export)?;
+        let (mut batch, mut open) = (Batch::default(), OpenBlock::default());
+        for (origin, bytes) in otlp::spans(export) {
+            let span = Span::of(bytes);
+            if let Some(reason) = find_fault(&origin, &span) {
+                batch.rejected += 1;
+                batch.reason.get_or_insert(reason);
+                continue;
+            }
+            batch.accepted += 1;
+            open.push(&origin, &span);
+            if open.is_full() {
+                batch.blocks.push(core::mem::take(&mut open).finish());
+            }
+        }
+        batch.blocks.extend((open.summary.spans > 0).then(|| open.finish()));
+        Ok(batch)
+    }
+}
+
+fn find_fault(origin: &Origin, span: &Span) -> Option<&'static str> {
+    let [first_url, second_url] = origin.schema_urls;
+    let parts = [origin.resource, origin.scope, first_url, second_url];
+    Some(match () {
+        () if span.trace.0 == 0 => "A trace ID must have 16 bytes that are not all zero.",
+        () if span.id.0 == 0 => "A span ID must have 8 bytes that are not all zero.",
+        () if !matches!(span.parent.len(), 0 | 8) => {
+            "The ID of a parent must have 8 bytes or none."
+        }
+        () if span.bytes.len() > MAX_SPAN_BYTES => "A span may have at most 1 MiB.",
+        () if parts.iter().map(|part| part.len()).sum::<usize>() > MAX_ORIGIN_BYTES => {
+            "A resource and a scope may have at most 64 KiB together."
+        }
+        () if origin.service.len() > MAX_SERVICE_BYTES => {
+            "The name of a service may have at most 1,024 bytes."
+        }
+        () => return None,
+    })
+}
+
+impl OpenBlock {
+    fn push(&mut self, origin: &Origin, span: &Span) {
+        if self.resource.replace(origin.position.0) != Some(origin.position.0) {
+            let service = String::from_utf8_lossy(origin.service);
+            self.add(Key::service(service.as_bytes()));
+            if let Err(at) = self.summary.services.binary_search_by(|it| (**it).cmp(&service)) {
+                self.summary.services.insert(at, service.into());
+            }
+        }
+        self.add(Key::trace(span.trace));
+        self.add(Key::name(span.name));
+        if span.is_error() {
+            self.add(Key::ERROR);
+        }
+        let Summary { spans, starts, .. } = &mut self.summary;
+        let (first, last) = if *spans == 0 { (span.start, span.start) } else { *starts };
+        (*spans, *starts) = (*spans + 1, (first.min(span.start), last.max(span.start)));
+        self.encoder.push(origin, span.bytes);
+    }
+
+    fn add(&mut self, Key(key): Key) {
+        if let Err(at) = self.summary.keys.binary_search(&key) {
+            self.summary.keys.insert(at, key);
+        }
+    }
+
+    /// Returns whether it must end. A span adds at most four keys.
+    fn is_full(&self) -> bool {
+        self.encoder.bytes().len() >= BLOCK_BYTES || self.summary.keys.len() + 4 > EXTENT_KEYS
+    }
+
+    fn finish(self) -> Block {
+        Block::new(self.summary, self.encoder.bytes())
+    }
+}

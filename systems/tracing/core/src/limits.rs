@@ -1,0 +1,47 @@
+//! The limits on what is stored and read.
+
+/// The bytes of a span. An SDK keeps 128 attributes, so each may have 8 KiB.
+pub const MAX_SPAN_BYTES: usize = 1 << 20;
+
+/// The bytes of a resource and a scope together. Each block repeats them, and they have about 1 KiB
+/// in Kubernetes.
+pub const MAX_ORIGIN_BYTES: usize = 64 << 10;
+
+/// The bytes of the name of a service, which the index keeps in memory. A host name has 253.
+pub const MAX_SERVICE_BYTES: usize = 1024;
+
+/// The depth of messages. Each level of a nested attribute takes at most three, and the way to it
+/// at most six, so values may have 19 levels.
+pub const MAX_DEPTH: usize = 64;
+
+/// The uncompressed bytes after which a block ends. A look-up decompresses a whole block, which
+/// takes about 0.1 ms.
+pub const BLOCK_BYTES: usize = 256 << 10;
+
+/// The uncompressed bytes of any block: it ends with the largest span of the largest origin.
+pub const MAX_BLOCK_BYTES: usize = BLOCK_BYTES + MAX_SPAN_BYTES + 2 * MAX_ORIGIN_BYTES;
+
+/// The spans of one trace that a collector returns. Jaeger's page stalls at about 10,000.
+pub const MAX_TRACE_SPANS: usize = 200_000;
+
+/// The bytes of those spans: 335 for each.
+pub const MAX_TRACE_BYTES: usize = 64 << 20;
+
+/// The spans from which a collector makes a map, or the results of a search. They take 18 MB.
+pub const MAX_OUTLINES: usize = 200_000;
+
+/// The bytes of a span's name in the results of a search.
+pub const MAX_OUTLINE_NAME_BYTES: usize = 200;
+
+/// The traces in one page of a search.
+pub const MAX_RESULTS: usize = 1_000;
+
+/// The services that a collector lists.
+pub const MAX_SERVICES: usize = 10_000;
+
+/// The uncompressed bytes after which a search or a map ends: about a million spans, and a fraction
+/// of a second. A search then returns where to continue.
+pub const MAX_SCAN_BYTES: usize = 256 << 20;
+
+/// The bytes after which one part of a backup ends.
+pub const BACKUP_PART_BYTES: usize = 4 << 20;

@@ -1,0 +1,134 @@
+//! Combines the answers of collectors into the results of a search, and into the map of services.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use crate::id::{SpanId, TraceId};
+use crate::question::{Answer, Outline, Position};
+
+/// One result of a search. Its times are those that the hosts have reported.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Found {
+    /// The earliest span without a parent, which names the trace.
+    pub root: Outline,
+    /// The nanoseconds from the start of the root to the last end of a span without a parent.
+    pub duration: u64,
+    /// The number of spans.
+    pub spans: usize,
+    /// The number of spans whose status is an error.
+    pub errors: usize,
+    /// The number of spans of each service.
+    pub services: BTreeMap<Arc<str>, usize>,
+}
+
+/// The services, and the calls between them.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ServiceMap {
+    /// The spans of each service.
+    pub services: BTreeMap<Arc<str>, Traffic>,
+    /// The spans of the second service whose parents belong to the first.
+    pub calls: BTreeMap<(Arc<str>, Arc<str>), Traffic>,
+}
+
+/// Some spans.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Traffic {
+    /// Their nanoseconds, in ascending order.
+    pub durations: Vec<u64>,
+    /// The number of those whose status is an error.
+    pub errors: usize,
+}
+
+/// Returns the newest `limit` traces among the matches of all collectors. It moves the position of
+/// each collector past the matches that it has used, or to `None` if the collector has no more.
+pub fn choose(
+    answers: &[Answer],
+    positions: &mut [Option<Position>],
+    limit: usize,
+) -> Vec<TraceId> {
+    let (mut chosen, mut used) = (BTreeSet::new(), alloc::vec![0; answers.len()]);
+    loop {
+        let heads = answers.iter().zip(&used).map(|(answer, used)| answer.matches.get(*used));
+        let heads = heads.enumerate().filter_map(|(at, head)| Some((at, head?)));
+        let Some((at, head)) = heads.max_by_key(|(_, head)| head.start) else { break };
+        if chosen.len() == limit && !chosen.contains(&head.trace) {
+            break;
+        }
+        chosen.insert(head.trace);
+        (used[at], positions[at]) = (used[at] + 1, Some(head.position));
+    }
+    for ((answer, used), position) in answers.iter().zip(used).zip(positions) {
+        if used == answer.matches.len() {
+            *position = answer.next;
+        }
+    }
+    chosen.into_iter().collect()
+}
+
+/// Returns a result for each trace, the latest start first.
+pub fn summarize(outlines: Vec<Outline>) -> Vec<Found> {
+    let outlines = distinct(outlines);
+    let mut results = Vec::from_iter(outlines.chunk_by(|a, b| a.trace == b.trace).map(|spans| {
+        let is_orphan = |span: &Outline| parent_of(span, spans).is_none();
+        let rank = |span: &&Outline| (span.parent != SpanId(0), !is_orphan(span), span.start);
+        let root = spans.iter().min_by_key(rank).expect("A chunk is not empty.");
+        let tops = spans.iter().filter(|span| is_orphan(span)).chain([root]);
+        let end = tops.map(|span| span.start.saturating_add(span.duration)).max();
+        let mut services = BTreeMap::new();
+        spans.iter().for_each(|span| *services.entry(span.service.clone()).or_default() += 1);
+        Found {
+            root: root.clone(),
+            duration: end.unwrap_or(root.start) - root.start,
+            spans: spans.len(),
+            errors: spans.iter().filter(|span| span.is_error).count(),
+            services,
+        }
+    }));
+    results.sort_by_key(|found| core::cmp::Reverse(found.root.start));
+    results
+}
+
+impl ServiceMap {
+    /// Returns the map of these spans.
+    pub fn of(outlines: Vec<Outline>) -> ServiceMap {
+        let (outlines, mut map) = (distinct(outlines), ServiceMap::default());
+        for spans in outlines.chunk_by(|a, b| a.trace == b.trace) {
+            for span in spans {
+                map.services.entry(span.service.clone()).or_default().add(span);
+                if let Some(parent) = parent_of(span, spans).filter(|it| it.service != span.service)
+                {
+                    let pair = (parent.service.clone(), span.service.clone());
+                    map.calls.entry(pair).or_default().add(span);
+                }
+            }
+        }
+        let all = map.services.values_mut().chain(map.calls.values_mut());
+        all.for_each(|traffic| traffic.durations.sort_unstable());
+        map
+    }
+}
+
+impl Traffic {
+    /// Returns the least duration that this many percent of the spans do not exceed.
+    pub fn percentile(&self, percent: usize) -> u64 {
+        let rank = (self.durations.len() * percent).div_ceil(100);
+        self.durations.get(rank.saturating_sub(1)).copied().unwrap_or_default()
+    }
+
+    fn add(&mut self, span: &Outline) {
+        self.durations.push(span.duration);
+        self.errors += usize::from(span.is_error);
+    }
+}
+
+fn distinct(mut outlines: Vec<Outline>) -> Vec<Outline> {
+    outlines.sort_unstable();
+    outlines.dedup();
+    outlines
+}
+
+/// Returns the parent of a span among the sorted spans of its trace.
+fn parent_of<'a>(span: &Outline, spans: &'a [Outline]) -> Option<&'a Outline> {
+    spans.get(spans.partition_point(|it| it.id < span.parent)).filter(|it| it.id == span.parent)
+}

@@ -1,0 +1,221 @@
+//! The segments of a collector: appending, deleting the oldest, and recovery.
+//!
+//! Segments are files with rising numbers. Only the newest one grows, and a commit is synced before
+//! the next one is written. So only the last commit of the newest segment can be torn. Anything
+//! else that is unreadable is damage, which costs the damaged blocks and is reported.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use files::{Error, Files};
+
+use crate::Mutant;
+use crate::block::{self, Block, Place, Stored};
+use crate::index::{Index, Segment};
+
+/// The size of a segment, unless the store is small. Recovery reads one at a time.
+const SEGMENT_BYTES: u64 = 8 << 20;
+
+/// The bounds of a store.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Bounds {
+    /// The bytes of all segments. It must hold a segment and the largest block.
+    pub disk_bytes: u64,
+    /// The bytes of a segment, unless it has only one block.
+    pub segment_bytes: u64,
+    /// The bytes of the index, apart from the last commit.
+    pub index_bytes: u64,
+}
+
+/// The writer of a collector's files. Its index has only what is durable.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Store {
+    index: Index,
+    bounds: Bounds,
+    mutant: Option<Mutant>,
+    /// The bytes of a torn commit that recovery has discarded.
+    pub discarded: u64,
+}
+
+/// The reason why a store cannot be opened.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum OpenError {
+    /// The disk has failed.
+    Files(Error),
+    /// The segment with this name has another version of the format.
+    Version(String, u32),
+}
+
+impl From<Error> for OpenError {
+    fn from(error: Error) -> OpenError {
+        OpenError::Files(error)
+    }
+}
+
+/// Returns the name of a segment.
+pub fn file_name(number: u64) -> String {
+    format!("{number:016x}.spans")
+}
+
+fn number_of(name: &str) -> Option<u64> {
+    let number = u64::from_str_radix(name.strip_suffix(".spans")?, 16).ok()?;
+    (file_name(number) == name && number < u64::MAX / 2).then_some(number)
+}
+
+impl Bounds {
+    /// Returns the bounds for a size on disk. A deletion frees at most a sixteenth of it. The index
+    /// usually needs a hundredth, and reaches its bound only if spans have almost no content.
+    pub fn for_disk(disk_bytes: u64) -> Bounds {
+        let part = disk_bytes / 16;
+        Bounds { disk_bytes, segment_bytes: part.min(SEGMENT_BYTES), index_bytes: part }
+    }
+}
+
+impl Store {
+    /// Reads all segments, discards a torn commit, and deletes what exceeds the bounds.
+    ///
+    /// # Errors
+    /// Fails if the disk does, or if a segment has another version.
+    pub fn open(
+        files: &mut impl Files,
+        bounds: Bounds,
+        mutant: Option<Mutant>,
+    ) -> Result<Store, OpenError> {
+        let mut numbers = Vec::from_iter(files.list()?.iter().filter_map(|name| number_of(name)));
+        numbers.sort_unstable();
+        if numbers.is_empty() {
+            files.create(&file_name(1))?;
+            numbers.push(1);
+        }
+        let mut store = Store { index: Index::default(), bounds, mutant, discarded: 0 };
+        for (at, &number) in numbers.iter().enumerate() {
+            let segment = store.recover(files, number, at + 1 == numbers.len())?;
+            match at {
+                0 => store.index.active = segment,
+                _ => store.index.push(segment),
+            }
+        }
+        // A killed process leaves bytes and names that a power cut could still undo.
+        let name = file_name(store.index.active.number);
+        files.sync(&name)?;
+        files.sync_name(&name)?;
+        store.make_room(files, 0)?;
+        Ok(store)
+    }
+
+    /// Returns the index.
+    pub fn index(&self) -> &Index {
+        &self.index
+    }
+
+    /// Makes blocks durable, with one sync for each segment that they reach.
+    ///
+    /// # Errors
+    /// After [`Error::Full`], the store is intact, and may have some of the blocks. After any other
+    /// error, it must be opened again.
+    pub fn append(&mut self, files: &mut impl Files, mut blocks: &[Block]) -> Result<(), Error> {
+        while let Some(first) = blocks.first() {
+            let (used, limit) = (self.index.active.totals.bytes, self.bounds.segment_bytes);
+            if used > 0 && used + first.length() > limit {
+                self.begin_segment(files)?;
+            }
+            let mut end = self.index.active.totals.bytes;
+            let fitting = blocks.iter().take_while(|block| {
+                end += block.length();
+                end <= limit
+            });
+            let (now, later) = blocks.split_at(fitting.count().max(1));
+            self.commit(files, now)?;
+            blocks = later;
+        }
+        Ok(())
+    }
+
+    fn commit(&mut self, files: &mut impl Files, blocks: &[Block]) -> Result<(), Error> {
+        let (segment, commit) = (self.index.active.number, self.index.active.totals.bytes);
+        let length: u64 = blocks.iter().map(Block::length).sum();
+        let (name, mut bytes) = (file_name(segment), Vec::with_capacity(length as usize));
+        for block in blocks {
+            block.write(Place { segment, offset: commit + bytes.len() as u64, commit }, &mut bytes);
+        }
+        if self.mutant != Some(Mutant::DeletesLate) {
+            self.make_room(files, length)?;
+        }
+        if let Err(error) = files.write(&name, commit, &bytes) {
+            // The remains would look like damage once this segment is sealed.
+            let undone = files.truncate(&name, commit).and_then(|()| files.sync(&name));
+            return Err(undone.map_or_else(|why| Error::Failed(format!("{why:?}")), |()| error));
+        }
+        if self.mutant != Some(Mutant::SkipsSync) {
+            files.sync(&name)?;
+        }
+        blocks.iter().for_each(|block| self.index.active.add(&block.summary, block.length()));
+        self.make_room(files, 0)
+    }
+
+    fn begin_segment(&mut self, files: &mut impl Files) -> Result<(), Error> {
+        let number = self.index.active.number + 1;
+        files.create(&file_name(number))?;
+        if self.mutant != Some(Mutant::ForgetsName) {
+            files.sync_name(&file_name(number))?;
+        }
+        self.index.push(Segment::new(number));
+        Ok(())
+    }
+
+    /// Deletes the oldest segments until these further bytes fit. Each deletion is durable before
+    /// the next step, so a power cut leaves no gap, and never more than the bound.
+    fn make_room(&mut self, files: &mut impl Files, needed: u64) -> Result<(), Error> {
+        while let Some(newest) = self.index.sealed.len().checked_sub(1) {
+            let (totals, bounds) = (self.index.totals(), self.bounds);
+            if totals.bytes + needed <= bounds.disk_bytes && totals.memory <= bounds.index_bytes {
+                break;
+            }
+            let at = if self.mutant == Some(Mutant::DeletesNewest) { newest } else { 0 };
+            let name = file_name(self.index.sealed[at].number);
+            match files.remove(&name) {
+                // An operator may have made room by hand.
+                Ok(()) | Err(Error::Missing) => files.sync_name(&name)?,
+                Err(error) => return Err(error),
+            }
+            self.index.remove(at);
+        }
+        Ok(())
+    }
+
+    fn recover(
+        &mut self,
+        files: &mut impl Files,
+        number: u64,
+        is_newest: bool,
+    ) -> Result<Segment, OpenError> {
+        let name = file_name(number);
+        let bytes = files.read(&name, 0, usize::MAX)?;
+        let blocks = block::scan(&bytes, number, 0);
+        let blocks = blocks.map_err(|version| OpenError::Version(name.clone(), version))?;
+        let mut end = bytes.len() as u64;
+        if is_newest && self.mutant != Some(Mutant::KeepsTornWrite) {
+            let intact = end_of_last_commit(&blocks);
+            self.discarded = end - intact;
+            end = intact;
+            files.truncate(&name, end)?;
+        }
+        let mut segment = Segment::new(number);
+        for block in blocks.iter().filter(|block| block.place.offset < end) {
+            segment.skip_to(block.place.offset);
+            segment.add(&block.summary, block.bytes.len() as u64);
+        }
+        segment.skip_to(end);
+        Ok(segment)
+    }
+}
+
+/// Returns the first gap in the last commit of which a block is intact, or else its end.
+fn end_of_last_commit(blocks: &[Stored]) -> u64 {
+    let start = blocks.last().map_or(0, |last| last.place.commit.min(last.place.offset));
+    blocks.iter().fold(start, |end, block| match block.place.offset == end {
+        true => end + block.bytes.len() as u64,
+        false => end,
+    })
+}

@@ -1,0 +1,207 @@
+//! The tree of a trace (Dapper §2.1), from spans that may be repeated, missing or contradictory.
+//!
+//! No function here recurses, so a chain of any depth is safe.
+
+use alloc::collections::BTreeMap;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use crate::Mutant;
+use crate::id::SpanId;
+use crate::otlp::{self, Origin, Span, text_attribute};
+
+/// The spans of a trace in the order of a waterfall: each before its children, and siblings by
+/// their starts.
+#[derive(Clone, Debug, Default)]
+pub struct Trace<'a> {
+    /// The spans.
+    pub nodes: Vec<Node<'a>>,
+    /// One origin for each distinct resource.
+    pub resources: Vec<Origin<'a>>,
+}
+
+/// A span in its tree.
+#[derive(Clone, Debug)]
+pub struct Node<'a> {
+    /// The span as it was sent.
+    pub span: Span<'a>,
+    /// Its message `InstrumentationScope`.
+    pub scope: &'a [u8],
+    /// The index of its resource.
+    pub resource: usize,
+    /// The index of its parent.
+    pub parent: Option<usize>,
+    /// The number of its ancestors.
+    pub depth: usize,
+    /// The nanoseconds that are added to its times, because the clock of its host differs.
+    pub shift: i128,
+    /// What is wrong with its place in the tree.
+    pub flaw: Option<Flaw>,
+}
+
+/// A reason why the tree may differ from what has happened.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Flaw {
+    /// No collector has its parent.
+    MissingParent,
+    /// It is its own ancestor, and is shown without a parent.
+    Cycle,
+    /// An earlier span has the same ID, and gets the children.
+    SharedId,
+}
+
+impl Node<'_> {
+    /// Returns its start on the clock of its root.
+    pub fn start(&self) -> u64 {
+        (i128::from(self.span.start) + self.shift).clamp(0, u64::MAX.into()) as u64
+    }
+
+    /// Returns its end on the clock of its root. It is not before the start.
+    pub fn end(&self) -> u64 {
+        self.start().saturating_add(self.span.duration())
+    }
+}
+
+impl<'a> Trace<'a> {
+    /// Builds the tree from exports that have only spans of one trace.
+    pub fn assemble(exports: &[&'a [u8]], adjusts_clocks: bool, mutant: Option<Mutant>) -> Self {
+        let mut trace = Trace::read(exports);
+        // An exporter that gets no acknowledgement sends its spans again, perhaps elsewhere.
+        let identity = |it: &Node<'a>| {
+            (
+                it.span.id,
+                it.span.start,
+                it.span.end,
+                it.span.name,
+                trace.resources[it.resource].service,
+            )
+        };
+        trace.nodes.sort_by(|a, b| identity(a).cmp(&identity(b)));
+        if mutant != Some(Mutant::ShowsRepeats) {
+            trace.nodes.dedup_by(|a, b| identity(a) == identity(b));
+        }
+        trace.link_parents();
+        trace.cut_cycles();
+        trace.arrange();
+        if adjusts_clocks && mutant != Some(Mutant::TrustsClocks) && trace.adjust_clocks() {
+            trace.arrange();
+        }
+        trace
+    }
+
+    /// Returns the first start and the last end.
+    pub fn interval(&self) -> (u64, u64) {
+        let start = self.nodes.iter().map(Node::start).min().unwrap_or_default();
+        (start, self.nodes.iter().map(Node::end).max().unwrap_or(start))
+    }
+
+    /// Returns the children of each span, and then the spans without a parent.
+    pub fn children(&self) -> Vec<Vec<usize>> {
+        let mut children = vec![Vec::new(); self.nodes.len() + 1];
+        for (at, node) in self.nodes.iter().enumerate() {
+            children[node.parent.unwrap_or(self.nodes.len())].push(at);
+        }
+        children
+    }
+
+    fn read(exports: &[&'a [u8]]) -> Trace<'a> {
+        let (mut trace, mut known) = (Trace::default(), BTreeMap::new());
+        for export in exports {
+            let (mut position, mut resource) = (None, 0);
+            for (origin, bytes) in otlp::spans(export) {
+                if position.replace(origin.position.0) != Some(origin.position.0) {
+                    resource = *known.entry(origin.resource).or_insert_with(|| {
+                        trace.resources.push(origin);
+                        trace.resources.len() - 1
+                    });
+                }
+                let (span, scope) = (Span::of(bytes), origin.scope);
+                let node =
+                    Node { span, scope, resource, parent: None, depth: 0, shift: 0, flaw: None };
+                trace.nodes.push(node);
+            }
+        }
+        trace
+    }
+
+    /// Finds the parents. The spans are sorted by their IDs.
+    fn link_parents(&mut self) {
+        let ids = Vec::from_iter(self.nodes.iter().map(|node| node.span.id));
+        for (at, node) in self.nodes.iter_mut().enumerate() {
+            let wanted = SpanId::of(node.span.parent);
+            let first = ids.partition_point(|id| *id < wanted);
+            node.parent = (wanted.0 != 0 && ids.get(first) == Some(&wanted)).then_some(first);
+            if at > 0 && ids[at - 1] == ids[at] {
+                node.flaw = Some(Flaw::SharedId);
+            } else if wanted.0 != 0 && node.parent.is_none() {
+                node.flaw = Some(Flaw::MissingParent);
+            }
+        }
+    }
+
+    /// Walks up from each span. A walk that meets itself has found a cycle, whose earliest span
+    /// loses its parent.
+    fn cut_cycles(&mut self) {
+        let mut walks = vec![None; self.nodes.len()];
+        for walk in 0..self.nodes.len() {
+            let mut next = Some(walk);
+            while let Some(at) = next.filter(|at| walks[*at].is_none()) {
+                (walks[at], next) = (Some(walk), self.nodes[at].parent);
+            }
+            let Some(met) = next.filter(|at| walks[*at] == Some(walk)) else { continue };
+            let up = |at: &usize| self.nodes[*at].parent.filter(|parent| *parent != met);
+            let cycle = core::iter::successors(Some(met), up);
+            let earliest = cycle.min_by_key(|at| self.nodes[*at].span.start).unwrap_or(met);
+            (self.nodes[earliest].parent, self.nodes[earliest].flaw) = (None, Some(Flaw::Cycle));
+        }
+    }
+
+    /// Puts the spans into the order of a waterfall.
+    fn arrange(&mut self) {
+        let mut children = self.children();
+        let latest_first = |at: &usize| core::cmp::Reverse((self.nodes[*at].start(), *at));
+        children.iter_mut().for_each(|siblings| siblings.sort_unstable_by_key(latest_first));
+        let mut arranged: Vec<Node> = Vec::with_capacity(self.nodes.len());
+        let mut stack = Vec::from_iter(children[self.nodes.len()].iter().map(|at| (*at, None)));
+        while let Some((at, parent)) = stack.pop() {
+            stack.extend(children[at].iter().map(|child| (*child, Some(arranged.len()))));
+            let depth = parent.map_or(0, |parent: usize| arranged[parent].depth + 1);
+            arranged.push(Node { parent, depth, ..self.nodes[at].clone() });
+        }
+        self.nodes = arranged;
+    }
+
+    /// Moves the spans whose times cannot be true, with their descendants on the same host (Dapper
+    /// §2.1: a client sends a call before the server receives it). Returns whether any has moved.
+    fn adjust_clocks(&mut self) -> bool {
+        let clocks = Vec::from_iter(self.resources.iter().map(|origin| {
+            let names: [&[u8]; 2] = [b"host.id", b"host.name"];
+            names.into_iter().find_map(|name| text_attribute(origin.resource, name))
+        }));
+        for at in 0..self.nodes.len() {
+            let (earlier, later) = self.nodes.split_at_mut(at);
+            let child = &mut later[0];
+            let Some(parent) = child.parent.map(|parent| &earlier[parent]) else { continue };
+            let [own, other] = [child.resource, parent.resource].map(|at| clocks[at]);
+            let has_same_clock = child.resource == parent.resource || own.is_some() && own == other;
+            child.shift = if has_same_clock { parent.shift } else { estimate_shift(parent, child) };
+        }
+        self.nodes.iter().any(|node| node.shift != 0)
+    }
+}
+
+/// Returns 0 if the times of a child on another host are plausible. Otherwise it assumes, as
+/// Cristian's algorithm does, that the request and the response take equally long.
+fn estimate_shift(parent: &Node, child: &Node) -> i128 {
+    let (own, other) = (child.span, parent.span);
+    let slack = other.duration().checked_sub(own.duration());
+    let is_early = own.start < parent.start();
+    // A client that has failed may have stopped waiting.
+    let was_awaited = own.kind == Span::SERVER && other.kind == Span::CLIENT && !other.is_error();
+    let is_late = was_awaited && slack.is_some() && own.start + own.duration() / 2 > parent.end();
+    if !is_early && !is_late {
+        return 0;
+    }
+    let delay = slack.filter(|_| own.kind != Span::CONSUMER).unwrap_or(0) / 2;
+    i128::from(parent.start()) + i128::from(delay) - i128::from(own.start)
+}
