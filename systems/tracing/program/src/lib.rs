@@ -1,1 +1,25 @@
-//! Collects traces by OTLP, and draws them.
+//! Collects traces by OTLP, and draws them. The crate `dapper` makes the decisions.
+//!
+//! | module | content |
+//! |---|---|
+//! | `http` | the ports: HTTP/1.1 and HTTP/2, access, and OTLP |
+//! | `json_export` | OTLP's JSON as protobuf |
+//! | `collector`, `folder` | the thread that writes, and the real files |
+//! | `cluster`, `remote` | questions to all collectors, and a client of one |
+//! | `api`, `page` | the answers as JSON, and the page that draws them |
+//! | `cli` | the commands |
+
+mod api;
+mod cli;
+mod cluster;
+mod collector;
+mod folder;
+#[doc(hidden)]
+pub mod fuzzing;
+mod http;
+mod json_export;
+mod refusal;
+mod remote;
+mod units;
+
+pub use cli::main;

@@ -1,3 +1,10 @@
-//! Collects traces by OTLP, and draws them.
+//! The program `synod-tracing`.
 
-fn main() {}
+/// Exports are allocated on one thread and freed on another, for which glibc is slower.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+fn main() -> std::process::ExitCode {
+    commands::version::set_commit(git_commit::hash!());
+    synod_tracing::main()
+}

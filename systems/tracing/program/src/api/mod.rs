@@ -1,0 +1,139 @@
+//! What readers get: searches, traces and the map as JSON, the page, and parts of a backup.
+
+mod monitoring;
+mod parameters;
+mod search;
+mod trace;
+
+use dapper::overview::{ServiceMap, Traffic};
+use dapper::question::Question;
+use hyper::StatusCode;
+use serde_json::{Value, json};
+
+use crate::cluster::{Answers, Cluster};
+use crate::collector::Workers;
+use crate::http::export::JSON;
+use crate::refusal::{Refusal, Result};
+pub use monitoring::monitor;
+use parameters::Cursor;
+pub use parameters::Parameters;
+pub use search::Search;
+pub use trace::draw_exports;
+
+/// The bytes of JSON after which a trace is cut: 670 for each of the most spans.
+pub const MAX_RESPONSE_BYTES: usize = 128 << 20;
+
+const PATHS: &str = "The paths are /, /v1/traces, /api/search, /api/traces/ID, /api/services, \
+    /api/map, /api/backup, /status, /metrics, /health, /livez and /readyz.";
+
+/// A response.
+pub struct Document {
+    pub status: StatusCode,
+    /// The content type.
+    pub kind: &'static str,
+    pub bytes: Vec<u8>,
+}
+
+/// Combines the answers of all collectors.
+pub struct Reader<'a> {
+    pub cluster: &'a Cluster,
+    pub workers: &'a Workers,
+}
+
+impl Document {
+    pub fn new(kind: &'static str, bytes: impl Into<Vec<u8>>) -> Document {
+        Document { status: StatusCode::OK, kind, bytes: bytes.into() }
+    }
+
+    pub fn binary(bytes: Vec<u8>) -> Document {
+        Document::new("application/octet-stream", bytes)
+    }
+
+    fn json(json: &Value) -> Document {
+        Document::new(JSON, json.to_string())
+    }
+}
+
+impl Reader<'_> {
+    pub async fn get(&self, path: &str, mut parameters: Parameters) -> Result<Document> {
+        if let Some(id) = path.strip_prefix("/api/traces/") {
+            return self.trace(id, parameters).await;
+        }
+        match path {
+            "/" => Ok(page()),
+            "/api/search" => {
+                let search = Search::parse(&mut parameters)?;
+                parameters.finish()?;
+                self.search(search).await
+            }
+            "/api/services" => {
+                parameters.finish()?;
+                self.services().await
+            }
+            "/api/map" => {
+                let starts = parameters.starts()?;
+                parameters.finish()?;
+                let answers = self.cluster.ask(|_| Some(Question::Recent(starts))).await?;
+                self.workers.run(|| map(answers)).await
+            }
+            "/api/backup" => {
+                let cursor = parameters.take("next", Cursor::parse)?.unwrap_or_default();
+                parameters.finish()?;
+                self.backup(cursor).await
+            }
+            "/status" => Ok(monitoring::status(self.cluster.statuses().await?)),
+            _ => Err(Refusal::new(StatusCode::NOT_FOUND, PATHS)),
+        }
+    }
+
+    async fn services(&self) -> Result<Document> {
+        let all = self.cluster.ask(|_| Some(Question::Services)).await?;
+        let names = all.answers.iter().flat_map(|answer| &answer.services);
+        let names = std::collections::BTreeSet::from_iter(names);
+        let warnings = all.warnings("Each collector lists only its 10,000 newest services.");
+        Ok(Document::json(&json!({ "services": names, "warnings": warnings })))
+    }
+
+    /// Returns a line with the cursor of the next part, which is empty at the end, and then blocks.
+    async fn backup(&self, mut cursor: Cursor) -> Result<Document> {
+        let all = self.cluster.ask(|name| cursor.position(name).map(Question::Blocks)).await?;
+        if let Some(failure) = all.failures.first() {
+            return Err(Refusal::unavailable(failure));
+        }
+        let next = cursor.advance(&all.names, all.answers.iter().map(|answer| answer.next));
+        let mut bytes = (next.unwrap_or_default() + "\n").into_bytes();
+        all.answers.iter().for_each(|answer| bytes.extend(&answer.bytes));
+        Ok(Document::binary(bytes))
+    }
+}
+
+fn page() -> Document {
+    let html = concat!(
+        include_str!("../page/page.html"),
+        "<style>",
+        include_str!("../page/page.css"),
+        "</style>"
+    );
+    let script = concat!(
+        include_str!("../page/common.js"),
+        include_str!("../page/search.js"),
+        include_str!("../page/waterfall.js"),
+        include_str!("../page/map.js"),
+        include_str!("../page/page.js"),
+    );
+    Document::new("text/html; charset=utf-8", node::admin::console::page(html, script))
+}
+
+fn map(all: Answers) -> Document {
+    let warnings = all.warnings("The map has only the newest 200,000 spans of each collector.");
+    let map = ServiceMap::of(all.answers.into_iter().flat_map(|it| it.outlines).collect());
+    let describe = |traffic: &Traffic, mut json: Value| {
+        (json["spans"], json["errors"]) = (traffic.durations.len().into(), traffic.errors.into());
+        (json["p50_ns"], json["p99_ns"]) = [50, 99].map(|it| traffic.percentile(it).into()).into();
+        json
+    };
+    let services = map.services.iter().map(|(name, it)| describe(it, json!({ "name": name })));
+    let calls = map.calls.iter().map(|((a, b), it)| describe(it, json!({ "from": a, "to": b })));
+    let (services, calls) = (Vec::from_iter(services), Vec::from_iter(calls));
+    Document::json(&json!({ "services": services, "calls": calls, "warnings": warnings }))
+}

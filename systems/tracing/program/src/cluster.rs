@@ -1,0 +1,156 @@
+//! Asks all collectors. They share nothing but their addresses, and a silent one is a warning.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, RandomState};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use bytes::Bytes;
+use dapper::question::{Answer, Question};
+use futures_util::future::join_all;
+use hyper::{Request, StatusCode};
+use node::Url;
+use serde::de::DeserializeOwned;
+
+use crate::collector::{Collector, Status};
+use crate::refusal::{Refusal, Result};
+use crate::remote::Remote;
+
+/// The paths at which a collector answers for itself alone. The number is the version of postcard's
+/// encoding of their messages.
+pub const QUESTION: &str = "/peer/1/question";
+pub const STATUS: &str = "/peer/1/status";
+
+/// The header with the identity of the collector that asks. All may have the same list of peers.
+pub const ASKER: &str = "synod-collector";
+
+/// The time that a peer has for an answer. The longest scan takes about a second.
+pub const PEER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The peers of a collector. Each read holds the answers of all.
+const MAX_PEERS: usize = 64;
+
+/// The name of the collector that a client has reached.
+const OWN_NAME: &str = "this collector";
+
+/// A collector, and the others that it knows.
+pub struct Cluster {
+    pub own: Collector,
+    /// A number that differs for each collector and each start.
+    pub identity: String,
+    peers: Peers,
+}
+
+/// The other collectors.
+pub struct Peers {
+    pub urls: Vec<Url>,
+    /// A file with further ones, which is read for each request.
+    pub file: Option<PathBuf>,
+    /// The way to any of them, apart from its URL.
+    pub template: Remote,
+}
+
+/// The answers to one question.
+#[derive(Default)]
+pub struct Answers {
+    /// The name of each collector that has answered.
+    pub names: Vec<String>,
+    pub answers: Vec<Answer>,
+    /// Why the others have not.
+    pub failures: Vec<String>,
+}
+
+impl Cluster {
+    pub fn new(own: Collector, peers: Peers) -> Cluster {
+        Cluster { own, identity: RandomState::new().hash_one(std::process::id()).to_string(), peers }
+    }
+
+    /// Asks each collector the question that belongs to its name, if there is one.
+    pub async fn ask(&self, question: impl Fn(&str) -> Option<Question>) -> Result<Answers> {
+        let ask = async |peer: Option<Remote>| {
+            let name = peer.as_ref().map_or(OWN_NAME.into(), |peer| peer.url.to_string());
+            let answer = match (question(&name)?, peer) {
+                (question, None) => self.own.answer(question).await.map_err(|it| it.text),
+                (question, Some(peer)) => {
+                    let bytes = postcard::to_allocvec(&question).unwrap_or_default();
+                    self.call(&peer, QUESTION, bytes).await.transpose()?
+                }
+            };
+            Some((name, answer))
+        };
+        let all = [None].into_iter().chain(self.remotes()?.into_iter().map(Some));
+        let mut found = Answers::default();
+        for (name, answer) in join_all(Vec::from_iter(all.map(ask))).await.into_iter().flatten() {
+            match answer {
+                Ok(answer) => _ = (found.names.push(name), found.answers.push(answer)),
+                Err(why) => found.failures.push(format!("The spans of {name} are missing: {why}")),
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns the name of each collector, with its status or the reason why it has none.
+    pub async fn statuses(&self) -> Result<Vec<(String, std::result::Result<Status, String>)>> {
+        let ask = async |peer: Remote| {
+            Some((peer.url.to_string(), self.call(&peer, STATUS, Vec::new()).await.transpose()?))
+        };
+        let others = join_all(Vec::from_iter(self.remotes()?.into_iter().map(ask))).await;
+        let own = (OWN_NAME.into(), Ok(self.own.status()));
+        Ok([own].into_iter().chain(others.into_iter().flatten()).collect())
+    }
+
+    /// Returns the answer of a peer, or `None` if it is this collector.
+    async fn call<T: DeserializeOwned>(
+        &self,
+        peer: &Remote,
+        path: &str,
+        body: Vec<u8>,
+    ) -> std::result::Result<Option<T>, String> {
+        let head = Request::post(path).header(ASKER, &self.identity);
+        let response = peer.send(head, Bytes::from(body)).await?;
+        if response.status() == StatusCode::NO_CONTENT {
+            return Ok(None);
+        }
+        postcard::from_bytes(response.body()).map(Some).map_err(|_| "it is no collector".into())
+    }
+
+    fn remotes(&self) -> Result<Vec<Remote>> {
+        self.peers.list().map_err(Refusal::unavailable)
+    }
+}
+
+impl Peers {
+    /// Returns each peer once.
+    pub fn list(&self) -> std::result::Result<Vec<Remote>, String> {
+        let listed = self.file.as_deref().map(read_urls).transpose()?.unwrap_or_default();
+        let has_tls = self.template.tls.clients.is_some();
+        let urls = self.urls.iter().chain(&listed).map(|url| url.or_tls(has_tls));
+        let urls = BTreeMap::from_iter(urls.map(|url| (url.to_string(), url)));
+        if urls.len() > MAX_PEERS {
+            return Err(format!("A collector can have at most {MAX_PEERS} peers."));
+        }
+        if let Some(url) = urls.values().find(|url| has_tls && !url.is_secure()) {
+            return Err(format!("The peer {url} has no TLS, but this collector has: write https."));
+        }
+        Ok(urls.into_values().map(|url| Remote { url, ..self.template.clone() }).collect())
+    }
+}
+
+impl Answers {
+    /// Returns the reasons why the answers may be incomplete. `cut` describes their limit.
+    pub fn warnings(&self, cut: &str) -> Vec<String> {
+        let mut warnings = self.failures.clone();
+        for (name, Answer { damaged, .. }) in self.names.iter().zip(&self.answers) {
+            let text = format!("The disk of {name} has {damaged} damaged bytes of spans.");
+            warnings.extend((*damaged > 0).then_some(text));
+        }
+        warnings.extend(self.answers.iter().any(|it| it.is_cut).then(|| cut.into()));
+        warnings
+    }
+}
+
+fn read_urls(file: &Path) -> std::result::Result<Vec<Url>, String> {
+    let text = commands::file::read(file).map_err(|why| why.to_string())?;
+    let lines = text.lines().map(str::trim).filter(|it| !it.is_empty() && !it.starts_with('#'));
+    lines.map(|line| line.parse().map_err(|why| format!("{}: {why}", file.display()))).collect()
+}

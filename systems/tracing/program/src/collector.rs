@@ -1,0 +1,228 @@
+//! A store on real files. One thread writes, and commits all waiting exports with one sync. Readers
+//! take a copy of the index, and never wait for that thread.
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, mpsc};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use commands::failure::Failure;
+use commands::file;
+use commands::print::print_notice;
+use dapper::batch::Batch;
+use dapper::block::VERSION;
+use dapper::index::Index;
+use dapper::question::{Answer, Question};
+use dapper::store::{Bounds, OpenError, Store};
+use files::{Error, Files};
+use node::Gate;
+use node::request_queue::lock;
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Semaphore, oneshot};
+use tokio::time::timeout;
+
+use crate::folder::{Folder, describe};
+use crate::refusal::{Refusal, Result};
+
+/// The time that a commit may take. Exporters give up after 10 s, so they can still try elsewhere.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The bytes of blocks that wait for the disk. The blocks of a larger export wait alone.
+const QUEUE_BYTES: u32 = 32 << 20;
+
+/// The questions that are answered at a time. Each may hold a trace of 64 MiB.
+const READERS: usize = 2;
+
+/// Exports that wait for a commit, each with the way to its response.
+type Waiting = (Batch, Box<dyn FnOnce(bool) + Send>);
+
+/// The spans of one folder.
+pub struct Collector {
+    path: PathBuf,
+    bounds: Bounds,
+    queue: mpsc::Sender<Waiting>,
+    room: Arc<Semaphore>,
+    readers: Workers,
+    shared: Arc<Shared>,
+    /// The spans that were invalid.
+    pub rejected: AtomicU64,
+    /// The exports that were refused as a whole.
+    pub refused: AtomicU64,
+}
+
+/// A limit on the threads that do one kind of work.
+pub struct Workers(Arc<Semaphore>);
+
+/// The state of a collector, for operators.
+#[derive(Serialize, Deserialize)]
+pub struct Status {
+    /// Why it cannot store spans now.
+    pub problem: Option<String>,
+    pub spans: u64,
+    pub disk_bytes: u64,
+    pub max_disk_bytes: u64,
+    pub free_bytes: u64,
+    pub damaged_bytes: u64,
+    pub index_bytes: u64,
+    pub accepted_spans: u64,
+    pub rejected_spans: u64,
+    pub refused_exports: u64,
+    pub commits: u64,
+}
+
+#[derive(Default)]
+struct Shared {
+    index: Mutex<Arc<Index>>,
+    /// When the running commit began.
+    committing: Mutex<Option<Instant>>,
+    is_full: AtomicBool,
+    accepted: AtomicU64,
+    commits: AtomicU64,
+}
+
+impl Collector {
+    /// Recovers a folder, or creates it. If the disk fails later, `failed` gets the reason.
+    pub fn open(
+        path: &Path,
+        bounds: Bounds,
+        gate: Option<Gate>,
+        failed: tokio::sync::mpsc::UnboundedSender<Failure>,
+    ) -> std::result::Result<Collector, Failure> {
+        let folder_lock = node::log::lock(path).map_err(|why| Failure::new(why.to_string()))?;
+        if node::log::has_log(path) {
+            return Err(file::fail(path, "it has the data of another system: change --data"));
+        }
+        let mut folder = Folder::new(path, gate);
+        let mut store = Store::open(&mut folder, bounds, None).map_err(|error| match error {
+            OpenError::Files(error) => file::fail(path, describe(&error)),
+            OpenError::Version(name, found) => file::fail(
+                &path.join(name),
+                format!("it has the format {found}, not {VERSION}: use the release that wrote it"),
+            ),
+        })?;
+        report_recovery(path, &store);
+        let (shared, (queue, waiting)) = (Arc::<Shared>::default(), mpsc::channel());
+        *lock(&shared.index) = Arc::new(store.index().clone());
+        let (own, own_path) = (shared.clone(), path.to_owned());
+        thread::spawn(move || {
+            if let Err(error) = own.write(&mut store, &mut folder, &waiting) {
+                let why = format!("the disk has failed: {}", describe(&error));
+                _ = failed.send(file::fail(&own_path, why));
+            }
+            drop(folder_lock);
+        });
+        let (room, readers) = (Arc::new(Semaphore::new(QUEUE_BYTES as usize)), Workers::new(READERS));
+        let (path, rejected, refused) = (path.into(), 0.into(), 0.into());
+        Ok(Collector { path, bounds, queue, room, readers, shared, rejected, refused })
+    }
+
+    /// Returns once the spans are durable. After an error they may be stored, or not.
+    pub async fn append(&self, batch: Batch) -> Result<()> {
+        let bytes = batch.blocks.iter().map(|it| it.length()).sum::<u64>();
+        let stored = async {
+            // A small export takes more memory than its blocks.
+            let weight = (bytes + 1024).min(QUEUE_BYTES.into()) as u32;
+            let permit = self.room.clone().acquire_many_owned(weight).await.ok()?;
+            let (sender, is_stored) = oneshot::channel();
+            // The permit lasts as long as the blocks, also if the client has left.
+            let respond = move |is_stored| drop((permit, sender.send(is_stored)));
+            self.queue.send((batch, Box::new(respond))).ok()?;
+            is_stored.await.ok()
+        };
+        let why = match timeout(COMMIT_TIMEOUT, stored).await {
+            Ok(Some(true)) => return Ok(()),
+            Ok(Some(false)) => "is full",
+            Ok(None) => "has failed",
+            Err(_) => "is too slow",
+        };
+        Err(Refusal::unavailable(format!("The disk of this collector {why}. Try again.")))
+    }
+
+    /// Answers from the spans that are durable now.
+    pub async fn answer(&self, question: Question) -> Result<Answer> {
+        let (index, folder) = (lock(&self.shared.index).clone(), Folder::new(&self.path, None));
+        let answer = self.readers.run(move || question.answer(&index, &folder)).await?;
+        answer.map_err(|why| Refusal::unavailable(format!("A read fails: {}.", describe(&why))))
+    }
+
+    pub fn status(&self) -> Status {
+        let (shared, totals) = (&self.shared, lock(&self.shared.index).totals());
+        let is_stalled = lock(&shared.committing).is_some_and(|it| it.elapsed() > COMMIT_TIMEOUT);
+        let free_bytes = Folder::new(&self.path, None).space().unwrap_or_default().free;
+        // A collector that is not ready gets no exports, which could show that it has room again.
+        let is_full = shared.is_full.load(Relaxed) && free_bytes < self.bounds.segment_bytes;
+        let problems = [(is_stalled, "the disk does not respond"), (is_full, "the disk is full")];
+        Status {
+            problem: problems.iter().find(|it| it.0).map(|it| it.1.into()),
+            spans: totals.spans,
+            disk_bytes: totals.bytes,
+            max_disk_bytes: self.bounds.disk_bytes,
+            free_bytes,
+            damaged_bytes: totals.damaged,
+            index_bytes: totals.memory,
+            accepted_spans: shared.accepted.load(Relaxed),
+            rejected_spans: self.rejected.load(Relaxed),
+            refused_exports: self.refused.load(Relaxed),
+            commits: shared.commits.load(Relaxed),
+        }
+    }
+}
+
+impl Shared {
+    fn write(
+        &self,
+        store: &mut Store,
+        folder: &mut Folder,
+        waiting: &mpsc::Receiver<Waiting>,
+    ) -> std::result::Result<(), Error> {
+        for first in waiting {
+            let (batches, responses): (Vec<_>, Vec<_>) =
+                [first].into_iter().chain(waiting.try_iter()).unzip();
+            let spans: u64 = batches.iter().map(|batch| batch.accepted).sum();
+            let blocks = Vec::from_iter(batches.into_iter().flat_map(|batch| batch.blocks));
+            *lock(&self.committing) = Some(Instant::now());
+            let is_stored = match store.append(folder, &blocks) {
+                Err(Error::Full) => false,
+                result => result.map(|()| true)?,
+            };
+            *lock(&self.committing) = None;
+            *lock(&self.index) = Arc::new(store.index().clone());
+            if !self.is_full.swap(!is_stored, Relaxed) && !is_stored {
+                print_notice("the disk is full: make room, or lower --max-disk-mib");
+            }
+            self.accepted.fetch_add(if is_stored { spans } else { 0 }, Relaxed);
+            self.commits.fetch_add(1, Relaxed);
+            responses.into_iter().for_each(|respond| respond(is_stored));
+        }
+        Ok(())
+    }
+}
+
+impl Workers {
+    pub fn new(count: usize) -> Workers {
+        Workers(Arc::new(Semaphore::new(count)))
+    }
+
+    /// Does work on another thread, once it has its turn.
+    pub async fn run<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T> {
+        let turn = self.0.clone().acquire_owned().await;
+        // The turn lasts as long as the work, also if the client has left.
+        let done = tokio::task::spawn_blocking(move || (work(), turn).0).await;
+        done.map_err(|why| Refusal::unavailable(format!("The collector has failed: {why}.")))
+    }
+}
+
+fn report_recovery(path: &Path, store: &Store) {
+    node::private::warning(path).into_iter().for_each(print_notice);
+    let (path, discarded, damaged) = (path.display(), store.discarded, store.index().totals().damaged);
+    if discarded > 0 {
+        print_notice(format!("{path}: the last commit is incomplete; {discarded} bytes are cut off"));
+    }
+    if damaged > 0 {
+        print_notice(format!("{path}: {damaged} bytes are damaged, and their spans are lost"));
+    }
+}

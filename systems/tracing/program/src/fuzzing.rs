@@ -1,0 +1,31 @@
+//! Passes any bytes to the parsers, for the fuzz target and for seeded tests.
+
+use dapper::batch::Batch;
+use dapper::block;
+use dapper::question::Question;
+
+use crate::api::{self, Parameters};
+use crate::http::export::{Compression, split_grpc};
+use crate::json_export;
+
+/// Returns how many parsers accept the bytes.
+pub fn decode(input: &[u8]) -> usize {
+    let text = String::from_utf8_lossy(input);
+    let search = |mut it: Parameters| api::Search::parse(&mut it).and_then(|_| it.finish());
+    let from_json = json_export::translate(input).map(|export| {
+        Batch::of(&export).is_ok() && !api::draw_exports(&export).is_empty()
+    });
+    // A peer may answer with anything.
+    api::draw_exports(input);
+    let blocks = block::scan(input, 1, 0).unwrap_or_default();
+    let accepted = [
+        Batch::of(input).is_ok(),
+        from_json.unwrap_or(false),
+        split_grpc(input).is_ok(),
+        Compression::Gzip.expand(input).is_ok(),
+        search(Parameters::of(&text)).is_ok(),
+        postcard::from_bytes::<Question>(input).is_ok(),
+        blocks.iter().filter_map(block::Stored::export).count() > 0,
+    ];
+    accepted.into_iter().filter(|it| *it).count()
+}

@@ -1,0 +1,180 @@
+//! OTLP: an export over gRPC, or over HTTP in protobuf or JSON, and its response.
+
+use std::borrow::Cow;
+use std::io::Read;
+
+use dapper::batch::Batch;
+use dapper::wire::{Content, put_message};
+use flate2::bufread::{MultiGzDecoder, ZlibDecoder};
+use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderName, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::{HeaderMap, Response, StatusCode};
+use percent_encoding::{CONTROLS, utf8_percent_encode};
+use serde_json::json;
+
+use super::body::{Body, MAX_EXPORT_BYTES, too_large};
+use crate::json_export;
+use crate::refusal::{Refusal, Result};
+
+/// The path of exports over HTTP.
+pub const TRACES: &str = "/v1/traces";
+
+/// The path of exports over gRPC.
+pub const GRPC_TRACES: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
+
+pub const PROTOBUF: &str = "application/x-protobuf";
+pub const JSON: &str = "application/json";
+pub const GRPC: &str = "application/grpc";
+
+pub const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
+
+/// The protocol and the encoding of an export. Its response has the same.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Format {
+    Grpc,
+    Protobuf,
+    Json,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Compression {
+    None,
+    Gzip,
+    Deflate,
+}
+
+impl Format {
+    /// Returns the format that a request names.
+    pub fn of(request: &Parts) -> Option<Format> {
+        let kind = request.headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').next()?;
+        match &*kind.trim().to_ascii_lowercase() {
+            GRPC | "application/grpc+proto" => Some(Format::Grpc),
+            PROTOBUF | "application/protobuf" => Some(Format::Protobuf),
+            JSON => Some(Format::Json),
+            _ => None,
+        }
+    }
+
+    /// Returns the compression that a request names.
+    pub fn compression(self, request: &Parts) -> Result<Compression> {
+        let name = if self == Format::Grpc { "grpc-encoding" } else { CONTENT_ENCODING.as_str() };
+        match request.headers.get(name).map(|it| it.as_bytes().to_ascii_lowercase()).as_deref() {
+            None | Some(b"" | b"identity") => Ok(Compression::None),
+            Some(b"gzip" | b"x-gzip") => Ok(Compression::Gzip),
+            Some(b"deflate") => Ok(Compression::Deflate),
+            Some(_) => Err(unsupported("The compression must be gzip, deflate or none.")),
+        }
+    }
+
+    /// Checks a body, and packs its spans.
+    pub fn decode(self, compression: Compression, body: &[u8]) -> Result<Batch> {
+        let (is_compressed, message) =
+            if self == Format::Grpc { split_grpc(body)? } else { (false, body) };
+        let message = match (self, is_compressed, compression) {
+            (Format::Grpc, false, _) => Cow::Borrowed(message),
+            (_, true, Compression::None) => {
+                return Err(Refusal::invalid("A compressed message needs grpc-encoding."));
+            }
+            _ => compression.expand(message)?,
+        };
+        let batch = match self {
+            Format::Json => json_export::translate(&message).and_then(|it| Batch::of(&it)),
+            _ => Batch::of(&message),
+        };
+        batch.map_err(Refusal::invalid)
+    }
+
+    /// Returns an `ExportTraceServiceResponse`, with the number of invalid spans and a reason.
+    pub fn accept(self, rejected: Option<(u64, &str)>) -> Response<Body> {
+        let mut message = Vec::new();
+        match (self, rejected) {
+            (Format::Json, None) => message.extend(b"{}"),
+            (Format::Json, Some((count, why))) => {
+                let partial = json!({ "rejectedSpans": count.to_string(), "errorMessage": why });
+                message = json!({ "partialSuccess": partial }).to_string().into();
+            }
+            (_, None) => {}
+            (_, Some((count, why))) => put_message(1, &mut message, |out| {
+                Content::Varint(count).put(1, out);
+                Content::Bytes(why.as_bytes()).put(2, out);
+            }),
+        }
+        if self != Format::Grpc {
+            return self.response(Body { bytes: message.into(), trailers: None });
+        }
+        let trailers = Some(HeaderMap::from_iter([(GRPC_STATUS, 0.into())]));
+        self.response(Body { bytes: join_grpc(&message).into(), trailers })
+    }
+
+    /// Returns a status of gRPC, or a message `google.rpc.Status`.
+    pub fn refuse(self, refusal: &Refusal) -> Response<Body> {
+        let (code, text, mut message) = (refusal.grpc_code(), &refusal.text, Vec::new());
+        match self {
+            Format::Grpc => {
+                let mut response = self.response(Body::default());
+                let text = utf8_percent_encode(text, &const { CONTROLS.add(b'%') }).to_string();
+                response.headers_mut().insert(GRPC_STATUS, code.into());
+                let name = HeaderName::from_static("grpc-message");
+                response.headers_mut().extend(HeaderValue::try_from(text).map(|it| (name, it)));
+                return response;
+            }
+            Format::Json => message = json!({ "code": code, "message": text }).to_string().into(),
+            Format::Protobuf => {
+                Content::Varint(code.into()).put(1, &mut message);
+                Content::Bytes(text.as_bytes()).put(2, &mut message);
+            }
+        }
+        let mut response = self.response(Body { bytes: message.into(), trailers: None });
+        *response.status_mut() = refusal.status;
+        response
+    }
+
+    fn response(self, body: Body) -> Response<Body> {
+        let head = match self {
+            Format::Grpc => Response::builder()
+                .header(CONTENT_TYPE, GRPC)
+                .header("grpc-accept-encoding", "gzip,deflate,identity"),
+            Format::Protobuf => Response::builder().header(CONTENT_TYPE, PROTOBUF),
+            Format::Json => Response::builder().header(CONTENT_TYPE, JSON),
+        };
+        head.body(body).expect("The headers are valid.")
+    }
+}
+
+impl Compression {
+    /// Decompresses a message, up to the limit of an export.
+    pub fn expand(self, bytes: &[u8]) -> Result<Cow<'_, [u8]>> {
+        let reader: Box<dyn Read> = match self {
+            Compression::None => return Ok(bytes.into()),
+            Compression::Gzip => Box::new(MultiGzDecoder::new(bytes)),
+            Compression::Deflate => Box::new(ZlibDecoder::new(bytes)),
+        };
+        let mut expanded = Vec::new();
+        match reader.take(MAX_EXPORT_BYTES as u64 + 1).read_to_end(&mut expanded) {
+            Ok(0..=MAX_EXPORT_BYTES) => Ok(expanded.into()),
+            Ok(_) => Err(too_large()),
+            Err(why) => Err(Refusal::invalid(format!("The body cannot be decompressed: {why}."))),
+        }
+    }
+}
+
+pub fn unsupported(why: &str) -> Refusal {
+    Refusal::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, why)
+}
+
+/// Returns whether the only message of a call is compressed, and its bytes.
+pub fn split_grpc(body: &[u8]) -> Result<(bool, &[u8])> {
+    match body {
+        [flag @ 0..=1, a, b, c, d, message @ ..]
+            if u32::from_be_bytes([*a, *b, *c, *d]) as usize == message.len() =>
+        {
+            Ok((*flag == 1, message))
+        }
+        _ => Err(Refusal::invalid("The call must have exactly one whole message.")),
+    }
+}
+
+/// Returns the body of a call with one uncompressed message.
+pub fn join_grpc(message: &[u8]) -> Vec<u8> {
+    [&[0][..], &(message.len() as u32).to_be_bytes(), message].concat()
+}

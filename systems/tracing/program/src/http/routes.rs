@@ -1,0 +1,169 @@
+//! Finds what a request asks for, and makes its response.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use hyper::body::Incoming;
+use hyper::header::{
+    ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_ORIGIN,
+    ACCESS_CONTROL_REQUEST_HEADERS, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, EXPECT,
+    HeaderValue, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
+};
+use hyper::http::request::Parts;
+use hyper::{Method, Request, Response, StatusCode};
+use serde_json::json;
+use tokio::sync::Notify;
+
+use super::body::{Body, drain};
+use super::export::{Format, GRPC_TRACES, JSON, TRACES, unsupported};
+use super::server::Server;
+use crate::api::{self, Document, Parameters};
+use crate::cluster::{ASKER, QUESTION, STATUS};
+use crate::refusal::{Refusal, Result};
+
+/// The page loads nothing, and talks only to its collector.
+const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; \
+    connect-src 'self'; img-src data:";
+
+/// The bytes of the sentence in a refusal, which may quote the request. Clients of gRPC take 8 KiB
+/// of headers, and an escaped byte takes three.
+const MAX_REASON_BYTES: usize = 2_000;
+
+impl Server {
+    pub(super) async fn respond(
+        &self,
+        request: Request<Incoming>,
+        close: &Arc<Notify>,
+    ) -> Response<Body> {
+        let (request, mut body) = request.into_parts();
+        let format = Format::of(&request);
+        let is_export = format == Some(Format::Grpc) || request.uri.path().starts_with("/v1");
+        let result = match is_export {
+            true if request.method == Method::OPTIONS => self.preflight(&request),
+            true => self.export(&request, format, &mut body).await,
+            false => self.read(&request, &mut body).await.and_then(|document| {
+                let bytes = self.budget.hold(document.bytes, close)?;
+                Ok(response(document.status, document.kind, Body { bytes, trailers: None }))
+            }),
+        };
+        let mut response = match result {
+            Ok(response) => response,
+            Err(refusal) => {
+                if !request.headers.contains_key(EXPECT) {
+                    drain(&mut body).await;
+                }
+                self.cluster.own.refused.fetch_add(is_export.into(), Relaxed);
+                refuse(refusal, is_export.then(|| format.unwrap_or(Format::Json)))
+            }
+        };
+        if let Some(origin) = self.access.allowed_origin(&request).filter(|_| is_export) {
+            response.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+            let yes = HeaderValue::from_static("true");
+            response.headers_mut().insert(ACCESS_CONTROL_ALLOW_CREDENTIALS, yes);
+        }
+        response
+    }
+
+    async fn export(
+        &self,
+        request: &Parts,
+        format: Option<Format>,
+        body: &mut Incoming,
+    ) -> Result<Response<Body>> {
+        self.access.check_export(request)?;
+        let path = if format == Some(Format::Grpc) { GRPC_TRACES } else { TRACES };
+        if request.uri.path() != path {
+            let why = format!("This collector takes only traces, at {path}.");
+            return Err(Refusal::new(StatusCode::NOT_FOUND, why));
+        }
+        if request.method != Method::POST {
+            return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "An export is a POST."));
+        }
+        let why = "The content type must be application/x-protobuf or application/json.";
+        let format = format.ok_or_else(|| unsupported(why))?;
+        let compression = format.compression(request)?;
+        let held = Arc::new(self.budget.receive(body).await?);
+        let bytes = held.clone();
+        let decode = move || format.decode(compression, (*bytes).as_ref());
+        let batch = self.decoders.run(decode).await??;
+        let (rejected, reason) = (batch.rejected, batch.reason);
+        if batch.accepted > 0 {
+            self.cluster.own.append(batch).await?;
+        }
+        // The claim of the body has covered its blocks while they waited for room in the queue.
+        drop(held);
+        self.cluster.own.rejected.fetch_add(rejected, Relaxed);
+        Ok(format.accept(reason.map(|reason| (rejected, reason))))
+    }
+
+    /// Answers the question of a browser whether a page may send spans.
+    fn preflight(&self, request: &Parts) -> Result<Response<Body>> {
+        self.access.check_origin(request)?;
+        let mut response = response(StatusCode::NO_CONTENT, JSON, Body::default());
+        let wanted = request.headers.get(ACCESS_CONTROL_REQUEST_HEADERS).cloned();
+        response.headers_mut().extend(wanted.map(|it| (ACCESS_CONTROL_ALLOW_HEADERS, it)));
+        Ok(response)
+    }
+
+    async fn read(&self, request: &Parts, body: &mut Incoming) -> Result<Document> {
+        let (path, own) = (request.uri.path(), &self.cluster.own);
+        if request.method == Method::POST && [QUESTION, STATUS].contains(&path) {
+            self.access.check_read(request)?;
+            return self.answer_peer(request, body).await;
+        }
+        if !matches!(request.method, Method::GET | Method::HEAD) {
+            let why = format!("Spans go to {TRACES}. All other paths take only GET.");
+            return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, why));
+        }
+        if let Some(document) = api::monitor(path, own) {
+            return Ok(document);
+        }
+        self.access.check_read(request)?;
+        let _turn = self.reads.acquire().await;
+        let parameters = Parameters::of(request.uri.query().unwrap_or_default());
+        api::Reader { cluster: &self.cluster, workers: &self.renderers }.get(path, parameters).await
+    }
+
+    async fn answer_peer(&self, request: &Parts, body: &mut Incoming) -> Result<Document> {
+        let asker = request.headers.get(ASKER);
+        let asker = asker.ok_or_else(|| Refusal::invalid("This path is for other collectors."))?;
+        let bytes = self.budget.receive(body).await?;
+        if *asker == self.cluster.identity {
+            return Ok(Document { status: StatusCode::NO_CONTENT, ..Document::binary(Vec::new()) });
+        }
+        let answer = if request.uri.path() == STATUS {
+            postcard::to_allocvec(&self.cluster.own.status())
+        } else {
+            let question = postcard::from_bytes(bytes.as_ref());
+            let question = question.map_err(|_| Refusal::invalid("The body is no question."))?;
+            postcard::to_allocvec(&self.cluster.own.answer(question).await?)
+        };
+        Ok(Document::binary(answer.expect("An answer has an encoding.")))
+    }
+}
+
+fn refuse(mut refusal: Refusal, format: Option<Format>) -> Response<Body> {
+    refusal.text.truncate(refusal.text.floor_char_boundary(MAX_REASON_BYTES));
+    let mut response = format.map(|format| format.refuse(&refusal)).unwrap_or_else(|| {
+        let bytes = json!({ "error": refusal.text }).to_string().into();
+        response(refusal.status, JSON, Body { bytes, trailers: None })
+    });
+    if refusal.status == StatusCode::UNAUTHORIZED {
+        let challenge = HeaderValue::from_static("Basic realm=\"Synod tracing\"");
+        response.headers_mut().insert(WWW_AUTHENTICATE, challenge);
+    }
+    response
+}
+
+fn response(status: StatusCode, kind: &'static str, body: Body) -> Response<Body> {
+    let fixed = [
+        (CONTENT_TYPE, kind),
+        (CACHE_CONTROL, "no-store"),
+        (X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (CONTENT_SECURITY_POLICY, POLICY),
+    ];
+    let mut response = Response::new(body);
+    *response.status_mut() = status;
+    response.headers_mut().extend(fixed.map(|(name, it)| (name, HeaderValue::from_static(it))));
+    response
+}

@@ -1,0 +1,88 @@
+//! A client of one collector, for commands and for the other collectors.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
+use hyper::http::request::Builder;
+use hyper::{Request, Response};
+use hyper_util::rt::TokioIo;
+use node::Url;
+use node::tls::Tls;
+use serde_json::Value;
+
+use crate::api::MAX_RESPONSE_BYTES;
+use crate::http::export::{PROTOBUF, TRACES};
+
+/// The way to a collector.
+#[derive(Clone)]
+pub struct Remote {
+    pub url: Url,
+    pub tls: Tls,
+    pub token: Option<String>,
+    /// The time that a request may take.
+    pub timeout: Duration,
+}
+
+impl Remote {
+    /// Returns the response to a `GET`.
+    pub async fn get(&self, path: &str) -> Result<Response<Bytes>, String> {
+        self.send(Request::get(path), Bytes::new()).await
+    }
+
+    /// Returns the JSON at a path.
+    pub async fn json(&self, path: &str) -> Result<Value, String> {
+        let json = serde_json::from_slice(self.get(path).await?.body());
+        json.map_err(|_| format!("{} is no collector of Synod", self.url))
+    }
+
+    /// Sends spans by OTLP, and returns once they are durable.
+    pub async fn export(&self, export: Bytes) -> Result<(), String> {
+        self.send(Request::post(TRACES).header(CONTENT_TYPE, PROTOBUF), export).await.map(drop)
+    }
+
+    /// Sends a request on a connection of its own. A response without success is an error.
+    pub async fn send(&self, head: Builder, body: Bytes) -> Result<Response<Bytes>, String> {
+        let head = self.authorize(head.header(HOST, self.host()));
+        let exchange = tokio::time::timeout(self.timeout, self.exchange(head, body)).await;
+        let response = exchange.unwrap_or_else(|_| Err("it does not respond in time".into()));
+        let response = response.map_err(|why| format!("cannot reach {}: {why}", self.url))?;
+        if response.status().is_success() {
+            return Ok(response);
+        }
+        let json: Value = serde_json::from_slice(response.body()).unwrap_or_default();
+        let status = String::from_utf8_lossy(dapper::wire::last(response.body(), 2).bytes());
+        let why = json["error"].as_str().unwrap_or(&status);
+        Err(format!("{} responds with {}. {why}", self.url, response.status()))
+    }
+
+    /// Adds the token to a request.
+    pub fn authorize(&self, head: Builder) -> Builder {
+        self.token.iter().fold(head, |head, it| head.header(AUTHORIZATION, format!("Bearer {it}")))
+    }
+
+    pub fn host(&self) -> String {
+        self.url.address().map_or("localhost".into(), ToString::to_string)
+    }
+
+    async fn exchange(
+        &self,
+        head: Builder,
+        body: Bytes,
+    ) -> Result<Response<Bytes>, Box<dyn std::error::Error + Send + Sync>> {
+        let stream = TokioIo::new(self.tls.connect(&self.url, "http/1.1").await?);
+        let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
+        // The connection ends when its sender and its response are dropped.
+        tokio::spawn(connection);
+        let response = sender.send_request(head.body(Full::new(body))?).await;
+        let response = response.map_err(|error| match error.is_parse() {
+            true => "its response is no HTTP: if it has a certificate, write https://".into(),
+            false => error.to_string(),
+        })?;
+        let (head, body) = response.into_parts();
+        // A response ends with the span that exceeds its limit.
+        let body = Limited::new(body, 2 * MAX_RESPONSE_BYTES).collect().await?;
+        Ok(Response::from_parts(head, body.to_bytes()))
+    }
+}
