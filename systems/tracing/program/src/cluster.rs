@@ -62,7 +62,11 @@ pub struct Answers {
 
 impl Cluster {
     pub fn new(own: Collector, peers: Peers) -> Cluster {
-        Cluster { own, identity: RandomState::new().hash_one(std::process::id()).to_string(), peers }
+        Cluster {
+            own,
+            identity: RandomState::new().hash_one(std::process::id()).to_string(),
+            peers,
+        }
     }
 
     /// Asks each collector the question that belongs to its name, if there is one.

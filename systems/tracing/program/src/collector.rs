@@ -112,7 +112,8 @@ impl Collector {
             }
             drop(folder_lock);
         });
-        let (room, readers) = (Arc::new(Semaphore::new(QUEUE_BYTES as usize)), Workers::new(READERS));
+        let (room, readers) =
+            (Arc::new(Semaphore::new(QUEUE_BYTES as usize)), Workers::new(READERS));
         let (path, rejected, refused) = (path.into(), 0.into(), 0.into());
         Ok(Collector { path, bounds, queue, room, readers, shared, rejected, refused })
     }
@@ -218,9 +219,12 @@ impl Workers {
 
 fn report_recovery(path: &Path, store: &Store) {
     node::private::warning(path).into_iter().for_each(print_notice);
-    let (path, discarded, damaged) = (path.display(), store.discarded, store.index().totals().damaged);
+    let (path, discarded, damaged) =
+        (path.display(), store.discarded, store.index().totals().damaged);
     if discarded > 0 {
-        print_notice(format!("{path}: the last commit is incomplete; {discarded} bytes are cut off"));
+        print_notice(format!(
+            "{path}: the last commit is incomplete; {discarded} bytes are cut off"
+        ));
     }
     if damaged > 0 {
         print_notice(format!("{path}: {damaged} bytes are damaged, and their spans are lost"));

@@ -12,9 +12,8 @@ use crate::json_export;
 pub fn decode(input: &[u8]) -> usize {
     let text = String::from_utf8_lossy(input);
     let search = |mut it: Parameters| api::Search::parse(&mut it).and_then(|_| it.finish());
-    let from_json = json_export::translate(input).map(|export| {
-        Batch::of(&export).is_ok() && !api::draw_exports(&export).is_empty()
-    });
+    let from_json = json_export::translate(input)
+        .map(|export| Batch::of(&export).is_ok() && !api::draw_exports(&export).is_empty());
     // A peer may answer with anything.
     api::draw_exports(input);
     let blocks = block::scan(input, 1, 0).unwrap_or_default();

@@ -37,7 +37,9 @@ pub fn parse_time(text: &str) -> Result<u64, String> {
     // A smaller number is meant as seconds or milliseconds, and would silently match everything.
     let exact = text.parse().ok().filter(|nanos| *nanos == 0 || *nanos >= 10_000_000 * SECOND);
     let time = exact.or_else(|| Some(now().saturating_sub(parse_duration(text).ok()?)));
-    time.ok_or_else(|| "a time is a duration before now, as in 15m, or nanoseconds since 1970".into())
+    time.ok_or_else(|| {
+        "a time is a duration before now, as in 15m, or nanoseconds since 1970".into()
+    })
 }
 
 /// Returns a duration with about three digits.

@@ -33,7 +33,8 @@ impl Parameters {
         parse: impl Fn(&str) -> Parsed<T>,
     ) -> Result<Vec<T>> {
         self.known.push(name);
-        let values = self.pairs.extract_if(.., |(key, _)| key == name).filter(|it| !it.1.is_empty());
+        let values =
+            self.pairs.extract_if(.., |(key, _)| key == name).filter(|it| !it.1.is_empty());
         let explain = |why| Refusal::invalid(format!("The parameter {name} is wrong: {why}."));
         values.map(|(_, value)| parse(&value).map_err(explain)).collect()
     }
@@ -84,7 +85,8 @@ impl Cursor {
     pub fn parse(text: &str) -> Parsed<Cursor> {
         let place = |part: &str| {
             let numbers = part.split('.').map(|it| u64::from_str_radix(it, 16).ok());
-            let [key, segment, offset, at] = numbers.collect::<Option<Vec<_>>>()?.try_into().ok()?;
+            let [key, segment, offset, at] =
+                numbers.collect::<Option<Vec<_>>>()?.try_into().ok()?;
             Some((key, Position(segment, offset, at)))
         };
         let places = text.split('-').map(place).collect::<Option<_>>();

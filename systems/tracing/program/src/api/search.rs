@@ -73,7 +73,11 @@ impl Reader<'_> {
 
 fn parse_attribute(text: &str) -> std::result::Result<Attribute, String> {
     let (key, text) = text.split_once('=').ok_or("write KEY=VALUE")?;
-    Ok(Attribute { key: key.into(), text: text.into(), double: text.parse().ok().map(f64::to_bits) })
+    Ok(Attribute {
+        key: key.into(),
+        text: text.into(),
+        double: text.parse().ok().map(f64::to_bits),
+    })
 }
 
 fn describe(Found { root, duration, spans, errors, services }: &Found) -> Value {

@@ -22,7 +22,8 @@ use crate::units::duration;
 
 impl Reader<'_> {
     pub(super) async fn trace(&self, id: &str, mut parameters: Parameters) -> Result<Document> {
-        let id: TraceId = id.parse().map_err(|why| Refusal::invalid(format!("Wrong ID: {why}.")))?;
+        let id: TraceId =
+            id.parse().map_err(|why| Refusal::invalid(format!("Wrong ID: {why}.")))?;
         let adjusts_clocks = parameters.flag("adjust_clocks")?.unwrap_or(true);
         let as_otlp = parameters.take("format", |text| match text {
             "json" | "otlp" => Ok(text == "otlp"),
@@ -33,7 +34,8 @@ impl Reader<'_> {
         let warnings = all.warnings("A collector returns only 200,000 spans or 64 MiB of a trace.");
         let is_missing = all.answers.iter().all(|answer| answer.bytes.is_empty());
         // OTLP has no place for a warning.
-        if let Some(failure) = all.failures.first().filter(|_| is_missing || as_otlp == Some(true)) {
+        if let Some(failure) = all.failures.first().filter(|_| is_missing || as_otlp == Some(true))
+        {
             return Err(Refusal::unavailable(failure));
         }
         if is_missing {
@@ -128,7 +130,8 @@ fn explain(flaw: Flaw) -> (&'static str, &'static str) {
 fn explain_flaws(trace: &Trace) -> Vec<String> {
     let mut counts = BTreeMap::<_, usize>::new();
     for node in &trace.nodes {
-        let backwards = (node.span.end < node.span.start).then_some("Spans that end before they start");
+        let backwards =
+            (node.span.end < node.span.start).then_some("Spans that end before they start");
         let kinds = node.flaw.map(|flaw| explain(flaw).1).into_iter().chain(backwards);
         kinds.for_each(|kind| *counts.entry(kind).or_default() += 1);
     }

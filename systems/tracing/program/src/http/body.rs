@@ -58,7 +58,8 @@ pub struct Body {
 
 impl Budget {
     pub fn new() -> Budget {
-        let [requests, responses] = [REQUEST_BYTES, RESPONSE_BYTES].map(Semaphore::new).map(Arc::new);
+        let [requests, responses] =
+            [REQUEST_BYTES, RESPONSE_BYTES].map(Semaphore::new).map(Arc::new);
         Budget { requests, responses }
     }
 

@@ -1,0 +1,92 @@
+//! The flags with which commands and collectors reach a collector.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Args;
+use commands::failure::Failure;
+use commands::file;
+use node::Url;
+use node::tls::{Credentials, Tls};
+
+use crate::remote::Remote;
+
+/// The time that a command waits for a response. A collector may wait twice for a silent peer.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+const TOKEN_VARIABLE: &str = "SYNOD_TRACING_TOKEN_FILE";
+
+/// The collector that a command calls.
+#[derive(Args)]
+pub struct Endpoint {
+    /// The address or URL of any collector
+    #[arg(
+        long,
+        env = "SYNOD_TRACING_ENDPOINT",
+        default_value = "127.0.0.1:4318",
+        value_name = "ADDRESS"
+    )]
+    endpoint: Url,
+    #[command(flatten)]
+    keys: Keys,
+}
+
+/// The secrets of a collector or a command.
+#[derive(Args, Default)]
+pub struct Keys {
+    /// A file with the token of the collectors: one word of at least 16 characters
+    #[arg(long, env = TOKEN_VARIABLE, value_name = "FILE", help_heading = "Access")]
+    token_file: Option<PathBuf>,
+    /// Use TLS, with this certificate in PEM
+    #[arg(long, value_name = "FILE", requires = "key_file", help_heading = "Access")]
+    pub cert_file: Option<PathBuf>,
+    /// The key of --cert-file
+    #[arg(long, value_name = "FILE", requires = "cert_file", help_heading = "Access")]
+    pub key_file: Option<PathBuf>,
+    /// Trust the authorities in this file, and not the public ones
+    #[arg(long, value_name = "FILE", help_heading = "Access")]
+    pub trusted_ca_file: Option<PathBuf>,
+}
+
+impl Endpoint {
+    pub fn remote(&self) -> Result<Remote, Failure> {
+        let remote = self.keys.remote(self.endpoint.clone(), TIMEOUT)?;
+        if remote.tls.clients.is_some() && self.endpoint.has_tls == Some(false) {
+            return Err(Failure::new("the flags of TLS need an --endpoint with https"));
+        }
+        Ok(remote)
+    }
+}
+
+impl Keys {
+    /// Returns the keys of a command that has no flags for them.
+    pub fn from_environment() -> Keys {
+        Keys { token_file: std::env::var_os(TOKEN_VARIABLE).map(PathBuf::from), ..Keys::default() }
+    }
+
+    /// Returns the way to a collector. A URL without a scheme has TLS if there are files for it.
+    pub fn remote(&self, url: Url, timeout: Duration) -> Result<Remote, Failure> {
+        let clients =
+            match (&self.trusted_ca_file, self.cert_file.clone().zip(self.key_file.clone())) {
+                (None, None) => None,
+                (trusted, own) => Some(Credentials::for_client(trusted.clone(), own, false)),
+            };
+        let clients = clients.transpose().map_err(|why| Failure::new(why.to_string()))?;
+        let tls = Tls { clients: clients.map(Arc::new), peers: None };
+        Ok(Remote { url, tls, token: self.token()?, timeout })
+    }
+
+    fn token(&self) -> Result<Option<String>, Failure> {
+        let Some(path) = &self.token_file else { return Ok(None) };
+        let text = file::read(path)?;
+        match text.trim() {
+            word if (16..=4096).contains(&word.len())
+                && word.bytes().all(|it| it.is_ascii_graphic()) =>
+            {
+                Ok(Some(word.into()))
+            }
+            _ => Err(file::fail(path, "a token is one word of 16 to 4096 ASCII characters")),
+        }
+    }
+}

@@ -1,0 +1,264 @@
+//! `serve` and `up`: one collector, or several in one process.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use clap::{Args, value_parser};
+use commands::cluster::up::UpFlags;
+use commands::failure::Failure;
+use commands::file;
+use commands::print::{print_notice, print_or_continue};
+use commands::service::stop::watch_for_stop;
+use commands::service::systemd::Systemd;
+use commands::service::{memory, preflight};
+use dapper::store::Bounds;
+use node::tls::{Credentials, TlsFiles};
+use node::{Address, Gate, LimitedPort, Url};
+use serde_json::json;
+use tokio::sync::mpsc;
+
+use super::block_on;
+use super::flags::Keys;
+use crate::cluster::{Cluster, PEER_TIMEOUT, Peers};
+use crate::collector::Collector;
+use crate::http::{Access, Server};
+use crate::units::now;
+
+#[derive(Args)]
+pub struct Serve {
+    /// The folder of the spans; created if it does not exist
+    #[arg(long, value_name = "FOLDER", value_parser = folder)]
+    data: PathBuf,
+    /// The addresses for exporters, readers and other collectors. Each takes gRPC and HTTP. One that
+    /// other machines reach needs --token-file or --client-cert-auth
+    #[arg(
+        long,
+        value_name = "IP:PORT,...",
+        value_delimiter = ',',
+        default_value = "127.0.0.1:4317,127.0.0.1:4318"
+    )]
+    listen: Vec<SocketAddr>,
+    /// Other collectors, whose spans this one shows too. The list may name this one
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
+    peers: Vec<Url>,
+    /// A file with further peers, one in each line. A change takes effect at once
+    #[arg(long, value_name = "FILE")]
+    peers_file: Option<PathBuf>,
+    #[command(flatten)]
+    settings: Settings,
+    #[command(flatten)]
+    keys: Keys,
+    /// Serve only clients with a certificate that --trusted-ca-file has signed
+    #[arg(long, requires_all = ["cert_file", "trusted_ca_file"], help_heading = "Access")]
+    client_cert_auth: bool,
+    /// Accept spans without the token. Reading still needs it
+    #[arg(long, requires = "token_file", help_heading = "Access")]
+    open_exports: bool,
+    /// Print events as JSON, one object per line
+    #[arg(long)]
+    json: bool,
+    /// A file through which a test injects faults into the disk
+    #[arg(long, hide = true)]
+    disk_gate: Option<PathBuf>,
+    /// Stop when standard input ends, because the parent process has exited
+    #[arg(long, hide = true)]
+    with_parent: bool,
+}
+
+#[derive(Args)]
+#[command(
+    mut_arg("base_port", |flag| flag.default_value("4317").help(
+        "The first port: collector i listens on BASE_PORT + 10 i, and on the next one")),
+    mut_arg("data", |flag| flag.default_value("synod-tracing-data")),
+)]
+pub struct Up {
+    #[command(flatten)]
+    cluster: UpFlags,
+    #[command(flatten)]
+    settings: Settings,
+}
+
+#[derive(Args)]
+struct Settings {
+    /// The MiB that each collector keeps on disk. It deletes its oldest spans to stay below
+    #[arg(long, value_name = "MIB", default_value_t = 1024,
+        value_parser = value_parser!(u64).range(4..=1 << 20))]
+    max_disk_mib: u64,
+    /// The connections at each port
+    #[arg(long, value_name = "COUNT", default_value_t = 1024,
+        value_parser = value_parser!(u32).range(1..=1 << 20))]
+    max_clients: u32,
+    /// Let the pages of this site send spans, as in https://shop.example; * stands for all sites.
+    /// Can be repeated
+    #[arg(long, value_name = "ORIGIN", value_parser = origin)]
+    allow_origin: Vec<String>,
+}
+
+/// Everything that one collector needs to start.
+struct Plan {
+    data: PathBuf,
+    addresses: Vec<SocketAddr>,
+    peers: Peers,
+    access: Access,
+    gate: Option<Gate>,
+}
+
+impl Serve {
+    pub fn run(self) -> Result<(), Failure> {
+        let template = self.keys.remote(url(self.listen[0]), PEER_TIMEOUT)?;
+        let access = self.access(template.token.clone())?;
+        let peers = Peers { urls: self.peers.clone(), file: self.peers_file.clone(), template };
+        peers.list().map_err(Failure::new)?;
+        let open = |path| Gate::open(path).map_err(|error| file::fail(path, error));
+        let gate = self.disk_gate.as_deref().map(open).transpose()?;
+        let has_tls = access.tls.is_some();
+        let urls =
+            Vec::from_iter(self.listen.iter().map(|it| url(*it).with_tls(has_tls).to_string()));
+        let ready = match self.json {
+            true => {
+                json!({ "event": "ready", "pid": std::process::id(), "urls": urls }).to_string()
+            }
+            false => format!("The collector serves at {}", urls.join(" and ")),
+        };
+        let plan = Plan { data: self.data, addresses: self.listen, peers, access, gate };
+        block_on(self.settings.serve(vec![plan], self.with_parent, &ready))
+    }
+
+    fn access(&self, token: Option<String>) -> Result<Access, Failure> {
+        let tls = match (self.keys.cert_file.clone(), self.keys.key_file.clone()) {
+            (Some(certificate), Some(key)) => {
+                let requires_certificates = self.client_cert_auth;
+                let trusted = self.keys.trusted_ca_file.clone().filter(|_| requires_certificates);
+                let files = TlsFiles {
+                    certificate,
+                    key,
+                    trusted,
+                    requires_certificates,
+                    is_self_signed: false,
+                };
+                Some(Credentials::load(files).map_err(|why| Failure::new(why.to_string()))?)
+            }
+            _ => None,
+        };
+        tls.iter().filter_map(Credentials::warning).for_each(print_notice);
+        match self.listen.iter().find(|address| !address.ip().is_loopback()) {
+            Some(address) if token.is_none() && !self.client_cert_auth => {
+                return Err(Failure::new(format!(
+                    "anybody who reaches {address} could read all traces: add --token-file, and \
+                     --open-exports if exporters shall need no token"
+                )));
+            }
+            Some(_) if tls.is_none() => print_notice("without --cert-file, nothing is encrypted"),
+            _ => {}
+        }
+        let origins = self.settings.allow_origin.clone();
+        Ok(Access { token, tls: tls.map(Arc::new), has_open_exports: self.open_exports, origins })
+    }
+}
+
+impl Up {
+    pub fn run(self) -> Result<(), Failure> {
+        let flags = &self.cluster;
+        flags.check_ports()?;
+        flags.check_ports_are_free()?;
+        let data = |node: u16| flags.data.join(format!("n{node}"));
+        if data(flags.nodes).exists() {
+            let why = format!("it has more than {} collectors: raise --nodes", flags.nodes);
+            return Err(file::fail(&flags.data, why));
+        }
+        let ports = |node| vec![flags.clients(node), flags.peers(node)];
+        let template = Keys::default().remote(url(flags.peers(0)), PEER_TIMEOUT)?;
+        let access = Access { origins: self.settings.allow_origin.clone(), ..Access::default() };
+        let plans = (0..flags.nodes).map(|node| {
+            let others = (0..flags.nodes).filter(|other| *other != node);
+            let urls = others.map(|other| url(flags.peers(other))).collect();
+            let peers = Peers { urls, file: None, template: template.clone() };
+            Plan {
+                data: data(node),
+                addresses: ports(node),
+                peers,
+                access: access.clone(),
+                gate: None,
+            }
+        });
+        block_on(self.settings.serve(plans.collect(), flags.with_parent, &self.announcement()))
+    }
+
+    fn announcement(&self) -> String {
+        let (flags, pid) = (&self.cluster, std::process::id());
+        let nodes = (0..flags.nodes).map(|node| (node, flags.clients(node), flags.peers(node)));
+        if flags.json {
+            let all = nodes.map(|(node, a, b)| json!({ "node": node, "grpc": a, "http": b }));
+            return json!({ "event": "ready", "pid": pid, "collectors": Vec::from_iter(all) })
+                .to_string();
+        }
+        let lines = nodes.map(|(node, a, b)| format!("  n{node}  gRPC {a}  HTTP {b}\n"));
+        let (address, start) = (flags.peers(0), now());
+        let span = json!({
+            "traceId": format!("{start:032x}"), "spanId": format!("{start:016x}"), "name": "hello",
+            "startTimeUnixNano": start, "endTimeUnixNano": start + 1_000_000,
+        });
+        let export = json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": [span] }] }] });
+        format!(
+            "Synod tracing\n{}\
+             Try   export OTEL_EXPORTER_OTLP_ENDPOINT=http://{address}   # for any SDK\n      \
+             curl http://{address}/v1/traces -H 'Content-Type: application/json' -d '{export}'\n      \
+             synod-tracing search --endpoint {address}\n\
+             Open  http://{address}/ to see the traces. Ctrl-C stops all.",
+            String::from_iter(lines)
+        )
+    }
+}
+
+impl Settings {
+    /// Runs collectors until a signal comes, or a disk fails. Ending is safe at any moment.
+    async fn serve(&self, plans: Vec<Plan>, with_parent: bool, ready: &str) -> Result<(), Failure> {
+        memory::use_small_pages();
+        let (mut stop, (failed, mut failures)) =
+            (watch_for_stop(with_parent)?, mpsc::unbounded_channel());
+        for Plan { data, addresses, peers, access, gate } in plans {
+            let ports = addresses.into_iter().map(|address| self.listen(address));
+            let ports = ports.collect::<Result<Vec<_>, _>>()?;
+            let bounds = Bounds::for_disk(self.max_disk_mib << 20);
+            let collector = Collector::open(&data, bounds, gate, failed.clone())?;
+            let server = Server::new(Cluster::new(collector, peers), access);
+            ports.into_iter().for_each(|port| drop(tokio::spawn(server.clone().run(port))));
+        }
+        print_or_continue(ready);
+        let systemd = Systemd::from_environment(with_parent);
+        systemd.report_ready().unwrap_or_else(|why| print_notice(format!("systemd: {why}")));
+        loop {
+            tokio::select! {
+                _ = &mut stop => break,
+                Some(failure) = failures.recv() => return Err(failure),
+                () = tokio::time::sleep(memory::RELEASE_INTERVAL) => memory::release(),
+            }
+        }
+        systemd.report_stopping();
+        Ok(())
+    }
+
+    fn listen(&self, address: SocketAddr) -> Result<LimitedPort, Failure> {
+        if address.port() == 0 {
+            return Err(Failure::new("choose a port from 1 to 65535"));
+        }
+        preflight::check_port_is_free(address)?;
+        LimitedPort::open(address, self.max_clients as usize)
+            .map_err(|why| Failure::new(format!("cannot listen on {address}: {why}")))
+    }
+}
+
+pub fn url(address: SocketAddr) -> Url {
+    Address::from(address).into()
+}
+
+fn folder(text: &str) -> Result<PathBuf, String> {
+    file::check_path(text).map(|()| text.into())
+}
+
+fn origin(text: &str) -> Result<String, String> {
+    let is_site = text.split_once("://").is_some_and(|(_, host)| !host.contains(['/', '*']));
+    let origin = (is_site || text == "*").then(|| text.to_ascii_lowercase());
+    origin.ok_or_else(|| "write a scheme and a host without a path, or * alone".into())
+}
