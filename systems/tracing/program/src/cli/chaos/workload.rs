@@ -97,7 +97,7 @@ impl Workload {
                 while !self.check(&remote, trace).await? {
                     sleep(PAUSE).await;
                 }
-                Ok(())
+                Ok::<(), Stop>(())
             };
             let why = || format!("{} cannot be read after the faults have ended", trace.0);
             timeout(PATIENCE, read).await.map_err(|_| Stop::Violation(why()))??;

@@ -1,0 +1,67 @@
+//! Jaeger from conda-forge, with every port on loopback.
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use anyhow::{Context, Result};
+use tempfile::TempDir;
+
+use super::collector::{PATIENCE, get};
+use crate::process::{Background, Run, command, free_ports};
+use crate::workspace::{find_program, kept_folder};
+
+/// The newest release in conda-forge. It has no OTLP, so it gets spans in its own protocol.
+const PACKAGE: &str = "jaeger-all-in-one=1.31.0";
+
+/// The flags of all its ports, each of which would otherwise be open on all interfaces.
+const PORTS: [&str; 9] = [
+    "collector.grpc-server.host-port",
+    "admin.http.host-port",
+    "collector.http-server.host-port",
+    "http-server.host-port",
+    "processor.jaeger-binary.server-host-port",
+    "processor.jaeger-compact.server-host-port",
+    "processor.zipkin-compact.server-host-port",
+    "query.grpc-server.host-port",
+    "query.http-server.host-port",
+];
+
+/// A running Jaeger. Dropping it stops it.
+pub struct Jaeger {
+    /// The port that takes spans. The next one has the metrics.
+    pub port: u16,
+    pub process: Background,
+    _folder: TempDir,
+}
+
+/// Returns the program `jaeger-all-in-one`.
+pub fn install() -> Result<PathBuf> {
+    let folder = kept_folder("jaeger")?.join("conda");
+    let program = folder.join("bin/jaeger-all-in-one");
+    if !program.exists() {
+        let why = "install micromamba, or name a jaeger-all-in-one 1.31 with --peer";
+        let micromamba = find_program("micromamba").context(why)?;
+        command(micromamba, "create -qy -c conda-forge -p").arg(&folder).arg(PACKAGE).run()?;
+    }
+    Ok(program)
+}
+
+impl Jaeger {
+    /// Starts it with a storage: `badger`, which it does not sync, or `memory` for 10,000 traces.
+    pub fn start(program: &Path, storage: &str) -> Result<Jaeger> {
+        let (port, folder) = (free_ports(PORTS.len() as u16)?, tempfile::tempdir()?);
+        let mut jaeger = command(program, "--log-level=error --collector.queue-size=20000");
+        jaeger.args(PORTS.iter().zip(port..).map(|(flag, it)| format!("--{flag}=127.0.0.1:{it}")));
+        match storage {
+            "memory" => jaeger.arg("--memory.max-traces=10000"),
+            _ => jaeger.arg("--badger.ephemeral=false").args(["key", "value"].map(|kind| {
+                format!("--badger.directory-{kind}={}", folder.path().join(kind).display())
+            })),
+        };
+        // It would send traces of itself to the usual port of an agent.
+        jaeger.env("JAEGER_DISABLED", "true").env("SPAN_STORAGE_TYPE", storage);
+        let mut process = jaeger.stdout(Stdio::null()).stderr(Stdio::null()).start()?;
+        process.wait_for(PATIENCE, || get(port + 1, "/"))?;
+        Ok(Jaeger { port, process, _folder: folder })
+    }
+}

@@ -1,0 +1,23 @@
+//! Tracing: the collector, and the spans that the other systems send.
+
+mod bench;
+mod checks;
+mod collector;
+mod jaeger;
+
+use crate::system::System;
+
+/// The chores of tracing.
+pub const SYSTEM: System = System {
+    name: "tracing",
+    package: "synod-tracing",
+    tested_program: "synod-tracing",
+    generators: &[],
+    conformance: &[checks::PYTHON_SDK, checks::PAGE],
+    suite: None,
+    peer_name: "jaeger",
+    peer: jaeger::install,
+    benchmarks: &[bench::INTAKE, bench::GROWTH],
+    promises: &[],
+    train: bench::train,
+};
