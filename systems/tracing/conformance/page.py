@@ -1,0 +1,108 @@
+"""Uses the page of a collector in Chromium. The argument is the collector's port."""
+
+import argparse
+import importlib
+import json
+import sys
+import time
+import urllib.request
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "cli/tests/browser"))
+driver = importlib.import_module("browser")
+expect, wait_for = driver.expect, driver.wait_for
+
+MARKUP = "<img src=x onerror=alert(1)>"
+# The service, the name, the number of the parent, and the start and the end in milliseconds.
+ORDER = [
+    ("frontend", "POST /checkout", 0, 0, 120), ("checkout", "PlaceOrder", 1, 4, 106),
+    ("checkout", "validate cart", 2, 5, 12), ("stock", "Reserve", 2, 14, 52),
+    ("database", "UPDATE stock", 4, 19, 48), ("payment", "Charge", 2, 15, 88),
+    ("payment", "check fraud", 6, 18, 47), ("database", "INSERT payment", 6, 52, 84),
+    ("stock", "Ship", 2, 91, 103), ("mail", "send receipt", 2, 100, 150),
+    ("frontend", "render page", 1, 108, 118),
+]
+ROWS = "document.querySelectorAll('#rows .row').length"
+RESULTS = "document.querySelectorAll('#traces tr').length"
+
+
+def export(options, trace, rows):
+    def attributes(values):
+        return [{"key": key, "value": value} for key, value in values.items()]
+
+    zero, resources = time.time_ns(), []
+    for number, (service, name, parent, start, end) in enumerate(rows, 1):
+        span = {
+            "traceId": f"{trace:032x}", "spanId": f"{number:016x}", "name": name, "kind": 2 if parent < 2 else 1,
+            "parentSpanId": f"{parent:016x}", "status": {"code": 2 if name == "check fraud" else 0},
+            "startTimeUnixNano": zero + start * 10**6, "endTimeUnixNano": zero + end * 10**6,
+            "attributes": attributes({"order.id": {"intValue": 2**60 + trace}}),
+        }
+        resource = {"attributes": attributes({"service.name": {"stringValue": service}})}
+        resources.append({"resource": resource, "scopeSpans": [{"spans": [span]}]})
+    body, headers = json.dumps({"resourceSpans": resources}), {"Content-Type": "application/json"}
+    request = urllib.request.Request(f"{options.url}v1/traces", body.encode(), headers)
+    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60).close()
+
+
+def a_search_leads_to_a_waterfall(browser, options):
+    for trace in range(1, 61):
+        export(options, trace, [(*row[:3], row[3] * (trace % 7 + 1) // 4, row[4] * (trace % 7 + 1) // 4)
+                                for row in ORDER])
+    browser.open(options.url)
+    wait_for(browser, RESULTS, 50)
+    browser.screenshot(options.screenshots, "search")
+    browser.evaluate("element('more').click()")
+    wait_for(browser, RESULTS, 60)
+    browser.click("[name=attributes]")
+    browser.press(*f"order.id={2**60 + 3}", "Enter")
+    wait_for(browser, RESULTS, 1)
+    browser.click("#traces a")
+    wait_for(browser, ROWS, len(ORDER))
+    browser.click("#rows .row:nth-child(6) .track")
+    wait_for(browser, "element('details').querySelector('h3').textContent", "Charge")
+    expect(str(2**60 + 3) in browser.evaluate("element('details').textContent"), True, "the ID")
+    browser.screenshot(options.screenshots, "waterfall")
+    browser.press("Left")
+    wait_for(browser, ROWS, len(ORDER) - 2)
+    browser.press("Right", "Enter")
+    wait_for(browser, "element('axis').firstChild.textContent", "15.0 ms")
+    browser.click("#only-critical")
+    wait_for(browser, ROWS, len(ORDER) - 3)
+    browser.click("#only-critical")
+
+
+def the_map_leads_to_a_search(browser, options):
+    browser.click("#to-map")
+    wait_for(browser, "document.querySelectorAll('#graph rect').length", 6)
+    expect(browser.evaluate("element('calls').children.length"), 6, "the calls")
+    browser.screenshot(options.screenshots, "map")
+    browser.click("#graph a[href*=payment] rect")
+    wait_for(browser, "element('conditions').elements.service.value", "payment")
+
+
+def names_stay_text_and_flaws_are_shown(browser, options):
+    export(options, 100, [(MARKUP, MARKUP, 2, 0, 9), ("payment", "loop", 1, 1, 8), ("a", "b", 7, 1, 2)])
+    browser.set_theme(dark=True)
+    for view, place in [("trace=64", "details"), ("map", "graph"), ("", "traces")]:
+        browser.evaluate(f"location.hash = '{view}'")
+        wait_for(browser, f"element('{place}').textContent.includes({json.dumps(MARKUP)})", True)
+        expect(browser.evaluate("document.images.length"), 0, "the images")
+        expect(browser.evaluate("element('messages').children.length"), 2 * (place == "details"), view)
+        browser.screenshot(options.screenshots, f"dark-{place}")
+
+
+def a_large_trace_has_only_visible_rows(browser, options):
+    export(options, 101, [("a", f"step {n}", n // 2, n, 9_000 - n) for n in range(1, 3_001)])
+    browser.evaluate(f"location.hash = 'trace=65&span={2_047:016x}'")
+    wait_for(browser, "document.querySelector('.chosen')?.textContent.includes('step 2047')", True)
+    expect(browser.evaluate(ROWS) < 100, True, "few rows")
+
+
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("port", type=int)
+arguments = driver.parse_options(parser)
+arguments.url = f"http://127.0.0.1:{arguments.port}/"
+CHECKS = [a_search_leads_to_a_waterfall, the_map_leads_to_a_search,
+          names_stay_text_and_flaws_are_shown, a_large_trace_has_only_visible_rows]
+driver.run_checks(arguments, CHECKS, arguments.url)

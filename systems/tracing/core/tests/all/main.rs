@@ -1,0 +1,6 @@
+//! Tests of the collector's core. They form one program, which is linked once.
+
+mod store;
+mod traces;
+
+pinned::tests!(dapper::lab::entries());

@@ -1,0 +1,56 @@
+//! Tokens, TLS, and pages of other sites.
+
+use std::fs;
+
+use crate::server::{JSON, Server, request, run};
+
+#[test]
+fn a_token_protects_reads_and_unless_they_are_open_exports() {
+    let folder = tempfile::tempdir().unwrap();
+    let (token, data) = (folder.path().join("token"), folder.path().join("data"));
+    fs::write(&token, "0123456789abcdef\n").unwrap();
+    for (flag, status) in [("", 401), ("--open-exports", 200)] {
+        let server = Server::start(&data, &format!("--token-file={} {flag}", token.display()));
+        let read = |header| request(server.port, "GET /api/search", &[header], &[]).status;
+        server.post(&[JSON], b"{}").expect(status, "");
+        server.post(&[JSON, "Authorization: Bearer 0123456789abcdef"], b"{}").expect(200, "");
+        server.get("/").expect(401, "www-authenticate: Basic");
+        server.get("/health").expect(200, "true");
+        request(server.port, "POST /peer/1/status", &["Synod-Collector: 1"], &[]).expect(401, "");
+        assert_eq!(read("Authorization: Bearer 0123456789abcdeF"), 401);
+        assert_eq!(read("Authorization: Basic bWU6MDEyMzQ1Njc4OWFiY2RlZg=="), 200);
+    }
+    // The port 0 is refused next, so nothing listens even without the check.
+    let (_, output) = run(&format!("serve --data={} --listen=0.0.0.0:0", data.display()));
+    assert!(output.contains("add --token-file"), "{output}");
+}
+
+#[test]
+fn collectors_and_commands_use_mutual_tls() {
+    let folder = tempfile::tempdir().unwrap();
+    let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_string()]).unwrap();
+    let [certificate, key] = ["cert", "key"].map(|name| folder.path().join(name));
+    fs::write(&certificate, own.cert.pem()).unwrap();
+    fs::write(&key, own.signing_key.serialize_pem()).unwrap();
+    let trust = format!("--trusted-ca-file={}", certificate.display());
+    let keys = format!("{trust} --cert-file={} --key-file={}", certificate.display(), key.display());
+    let peer = Server::start(&folder.path().join("a"), &format!("{keys} --client-cert-auth"));
+    let server = Server::start(&folder.path().join("b"), &format!("{keys} --peers=127.0.0.1:{}", peer.port));
+    assert_eq!(server.run(&format!("top {trust}")).1.matches("0 of 1024").count(), 2);
+    assert!(peer.run(&format!("top {keys}")).0);
+    assert!(!peer.run(&format!("top {trust}")).0);
+    assert!(!server.run("top").0);
+}
+
+#[test]
+fn another_site_reads_nothing_and_sends_only_if_it_is_named() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "--allow-origin=https://shop.example");
+    let (named, other) = ("Origin: https://shop.example", "Origin: https://other.example");
+    let wanted = "Access-Control-Request-Headers: content-type";
+    request(server.port, "OPTIONS /v1/traces", &[named, wanted], &[]).expect(204, "headers: content-type");
+    server.post(&[JSON, named], b"{}").expect(200, "allow-origin: https://shop.example");
+    server.post(&[JSON, other], b"{}").expect(403, "--allow-origin");
+    assert!(!request(server.port, "GET /api/search", &[named], &[]).head.contains("allow-origin"));
+    request(server.port, "GET /api/search", &["Host: other.example"], &[]).expect(403, "localhost");
+}

@@ -1,0 +1,8 @@
+//! Tests of real collectors. They form one program, which is linked once.
+
+mod access;
+mod operations;
+mod otlp;
+mod parsers;
+mod reading;
+mod server;

@@ -1,0 +1,84 @@
+//! Restarts, faults of the disk, backups, and the kept samples.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use dapper::draft::export;
+use dapper::store::file_name;
+use node::{DiskState, Gate};
+
+use crate::server::{PROTOBUF, Server, run, span};
+
+/// A segment and a backup in the format 1. Each has the trace `ab` of the tests of OTLP.
+pub const SEGMENT: &[u8] = include_bytes!("../samples/format-1.spans");
+const BACKUP: &[u8] = include_bytes!("../samples/format-1.backup");
+
+#[test]
+fn the_kept_samples_are_served() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join(file_name(1)), SEGMENT).unwrap();
+    let server = Server::start(folder.path(), "");
+    server.get("/api/traces/ab").expect(200, "declined");
+    server.get("/api/search?service=shop&name=pay&errors=true").expect(200, "00ab");
+    let (backup, empty) = (folder.path().join("backup"), Server::start(&folder.path().join("b"), ""));
+    fs::write(&backup, BACKUP).unwrap();
+    assert!(empty.run(&format!("restore {}", backup.display())).0);
+    assert_eq!(empty.get("/api/traces/ab").body, server.get("/api/traces/ab").body);
+}
+
+#[test]
+fn only_durable_spans_are_acknowledged() {
+    let folder = tempfile::tempdir().unwrap();
+    let (data, gate) = (folder.path().join("data"), folder.path().join("gate"));
+    let mut server = Server::start(&data, &format!("--disk-gate={}", gate.display()));
+    let gate = Gate::open(&gate).unwrap();
+    gate.set_disk(DiskState::Full).unwrap();
+    server.post(&[PROTOBUF], &export(&[span(1, 1, 0, "a")])).expect(503, "is full");
+    gate.set_disk(DiskState::Healthy).unwrap();
+    server.send(&[span(2, 1, 0, "a")]);
+    let (_, second) = run(&format!("serve --data={} --listen=127.0.0.1:{}", data.display(), testkit::free_ports(1)));
+    assert!(second.contains("in use"), "{second}");
+    gate.set_disk(DiskState::Failing).unwrap();
+    let backup = folder.path().join("backup");
+    assert!(server.run(&format!("backup {}", backup.display())).0);
+    assert!(!server.run(&format!("restore {}", backup.display())).0);
+    assert!(server.process.wait_for_exit().stderr.contains("the disk has failed"));
+    let server = Server::start(&data, "");
+    server.get("/api/traces/1").expect(404, "");
+    server.get("/api/traces/2").expect(200, r#""warnings":[]"#);
+    for file in [data.join(file_name(1)), data, backup] {
+        assert_eq!(file.metadata().unwrap().permissions().mode() & 0o077, 0, "{file:?}");
+    }
+}
+
+#[test]
+fn a_backup_has_all_collectors_and_a_damaged_one_restores_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let (cluster, file) = (Server::start(&folder.path().join("a"), "--nodes=2"), folder.path().join("file"));
+    // These spans do not compress, so the backup has two parts.
+    let mut random = model::Random::new(1);
+    let name = String::from_iter((0..60_000).map(|_| format!("{:016x}", random.bits())));
+    (1..=7).for_each(|trace| cluster.send(&[dapper::draft::Draft { name: &name, ..span(trace, 1, 0, "a") }]));
+    let other = export(&[span(8, 1, 0, "b")]);
+    crate::server::request(cluster.port + 10, "POST /v1/traces", &[PROTOBUF], &other).expect(200, "");
+    let [backup, restore] = ["backup", "restore"].map(|it| format!("{it} {}", file.display()));
+    assert_eq!(cluster.run(&backup), (true, "Spans saved: 8\n".into()));
+    assert!(cluster.run(&backup).1.contains("it exists"));
+    let (bytes, empty) = (fs::read(&file).unwrap(), Server::start(&folder.path().join("b"), ""));
+    let flipped = [&bytes[..99], &[!bytes[99]], &bytes[100..]].concat();
+    let last = bytes.windows(4).rposition(|it| it == b"span").unwrap();
+    for (damaged, why) in [(&flipped[..], "damaged at byte 0"), (&bytes[..last], "its end is missing")] {
+        fs::write(&file, damaged).unwrap();
+        assert!(empty.run(&restore).1.contains(why));
+    }
+    empty.get("/metrics").expect(200, "synod_tracing_spans 0\n");
+    fs::write(&file, bytes).unwrap();
+    assert!(empty.run(&restore).0);
+    assert_eq!(empty.get("/api/search").body, cluster.get("/api/search").body);
+}
+
+#[test]
+fn chaos_finds_no_violation() {
+    let (is_ok, output) = run("chaos --seconds=2");
+    assert!(is_ok && output.contains("no violation") || output.contains("is in use"), "{output}");
+}
