@@ -9,6 +9,7 @@ mod mapreduce;
 mod mesh;
 mod percolator;
 mod spanner;
+mod tracing;
 mod zookeeper;
 
 use crate::system::System;
@@ -24,6 +25,7 @@ pub const SYSTEMS: &[System] = &[
     bigtable::SYSTEM,
     percolator::SYSTEM,
     spanner::SYSTEM,
+    tracing::SYSTEM,
     mesh::SYSTEM,
 ];
 

@@ -77,8 +77,10 @@ fn the_pages_of_a_search_over_two_collectors_find_what_a_plain_list_does() {
         };
         let expected = all.iter().filter(|it| {
             let (start, duration) = (it.times.0, it.times.1 - it.times.0);
-            let facts = [it.service == "a", it.name == "b", it.attributes == [("k", "1")], it.is_error];
-            let facts = facts.into_iter().chain([(3..=7).contains(&duration), (20..=70).contains(&start)]);
+            let facts =
+                [it.service == "a", it.name == "b", it.attributes == [("k", "1")], it.is_error];
+            let facts =
+                facts.into_iter().chain([(3..=7).contains(&duration), (20..=70).contains(&start)]);
             (0..).zip(facts).all(|(bit, is_true)| is_true || !has(bit))
         });
         let expected = BTreeSet::from_iter(expected.map(|it| TraceId(it.trace)));
@@ -89,7 +91,8 @@ fn the_pages_of_a_search_over_two_collectors_find_what_a_plain_list_does() {
 fn search(disks: &[Disk; 2], filter: &Filter) -> BTreeSet<TraceId> {
     let (mut positions, mut found) = ([Some(Position::NEWEST); 2], BTreeSet::new());
     while positions != [None; 2] {
-        let ask = |at: usize| Some(disks[at].ask(Question::Matches(filter.clone(), positions[at]?, 7)));
+        let ask =
+            |at: usize| Some(disks[at].ask(Question::Matches(filter.clone(), positions[at]?, 7)));
         let answers = [0, 1].map(|at| ask(at).unwrap_or_default());
         let page = choose(&answers, &mut positions, 7);
         assert!(page.len() <= 7);

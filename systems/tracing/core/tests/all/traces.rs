@@ -42,7 +42,9 @@ fn a_server_with_another_clock_is_centred_in_its_call_with_its_children() {
             Draft { service: "b", ..span(3, 2, zero + 5, zero + 15) },
         ]);
         let starts = |adjusts| {
-            Vec::from_iter(Trace::assemble(&[&bytes], adjusts, None).nodes.iter().map(|it| it.start()))
+            Vec::from_iter(
+                Trace::assemble(&[&bytes], adjusts, None).nodes.iter().map(|it| it.start()),
+            )
         };
         assert_eq!(starts(true), [1_000, 1_020, 1_025]);
         assert_eq!(starts(false), [1_000, zero, zero + 5]);
@@ -73,7 +75,9 @@ fn any_spans_make_a_forest_whose_critical_path_never_overlaps() {
         assert_eq!(trace.nodes.len(), drafts.len());
         let path = critical_path::of(&trace);
         for (at, (node, own)) in trace.nodes.iter().zip(&path).enumerate() {
-            assert!(node.parent.is_none_or(|it| it < at && trace.nodes[it].depth + 1 == node.depth));
+            assert!(
+                node.parent.is_none_or(|it| it < at && trace.nodes[it].depth + 1 == node.depth)
+            );
             assert!(own.iter().all(|it| node.start() <= it.0 && it.0 < it.1 && it.1 <= node.end()));
         }
         let mut all = path.concat();

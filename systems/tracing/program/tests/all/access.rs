@@ -33,9 +33,11 @@ fn collectors_and_commands_use_mutual_tls() {
     fs::write(&certificate, own.cert.pem()).unwrap();
     fs::write(&key, own.signing_key.serialize_pem()).unwrap();
     let trust = format!("--trusted-ca-file={}", certificate.display());
-    let keys = format!("{trust} --cert-file={} --key-file={}", certificate.display(), key.display());
+    let keys =
+        format!("{trust} --cert-file={} --key-file={}", certificate.display(), key.display());
     let peer = Server::start(&folder.path().join("a"), &format!("{keys} --client-cert-auth"));
-    let server = Server::start(&folder.path().join("b"), &format!("{keys} --peers=127.0.0.1:{}", peer.port));
+    let server =
+        Server::start(&folder.path().join("b"), &format!("{keys} --peers=127.0.0.1:{}", peer.port));
     assert_eq!(server.run(&format!("top {trust}")).1.matches("0 of 1024").count(), 2);
     assert!(peer.run(&format!("top {keys}")).0);
     assert!(!peer.run(&format!("top {trust}")).0);
@@ -48,7 +50,8 @@ fn another_site_reads_nothing_and_sends_only_if_it_is_named() {
     let server = Server::start(folder.path(), "--allow-origin=https://shop.example");
     let (named, other) = ("Origin: https://shop.example", "Origin: https://other.example");
     let wanted = "Access-Control-Request-Headers: content-type";
-    request(server.port, "OPTIONS /v1/traces", &[named, wanted], &[]).expect(204, "headers: content-type");
+    request(server.port, "OPTIONS /v1/traces", &[named, wanted], &[])
+        .expect(204, "headers: content-type");
     server.post(&[JSON, named], b"{}").expect(200, "allow-origin: https://shop.example");
     server.post(&[JSON, other], b"{}").expect(403, "--allow-origin");
     assert!(!request(server.port, "GET /api/search", &[named], &[]).head.contains("allow-origin"));

@@ -20,7 +20,8 @@ fn the_kept_samples_are_served() {
     let server = Server::start(folder.path(), "");
     server.get("/api/traces/ab").expect(200, "declined");
     server.get("/api/search?service=shop&name=pay&errors=true").expect(200, "00ab");
-    let (backup, empty) = (folder.path().join("backup"), Server::start(&folder.path().join("b"), ""));
+    let (backup, empty) =
+        (folder.path().join("backup"), Server::start(&folder.path().join("b"), ""));
     fs::write(&backup, BACKUP).unwrap();
     assert!(empty.run(&format!("restore {}", backup.display())).0);
     assert_eq!(empty.get("/api/traces/ab").body, server.get("/api/traces/ab").body);
@@ -36,7 +37,11 @@ fn only_durable_spans_are_acknowledged() {
     server.post(&[PROTOBUF], &export(&[span(1, 1, 0, "a")])).expect(503, "is full");
     gate.set_disk(DiskState::Healthy).unwrap();
     server.send(&[span(2, 1, 0, "a")]);
-    let (_, second) = run(&format!("serve --data={} --listen=127.0.0.1:{}", data.display(), testkit::free_ports(1)));
+    let (_, second) = run(&format!(
+        "serve --data={} --listen=127.0.0.1:{}",
+        data.display(),
+        testkit::free_ports(1)
+    ));
     assert!(second.contains("in use"), "{second}");
     gate.set_disk(DiskState::Failing).unwrap();
     let backup = folder.path().join("backup");
@@ -54,20 +59,26 @@ fn only_durable_spans_are_acknowledged() {
 #[test]
 fn a_backup_has_all_collectors_and_a_damaged_one_restores_nothing() {
     let folder = tempfile::tempdir().unwrap();
-    let (cluster, file) = (Server::start(&folder.path().join("a"), "--nodes=2"), folder.path().join("file"));
+    let (cluster, file) =
+        (Server::start(&folder.path().join("a"), "--nodes=2"), folder.path().join("file"));
     // These spans do not compress, so the backup has two parts.
     let mut random = model::Random::new(1);
     let name = String::from_iter((0..60_000).map(|_| format!("{:016x}", random.bits())));
-    (1..=7).for_each(|trace| cluster.send(&[dapper::draft::Draft { name: &name, ..span(trace, 1, 0, "a") }]));
+    (1..=7).for_each(|trace| {
+        cluster.send(&[dapper::draft::Draft { name: &name, ..span(trace, 1, 0, "a") }])
+    });
     let other = export(&[span(8, 1, 0, "b")]);
-    crate::server::request(cluster.port + 10, "POST /v1/traces", &[PROTOBUF], &other).expect(200, "");
+    crate::server::request(cluster.port + 10, "POST /v1/traces", &[PROTOBUF], &other)
+        .expect(200, "");
     let [backup, restore] = ["backup", "restore"].map(|it| format!("{it} {}", file.display()));
     assert_eq!(cluster.run(&backup), (true, "Spans saved: 8\n".into()));
     assert!(cluster.run(&backup).1.contains("it exists"));
     let (bytes, empty) = (fs::read(&file).unwrap(), Server::start(&folder.path().join("b"), ""));
     let flipped = [&bytes[..99], &[!bytes[99]], &bytes[100..]].concat();
     let last = bytes.windows(4).rposition(|it| it == b"span").unwrap();
-    for (damaged, why) in [(&flipped[..], "damaged at byte 0"), (&bytes[..last], "its end is missing")] {
+    for (damaged, why) in
+        [(&flipped[..], "damaged at byte 0"), (&bytes[..last], "its end is missing")]
+    {
         fs::write(&file, damaged).unwrap();
         assert!(empty.run(&restore).1.contains(why));
     }

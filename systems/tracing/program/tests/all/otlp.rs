@@ -64,7 +64,9 @@ fn a_wrong_export_is_refused_with_its_reason() {
     let server = Server::start(folder.path(), "");
     let valid = export(&[span(1, 1, 0, "a")]);
     server.post(&[PROTOBUF], &valid[..valid.len() - 1]).expect(400, "not valid protobuf");
-    server.post(&[JSON], EXPORT.replace("00AB", "00A=").as_bytes()).expect(400, "for traceId at line");
+    server
+        .post(&[JSON], EXPORT.replace("00AB", "00A=").as_bytes())
+        .expect(400, "for traceId at line");
     server.post(&[JSON], br#"{"resourceSpans": {}}"#).expect(400, "an array of objects");
     server.post(&[], &valid).expect(415, "content type");
     server.post(&[PROTOBUF, "Content-Encoding: zstd"], &valid).expect(415, "gzip");
@@ -84,10 +86,12 @@ async fn grpc_takes_plain_and_compressed_messages_on_one_connection() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::start(folder.path(), "");
     let stream = tokio::net::TcpStream::connect(("127.0.0.1", server.port)).await.unwrap();
-    let handshake = hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream));
+    let handshake =
+        hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream));
     let (mut sender, connection) = handshake.await.unwrap();
     tokio::spawn(connection);
-    let frame = |flag, bytes: &[u8]| [&[flag], &(bytes.len() as u32).to_be_bytes()[..], bytes].concat();
+    let frame =
+        |flag, bytes: &[u8]| [&[flag], &(bytes.len() as u32).to_be_bytes()[..], bytes].concat();
     let [first, second] = [1, 2].map(|id| export(&[span(1, id, 0, "a")]));
     for (service, body, status) in [
         ("trace.v1.Trace", frame(0, &first), "0"),

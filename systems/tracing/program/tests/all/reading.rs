@@ -14,16 +14,25 @@ fn any_collector_shows_the_spans_of_all_once() {
     for trace in 1..=5 {
         let failed = Draft { is_error: trace == 2, ..span(trace, 2, 1, "back\x1b") };
         for (port, draft) in [(0, span(trace, 1, 0, "front")), (11, failed), (20, failed)] {
-            request(server.port + port, "POST /v1/traces", &[PROTOBUF], &export(&[draft])).expect(200, "");
+            request(server.port + port, "POST /v1/traces", &[PROTOBUF], &export(&[draft]))
+                .expect(200, "");
         }
     }
     let search = |flags: &str| {
-        let found: Value = serde_json::from_str(&server.run(&format!("search --json {flags}")).1).unwrap();
-        let ids = found["traces"].as_array().unwrap().iter().map(|it| it["trace_id"].as_str().unwrap());
+        let found: Value =
+            serde_json::from_str(&server.run(&format!("search --json {flags}")).1).unwrap();
+        let ids =
+            found["traces"].as_array().unwrap().iter().map(|it| it["trace_id"].as_str().unwrap());
         String::from_iter(ids.map(|id| id.trim_start_matches('0')))
     };
-    assert_eq!(["", "--limit=2", "--errors", "--service=front --errors"].map(search), ["54321", "54", "2", ""]);
-    assert_eq!(["--min-duration=481ns", "--max-duration=0.46us", "--since=1h"].map(search), ["", "54321", ""]);
+    assert_eq!(
+        ["", "--limit=2", "--errors", "--service=front --errors"].map(search),
+        ["54321", "54", "2", ""]
+    );
+    assert_eq!(
+        ["--min-duration=481ns", "--max-duration=0.46us", "--since=1h"].map(search),
+        ["", "54321", ""]
+    );
     let next = server.get("/api/search?limit=3").json()["next"].as_str().unwrap().to_string();
     let rest = server.get(&format!("/api/search?limit=3&next={next}")).json();
     assert_eq!((rest["traces"].as_array().unwrap().len(), &rest["next"]), (2, &Value::Null));

@@ -47,8 +47,10 @@ pub fn train(program: &Path, profiles: &Path) -> Result<()> {
 fn intake(round: &Round, samples: &mut Samples) -> Result<()> {
     for (point, flags) in LOADS.into_iter().filter(|(point, _)| round.size.includes(point)) {
         let mut measure = |name, process: &mut Background, port, operation, counter| {
-            let flags = format!("{flags} --operations={operation} --seconds={}", round.size.seconds);
-            let mut generator = load(round.generator, port, &flags).stdout(Stdio::null()).start()?;
+            let flags =
+                format!("{flags} --operations={operation} --seconds={}", round.size.seconds);
+            let mut generator =
+                load(round.generator, port, &flags).stdout(Stdio::null()).start()?;
             // Jaeger acknowledges spans that it then drops, so each server counts what it stores.
             generator.keep_running(Duration::from_millis(800))?;
             let (before, began) = (count(port + 1, counter)?, Instant::now());
@@ -80,17 +82,22 @@ fn intake(round: &Round, samples: &mut Samples) -> Result<()> {
 
 fn growth(round: &Round, samples: &mut Samples) -> Result<()> {
     for (contender, nodes) in round.contenders.iter().flat_map(|it| [(it, 1), (it, 3)]) {
-        let cluster = Collector::start_with(command(&contender.program, "up --max-disk-mib=65536"), nodes)?;
+        let cluster =
+            Collector::start_with(command(&contender.program, "up --max-disk-mib=65536"), nodes)?;
         for spans in [round.size.writes, 10 * round.size.writes] {
             let point = format!("{nodes} × {} spans", spans / u64::from(nodes));
             if !round.size.includes(&point) {
                 continue;
             }
             for port in (0..nodes).map(|node| cluster.port + 10 * node) {
-                let mut generator = load(round.generator, port, "--clients=2 --seconds=3600").start()?;
+                let mut generator =
+                    load(round.generator, port, "--clients=2 --seconds=3600").start()?;
                 generator.wait_for(Duration::from_secs(3_600), || {
                     let stored = count(port, "synod_tracing_accepted_spans")?;
-                    ensure!(stored >= (spans / u64::from(nodes)) as f64, "too few spans are stored");
+                    ensure!(
+                        stored >= (spans / u64::from(nodes)) as f64,
+                        "too few spans are stored"
+                    );
                     Ok(())
                 })?;
             }
