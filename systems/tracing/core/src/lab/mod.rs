@@ -56,8 +56,8 @@ impl Exhibit for Node {
         ..Card::USUAL
     };
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 2, settings = "cuts=1", states = 1)],
-        steps: &[shortest!(mutant = "shows-repeats", nodes = 2, settings = "cuts=0", steps = 1)],
+        states: &[state_space!(nodes = 2, settings = "cuts=1", states = 2_635, depth = 16)],
+        steps: &[shortest!(mutant = "shows-repeats", nodes = 2, settings = "cuts=0", steps = 7)],
         runs: &[("*", 60)],
         sizes: &[4],
         sound: 20,
