@@ -114,7 +114,7 @@ impl Volume {
     /// Returns the staged changes of a client.
     pub fn staged(&self, client: ClientId) -> impl Iterator<Item = Change> {
         let parts = self.names.rows.scan::<Vec<Change>>(Table::Parts, part_number(client, 0));
-        parts.take_while(move |(number, _)| number >> 32 == client.0.into()).flat_map(|it| it.1)
+        parts.take_while(move |(number, _)| number >> 32 == u64::from(client.0)).flat_map(|it| it.1)
     }
 
     fn rows(&mut self) -> &mut Rows {

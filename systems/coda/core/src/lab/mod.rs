@@ -44,6 +44,8 @@ named! {
     }
 }
 
+exhibit::words!(Scenario);
+
 parameters! {
     /// The settings of the volume and of the caches.
     pub struct Tuning {

@@ -133,10 +133,9 @@ impl Port {
         let is_awaited = lock(&self.watched).1 > 0;
         if is_awaited
             && let Ok(Reply::Version(version)) = (self.volume)(Operation::LocalRead(Query::Version))
+            && std::mem::replace(&mut lock(&self.watched).0, version) < version
         {
-            if std::mem::replace(&mut lock(&self.watched).0, version) < version {
-                self.grown.notify_all();
-            }
+            self.grown.notify_all();
         }
     }
 
