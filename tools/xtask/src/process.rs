@@ -16,6 +16,9 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time between two looks at a condition of which a process gives no notice.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
+/// The unit of the times in `/proc/PID/stat`.
+const SECONDS_PER_TICK: f64 = 0.01;
+
 /// Returns a command with arguments that are separated by spaces. Add paths with `arg`.
 pub fn command(program: impl AsRef<OsStr>, words: &str) -> Command {
     let mut command = Command::new(program);
@@ -111,6 +114,15 @@ impl Background {
     /// Returns the memory that the process has in use.
     pub fn resident_mib(&self) -> Result<f64> {
         resident_mib(self.child.id().into())
+    }
+
+    /// Returns the CPU time that the process has used.
+    pub fn cpu_seconds(&self) -> Result<f64> {
+        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id()));
+        let stat = stat.context("CPU time is read from /proc, which only Linux has")?;
+        // The times in user and kernel mode are the 12th and 13th fields after the name.
+        let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ').skip(11).take(2);
+        Ok(fields.map(str::parse::<f64>).sum::<Result<f64, _>>()? * SECONDS_PER_TICK)
     }
 
     /// Sends SIGTERM, and returns the exit status.

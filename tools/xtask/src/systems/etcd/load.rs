@@ -4,8 +4,8 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{fs, thread};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
@@ -15,9 +15,6 @@ use crate::process::{Background, Run, command};
 
 /// The time between two looks at a cluster under load. Linux counts CPU time in steps of 10 ms.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
-
-/// The unit of the times in `/proc/PID/stat`.
-const SECONDS_PER_TICK: f64 = 0.01;
 
 /// Measures one load. Returns the report of `synod bench`, and the number of cores that the nodes
 /// kept busy meanwhile.
@@ -94,15 +91,5 @@ fn bench(generator: &Path, endpoints: &[Endpoint], load: &str) -> Command {
 
 /// Returns the CPU time that all nodes have used.
 fn cpu_seconds(cluster: &Cluster) -> Result<f64> {
-    let mut ticks = 0.0;
-    for node in &cluster.nodes {
-        let stat = fs::read_to_string(format!("/proc/{}/stat", node.child.id()));
-        let stat = stat.context("CPU time is read from /proc, which only Linux has")?;
-        // The times in user and kernel mode are the 12th and 13th fields after the name.
-        let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
-        for field in fields.skip(11).take(2) {
-            ticks += field.parse::<f64>()?;
-        }
-    }
-    Ok(ticks * SECONDS_PER_TICK)
+    cluster.nodes.iter().map(|node| node.cpu_seconds()).sum()
 }

@@ -1,5 +1,7 @@
 //! The agents of the mesh, and its proxy.
 
+mod proxy;
+
 use crate::system::System;
 
 /// The chores of the mesh.
@@ -8,11 +10,11 @@ pub const SYSTEM: System = System {
     package: "synod-mesh",
     tested_program: "synod-mesh",
     generators: &[],
-    conformance: &[],
-    suite: None,
+    conformance: &[proxy::checks::CURL],
+    suite: Some(proxy::differential::compare),
     peer_name: "haproxy",
     peer: || crate::install::debian("haproxy", "haproxy"),
-    benchmarks: &[],
+    benchmarks: &[proxy::bench::PROXY, proxy::bench::NEIGHBOUR],
     promises: &[],
     train: |_, _| Ok(()),
 };
