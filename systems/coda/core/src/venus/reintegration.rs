@@ -161,11 +161,6 @@ impl<F: Files> Venus<F> {
         self.progress.newest.is_some_and(|newest| newest <= self.state.version)
     }
 
-    /// Returns whether the servers have answered a pull since the last transaction or doubt.
-    pub fn has_pulled(&self) -> bool {
-        self.progress.newest.is_some()
-    }
-
     /// Returns the number of transactions that the servers have acknowledged, and the number that
     /// it takes until they have all changes so far.
     pub fn transactions(&self) -> (u64, u64) {

@@ -6,9 +6,9 @@ use std::sync::{Condvar, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 
 use coda::Venus;
-use coda::interface::Query;
+use coda::interface::{Query, Reply};
 use coda::object::Blob;
-use coda::venus::Error;
+use coda::venus::{Error, Invalidations};
 use coda::version::Id;
 use commands::print::{print_notice, visible};
 use fuser::Notifier;
@@ -44,6 +44,10 @@ pub struct Shared {
     pub outage: Option<Outage>,
     /// The number of attempts that have failed.
     pub failures: u64,
+    /// The number of pulls that have ended.
+    pub pulls: u64,
+    /// What the kernel has yet to forget, each with the version that has made it stale.
+    pub stale: VecDeque<(u64, Invalidations)>,
     /// The version up to which the kernel has forgotten what other clients have changed.
     pub shown: u64,
     /// The number of threads that wait for the log to be sent.
@@ -68,8 +72,9 @@ pub enum Failed {
 impl Client {
     pub fn new(venus: Venus<Disk>, remote: Remote) -> Client {
         let (disk, shown) = (venus.files().clone(), venus.version());
-        let (outage, failures, waiting, misses, downloading) = Default::default();
-        let shared = Shared { venus, outage, failures, shown, waiting, misses, downloading };
+        let (outage, failures, pulls, stale, waiting, misses, downloading) = Default::default();
+        let shared =
+            Shared { venus, outage, failures, pulls, stale, shown, waiting, misses, downloading };
         let (news, kernel) = Default::default();
         Client { shared: shared.into(), news, syncer: disk.clone().into(), disk, remote, kernel }
     }
@@ -135,6 +140,12 @@ impl Client {
 
     /// Waits until programs see every change that the servers have now.
     pub fn catch_up(&self, patience: Duration) -> Result<(), String> {
+        let version = self.pull(patience)?;
+        self.wait_for(Duration::MAX, |it| it.shown >= version)
+    }
+
+    /// Waits until the cache manager has those changes, and returns their version.
+    fn pull(&self, patience: Duration) -> Result<u64, String> {
         let began = Instant::now();
         let reply = loop {
             self.check_connected(&self.lock())?;
@@ -145,19 +156,14 @@ impl Client {
                 reply => break reply?,
             }
         };
-        let coda::interface::Reply::Version(version) = reply else {
-            return Err(crate::remote::unexpected());
-        };
+        let Reply::Version(version) = reply else { return Err(crate::remote::unexpected()) };
         let mut shared = self.lock();
-        // Servers that are behind the cache must be asked, so that they refuse it.
-        if version < shared.shown || shared.outage.is_some() {
-            shared.venus.doubt();
-        }
-        shared.venus.receive(reply).map_err(|error| error.to_string())?;
+        // Only a pull shows whether the servers accept this cache.
+        shared.venus.doubt();
+        let pulls = shared.pulls;
         drop(shared);
-        self.wait_for(patience, |it| {
-            it.shown >= version.max(1) && it.venus.has_pulled() && it.outage.is_none()
-        })
+        self.wait_for(patience, |it| it.pulls > pulls && it.venus.version() >= version)
+            .map(|()| version)
     }
 
     /// Downloads the hoarded files that the cache lacks. Returns the number and size of all.
@@ -216,7 +222,7 @@ impl Client {
         if result? {
             return Ok(());
         }
-        self.catch_up(CALL_PATIENCE).map_err(Failed::Offline)?;
+        self.pull(CALL_PATIENCE).map_err(Failed::Offline)?;
         match self.with(|venus| venus.names().get(id)).and_then(|it| it.contents.blob()) {
             Some(current) if current == blob => {
                 Err(Error::Disk("GFS lacks its contents".into()).into())

@@ -21,8 +21,11 @@ use crate::wire::Request;
 /// The pause after a failure.
 pub const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
-/// The time between two syncs of the disk, and between two looks at the hoard.
+/// The time between two syncs of the disk, and between two attempts at a hoard that fails.
 const TICK: Duration = Duration::from_secs(1);
+
+/// The pause after a walk through the hoard, for each of its files: ten times what the walk takes.
+const PAUSE_FOR_A_FILE: Duration = Duration::from_micros(10);
 
 /// The time for which a change waits for those that follow it, such as the write after a create.
 const FIRST_DELAY: Duration = Duration::from_millis(10);
@@ -37,7 +40,7 @@ const SLOW: Duration = Duration::from_secs(1);
 
 /// Starts the threads. They end with the process.
 pub fn start(client: &Arc<Client>) {
-    let all: [fn(&Client); 4] = [reintegrate, await_callbacks, sync_disk, keep_hoard];
+    let all: [fn(&Client); 5] = [reintegrate, await_callbacks, show_changes, sync_disk, keep_hoard];
     for work in all {
         let client = client.clone();
         thread::spawn(move || work(&client));
@@ -100,16 +103,15 @@ fn take(client: &Client, step: Step, pace: &mut Pace) -> Result<(), String> {
         let taken = pace.due.take().map_or(Duration::ZERO, |due| due.elapsed());
         pace.earliest = Instant::now() + MAX_PAUSE.min(taken * PAUSE_FACTOR);
     }
-    let (is_success, mut shared) =
-        (matches!(reply, Reply::Committed | Reply::Page(_)), client.lock());
+    let is_success = matches!(reply, Reply::Committed | Reply::Page(_));
+    let (ends_pull, mut shared) = (matches!(&reply, Reply::Page(it) if it.is_last), client.lock());
     let known = shared.venus.names().totals().conflicts;
     let changed = shared.venus.receive(reply).map_err(|error| error.to_string())?;
     let (version, conflicts) = (shared.venus.version(), shared.venus.names().totals().conflicts);
-    drop(shared);
-    // The kernel may need answers from this process before it forgets a name, so no lock is held.
-    invalidate(client, &changed);
-    let mut shared = client.lock();
-    shared.shown = version;
+    if ends_pull {
+        shared.pulls += 1;
+        shared.stale.push_back((version, changed));
+    }
     let has_returned = shared.outage.take_if(|_| is_success).is_some();
     drop(shared);
     client.notify();
@@ -126,14 +128,29 @@ fn upload(client: &Client, id: TransactionId, piece: Piece) -> Result<(), String
     let read =
         || client.with(|it| it.read_piece(piece)).map(Into::into).map_err(|it| it.to_string());
     match client.remote.upload(id, piece, read)? {
-        None => client.with(|venus| venus.note_uploaded(piece)),
-        // The next attempt finds out what the volume has.
+        None | Some(Reply::Committed) => client.with(|venus| venus.note_uploaded(piece)),
         Some(reply @ Reply::Staged(_)) => _ = client.with(|venus| venus.receive(reply)),
-        Some(Reply::Committed) => client.with(|venus| venus.note_uploaded(piece)),
         Some(Reply::Refused(refusal)) => return Err(refusal.to_string()),
         Some(_) => return Err(crate::remote::unexpected()),
     }
     Ok(())
+}
+
+/// Passes invalidations on. One may wait for a program that itself waits for the log to be sent, so
+/// this is a thread of its own, which holds no lock meanwhile.
+fn show_changes(client: &Client) {
+    let mut shared = client.lock();
+    loop {
+        let Some((version, changed)) = shared.stale.pop_front() else {
+            shared = client.wait(shared, Duration::MAX);
+            continue;
+        };
+        drop(shared);
+        invalidate(client, &changed);
+        shared = client.lock();
+        shared.shown = version;
+        client.notify();
+    }
 }
 
 /// Makes the kernel forget attributes and names. It drops the pages of a file at the next `open`.
@@ -198,11 +215,21 @@ fn sync_disk(client: &Client) {
 fn keep_hoard(client: &Client) {
     let mut filled = None;
     loop {
-        let version = Some(client.with(|venus| venus.version()));
-        let began = Instant::now();
-        if version != filled && client.lock().outage.is_none() && client.fill_hoard().is_ok() {
-            filled = version;
+        let mut shared = client.lock();
+        while filled == Some(shared.pulls)
+            || shared.outage.is_some()
+            || shared.venus.is_disconnected()
+        {
+            shared = client.wait(shared, Duration::MAX);
         }
-        thread::park_timeout(TICK.max(began.elapsed().min(TICK) * PAUSE_FACTOR));
+        filled = Some(shared.pulls);
+        drop(shared);
+        thread::park_timeout(match client.fill_hoard() {
+            Ok((files, _)) => PAUSE_FOR_A_FILE * files as u32,
+            Err(_) => {
+                filled = None;
+                TICK
+            }
+        });
     }
 }

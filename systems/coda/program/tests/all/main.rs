@@ -1,3 +1,9 @@
-//! Tests of the program. They form one program, which is linked once.
+//! Tests of real processes. They need `synod-gfs` beside the program or on the PATH. Those that
+//! mount need FUSE: without it they say so and pass, except where the variable `CI` is set.
+
+mod mounts;
+mod servers;
+mod stored;
+mod support;
 
 pinned::tests!(&[synod_coda::simulation::entry()]);

@@ -1,0 +1,112 @@
+//! The results of merges and of repairs.
+
+use coda::conflict::Side;
+use coda::venus::{Keep, OpenMode};
+
+use crate::support::{Client, Servers, id, run};
+
+/// The changes of the earlier and the later client, the merged volume, and that volume after a
+/// repair that keeps the earlier or the later side. At first it is `d/ d/g=g e/ f=f`.
+const CASES: &[[&str; 5]] = &[
+    ["write d/a a", "write d/b b; rm d/g", "d/ d/a=a d/b=b e/ f=f", "", ""],
+    ["write f 1", "mv f e/h; chmod e/h 1", "d/ d/g=g e/ e/h=1", "", ""],
+    ["mv d e/d", "write d/g 2", "e/ e/d/ e/d/g=2 f=f", "", ""],
+    ["rm f", "rm f", "d/ d/g=g e/", "", ""],
+    ["ln f h", "rm f", "d/ d/g=g e/ h=f", "", ""],
+    ["mv f h", "mv f h", "d/ d/g=g e/ h=f", "", ""],
+    [
+        "write f 1",
+        "write f 2",
+        "d/ d/g=g e/ f.conflict-1=1! f=2",
+        "d/ d/g=g e/ f=1",
+        "d/ d/g=g e/ f=2",
+    ],
+    [
+        "write t 1; mv t f",
+        "write t 2; mv t f",
+        "d/ d/g=g e/ f.conflict-1=1! f=2",
+        "d/ d/g=g e/ f=1",
+        "d/ d/g=g e/ f=2",
+    ],
+    [
+        "write t 1; mv t f",
+        "write f 2",
+        "d/ d/g=g e/ f.conflict-1=1! f=2",
+        "d/ d/g=g e/ f=1",
+        "d/ d/g=g e/ f=2",
+    ],
+    [
+        "write f 1",
+        "write t 2; mv t f",
+        "d/ d/g=g e/ f.conflict-1=1! f=2",
+        "d/ d/g=g e/ f=1",
+        "d/ d/g=g e/ f=2",
+    ],
+    ["rm f", "write f 2", "d/ d/g=g e/ f=2!", "d/ d/g=g e/", "d/ d/g=g e/ f=2"],
+    ["write f 1", "rm f", "d/ d/g=g e/ f=1!", "d/ d/g=g e/ f=1", "d/ d/g=g e/"],
+    ["rm f", "mv f h", "d/ d/g=g e/ h=f!", "d/ d/g=g e/", "d/ d/g=g e/ h=f"],
+    ["rmdir e", "write e/a 2", "d/ d/g=g e/! e/a=2 f=f", "d/ d/g=g f=f", "d/ d/g=g e/ e/a=2 f=f"],
+    ["write e/a 1", "rmdir e", "d/ d/g=g e/! e/a=1 f=f", "d/ d/g=g e/ e/a=1 f=f", "d/ d/g=g f=f"],
+    ["rm d/g; rmdir d", "write d/g 2", "d/ d/g=2! e/ f=f", "d/ e/ f=f", "d/ d/g=2 e/ f=f"],
+    ["mv d a", "mv d b", "b/! b/g=g e/ f=f", "a/ a/g=g e/ f=f", "b/ b/g=g e/ f=f"],
+    ["mv d e/d", "mv e d/e", "e/! e/d/ e/d/g=g f=f", "e/ e/d/ e/d/g=g f=f", ""],
+    ["chmod f 1", "chmod f 2", "d/ d/g=g e/ f=f!", "d/ d/g=g e/ f=f", ""],
+    [
+        "rm f; mkdir f; write f/a 1",
+        "rm f; write f 2",
+        "d/ d/g=g e/ f.conflict-1/! f.conflict-1/a=1 f=2",
+        "d/ d/g=g e/ f/ f/a=1",
+        "d/ d/g=g e/ f=2",
+    ],
+];
+
+fn two_clients() -> (Servers, Client, Client) {
+    let mut servers = Servers::default();
+    let mut earlier = servers.client();
+    run(&mut earlier, "mkdir d; mkdir e; write d/g g; write f f").unwrap();
+    servers.sync(&mut earlier).unwrap();
+    let later = servers.client();
+    (servers, earlier, later)
+}
+
+#[test]
+fn independent_changes_merge_and_conflicts_keep_both_sides_until_a_repair() {
+    for &[first, second, merged, kept_earlier, kept_later] in CASES {
+        for (side, repaired) in [(Side::Earlier, kept_earlier), (Side::Later, kept_later)] {
+            let (mut servers, mut earlier, mut later) = two_clients();
+            run(&mut earlier, first).and(run(&mut later, second)).unwrap();
+            servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+            assert_eq!(servers.describe(), merged, "{first}, and later {second}");
+            if !repaired.is_empty() {
+                let object = later.names().in_conflict().next().unwrap();
+                let conflict = object.conflicts.first().unwrap();
+                assert_eq!(conflict.side_of(later.identity().unwrap().client), Some(Side::Later));
+                assert_eq!(
+                    conflict.earlier,
+                    earlier.identity().unwrap().client,
+                    "{first}, {second}"
+                );
+                later.repair(object.id, conflict, Keep::Only(side), 0).unwrap();
+                servers.sync(&mut later).unwrap();
+                assert_eq!(servers.describe(), repaired, "{first}, {second}: keep {side}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_file_that_is_open_during_a_callback_conflicts_when_it_is_closed() {
+    for (change, expected) in [("write f 1", " f.conflict-1=1! f=f2"), ("rm f", " f=f2!")] {
+        let (mut servers, mut earlier, mut later) = two_clients();
+        let file = id(&later, "f");
+        servers.download(&mut later, "f").unwrap();
+        later.open(file, OpenMode::Write, 0).unwrap();
+        run(&mut earlier, change).unwrap();
+        servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+        assert_eq!(later.read(file, 0, 10).unwrap(), b"f");
+        later.write(file, None, b"2", 0).and(later.close(file, OpenMode::Write)).unwrap();
+        servers.sync(&mut later).unwrap();
+        assert_eq!(servers.describe(), format!("d/ d/g=g e/{expected}"));
+        assert_eq!(id(&later, "f"), file);
+    }
+}

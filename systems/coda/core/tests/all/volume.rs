@@ -1,0 +1,99 @@
+//! Transactions, and what the volume forgets.
+
+use coda::Venus;
+use coda::interface::{Command, Query, Refusal, Reply};
+use coda::object::{Kind, Link, Object};
+use coda::transaction::{Change, Transaction};
+use coda::venus::{Error, Settings};
+use coda::version::Id;
+use coda::volume::Policy;
+use model::Random;
+use replica::Machine;
+
+use crate::support::{ACCESS, Servers, run};
+
+#[test]
+fn a_log_of_many_parts_appears_at_once_whatever_step_a_crash_interrupts() {
+    let settings = Settings { part_bytes: 1, ..Settings::new(1000) };
+    for steps in 0..14 {
+        let mut servers = Servers::default();
+        let mut client = servers.client_with(settings);
+        run(&mut client, "mkdir d; write d/a a; write d/b b; write c c").unwrap();
+        for _ in 0..steps {
+            servers.step(&mut client).unwrap();
+            assert!(["", "c=c d/ d/a=a d/b=b"].contains(&&*servers.describe()));
+        }
+        let mut client = Venus::recover(client.files().clone(), settings).unwrap();
+        servers.sync(&mut client).unwrap();
+        assert_eq!(servers.describe(), "c=c d/ d/a=a d/b=b");
+    }
+}
+
+#[test]
+fn an_old_copy_of_a_cache_and_the_cache_of_another_volume_are_refused() {
+    let mut servers = Servers::default();
+    let mut client = servers.client();
+    let (mut idle, mut busy) = (client.clone(), client.clone());
+    run(&mut client, "write f 1").and(run(&mut busy, "write f 2")).unwrap();
+    servers.sync(&mut client).unwrap();
+    assert_eq!(servers.sync(&mut idle), Err(Error::Refused(Refusal::Forked)));
+    assert_eq!(
+        servers.step(&mut busy).and(servers.sync(&mut busy)),
+        Err(Error::Refused(Refusal::Forked))
+    );
+    assert_eq!(servers.describe(), "f=1");
+    assert_eq!(Servers::default().sync(&mut client), Err(Error::Refused(Refusal::OtherVolume)));
+}
+
+#[test]
+fn garbage_and_tombstones_wait_for_their_times() {
+    let (mut servers, Policy { grace, retention, .. }) = Default::default();
+    let servers: &mut Servers = &mut servers;
+    let mut client = servers.client();
+    run(&mut client, "write a 1; write b 22").and(servers.sync(&mut client)).unwrap();
+    let mut absent = servers.client();
+    run(&mut client, "write a 333; rm b").and(servers.sync(&mut client)).unwrap();
+    let mut sizes_at = |time| {
+        servers.volume.apply(Command::Expire, time);
+        let Reply::Garbage(_, blobs) = servers.volume.query(&Query::Garbage) else { panic!() };
+        Vec::from_iter(blobs.iter().map(|(_, blob)| blob.size))
+    };
+    assert_eq!(
+        [grace - 1, grace, retention, retention + grace].map(&mut sizes_at),
+        [&[][..], &[1], &[1], &[1, 2]]
+    );
+    run(&mut absent, "mv b c").and(servers.sync(&mut absent)).unwrap();
+    assert_eq!(servers.describe(), "a=333 c=!");
+    assert!(absent.names().objects().eq(servers.volume.names().objects()));
+}
+
+#[test]
+fn any_changes_leave_a_tree() {
+    let mut random = Random::new(1);
+    for _ in 0..100 {
+        let mut servers = Servers::default();
+        let identity = servers.client().identity().unwrap();
+        let mut number = 1;
+        for _ in 0..12 {
+            let changes = Vec::from_iter((0..4).map(|_| change(&mut random)));
+            let transaction = Transaction::new(identity, number, changes, usize::MAX);
+            servers.volume.apply(transaction.stage(0).unwrap(), 0);
+            number += u64::from(
+                servers.volume.apply(Command::Commit(transaction.id), 0) == Reply::Committed,
+            );
+            servers.volume.names().check().unwrap();
+        }
+        assert!(number > 1);
+    }
+}
+
+/// Draws a change that need not fit the volume or the other changes.
+fn change(random: &mut Random) -> Change {
+    let (id, kind) =
+        (Id(2 + random.below(6)), if random.chance(3, 4) { Kind::Folder } else { Kind::File });
+    let [before, after] = [(1, 2), (5, 6)].map(|(share, of)| {
+        let link = Link::new(Id(1 + random.below(7)), &[b'a' + random.below(2) as u8]);
+        random.chance(share, of).then(|| Object::new(id, kind.clone(), Some(link), ACCESS, 0))
+    });
+    Change { before, after }
+}

@@ -1,0 +1,124 @@
+//! Programs on real mounts.
+
+use std::fs;
+
+use serde_json::json;
+use testkit::wait_for;
+
+use crate::support::{Site, has_fuse};
+
+/// Writes through a mapping after its descriptor is closed. Python's own `mmap` keeps a copy open.
+const MAPS: &str = r#"python3 -c '
+import ctypes, os
+libc = ctypes.CDLL(None)
+libc.mmap.restype = ctypes.c_void_p
+file = os.open("a/mapped", os.O_RDWR)
+page = libc.mmap(None, ctypes.c_size_t(4), 3, 1, file, ctypes.c_long(0))
+os.close(file)
+ctypes.memmove(page, b"late", 4)'"#;
+
+#[test]
+fn a_second_client_gets_callbacks_and_every_kind_of_change() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    let _mounts = [site.mount("a", &[]), site.mount("b", &["--sync-on-close"])];
+    site.shell("test ! -e b/f; echo first > a/f");
+    for (change, expected) in
+        [(":", "first\n"), ("echo again > a/f", "again\n"), ("echo more >> a/f", "again\nmore\n")]
+    {
+        site.shell(change);
+        wait_for(expected, || {
+            fs::read_to_string(site.path("b/f")).ok().filter(|it| it == expected)
+        });
+    }
+    site.shell(&format!(
+        "mkdir a/d; ln a/f a/d/hard; ln -s ../f a/d/soft; mkfifo a/d/pipe; chmod 640 a/f
+         seq 700000 > large; cp -p large a/large; truncate -s 2 a/d/hard; echo .... > a/mapped; {MAPS}
+         exec 3<>a/gone; rm a/gone; echo kept >&3; grep -q kept /dev/fd/3"
+    ));
+    site.sync("a b");
+    let list = |name| site.shell(&format!("cd {name}; find . -printf '%p %y %m %n %s %i %T@\\n'"));
+    assert_eq!(list("a"), list("b"));
+    assert_eq!(
+        site.shell("cmp large b/large; cat b/d/soft b/mapped; ls b"),
+        "aglate\nd\nf\nlarge\nmapped"
+    );
+    assert_eq!(
+        site.shell("gfs put b/f /copy >/dev/null; gfs get /copy b/back >/dev/null; cat b/back"),
+        "ag"
+    );
+}
+
+#[test]
+fn work_goes_on_without_servers_and_survives_a_kill() {
+    if !has_fuse() {
+        return;
+    }
+    let mut site = Site::new(1);
+    let (mut a, _b) = (site.mount("a", &[]), site.mount("b", &[]));
+    site.shell("mkdir b/src; echo one > b/src/kept; echo two > b/other");
+    site.sync("b a");
+    site.shell("coda hoard a/src; echo three > b/src/later");
+    site.sync("b a");
+    site.servers.kill(0);
+    assert_eq!(site.shell("cat a/src/*"), "one\nthree");
+    site.fails("cat a/other", "Network is down");
+    site.fails("coda sync a --patience 0", "cannot sync with the servers");
+    let status = site.status("a");
+    assert_eq!((&status["state"], &status["misses"]), (&json!("offline"), &json!(["other"])));
+    let inode = site.shell(
+        "echo new > a/src/new; echo more >> a/src/kept; echo t > a/t; rm a/t; stat -c %i a/src/new",
+    );
+    a.process = None;
+    let mut a = site.mount("a", &[]);
+    assert_eq!(site.shell("cat a/src/new"), "new");
+    site.servers.restart(0).unwrap();
+    wait_for("reintegration", || fs::read(site.path("b/src/new")).ok());
+    assert_eq!(site.shell("cat b/src/kept; stat -c %i b/src/new"), format!("one\nmore\n{inode}"));
+    a.process.take().unwrap().stop();
+    assert_eq!(site.shell("ls -A a"), "");
+}
+
+#[test]
+fn status_lists_a_conflict_and_repair_resolves_it() {
+    if !has_fuse() {
+        return;
+    }
+    let mut site = Site::new(3);
+    let _mounts = [site.mount("a", &[]), site.mount("b", &[])];
+    site.shell("echo base > a/f");
+    site.sync("a b");
+    site.servers.kill(0);
+    site.shell("coda disconnect b; echo A > a/f; echo B > b/f; touch a/x b/y");
+    site.sync("a b a");
+    assert_eq!(site.shell("cd a; grep . f*; ls x y"), "f:B\nf.conflict-1:A\nx\ny");
+    let conflict = &site.status("a")["conflicts"][0];
+    assert_eq!((&conflict["path"], &conflict["copy"]), (&json!("f"), &json!("f.conflict-1")));
+    site.fails("coda repair a/x --keep mine", "it has no conflict");
+    assert_eq!(site.shell("coda repair a/f --keep mine; cat a/f*"), "repaired\nA");
+    site.sync("a b");
+    assert_eq!(site.shell("cat b/f*"), "A");
+    assert_eq!(site.status("b")["conflict_count"], 0);
+}
+
+#[test]
+fn a_small_cache_passes_more_than_it_holds_and_refuses_what_cannot_fit() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    let _mount = site.mount("a", &["--cache-size=1M"]);
+    site.shell("seq 60000 > part; for n in 1 2 3 4 5; do cp part a/$n; done; for n in 1 2 3 4 5; do cmp part a/$n; done");
+    site.sync("a");
+    let bytes: u64 =
+        site.shell("coda sync a >/dev/null; cat a.cache/contents/* | wc -c").parse().unwrap();
+    assert!((1..=1 << 20).contains(&bytes), "{bytes}");
+    site.fails("truncate -s 2M a/huge", "File too large");
+    site.fails("coda hoard a", "larger than the cache");
+    site.fails("coda disconnect a; for n in 6 7 8 9; do cp part a/$n; done", "No space left");
+    site.fails("coda mount a", "mounted already");
+    site.fails("coda mount c --cache a.cache", "another mount uses it");
+    site.fails("mkdir own; touch own/file; coda mount c --cache own", "it has other files");
+}

@@ -1,0 +1,31 @@
+//! Logins, and the refusals of servers. None of these tests mounts.
+
+use std::process::Command;
+
+use crate::support::{PROGRAM, Site};
+
+#[test]
+fn a_client_needs_the_token_and_the_authority() {
+    let folder = tempfile::tempdir().unwrap();
+    let files = node::tls::TlsFiles::self_signed(folder.path(), vec!["127.0.0.1".into()]).unwrap();
+    let [certificate, key] = [files.certificate, files.key].map(|it| it.display().to_string());
+    let site = Site::prepared(1, &["--cert-file", &certificate, "--key-file", &key], |_| {});
+    let backup = format!("coda backup file --trusted-ca-file {certificate}");
+    assert_eq!(site.shell(&backup), "saved 1 objects with 0 bytes");
+    site.fails("coda backup file", "it needs TLS");
+    site.fails(
+        &format!("echo another secret token > other; {backup} --token-file other"),
+        "another token",
+    );
+    site.fails("coda mount a", "a new cache needs the servers");
+}
+
+#[test]
+fn a_server_refuses_to_start_without_a_token_and_a_gfs() {
+    let folder = tempfile::tempdir().unwrap();
+    let output = Command::new(PROGRAM).arg("serve").current_dir(&folder).output().unwrap();
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains("needs --token-file and --gfs"),
+        "{output:?}"
+    );
+}

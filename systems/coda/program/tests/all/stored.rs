@@ -1,0 +1,75 @@
+//! The kept samples of a server's log, a cache and a backup. Also the stories and the parsers.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use model::Random;
+
+use crate::support::{PROGRAM, Site, has_fuse};
+
+fn sample(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples/v1").join(name)
+}
+
+#[test]
+fn a_server_with_the_kept_log_takes_the_changes_in_the_kept_cache() {
+    if !has_fuse() {
+        return;
+    }
+    let copy = |name, to: &Path| {
+        assert!(Command::new("cp").arg("-r").arg(sample(name)).arg(to).status().unwrap().success())
+    };
+    let site = Site::prepared(1, &[], |data| copy("servers/.", data));
+    copy("cache", &site.path("a.cache"));
+    let _mounts = [site.mount("a", &[]), site.mount("b", &[])];
+    site.sync("a b");
+    assert_eq!(
+        site.shell("cat a/d/f b/offline; readlink b/link; ls b"),
+        "later\nnot sent yet\nd/f\nd\nlink\noffline"
+    );
+    assert_eq!(site.status("b")["conflicts"][0]["copy"], "d/f.conflict-1");
+}
+
+#[test]
+fn the_kept_backup_is_restored_whole_or_not_at_all() {
+    let site = Site::new(1);
+    let mut bytes = fs::read(sample("backup")).unwrap();
+    fs::write(site.path("kept"), &bytes).unwrap();
+    bytes.pop();
+    fs::write(site.path("short"), &bytes).unwrap();
+    site.fails("coda restore short", "damaged or incomplete");
+    assert_eq!(
+        site.shell("coda restore kept; coda backup again"),
+        "restored 5 objects with 14 bytes\nsaved 5 objects with 14 bytes"
+    );
+    site.fails("coda restore again", "the volume has files");
+    if has_fuse() {
+        let _mount = site.mount("a", &[]);
+        assert_eq!(site.shell("coda repair a/d/f --keep earlier; cat a/link"), "repaired\nearlier");
+    }
+}
+
+#[test]
+fn the_stories_have_their_recorded_effects() {
+    for name in ["merge", "conflict", "last-writer-wins", "cycle"] {
+        let output =
+            Command::new(PROGRAM).args(["story", &format!("coda/{name}")]).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+}
+
+#[test]
+fn no_input_makes_a_parser_panic() {
+    let table = b"1 2 0:3 / /a\\040b rw - fuse synod-coda:/c%20d rw\n".to_vec();
+    let files = ["backup", "cache/journal"].map(|name| fs::read(sample(name)).unwrap());
+    let mut random = Random::new(1);
+    for round in 0..2000 {
+        let small = Vec::from_iter((0..40).map(|_| random.below(3) as u8));
+        let mut input = [&files[0], &files[1], &table, &small][round % 4].clone();
+        let at = random.below(input.len() as u64) as usize;
+        input[at] = random.bits() as u8;
+        input.truncate(at + 1 + random.below(2000) as usize);
+        synod_coda::fuzzing::decode(&input);
+    }
+}

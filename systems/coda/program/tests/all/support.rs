@@ -1,0 +1,127 @@
+//! Servers and mounts in a temporary folder.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value;
+use tempfile::TempDir;
+use testkit::{Cluster, Running};
+
+pub const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-coda");
+
+/// Servers with one node of GFS, and a folder with their token.
+pub struct Site {
+    pub servers: Cluster,
+    pub gfs: Cluster,
+    pub folder: TempDir,
+}
+
+/// A mount. Dropping it kills its process, and takes the mount away.
+pub struct Mount {
+    pub process: Option<Running>,
+    folder: PathBuf,
+}
+
+/// Returns whether a test can mount.
+pub fn has_fuse() -> bool {
+    let can_open = File::options().read(true).write(true).open("/dev/fuse").is_ok();
+    let has_fuse = can_open && Command::new("fusermount3").arg("-V").output().is_ok();
+    if !has_fuse {
+        assert!(std::env::var_os("CI").is_none(), "CI needs /dev/fuse and the package fuse3");
+        eprintln!("skipped: this test needs /dev/fuse and the package fuse3");
+    }
+    has_fuse
+}
+
+pub fn gfs_program() -> PathBuf {
+    let beside = Path::new(PROGRAM).with_file_name("synod-gfs");
+    if beside.exists() { beside } else { "synod-gfs".into() }
+}
+
+impl Site {
+    pub fn new(nodes: u16) -> Site {
+        Site::prepared(nodes, &[], |_| {})
+    }
+
+    pub fn prepared(nodes: u16, flags: &[&str], prepare: impl FnOnce(&Path)) -> Site {
+        let (folder, gfs) = (
+            tempfile::tempdir().unwrap(),
+            Cluster::prepared(gfs_program(), 1, &["--trust-user-name"], |_| {}),
+        );
+        fs::write(folder.path().join("token"), "the secret of this test").unwrap();
+        let own = [
+            format!("--token-file={}/token", folder.path().display()),
+            format!("--gfs={}", gfs.endpoint(0)),
+        ];
+        let flags = [&own.each_ref().map(String::as_str), flags].concat();
+        Site { servers: Cluster::prepared(PROGRAM, nodes, &flags, prepare), gfs, folder }
+    }
+
+    pub fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    pub fn mount(&self, name: &str, flags: &[&str]) -> Mount {
+        let own = [
+            "mount".into(),
+            self.path(name).display().to_string(),
+            format!("--servers={}", self.endpoints()),
+            format!("--token-file={}", self.path("token").display()),
+            "--with-parent".into(),
+        ];
+        let arguments =
+            Vec::from_iter(own.into_iter().chain(flags.iter().map(ToString::to_string)));
+        let mut mount =
+            Mount { process: Some(Running::spawn(PROGRAM, &arguments)), folder: self.path(name) };
+        mount.process.as_mut().unwrap().wait_for("mounted");
+        mount
+    }
+
+    /// Runs a script in the folder, where `coda` and `gfs` are the programs. Returns whether it has
+    /// succeeded, and all that it has printed.
+    pub fn try_shell(&self, script: &str) -> (bool, String) {
+        let prelude =
+            r#"exec 2>&1; coda() { "$CODA" "$@"; }; gfs() { "$GFS" "$@" --endpoints $NODE; }"#;
+        let mut shell = Command::new("timeout");
+        shell.args(["60", "sh", "-ec", &format!("{prelude}\n{script}")]).current_dir(&self.folder);
+        shell.env("CODA", PROGRAM).env("GFS", gfs_program()).env("NODE", self.gfs.endpoint(0));
+        shell.env("SYNOD_CODA_SERVERS", self.endpoints()).env("LC_ALL", "C");
+        let output = shell.env("SYNOD_CODA_TOKEN_FILE", self.path("token")).output().unwrap();
+        (output.status.success(), String::from_utf8_lossy(&output.stdout).trim_end().into())
+    }
+
+    #[track_caller]
+    pub fn shell(&self, script: &str) -> String {
+        let (has_succeeded, output) = self.try_shell(script);
+        assert!(has_succeeded, "{script}\n{output}");
+        output
+    }
+
+    #[track_caller]
+    pub fn fails(&self, script: &str, expected: &str) {
+        let (has_succeeded, output) = self.try_shell(script);
+        assert!(!has_succeeded && output.contains(expected), "{script}\n{output}");
+    }
+
+    /// Syncs mounts in turn. A busy machine may need several elections meanwhile.
+    #[track_caller]
+    pub fn sync(&self, names: &str) {
+        self.shell(&format!("for it in {names}; do coda reconnect $it --patience 50; done"));
+    }
+
+    pub fn status(&self, name: &str) -> Value {
+        serde_json::from_str(&self.shell(&format!("coda status {name} --json"))).unwrap()
+    }
+
+    fn endpoints(&self) -> String {
+        Vec::from_iter(self.servers.nodes().map(|it| self.servers.endpoint(it))).join(",")
+    }
+}
+
+impl Drop for Mount {
+    fn drop(&mut self) {
+        self.process = None;
+        _ = Command::new("fusermount3").arg("-uz").arg(&self.folder).output();
+    }
+}

@@ -1,0 +1,24 @@
+//! The file system that works offline.
+
+mod bench;
+mod checks;
+mod site;
+mod suite;
+
+use crate::system::System;
+
+/// The chores of Coda.
+pub const SYSTEM: System = System {
+    name: "coda",
+    package: "synod-coda",
+    tested_program: "synod-coda",
+    generators: &[],
+    conformance: checks::CHECKS,
+    suite: Some(suite::run),
+    peer_name: "local disk",
+    // The peer has no server. The same shell runs the same commands in a plain folder.
+    peer: || crate::workspace::find_program("sh"),
+    benchmarks: &[bench::BUILD, bench::TRANSFER],
+    promises: &[],
+    train: bench::train,
+};
