@@ -206,6 +206,9 @@ fn build() -> Result<()> {
 
 fn tests(is_long: bool) -> Result<()> {
     install::debian("openssl", "openssl")?;
+    if is_ci() {
+        install::debian("fusermount3", "fuse3")?;
+    }
     // A test that hangs must fail, and not hold up the machine. The limits leave room for a machine
     // that is several times slower than usual.
     let (limit, form) = if is_long { ("120m", "1") } else { ("45m", "0") };

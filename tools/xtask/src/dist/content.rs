@@ -42,6 +42,7 @@ const DOCUMENTS: &[&str] = &[
     "systems/mapreduce/examples/",
     "systems/percolator/stories/",
     "systems/percolator/examples/",
+    "systems/coda/stories/",
 ];
 
 /// Programs that are built, and what is packed with them.

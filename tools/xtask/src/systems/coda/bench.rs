@@ -54,7 +54,12 @@ fn build(round: &Round, samples: &mut Samples) -> Result<()> {
             if !contender.is_peer {
                 site.sync("a")?;
             }
-            samples.add(contender.name, point, "ms", 1e3 * seconds(&site, &format!("cd a; {work}"))?);
+            samples.add(
+                contender.name,
+                point,
+                "ms",
+                1e3 * seconds(&site, &format!("cd a; {work}"))?,
+            );
         }
     }
     Ok(())
@@ -62,7 +67,8 @@ fn build(round: &Round, samples: &mut Samples) -> Result<()> {
 
 fn transfer(round: &Round, samples: &mut Samples) -> Result<()> {
     let mib = round.size.mib.unwrap_or(128);
-    let small = |count: u64| (format!("files={count}"), count, format!("seq {count} | split -l 1 -a 5"));
+    let small =
+        |count: u64| (format!("files={count}"), count, format!("seq {count} | split -l 1 -a 5"));
     let large = (format!("MiB={mib}"), mib, format!("head -c {mib}M /dev/urandom > large"));
     for contender in &round.contenders {
         let mut site = Site::start(&contender.program)?;
@@ -72,7 +78,10 @@ fn transfer(round: &Round, samples: &mut Samples) -> Result<()> {
                 continue;
             }
             site.shell(&format!("coda disconnect a; mkdir a/{point}; cd a/{point}; {work}"))?;
-            let steps = [("sent", "coda reconnect a".into()), ("hoarded", format!("coda sync b; coda hoard b/{point}"))];
+            let steps = [
+                ("sent", "coda reconnect a".into()),
+                ("hoarded", format!("coda sync b; coda hoard b/{point}")),
+            ];
             for (verb, script) in steps {
                 let rate = count as f64 / seconds(&site, &script)?;
                 samples.add(contender.name, &point, &format!("{verb} per second"), rate);

@@ -10,8 +10,16 @@ use crate::install::debian;
 use crate::system::Check;
 
 pub const CHECKS: &[Check] = &[
-    Check { name: "offline", about: "git and make without servers, and a second client afterwards", run: offline },
-    Check { name: "kills", about: "three mounts that are killed and disconnected lose no closed file", run: kills },
+    Check {
+        name: "offline",
+        about: "git and make without servers, and a second client afterwards",
+        run: offline,
+    },
+    Check {
+        name: "kills",
+        about: "three mounts that are killed and disconnected lose no closed file",
+        run: kills,
+    },
 ];
 
 /// Git without the settings of this machine.
@@ -29,11 +37,13 @@ fn offline(program: &Path) -> Result<()> {
     site.sync("b a")?;
     site.shell("coda hoard a")?;
     site.stop_servers()?;
-    let work = "cd a; sed -i s/h1/h7/ src/f2.c; make -s; git commit -qam second; git gc -q; ./program";
+    let work =
+        "cd a; sed -i s/h1/h7/ src/f2.c; make -s; git commit -qam second; git gc -q; ./program";
     ensure!(site.shell(&format!("{GIT}\n{work}"))? == "9", "the offline build is wrong");
     site.start_servers()?;
     site.sync("a b")?;
-    let look = "cd b; git fsck --strict; git diff --exit-code; make -q; git log --format=%s; ./program";
+    let look =
+        "cd b; git fsck --strict; git diff --exit-code; make -q; git log --format=%s; ./program";
     let seen = site.shell(&format!("{GIT}\n{look}"))?;
     ensure!(seen == "second\nfirst\n9", "the second client sees: {seen}");
     let status = site.shell("diff -r a b; coda status b --json")?;

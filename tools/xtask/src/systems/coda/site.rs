@@ -45,14 +45,22 @@ impl Site {
         }
         let (folder, port) = (tempfile::tempdir()?, free_ports(30)?);
         fs::set_permissions(&folder, Permissions::from_mode(0o755))?;
-        let mut site = Site { mounts: BTreeMap::new(), servers: None, program: absolute(program)?, port, folder };
+        let mut site = Site {
+            mounts: BTreeMap::new(),
+            servers: None,
+            program: absolute(program)?,
+            port,
+            folder,
+        };
         site.start_servers().map(|()| site)
     }
 
     pub fn start_servers(&mut self) -> Result<()> {
         let mut up = self.command(&format!("up --base-port {}", self.port));
         let mut servers = up.stdout(Stdio::null()).start()?;
-        servers.wait_for(START_TIMEOUT, || command(&self.program, &format!("members 127.0.0.1:{}", self.port + 1)).read())?;
+        servers.wait_for(START_TIMEOUT, || {
+            command(&self.program, &format!("members 127.0.0.1:{}", self.port + 1)).read()
+        })?;
         self.servers = Some(servers);
         Ok(())
     }
@@ -64,8 +72,11 @@ impl Site {
     /// Mounts a folder. If it is mounted already, its process is killed first.
     pub fn mount(&mut self, name: &str, flags: &str) -> Result<()> {
         self.mounts.remove(name).iter_mut().for_each(Background::kill);
-        let mut process = self.command(&format!("mount {name} {flags}")).stdout(Stdio::null()).start()?;
-        process.wait_for(START_TIMEOUT, || self.shell(&format!("stat -f {name}; coda status {name}")))?;
+        let mut process =
+            self.command(&format!("mount {name} {flags}")).stdout(Stdio::null()).start()?;
+        process.wait_for(START_TIMEOUT, || {
+            self.shell(&format!("stat -f {name}; coda status {name}"))
+        })?;
         self.mounts.insert(name.into(), process);
         Ok(())
     }
@@ -84,7 +95,8 @@ impl Site {
 
     /// Syncs mounts in turn.
     pub fn sync(&self, names: &str) -> Result<()> {
-        self.shell(&format!("for it in {names}; do coda reconnect $it --patience 60; done")).map(drop)
+        self.shell(&format!("for it in {names}; do coda reconnect $it --patience 60; done"))
+            .map(drop)
     }
 
     fn in_folder(&self, mut command: Command) -> Command {

@@ -31,7 +31,9 @@ pub fn run(program: &Path, options: &SuiteOptions) -> Result<()> {
     let kept = kept_folder(&format!("pjdfstest-{VERSION}"))?;
     let suite = kept.join("bin/pjdfstest");
     if !suite.exists() {
-        cargo(&format!("install --debug --locked --version {VERSION} pjdfstest --root")).arg(&kept).run()?;
+        cargo(&format!("install --debug --locked --version {VERSION} pjdfstest --root"))
+            .arg(&kept)
+            .run()?;
     }
     if options.build_only {
         return Ok(());
@@ -44,7 +46,11 @@ pub fn run(program: &Path, options: &SuiteOptions) -> Result<()> {
     for state in ["reconnect", "disconnect"] {
         site.command(&format!("{state} a")).run()?;
         let mut run = command("timeout", "600");
-        run.arg(&suite).args(["-c", "settings.toml", "-p"]).arg(folder.join("a")).arg("-s").arg(folder);
+        run.arg(&suite)
+            .args(["-c", "settings.toml", "-p"])
+            .arg(folder.join("a"))
+            .arg("-s")
+            .arg(folder);
         // The suite takes a part of a name, and no regular expression.
         run.args(Some(&options.run).filter(|it| *it != ".")).current_dir(folder).run()?;
     }
