@@ -1,0 +1,248 @@
+//! An instance of a service with its health checks, and their limits.
+//!
+//! The store holds these types as JSON, so their names are a format.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::net::IpAddr;
+use core::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+/// The maximum size of an instance's texts in bytes. Consul allows 64 pairs of metadata with 640
+/// bytes each, which is 40 KiB.
+const MAX_BYTES: usize = 64 << 10;
+
+/// The maximum number of checks of one instance.
+const MAX_CHECKS: usize = 16;
+
+/// The maximum length of an ID in bytes. The ID of a check usually contains that of its instance.
+const MAX_ID: usize = 512;
+
+/// The maximum length of a check's output in bytes. Longer output is cut.
+pub(crate) const MAX_OUTPUT: usize = 1024;
+
+/// The shortest and the longest time of a check.
+const TIMES: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(365 * 24 * 3600)];
+
+/// One process that offers a service.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Instance {
+    /// Its name among the instances of its agent.
+    pub id: String,
+    /// The name of the service. Queries ignore its case.
+    pub service: String,
+    /// An IP address or the name of a host. If it is empty, the agent's address counts.
+    pub address: String,
+    /// Its port, or 0.
+    pub port: u16,
+    /// Labels by which queries select instances.
+    pub tags: Vec<String>,
+    /// Texts for its clients.
+    pub meta: BTreeMap<String, String>,
+    /// Further addresses with their ports, by name.
+    pub tagged_addresses: BTreeMap<String, (String, u16)>,
+    /// Its weights in SRV records: while all checks pass, and while one warns.
+    pub weights: [u16; 2],
+    /// Its checks.
+    pub checks: Vec<Check>,
+    /// Whether a file defines it. It then ends with its definition.
+    pub is_from_file: bool,
+}
+
+/// A health check with its last result.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Check {
+    /// What is checked.
+    pub definition: CheckDefinition,
+    /// The result.
+    pub health: Health,
+    /// The reason for the result. Other agents see the one of the last change of `health`.
+    pub output: String,
+}
+
+/// What a check tests, and how its results count.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct CheckDefinition {
+    /// Its name among the checks of its agent.
+    pub id: String,
+    /// Its name for people.
+    pub name: String,
+    /// A text for people.
+    pub notes: String,
+    /// The source of its results.
+    pub kind: Kind,
+    /// The numbers of probes in a row that make it pass, and that make it critical.
+    pub thresholds: [u32; 2],
+    /// The time after which the instance is deregistered if the check stays critical.
+    pub deregister_after: Option<Duration>,
+}
+
+/// The source of a check's results.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Kind {
+    /// The agent probes the instance.
+    Probe {
+        /// What it connects to.
+        target: Target,
+        /// The time from a result to the next probe.
+        interval: Duration,
+        /// The time limit of a probe.
+        timeout: Duration,
+    },
+    /// The instance reports. The check is critical after this time without a report.
+    Ttl(Duration),
+    /// An operator has taken the instance out of service.
+    Maintenance,
+}
+
+/// What a probe connects to.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Target {
+    /// `HOST:PORT` must accept a connection.
+    Tcp(String),
+    /// A request must succeed.
+    Http {
+        /// Its URL.
+        url: String,
+        /// Its method.
+        method: String,
+        /// Its headers.
+        headers: Vec<(String, String)>,
+        /// Its body.
+        body: String,
+    },
+}
+
+/// The result of a check, from best to worst.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum Health {
+    /// The instance works.
+    Passing,
+    /// It works, but should get less traffic.
+    Warning,
+    /// It gets no traffic.
+    Critical,
+}
+
+impl Health {
+    /// All results.
+    pub const ALL: [Health; 3] = [Health::Passing, Health::Warning, Health::Critical];
+
+    /// Returns its name in Consul's API.
+    pub fn name(self) -> &'static str {
+        ["passing", "warning", "critical"][self as usize]
+    }
+}
+
+impl Instance {
+    /// Returns the worst result of its checks.
+    pub fn health(&self) -> Health {
+        self.checks.iter().map(|check| check.health).max().unwrap_or(Health::Passing)
+    }
+
+    /// Returns whether it has a tag, in any case.
+    pub fn has_tag(&self, tag: &str) -> bool {
+        self.tags.iter().any(|own| own.eq_ignore_ascii_case(tag))
+    }
+
+    /// Checks its names and limits.
+    ///
+    /// # Errors
+    /// Returns what is wrong, as a sentence.
+    pub fn validate(&self) -> Result<(), String> {
+        check_name("the name of a service", &self.service, 128)?;
+        check_id(&self.id)?;
+        if !self.address.is_empty() && self.address.parse::<IpAddr>().is_err() {
+            let host = self.address.strip_suffix('.').unwrap_or(&self.address);
+            let is_number = host.bytes().all(|it| it == b'.' || it.is_ascii_digit());
+            if is_number || check_name("", host, 253).is_err() {
+                return Err(format!("{:?} is neither an IP address nor a host", self.address));
+            }
+        }
+        if self.checks.len() > MAX_CHECKS {
+            return Err(format!("an instance has at most {MAX_CHECKS} checks"));
+        }
+        if self.size() > MAX_BYTES {
+            return Err(format!("the definition of an instance has at most {MAX_BYTES} bytes"));
+        }
+        for (index, Check { definition, .. }) in self.checks.iter().enumerate() {
+            definition.validate()?;
+            if self.checks[..index].iter().any(|it| it.definition.id == definition.id) {
+                return Err(format!("two checks have the ID {:?}", definition.id));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns an upper bound of its size in bytes, without escapes.
+    pub(crate) fn size(&self) -> usize {
+        let pairs = self.meta.iter().flat_map(|(key, value)| [key, value]);
+        let addresses = self.tagged_addresses.iter().flat_map(|(key, (host, _))| [key, host]);
+        let texts = [&self.id, &self.service, &self.address].into_iter().chain(&self.tags);
+        let checks = self.checks.iter().map(|check| check.definition.size() + MAX_OUTPUT);
+        texts.chain(pairs).chain(addresses).map(|text| text.len() + 8).chain(checks).sum()
+    }
+}
+
+impl CheckDefinition {
+    /// Returns a check that counts every result at once.
+    pub fn new(id: String, kind: Kind) -> CheckDefinition {
+        let (name, notes) = (id.clone(), String::new());
+        CheckDefinition { id, name, notes, kind, thresholds: [1, 1], deregister_after: None }
+    }
+
+    fn validate(&self) -> Result<(), String> {
+        check_id(&self.id)?;
+        let times = match self.kind {
+            Kind::Probe { interval, timeout, .. } => [Some(interval), Some(timeout)],
+            Kind::Ttl(time) => [Some(time), None],
+            Kind::Maintenance => [None, None],
+        };
+        let mut times = times.into_iter().flatten().chain(self.deregister_after);
+        match times.find(|time| !(TIMES[0]..=TIMES[1]).contains(time)) {
+            Some(time) => Err(format!("the times of a check are 10ms to a year, not {time:?}")),
+            None => Ok(()),
+        }
+    }
+
+    fn size(&self) -> usize {
+        let target = match &self.kind {
+            Kind::Probe { target: Target::Tcp(address), .. } => address.len(),
+            Kind::Probe { target: Target::Http { url, method, headers, body }, .. } => {
+                let headers = headers.iter().map(|(name, value)| name.len() + value.len() + 8);
+                url.len() + method.len() + body.len() + headers.sum::<usize>()
+            }
+            Kind::Ttl(_) | Kind::Maintenance => 0,
+        };
+        self.id.len() + self.name.len() + self.notes.len() + target
+    }
+}
+
+/// Checks that a text can be one label of a name in DNS.
+///
+/// # Errors
+/// Returns the rule, as a sentence about `what`.
+pub fn check_label(what: &str, label: &str) -> Result<(), String> {
+    let is_allowed = |it: u8| it.is_ascii_alphanumeric() || it == b'-' || it == b'_';
+    match (1..=63).contains(&label.len()) && label.bytes().all(is_allowed) {
+        true => Ok(()),
+        false => Err(format!("{what} has 1 to 63 letters, digits, - or _, unlike {label:?}")),
+    }
+}
+
+fn check_name(what: &str, name: &str, limit: usize) -> Result<(), String> {
+    match name.len() > limit {
+        true => Err(format!("{what} has at most {limit} characters")),
+        false => name.split('.').try_for_each(|label| check_label(what, label)),
+    }
+}
+
+fn check_id(id: &str) -> Result<(), String> {
+    match (1..=MAX_ID).contains(&id.len()) && !id.contains(char::is_control) {
+        true => Ok(()),
+        false => Err(format!("an ID has 1 to {MAX_ID} bytes, and no control character")),
+    }
+}

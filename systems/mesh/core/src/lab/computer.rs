@@ -1,0 +1,155 @@
+//! What the program does for an agent: its network, its client of the store, and its probes.
+
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::net::{IpAddr, SocketAddr};
+use core::time::Duration;
+
+use model::{Never, NodeId, Out, Process};
+
+use super::interface::{Indication, Message, Record, Request, RequestId, Timer};
+use super::{Behaviour, Node, SERVICE, STORE};
+use crate::gossip::Member;
+use crate::{Agent, Check, CheckDefinition, Command, Health, Input, Instance, Kind, Mutant};
+use crate::{Output, Settings, StoreRequest, StoreResponse, Target};
+
+const PERIOD: Duration = Duration::from_millis(20);
+const PROBE_INTERVAL: Duration = Duration::from_millis(200);
+const STORE_TIMEOUT: Duration = Duration::from_millis(150);
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Computer {
+    pub agent: Agent,
+    pub starts: u32,
+    /// Whether requests for the catalogue reach the store.
+    follows: bool,
+    requests: u32,
+    /// The requests in flight: the claim or write, and the one for the catalogue.
+    in_flight: [Option<RequestId>; 2],
+}
+
+impl Computer {
+    pub fn new(me: NodeId, nodes: usize, follows: bool, mutant: Option<Mutant>) -> Computer {
+        let (meta, versions) = Default::default();
+        let others = NodeId::first(nodes).filter(|node| ![me, STORE].contains(node));
+        let settings = Settings {
+            me: Member { name: me.to_string(), address: address(me), meta, versions },
+            seeds: others.take(2).map(|seed| address(seed).to_string()).collect(),
+            period: PERIOD,
+            retention: 20,
+        };
+        let agent = Agent::new(settings, mutant);
+        Computer { agent, starts: 0, follows, requests: 0, in_flight: [None, None] }
+    }
+
+    pub fn start(&mut self, out: &mut Out<Node>) {
+        self.starts += 1;
+        out.save(Record::Start(self.starts));
+        self.run(out, |agent, out| agent.start(out));
+    }
+
+    pub fn request(&mut self, Request { call, id, registers }: Request, out: &mut Out<Node>) {
+        let command = match registers {
+            true => Command::Register { instance: instance(id, call), keeps_checks: false },
+            false => Command::Deregister(id.into()),
+        };
+        self.input(Input::Call(call.into(), command), out);
+    }
+
+    pub fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Node>) {
+        match message {
+            Message::Packet(messages) => self.input(Input::Packet(address(from), messages), out),
+            Message::Push(list) => {
+                self.input(Input::List(list), out);
+                out.send(from, Message::Pull(self.agent.gossip().list()));
+            }
+            Message::Pull(list) => self.input(Input::List(list), out),
+            Message::Response(id, response) => {
+                if let Some(index) = self.in_flight.iter().position(|it| *it == Some(id)) {
+                    out.cancel([Timer::Write, Timer::Follow][index]);
+                    self.respond(index, response, out);
+                }
+            }
+            Message::Request(..) => {}
+        }
+    }
+
+    pub fn timer(&mut self, timer: Timer, out: &mut Out<Node>) {
+        match timer {
+            Timer::Agent(timer) => self.run(out, |agent, out| agent.timer(timer, out)),
+            Timer::Probe(number, port) => {
+                let works = Behaviour::of(port) == Behaviour::Works;
+                let health = if works { Health::Passing } else { Health::Critical };
+                self.input(Input::Probed(number, health, String::new()), out);
+            }
+            Timer::Write => self.respond(0, StoreResponse::Failed("timeout".into()), out),
+            Timer::Follow => self.respond(1, StoreResponse::Interrupted("timeout".into()), out),
+            Timer::Progress => {}
+        }
+    }
+
+    fn respond(&mut self, index: usize, response: StoreResponse, out: &mut Out<Node>) {
+        self.in_flight[index] = None;
+        self.input(Input::Store(response), out);
+    }
+
+    fn input(&mut self, input: Input, out: &mut Out<Node>) {
+        self.run(out, |agent, out| agent.request(input, out));
+    }
+
+    fn run(&mut self, out: &mut Out<Node>, handler: impl FnOnce(&mut Agent, &mut Out<Agent>)) {
+        let lift = (|it: Never| match it {}, Timer::Agent, |it: Never| match it {});
+        for output in out.run_child(lift, |out| handler(&mut self.agent, out)) {
+            match output {
+                Output::Reply(call, reply) => out.indicate(Indication::Reply(call as u16, reply)),
+                Output::Packet(to, messages) => out.send(node(to), Message::Packet(messages)),
+                Output::Exchange(to) => {
+                    let to = node(to.parse().expect("The lab has no names of hosts."));
+                    out.send(to, Message::Push(self.agent.gossip().list()));
+                }
+                Output::Probe(number, Target::Tcp(port), timeout) => {
+                    let port = port.parse().expect("A target of the lab is a port.");
+                    out.set(Timer::Probe(number, port), Duration::from_millis(1)..timeout);
+                }
+                Output::Store(request) => self.call_store(request, out),
+                Output::Recovered => {
+                    let own = self.agent.catalog().of_agent(self.agent.name());
+                    let own = own.map(|it| (it.id.clone(), it.port));
+                    out.indicate(Indication::Recovered(own.collect()));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn call_store(&mut self, request: StoreRequest, out: &mut Out<Node>) {
+        let index = usize::from(matches!(request, StoreRequest::Follow(_)));
+        if index == 0 || self.follows {
+            self.requests += 1;
+            let id = (self.starts, self.requests);
+            assert!(self.in_flight[index].replace(id).is_none(), "One is in flight at a time.");
+            out.send_durable(STORE, Message::Request(id, request));
+            out.set([Timer::Write, Timer::Follow][index], STORE_TIMEOUT..STORE_TIMEOUT);
+        }
+    }
+}
+
+fn instance(id: char, port: u16) -> Instance {
+    let (target, interval) = (Target::Tcp(port.to_string()), PROBE_INTERVAL);
+    let kind = Kind::Probe { target, interval, timeout: interval };
+    let definition = CheckDefinition::new(id.into(), kind);
+    let check = Check { definition, health: Health::Critical, output: String::new() };
+    let checks = Vec::from_iter((Behaviour::of(port) != Behaviour::Unchecked).then_some(check));
+    Instance { id: id.into(), service: SERVICE.into(), port, checks, ..Instance::default() }
+}
+
+fn address(node: NodeId) -> SocketAddr {
+    (IpAddr::from([10, 0, 0, node.0 as u8]), 8501).into()
+}
+
+pub(super) fn node(address: SocketAddr) -> NodeId {
+    match address.ip() {
+        IpAddr::V4(address) => NodeId(address.octets()[3].into()),
+        IpAddr::V6(_) => unreachable!("The lab has no IPv6."),
+    }
+}

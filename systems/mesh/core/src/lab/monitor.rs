@@ -1,0 +1,54 @@
+//! The guarantee that a client of an agent has.
+
+use std::collections::BTreeMap;
+use std::prelude::rust_2024::*;
+use std::{format, vec};
+
+use model::NodeId;
+use monitors::Monitor;
+
+use super::interface::{Indication, Request};
+use crate::Reply;
+
+/// *Durability*: after a restart, an agent has each instance as the last acknowledged command has
+/// left it, or as a later command has.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Durability {
+    /// For each agent and ID, the calls whose result the store may have, with that result.
+    possible: BTreeMap<(NodeId, String), Vec<(u16, Option<u16>)>>,
+}
+
+impl Monitor<Request, Indication> for Durability {
+    fn requested(&mut self, node: NodeId, &Request { call, id, registers }: &Request) {
+        let possible = self.possible.entry((node, id.into())).or_insert_with(|| vec![(0, None)]);
+        possible.push((call, registers.then_some(call)));
+    }
+
+    fn indicated(&mut self, node: NodeId, indication: &Indication) -> Result<(), String> {
+        for ((_, id), possible) in self.possible.iter_mut().filter(|(key, _)| key.0 == node) {
+            match indication {
+                Indication::Reply(call, Reply::Done | Reply::NotFound) => {
+                    possible.drain(..possible.iter().position(|it| it.0 == *call).unwrap_or(0));
+                }
+                Indication::Reply(_, Reply::Unconfirmed) => {}
+                Indication::Reply(call, _) => possible.retain(|it| it.0 != *call),
+                Indication::Recovered(instances) => {
+                    let found = instances.iter().find(|it| it.0 == *id).map(|it| it.1);
+                    if possible.iter().all(|it| it.1 != found) {
+                        let (found, known) = (describe(found), describe(possible[0].1));
+                        return Err(format!(
+                            "{node} finds {id} {found} after its restart, but its clients were \
+                             told that it is {known}."
+                        ));
+                    }
+                    *possible = vec![(0, found)];
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn describe(port: Option<u16>) -> String {
+    port.map_or("deregistered".into(), |port| format!("registered by #{port}"))
+}

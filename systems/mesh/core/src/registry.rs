@@ -1,0 +1,292 @@
+//! The agent's own instances: the commands that change them, and their running checks.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use model::Out;
+
+use crate::agent::Agent;
+use crate::catalog::Catalog;
+use crate::instance::{Check, CheckDefinition, Health, Instance, Kind, MAX_OUTPUT};
+use crate::interface::{Command, Mutant, Output, Reply, Timer};
+use crate::publisher::Publisher;
+
+/// The maximum number of instances of one agent. A machine usually has a few dozen.
+pub const MAX_INSTANCES: usize = 10_000;
+
+/// The beginning of the ID of the check that takes an instance out of service.
+pub const MAINTENANCE: &str = "_service_maintenance:";
+
+/// The catalogue, with the instances that this agent owns in it.
+///
+/// Invariant: every check of an own instance has one number, and no number is used again.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Registry {
+    me: String,
+    mutant: Option<Mutant>,
+    pub catalog: Catalog,
+    pub publisher: Publisher,
+    /// The number of each check, by its ID.
+    numbers: BTreeMap<String, u64>,
+    running: BTreeMap<u64, RunningCheck>,
+    last_number: u64,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct RunningCheck {
+    instance: String,
+    check: String,
+    /// The number of probes in a row that have contradicted the check's result.
+    streak: u32,
+}
+
+impl Registry {
+    pub fn new(me: String, mutant: Option<Mutant>) -> Registry {
+        let (catalog, publisher) = (Catalog::default(), Publisher::new(mutant));
+        let (numbers, running) = Default::default();
+        Registry { me, mutant, catalog, publisher, numbers, running, last_number: 0 }
+    }
+
+    /// Executes a command. It replies once the store has what the reply says.
+    pub fn execute(&mut self, call: u64, command: Command, out: &mut Out<Agent>) {
+        // The removal of a missing check may be part of any pending instance.
+        let missing = |it: &Registry| it.publisher.last_pending().cloned().unwrap_or_default();
+        let (id, result) = match command {
+            Command::Register { instance, keeps_checks } => {
+                (instance.id.clone(), self.register(instance, keeps_checks, out).map(|()| true))
+            }
+            Command::Deregister(id) => (id.clone(), Ok(self.deregister(&id, out))),
+            Command::AddCheck(id, check) => {
+                let instance = self.own(&id).map(|it| Instance { checks: [check].into(), ..it });
+                (id, instance.map_or(Ok(false), |it| self.register(it, true, out).map(|()| true)))
+            }
+            Command::RemoveCheck(check) => match self.owner(&check).and_then(|it| self.own(it)) {
+                Some(mut instance) => {
+                    instance.checks.retain(|it| it.definition.id != check);
+                    let id = instance.id.clone();
+                    self.replace(&id, Some(instance), out);
+                    (id, Ok(true))
+                }
+                None => (missing(self), Ok(false)),
+            },
+            Command::Report(check, health, output) => match self.owner(&check).cloned() {
+                Some(id) => (id, self.report(self.numbers[&check], health, output, out)),
+                None => (String::new(), Ok(false)),
+            },
+        };
+        match result {
+            Ok(true) => self.publisher.reply(&id, call, Reply::Done, out),
+            Ok(false) => self.publisher.reply(&id, call, Reply::NotFound, out),
+            Err(why) => out.indicate(Output::Reply(call, Reply::Invalid(why))),
+        }
+    }
+
+    /// Takes the instances that the store has from before a restart. Their checks keep their
+    /// results until the next probe, or for one more time to live.
+    pub fn recover(&mut self, stored: &[Instance], out: &mut Out<Agent>) {
+        for instance in stored {
+            self.install(&instance.id, Some(instance.clone()), out);
+        }
+    }
+
+    /// Marks every instance that the store has otherwise.
+    pub fn compare(&mut self, stored: &[Instance]) {
+        let stored = BTreeMap::from_iter(stored.iter().map(|it| (it.id.as_str(), it)));
+        let own = self.catalog.of_agent(&self.me).map(|it| it.id.as_str());
+        for id in own.chain(stored.keys().copied()) {
+            if self.catalog.get(&self.me, id) != stored.get(id).copied() {
+                self.publisher.mark(id);
+            }
+        }
+    }
+
+    /// Replaces the instances that files define.
+    pub fn load(&mut self, files: Vec<Instance>, out: &mut Out<Agent>) {
+        let ids = BTreeSet::from_iter(files.iter().map(|it| &it.id));
+        let own = self.catalog.of_agent(&self.me);
+        let gone = own.filter(|it| it.is_from_file && !ids.contains(&it.id));
+        for id in Vec::from_iter(gone.map(|it| it.id.clone())) {
+            self.deregister(&id, out);
+        }
+        for instance in files {
+            let id = instance.id.clone();
+            if let Err(why) = self.register(Instance { is_from_file: true, ..instance }, false, out)
+            {
+                out.indicate(Output::Warning(format!("cannot register {id}: {why}")));
+            }
+        }
+    }
+
+    pub fn publish(&mut self, out: &mut Out<Agent>) {
+        self.publisher.publish(|id| self.catalog.get(&self.me, id).cloned(), out);
+    }
+
+    /// Probes again, or ends a time to live.
+    pub fn run_check(&mut self, number: u64, out: &mut Out<Agent>) {
+        match self.check(number).map(|check| check.definition.kind.clone()) {
+            Some(Kind::Probe { target, timeout, .. }) => {
+                out.indicate(Output::Probe(number, target, timeout));
+            }
+            Some(Kind::Ttl(_)) => self.update(number, Health::Critical, "TTL expired".into(), out),
+            Some(Kind::Maintenance) | None => {}
+        }
+    }
+
+    /// Counts the result of a probe, unless its check is gone.
+    pub fn count_probe(&mut self, number: u64, found: Health, why: String, out: &mut Out<Agent>) {
+        let Some(Check { definition, health, .. }) = self.check(number) else { return };
+        let Kind::Probe { interval, .. } = definition.kind else { return };
+        let is_critical = found == Health::Critical;
+        let needed = definition.thresholds[usize::from(is_critical)];
+        let is_change = is_critical != (*health == Health::Critical);
+        out.set(Timer::Check(number), interval..interval);
+        let Some(running) = self.running.get_mut(&number) else { return };
+        running.streak += 1;
+        if !is_change || running.streak >= needed {
+            running.streak = 0;
+            self.update(number, found, why, out);
+        }
+    }
+
+    /// Removes the instance of a check that has been critical for too long.
+    pub fn expire(&mut self, number: u64, out: &mut Out<Agent>) {
+        let Some(RunningCheck { instance, check, .. }) = self.running.get(&number).cloned() else {
+            return;
+        };
+        self.deregister(&instance, out);
+        let text = format!("{instance} is deregistered, because {check} has stayed critical");
+        out.indicate(Output::Warning(text));
+    }
+
+    fn register(
+        &mut self,
+        mut instance: Instance,
+        keeps_checks: bool,
+        out: &mut Out<Agent>,
+    ) -> Result<(), String> {
+        let old = self.catalog.get(&self.me, &instance.id);
+        if old.is_none() && self.catalog.count(&self.me) >= MAX_INSTANCES {
+            return Err(format!("an agent has at most {MAX_INSTANCES} instances"));
+        }
+        for check in old.into_iter().flat_map(|old| &old.checks) {
+            let CheckDefinition { id, kind, .. } = &check.definition;
+            match instance.checks.iter_mut().find(|it| it.definition.id == *id) {
+                // A client that registers again and again must not interrupt its own service.
+                Some(new) if new.definition == check.definition => *new = check.clone(),
+                None if keeps_checks || *kind == Kind::Maintenance => {
+                    instance.checks.push(check.clone());
+                }
+                _ => {}
+            }
+        }
+        instance.validate()?;
+        for Check { definition: CheckDefinition { id, .. }, .. } in &instance.checks {
+            if let Some(owner) = self.owner(id).filter(|owner| **owner != instance.id) {
+                return Err(format!("the check {id:?} belongs to {owner:?}: choose another ID"));
+            }
+        }
+        if old != Some(&instance) {
+            self.replace(&instance.id.clone(), Some(instance), out);
+        }
+        Ok(())
+    }
+
+    /// Returns whether the instance has existed.
+    fn deregister(&mut self, id: &str, out: &mut Out<Agent>) -> bool {
+        let exists = self.catalog.get(&self.me, id).is_some();
+        if exists {
+            self.replace(id, None, out);
+        }
+        exists
+    }
+
+    fn replace(&mut self, id: &str, instance: Option<Instance>, out: &mut Out<Agent>) {
+        self.install(id, instance, out);
+        self.publisher.mark(id);
+    }
+
+    /// Puts an instance into the catalogue. Its unchanged checks keep running.
+    fn install(&mut self, id: &str, instance: Option<Instance>, out: &mut Out<Agent>) {
+        let checks = |it: Option<&Instance>| it.map(|it| it.checks.clone()).unwrap_or_default();
+        let (old, new) = (checks(self.catalog.get(&self.me, id)), checks(instance.as_ref()));
+        let lacks = |all: &[Check], one: &Check| all.iter().all(|it| it.definition != one.definition);
+        self.catalog.set(&self.me, id, instance, |it| out.indicate(Output::Changed(Some(it))));
+        for check in old.iter().filter(|it| lacks(&new, it)) {
+            let Some(number) = self.numbers.remove(&check.definition.id) else { continue };
+            self.running.remove(&number);
+            out.cancel(Timer::Check(number));
+            out.cancel(Timer::Deregister(number));
+            if self.mutant == Some(Mutant::StaleProbe) && number == self.last_number {
+                self.last_number -= 1;
+            }
+        }
+        for Check { definition, health, .. } in new.iter().filter(|it| lacks(&old, it)) {
+            self.last_number += 1;
+            let (number, check) = (self.last_number, definition.id.clone());
+            self.numbers.insert(check.clone(), number);
+            self.running.insert(number, RunningCheck { instance: id.into(), check, streak: 0 });
+            watch_for_expiry(number, definition, *health, out);
+            match definition.kind {
+                Kind::Ttl(time) => out.set(Timer::Check(number), time..time),
+                _ => self.run_check(number, out),
+            }
+        }
+    }
+
+    fn report(
+        &mut self,
+        number: u64,
+        health: Health,
+        output: String,
+        out: &mut Out<Agent>,
+    ) -> Result<bool, String> {
+        let Some(&Kind::Ttl(time)) = self.check(number).map(|it| &it.definition.kind) else {
+            return Err("only a check with a TTL takes reports".into());
+        };
+        out.set(Timer::Check(number), time..time);
+        self.update(number, health, output, out);
+        Ok(true)
+    }
+
+    /// Gives a check a result. A new output alone is not worth a write.
+    fn update(&mut self, number: u64, health: Health, mut output: String, out: &mut Out<Agent>) {
+        let Some(running) = self.running.get(&number) else { return };
+        let Some(instance) = self.catalog.get_mut(&self.me, &running.instance) else { return };
+        let mut checks = instance.checks.iter_mut();
+        let Some(check) = checks.find(|it| it.definition.id == running.check) else { return };
+        let end = (0..=MAX_OUTPUT.min(output.len())).rfind(|&end| output.is_char_boundary(end));
+        output.truncate(end.unwrap_or_default());
+        check.output = output;
+        if check.health != health {
+            check.health = health;
+            watch_for_expiry(number, &check.definition, health, out);
+            out.indicate(Output::Checked(running.check.clone(), health, check.output.clone()));
+            out.indicate(Output::Changed(Some(instance.service.to_ascii_lowercase())));
+            self.publisher.mark(&running.instance);
+        }
+    }
+
+    fn own(&self, id: &str) -> Option<Instance> {
+        self.catalog.get(&self.me, id).cloned()
+    }
+
+    /// Returns the ID of the instance that has a check.
+    fn owner(&self, check: &str) -> Option<&String> {
+        Some(&self.running.get(self.numbers.get(check)?)?.instance)
+    }
+
+    fn check(&self, number: u64) -> Option<&Check> {
+        let RunningCheck { instance, check, .. } = self.running.get(&number)?;
+        self.catalog.get(&self.me, instance)?.checks.iter().find(|it| it.definition.id == *check)
+    }
+}
+
+fn watch_for_expiry(number: u64, check: &CheckDefinition, health: Health, out: &mut Out<Agent>) {
+    match check.deregister_after {
+        Some(time) if health == Health::Critical => out.set(Timer::Deregister(number), time..time),
+        Some(_) => out.cancel(Timer::Deregister(number)),
+        None => {}
+    }
+}

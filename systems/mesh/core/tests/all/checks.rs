@@ -1,0 +1,74 @@
+//! Health checks, and the commands that change them.
+
+use std::time::Duration;
+
+use mesh::Health::{Critical, Passing, Warning};
+use mesh::{Check, CheckDefinition, Command, Health, Input, Instance, Kind, Reply, Target, Timer};
+
+use crate::support::{Driven, instance};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+fn checked(id: &str, definition: CheckDefinition) -> Instance {
+    let check = Check { definition, health: Critical, output: String::new() };
+    Instance { checks: vec![check], ..instance(id, "", 80) }
+}
+
+fn ttl(id: &str) -> CheckDefinition {
+    CheckDefinition::new(id.into(), Kind::Ttl(SECOND))
+}
+
+fn health(driven: &Driven) -> Vec<Health> {
+    driven.agent.locate("web").map(|it| it.health).collect()
+}
+
+#[test]
+fn a_result_changes_only_after_enough_probes_in_a_row() {
+    let kind = Kind::Probe { target: Target::Tcp("a:1".into()), interval: SECOND, timeout: SECOND };
+    let definition = CheckDefinition { thresholds: [2, 3], ..CheckDefinition::new("c".into(), kind) };
+    let mut driven = Driven::started(&[]);
+    driven.register(checked("a", definition));
+    let found = [Passing, Critical, Passing, Passing, Warning, Critical, Critical, Critical];
+    let expected = [Critical, Critical, Critical, Passing, Warning, Warning, Warning, Critical];
+    for (found, expected) in found.into_iter().zip(expected) {
+        driven.input(Input::Probed(1, found, String::new()));
+        assert_eq!(health(&driven), [expected]);
+        driven.fire(Timer::Check(1));
+    }
+}
+
+#[test]
+fn an_instance_that_stops_reporting_becomes_critical_and_is_then_removed() {
+    let definition = CheckDefinition { deregister_after: Some(SECOND), ..ttl("c") };
+    let mut driven = Driven::started(&[]);
+    driven.register(checked("a", definition.clone()));
+    assert_eq!(driven.call(Command::Report("c".into(), Passing, "é".repeat(999))), Reply::Done);
+    assert!(!driven.timers.contains(&Timer::Deregister(1)));
+    driven.register(checked("a", definition));
+    assert_eq!(health(&driven), [Passing], "the same registration keeps the result");
+    driven.fire(Timer::Check(1));
+    assert_eq!(health(&driven), [Critical]);
+    driven.fire(Timer::Deregister(1));
+    assert_eq!(health(&driven), []);
+    assert_eq!(driven.call(Command::Report("c".into(), Passing, String::new())), Reply::NotFound);
+}
+
+#[test]
+fn a_check_belongs_to_one_instance() {
+    let mut driven = Driven::started(&[]);
+    driven.register(checked("a", ttl("c")));
+    let second = Command::Register { instance: checked("b", ttl("c")), keeps_checks: true };
+    assert!(matches!(driven.call(second.clone()), Reply::Invalid(why) if why.contains("belongs")));
+    assert_eq!(driven.call(Command::RemoveCheck("c".into())), Reply::Done);
+    assert_eq!(driven.call(second), Reply::Done);
+    assert_eq!(health(&driven), [Passing, Critical]);
+}
+
+#[test]
+fn files_replace_only_what_files_have_defined() {
+    let mut driven = Driven::started(&[]);
+    driven.register(instance("by-http", "", 1));
+    driven.input(Input::Files(vec![instance("old", "", 2)]));
+    driven.input(Input::Files(vec![instance("new", "", 3)]));
+    assert!(driven.agent.locate("web").map(|it| &it.instance.id).eq(["by-http", "new"]));
+}

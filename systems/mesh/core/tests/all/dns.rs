@@ -1,0 +1,142 @@
+//! Responses to queries, as another library reads them.
+
+use mesh::dns::{Transport, Zone};
+use mesh::{Check, CheckDefinition, Health, Instance, Kind};
+use model::Random;
+use simple_dns::rdata::RData;
+use simple_dns::{Packet, PacketFlag, RCODE};
+
+use crate::support::{Driven, instance};
+
+const A: u8 = 1;
+const TXT: u8 = 16;
+const AAAA: u8 = 28;
+const SRV: u8 = 33;
+
+fn query(name: &str, kind: u8) -> Vec<u8> {
+    let labels = name.split('.').flat_map(|it| [it.len() as u8].into_iter().chain(it.bytes()));
+    [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0].into_iter().chain(labels).chain([0, 0, kind, 0, 1]).collect()
+}
+
+fn with_edns(mut query: Vec<u8>, size: u16, version: u8) -> Vec<u8> {
+    query[11] += 1;
+    [&query[..], &[0, 0, 41], &size.to_be_bytes(), &[0, version, 0, 0, 0, 0]].concat()
+}
+
+fn respond(driven: &Driven, query: &[u8], transport: Transport) -> Option<Vec<u8>> {
+    Zone::new("consul.", "dc1").unwrap().respond(&driven.agent, query, transport, 0)
+}
+
+/// Returns the code and the answers in one line.
+fn ask(driven: &Driven, name: &str, kind: u8) -> String {
+    let bytes = respond(driven, &query(name, kind), Transport::Udp).unwrap();
+    let packet = Packet::parse(&bytes).unwrap();
+    let is_denial = matches!(packet.rcode(), RCODE::NoError | RCODE::NameError);
+    assert_eq!(packet.name_servers.len(), usize::from(is_denial && packet.answers.is_empty()));
+    assert_eq!(packet.questions[0].qname.to_string(), name);
+    assert!(!packet.has_flags(PacketFlag::RECURSION_AVAILABLE));
+    let answers = packet.answers.iter().map(|record| match &record.rdata {
+        RData::A(it) => format!(" {}", std::net::Ipv4Addr::from_bits(it.address)),
+        RData::AAAA(it) => format!(" {}", std::net::Ipv6Addr::from_bits(it.address)),
+        RData::SRV(it) => format!(" {}:{}", it.target, it.port),
+        RData::CNAME(it) => format!(" alias {}", it.0),
+        other => panic!("{other:?}"),
+    });
+    format!("{:?}{}", packet.rcode(), String::from_iter(answers))
+}
+
+fn catalog() -> Driven {
+    let mut driven = Driven::started(&[]);
+    let definition = CheckDefinition::new("down".into(), Kind::Maintenance);
+    let checks = vec![Check { definition, health: Health::Critical, output: String::new() }];
+    driven.register(Instance { tags: vec!["V1.eu".into()], ..instance("a", "", 80) });
+    driven.register(instance("b", "10.0.0.1", 81));
+    driven.register(Instance { tags: vec!["six".into()], ..instance("c", "::1", 82) });
+    driven.register(Instance { tags: vec!["old".into()], checks, ..instance("d", "10.9.9.9", 83) });
+    driven.register(Instance { service: "db.main".into(), ..instance("e", "db.example", 5432) });
+    driven
+}
+
+#[test]
+fn only_a_name_with_nothing_at_or_below_it_does_not_exist() {
+    let driven = catalog();
+    for (name, kind, expected) in [
+        ("wEb.SerVice.conSul", A, "NoError 10.0.0.1"),
+        ("web.service.dc1.consul", AAAA, "NoError ::1"),
+        ("v1.eu.web.service.consul", SRV, "NoError 0a000001.addr.consul:80"),
+        ("_web._six.consul", AAAA, "NoError ::1"),
+        ("_db.main._tcp.service.consul", SRV, "NoError db.example:5432"),
+        ("db.main.service.consul", A, "NoError alias db.example"),
+        ("0a000001.addr.consul", A, "NoError 10.0.0.1"),
+        ("me.node.consul", A, "NoError 10.0.0.1"),
+        ("me.node.consul", AAAA, "NoError"),
+        ("web.service.consul", TXT, "NoError"),
+        ("old.web.service.consul", A, "NoError"),
+        ("eu.web.service.consul", A, "NoError"),
+        ("main.service.consul", A, "NoError"),
+        ("_tcp.service.consul", A, "NoError"),
+        ("service.consul", A, "NoError"),
+        ("dc1.consul", A, "NoError"),
+        ("consul", A, "NoError"),
+        ("new.web.service.consul", A, "NameError"),
+        ("mail.service.consul", A, "NameError"),
+        ("web.service.dc2.consul", A, "NameError"),
+        ("you.node.consul", A, "NameError"),
+        ("web.service.notconsul", A, "Refused"),
+        ("consul", 252, "NotImplemented"),
+    ] {
+        assert_eq!(ask(&driven, name, kind), expected, "{name}");
+    }
+    assert_eq!(ask(&Driven::new(&[]), "web.service.consul", A), "ServerFailure");
+}
+
+#[test]
+fn a_response_is_truncated_only_if_answers_are_missing() {
+    let mut driven = Driven::started(&[]);
+    (0..25).for_each(|it| driven.register(instance(&it.to_string(), &format!("10.1.0.{it}"), 80)));
+    let plain = query("web.service.consul", SRV);
+    for (query, transport, limit, answers, additionals) in [
+        (plain.clone(), Transport::Udp, 512, 11, 0),
+        (with_edns(plain.clone(), 100, 0), Transport::Udp, 512, 11, 0),
+        (with_edns(plain.clone(), 4096, 0), Transport::Udp, 1232, 25, 6),
+        (plain, Transport::Tcp, 65_535, 25, 25),
+    ] {
+        let bytes = respond(&driven, &query, transport).unwrap();
+        let packet = Packet::parse(&bytes).unwrap();
+        assert!(bytes.len() <= limit);
+        assert_eq!((packet.answers.len(), packet.additional_records.len()), (answers, additionals));
+        assert_eq!(packet.has_flags(PacketFlag::TRUNCATION), answers < 25);
+        assert_eq!(packet.opt().is_some(), query[11] == 1);
+    }
+}
+
+#[test]
+fn an_invalid_query_gets_its_own_code() {
+    let (driven, valid) = (catalog(), query("web.service.consul", A));
+    let changed = |index: usize, byte| [&valid[..index], &[byte], &valid[index + 1..]].concat();
+    let code = |query: &[u8]| respond(&driven, query, Transport::Udp).map(|it| it[3] & 15);
+    assert_eq!(code(&changed(2, 0x80)), None, "a response");
+    assert_eq!(code(&valid[..11]), None);
+    assert_eq!(code(&valid[..20]), Some(1));
+    assert_eq!(code(&changed(5, 0)), Some(1), "no question");
+    assert_eq!(code(&with_edns(with_edns(valid.clone(), 512, 0), 512, 0)), Some(1));
+    assert_eq!(code(&changed(2, 5 << 3)), Some(4), "an update");
+    assert_eq!(code(&changed(valid.len() - 1, 3)), Some(5), "the class CHAOS");
+    let response = respond(&driven, &with_edns(valid.clone(), 512, 1), Transport::Udp).unwrap();
+    assert_eq!(response[valid.len()..], [0, 0, 41, 4, 208, 1, 0, 0, 0, 0, 0], "BADVERS");
+}
+
+#[test]
+fn a_damaged_query_gets_a_response_of_limited_size_or_none() {
+    let (driven, mut random) = (catalog(), Random::new(1));
+    for _ in 0..5000 {
+        let mut query = with_edns(query("v1.eu.web.service.dc1.consul", SRV), 512, 0);
+        for _ in 0..=random.below(3) {
+            let index = random.below(query.len() as u64) as usize;
+            query[index] = random.bits() as u8 >> random.below(8);
+        }
+        query.truncate(query.len() - random.below(20).saturating_sub(15) as usize);
+        let response = respond(&driven, &query, Transport::Udp);
+        assert!(response.is_none_or(|it| it.len() <= 1232 && it[..2] == query[..2]));
+    }
+}

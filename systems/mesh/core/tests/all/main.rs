@@ -1,0 +1,8 @@
+//! Tests of the agent's decisions. They form one program, which is linked once.
+
+mod checks;
+mod dns;
+mod gossip;
+mod support;
+
+pinned::tests!(&[mesh::lab::MESH]);

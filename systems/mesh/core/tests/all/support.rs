@@ -1,0 +1,91 @@
+//! An agent that a test drives by hand.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use mesh::gossip::Member;
+use mesh::{Agent, Command, Input, Instance, Output, Reply, Settings, StoreRequest, StoreResponse};
+use mesh::Timer;
+use model::{Choices, Effect, Out, Process, Random};
+
+pub struct Driven {
+    pub agent: Agent,
+    /// The timers that are set.
+    pub timers: Vec<Timer>,
+    revision: u64,
+}
+
+pub fn member(name: &str, host: u8) -> Member {
+    let (meta, versions) = Default::default();
+    Member { name: name.into(), address: address(host), meta, versions }
+}
+
+pub fn address(host: u8) -> SocketAddr {
+    ([10, 0, 0, host], 8501).into()
+}
+
+pub fn instance(id: &str, address: &str, port: u16) -> Instance {
+    let (id, service, address) = (id.into(), "Web".into(), address.into());
+    Instance { id, service, address, port, weights: [3, 1], ..Instance::default() }
+}
+
+impl Driven {
+    /// Returns the agent `me`, which has not started. Its store is empty and never fails.
+    pub fn new(seeds: &[&str]) -> Driven {
+        let (me, seeds) = (member("me", 1), seeds.iter().map(|it| it.to_string()).collect());
+        let settings = Settings { me, seeds, period: Duration::from_secs(1), retention: 100 };
+        Driven { agent: Agent::new(settings, None), timers: Vec::new(), revision: 0 }
+    }
+
+    pub fn started(seeds: &[&str]) -> Driven {
+        let mut driven = Driven::new(seeds);
+        driven.run(|agent, out| agent.start(out));
+        driven
+    }
+
+    pub fn input(&mut self, input: Input) -> Vec<Output> {
+        self.run(|agent, out| agent.request(input, out))
+    }
+
+    pub fn fire(&mut self, timer: Timer) -> Vec<Output> {
+        assert!(self.timers.contains(&timer), "{timer} is not set");
+        self.timers.retain(|it| *it != timer);
+        self.run(|agent, out| agent.timer(timer, out))
+    }
+
+    pub fn call(&mut self, command: Command) -> Reply {
+        let mut outputs = self.input(Input::Call(1, command)).into_iter();
+        outputs.find_map(|it| if let Output::Reply(_, reply) = it { Some(reply) } else { None }).unwrap()
+    }
+
+    pub fn register(&mut self, instance: Instance) {
+        assert_eq!(self.call(Command::Register { instance, keeps_checks: true }), Reply::Done);
+    }
+
+    fn run(&mut self, handler: impl FnOnce(&mut Agent, &mut Out<Agent>)) -> Vec<Output> {
+        let (mut out, mut outputs) = (Out::new(Choices::Seeded(Random::new(1))), Vec::new());
+        handler(&mut self.agent, &mut out);
+        for effect in Vec::from_iter(out.drain()) {
+            self.revision += 1;
+            let response = match effect {
+                Effect::Indicate(Output::Store(request)) => match request {
+                    StoreRequest::Claim => StoreResponse::Claimed(self.revision, Vec::new()),
+                    StoreRequest::Write { .. } => StoreResponse::Written(self.revision),
+                    StoreRequest::Follow(None) => StoreResponse::Snapshot(0, Vec::new()),
+                    StoreRequest::Follow(Some(_)) => continue,
+                },
+                other => {
+                    match other {
+                        Effect::Indicate(output) => outputs.push(output),
+                        Effect::Set(timer, _) => self.timers.push(timer),
+                        Effect::Cancel(timer) => self.timers.retain(|it| *it != timer),
+                        _ => {}
+                    }
+                    continue;
+                }
+            };
+            outputs.extend(self.input(Input::Store(response)));
+        }
+        outputs
+    }
+}
