@@ -15,6 +15,7 @@ use crate::instance::{Check, Health, Instance, Target};
 
 /// What the environment passes to an agent.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "An input is never stored.")]
 pub enum Input {
     /// A client's command, with the number that its reply carries.
     Call(u64, Command),

@@ -51,6 +51,7 @@ pub(super) enum Timer {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "Most records are changes.")]
 pub(super) enum Record {
     Change(Change),
     Start(u32),

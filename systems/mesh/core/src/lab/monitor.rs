@@ -14,9 +14,12 @@ use crate::Reply;
 /// left it, or as a later command has.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Durability {
-    /// For each agent and ID, the calls whose result the store may have, with that result.
-    possible: BTreeMap<(NodeId, String), Vec<(u16, Option<u16>)>>,
+    /// For each agent and ID, the calls whose result the store may have.
+    possible: BTreeMap<(NodeId, String), Vec<Outcome>>,
 }
+
+/// The number of a call, and the port that the instance has after it.
+type Outcome = (u16, Option<u16>);
 
 impl Monitor<Request, Indication> for Durability {
     fn requested(&mut self, node: NodeId, &Request { call, id, registers }: &Request) {

@@ -1,0 +1,124 @@
+//! The admin port of an agent. It changes nothing, and has no login.
+//!
+//! | path | content |
+//! |---|---|
+//! | `/` | the console: members and services |
+//! | `/status` | the same as JSON |
+//! | `/metrics` | counts for Prometheus |
+//! | `/livez` | 200 while the agent runs |
+//! | `/readyz`, `/health` | 200 once it answers queries, else 503 with the reason |
+
+use std::convert::Infallible;
+use std::fmt::Write;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Method, Response};
+use hyper_util::rt::TokioIo;
+use mesh::gossip::State;
+use mesh::{Agent, Health};
+use node::LimitedPort;
+use node::admin::console;
+use serde_json::{Value, json};
+
+use super::Running;
+use crate::api::{JSON, TEXT, response};
+
+/// The time in which a connection must send its one request and take the response.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+pub async fn serve(running: Arc<Running>, port: LimitedPort) {
+    loop {
+        let (stream, Some(permit)) = port.accept().await else { continue };
+        let running = running.clone();
+        tokio::spawn(async move {
+            let service = service_fn(|request| {
+                let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
+                let path = if is_read { request.uri().path() } else { "" };
+                let response = running.read(|agent| respond(&running, agent, path));
+                async { Ok::<_, Infallible>(response) }
+            });
+            let mut http = http1::Builder::new();
+            let connection = http.keep_alive(false).serve_connection(TokioIo::new(stream), service);
+            let _ended = (tokio::time::timeout(TIMEOUT, connection).await, permit);
+        });
+    }
+}
+
+fn respond(running: &Running, agent: &Agent, path: &str) -> Response<String> {
+    let obstacle = agent.obstacle();
+    let readiness = if obstacle.is_some() { 503 } else { 200 };
+    match path {
+        "/" => {
+            let page = console::page(include_str!("console.html"), include_str!("console.js"));
+            response(200, "text/html; charset=utf-8", page)
+        }
+        "/status" => response(200, JSON, status(agent).to_string()),
+        "/metrics" => response(200, "text/plain; version=0.0.4", metrics(running, agent)),
+        "/livez" => response(200, TEXT, "ok\n".into()),
+        "/readyz" => response(readiness, TEXT, format!("{}\n", obstacle.unwrap_or("ok"))),
+        "/health" => {
+            let health = json!({ "health": obstacle.is_none(), "reason": obstacle });
+            response(readiness, JSON, health.to_string())
+        }
+        "" => response(405, TEXT, "This port only shows the agent. Use GET.\n".into()),
+        _ => response(404, TEXT, "Try /, /status, /metrics, /health, /livez or /readyz.\n".into()),
+    }
+}
+
+fn status(agent: &Agent) -> Value {
+    let members = agent.gossip().members().map(|(member, state)| {
+        let (name, instances) = (&member.name, agent.catalog().count(&member.name));
+        json!({ "name": name, "address": member.address, "state": state.name(), "instances": instances })
+    });
+    let services = agent.catalog().services().map(|name| {
+        let count = |health| agent.locate(name).filter(|it| it.health == health).count();
+        let [passing, warning, critical] = Health::ALL.map(count);
+        json!({ "name": name, "passing": passing, "warning": warning, "critical": critical })
+    });
+    json!({
+        "system": "mesh",
+        "name": agent.name(),
+        "problem": agent.obstacle(),
+        "store_problem": agent.store_problem(),
+        "members": Vec::from_iter(members),
+        "services": Vec::from_iter(services),
+    })
+}
+
+fn metrics(running: &Running, agent: &Agent) -> String {
+    let mut text = String::new();
+    let mut add = |name: &str, help: &str, samples: &[(String, u64)]| {
+        let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
+        _ = writeln!(text, "# HELP synod_mesh_{name} {help}\n# TYPE synod_mesh_{name} {kind}");
+        for (labels, value) in samples {
+            _ = writeln!(text, "synod_mesh_{name}{labels} {value}");
+        }
+    };
+    let counts = &running.counts;
+    for (name, help, value) in [
+        ("dns_queries_total", "The queries of DNS.", counts.queries.load(Relaxed)),
+        ("http_requests_total", "The requests of the API.", counts.requests.load(Relaxed)),
+        ("ready", "Whether the agent answers queries.", agent.obstacle().is_none().into()),
+        ("store_up", "Whether the store answers.", agent.store_problem().is_none().into()),
+        ("unpublished", "The own instances that the store lacks.", agent.unpublished() as u64),
+        ("services", "The services in the catalogue.", agent.catalog().services().len() as u64),
+    ] {
+        add(name, help, &[(String::new(), value)]);
+    }
+    let members = [State::Alive, State::Suspected, State::Failed, State::Left].map(|state| {
+        let count = agent.gossip().members().filter(|it| it.1 == state).count();
+        (format!("{{state=\"{}\"}}", state.name()), count as u64)
+    });
+    add("members", "The members of the group.", &members);
+    let instances = Health::ALL.map(|health| {
+        let all = agent.catalog().services().flat_map(|service| agent.locate(service));
+        let count = all.filter(|it| it.health == health).count();
+        (format!("{{health=\"{}\"}}", health.name()), count as u64)
+    });
+    add("instances", "The instances in the catalogue.", &instances);
+    text
+}

@@ -1,0 +1,81 @@
+//! The probes of health checks, with Consul's rules: 2xx passes, 429 warns, and all else fails.
+
+use std::error::Error;
+use std::time::Duration;
+
+use http_body_util::BodyExt;
+use hyper::client::conn::http1;
+use hyper::header::{CONNECTION, HOST, USER_AGENT};
+use hyper::{Request, StatusCode, Uri};
+use hyper_util::rt::TokioIo;
+use mesh::{Health, Target};
+use tokio::net::TcpStream;
+use tokio::sync::Semaphore;
+
+/// The probes that may run at a time, so that they leave file descriptors to the ports.
+static PLACES: Semaphore = Semaphore::const_new(128);
+
+/// The bytes of a response's body that are read.
+const MAX_BODY: usize = 1024;
+
+type Outcome = Result<(Health, String), Box<dyn Error + Send + Sync>>;
+
+/// Returns the result of a probe, and its reason.
+pub async fn run(target: &Target, limit: Duration) -> (Health, String) {
+    let _place = PLACES.acquire().await;
+    let outcome = tokio::time::timeout(limit, probe(target)).await;
+    let outcome = outcome.unwrap_or_else(|_| Err(format!("no response in {limit:?}").into()));
+    let (health, why) = outcome.unwrap_or_else(|error| (Health::Critical, error.to_string()));
+    match target {
+        Target::Tcp(address) => (health, format!("TCP connect {address}: {why}")),
+        Target::Http { url, method, .. } => (health, format!("HTTP {method} {url}: {why}")),
+    }
+}
+
+async fn probe(target: &Target) -> Outcome {
+    let (url, method, headers, body) = match target {
+        Target::Tcp(address) => {
+            TcpStream::connect(address).await?;
+            return Ok((Health::Passing, "Success".into()));
+        }
+        Target::Http { url, method, headers, body } => (url.parse::<Uri>()?, method, headers, body),
+    };
+    let authority = url.authority().ok_or("the URL has no host")?;
+    let path = url.path_and_query().map_or("/", |it| it.as_str());
+    let mut request = Request::builder().method(method.as_str()).uri(path);
+    for (name, value) in headers {
+        request = request.header(name, value);
+    }
+    let mut request = request.body(body.clone())?;
+    let usual = [(HOST, authority.as_str()), (USER_AGENT, "synod-mesh"), (CONNECTION, "close")];
+    for (name, value) in usual {
+        request.headers_mut().entry(name).or_insert(value.parse()?);
+    }
+    let address = format!("{}:{}", authority.host(), authority.port_u16().unwrap_or(80));
+    let stream = TokioIo::new(TcpStream::connect(address).await?);
+    let (mut sender, connection) = http1::handshake(stream).await?;
+    let exchange = async {
+        let (head, mut body) = sender.send_request(request).await?.into_parts();
+        let mut text = Vec::new();
+        while text.len() < MAX_BODY
+            && let Some(frame) = body.frame().await
+        {
+            text.extend(frame?.into_data().unwrap_or_default());
+        }
+        let health = match head.status {
+            status if status.is_success() => Health::Passing,
+            StatusCode::TOO_MANY_REQUESTS => Health::Warning,
+            _ => Health::Critical,
+        };
+        Ok((health, format!("{} Output: {}", head.status, String::from_utf8_lossy(&text))))
+    };
+    // The exchange reports an error of the connection, and may still read after its end.
+    let drive = async {
+        _ = connection.await;
+        std::future::pending().await
+    };
+    tokio::select! {
+        outcome = exchange => outcome,
+        never = drive => never,
+    }
+}
