@@ -157,7 +157,7 @@ impl Agent {
             let is_alive = member.is_some_and(|(_, state)| state.is_live())
                 || self.mutant == Some(Mutant::IgnoresFailures);
             let health = if is_alive { instance.health() } else { Health::Critical };
-            Located { agent, host: member.map(|(it, _)| it.address.ip()), instance, health }
+            Located { agent, host: member.map(|(it, _)| it.host()), instance, health }
         })
     }
 

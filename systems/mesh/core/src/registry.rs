@@ -211,7 +211,8 @@ impl Registry {
     fn install(&mut self, id: &str, instance: Option<Instance>, out: &mut Out<Agent>) {
         let checks = |it: Option<&Instance>| it.map(|it| it.checks.clone()).unwrap_or_default();
         let (old, new) = (checks(self.catalog.get(&self.me, id)), checks(instance.as_ref()));
-        let lacks = |all: &[Check], one: &Check| all.iter().all(|it| it.definition != one.definition);
+        let lacks =
+            |all: &[Check], one: &Check| all.iter().all(|it| it.definition != one.definition);
         self.catalog.set(&self.me, id, instance, |it| out.indicate(Output::Changed(Some(it))));
         for check in old.iter().filter(|it| lacks(&new, it)) {
             let Some(number) = self.numbers.remove(&check.definition.id) else { continue };

@@ -110,7 +110,9 @@ impl<'a> Query<'a> {
         let [questions, answers, authorities, additionals] = [(); 4].map(|()| reader.number());
         match questions? {
             1 => query.question = Some(reader.question()?),
-            count => (0..count).try_for_each(|_| reader.skip_name().and(reader.take(4)).map(drop))?,
+            count => {
+                (0..count).try_for_each(|_| reader.skip_name().and(reader.take(4)).map(drop))?
+            }
         }
         let others = u32::from(answers?) + u32::from(authorities?);
         for index in 0..others + u32::from(additionals?) {
@@ -149,7 +151,8 @@ impl<'a> Reader<'a> {
                 return None;
             }
             let plain = |&it: &u8| if it.is_ascii() && it != b'.' { it } else { b'?' };
-            labels.push(label.iter().map(|it| char::from(plain(it).to_ascii_lowercase())).collect());
+            labels
+                .push(label.iter().map(|it| char::from(plain(it).to_ascii_lowercase())).collect());
         }
         let (kind, class) = (self.number()?, self.number()?);
         Some(Question { bytes: &self.bytes[HEADER..self.position], labels, kind, class })

@@ -129,7 +129,7 @@ impl Zone {
                 let records = [Content::Authority(server()), Content::Server(server())];
                 return Some(Found::Records(records.into()));
             }
-            ["ns"] => return Some(address(agent.gossip().me().address.ip())),
+            ["ns"] => return Some(address(agent.gossip().me().host())),
             _ => {}
         }
         match labels.strip_suffix(&[self.datacenter.as_str()]).unwrap_or(labels) {
@@ -139,7 +139,7 @@ impl Zone {
                 let name = name.join(".");
                 let names = || agent.gossip().members().map(|(member, _)| member);
                 let member = names().find(|it| it.name.eq_ignore_ascii_case(&name));
-                let found = member.map(|member| address(member.address.ip()));
+                let found = member.map(|member| address(member.host()));
                 found.or_else(|| ancestor(names().map(|it| it.name.as_str()), &name))
             }
             [name @ .., "service"] => find_service(agent, name).or_else(|| find_rfc(agent, name)),

@@ -60,7 +60,8 @@ impl Directory {
     }
 
     pub fn at(&self, address: SocketAddr) -> Option<NodeId> {
-        let found = self.iter().skip(1).filter(|(_, it)| it.member.address == address);
+        let is_at = |it: &Member| address == (it.host(), it.address.port()).into();
+        let found = self.iter().skip(1).filter(|(_, it)| is_at(&it.member));
         found.min_by_key(|(_, it)| it.belief.status).map(|(node, _)| node)
     }
 

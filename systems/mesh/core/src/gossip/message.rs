@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 use core::fmt::{self, Display};
-use core::net::SocketAddr;
+use core::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
 use protocols_detector::Status;
@@ -84,6 +84,13 @@ pub enum Message {
     Dead(Accusation),
 }
 
+impl Member {
+    /// Returns its host. An address of IPv4 may have been advertised in the form of IPv6.
+    pub fn host(&self) -> IpAddr {
+        self.address.ip().to_canonical()
+    }
+}
+
 impl State {
     /// Returns whether the member's instances get traffic. Most suspicions are refuted.
     pub fn is_live(self) -> bool {
@@ -107,7 +114,9 @@ impl Display for Message {
             Message::IndirectPing { number, target, .. } => write!(f, "PingReq #{number} {target}"),
             Message::Ack(number) => write!(f, "Ack #{number}"),
             Message::Nack(number) => write!(f, "Nack #{number}"),
-            Message::Alive(member, incarnation) => write!(f, "[{}@{incarnation} alive]", member.name),
+            Message::Alive(member, incarnation) => {
+                write!(f, "[{}@{incarnation} alive]", member.name)
+            }
             Message::Suspect(it) => write!(f, "[{}@{} suspected]", it.name, it.incarnation),
             Message::Dead(it) => write!(f, "[{}@{} failed]", it.name, it.incarnation),
         }

@@ -141,7 +141,12 @@ impl Gossip {
     }
 
     /// Handles a packet: its rumors first, so that an acknowledgement carries a refutation.
-    pub(crate) fn receive(&mut self, from: SocketAddr, mut all: Vec<Message>, out: &mut Out<Agent>) {
+    pub(crate) fn receive(
+        &mut self,
+        from: SocketAddr,
+        mut all: Vec<Message>,
+        out: &mut Out<Agent>,
+    ) {
         if self.has_left {
             return;
         }
@@ -174,7 +179,9 @@ impl Gossip {
             let kept = if entry.state == State::Left { &mut farewells } else { &mut rumors };
             kept.extend(self.learn(entry, out));
         }
-        self.run(None, out, |swim, out| swim.message(ME, membership::Message::Members(rumors), out));
+        self.run(None, out, |swim, out| {
+            swim.message(ME, membership::Message::Members(rumors), out)
+        });
         self.hear(farewells, out);
     }
 
@@ -253,7 +260,8 @@ impl Gossip {
             if incarnation > known.belief.incarnation || member != known.member {
                 belief.status = belief.status.max(Status::Suspected);
             }
-        } else if has_moved && (known.state().is_live() || incarnation <= known.belief.incarnation) {
+        } else if has_moved && (known.state().is_live() || incarnation <= known.belief.incarnation)
+        {
             // A name moves only after its member has failed, so that two cannot fight over it.
             return None;
         } else if incarnation > known.belief.incarnation && member != known.member {

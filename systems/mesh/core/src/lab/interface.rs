@@ -121,7 +121,9 @@ impl Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Record::Start(starts) => write!(f, "start {starts}"),
-            Record::Change(it) if it.id.is_empty() => write!(f, "{} guard={}", it.agent, it.revision),
+            Record::Change(it) if it.id.is_empty() => {
+                write!(f, "{} guard={}", it.agent, it.revision)
+            }
             Record::Change(Change { agent, id, instance, .. }) => {
                 f.write_str(agent)?;
                 write_instance(f, id, instance.as_ref())
@@ -130,7 +132,11 @@ impl Display for Record {
     }
 }
 
-fn write_instance(f: &mut fmt::Formatter<'_>, id: &str, instance: Option<&Instance>) -> fmt::Result {
+fn write_instance(
+    f: &mut fmt::Formatter<'_>,
+    id: &str,
+    instance: Option<&Instance>,
+) -> fmt::Result {
     match instance {
         Some(instance) => write!(f, " {id}:{} {}", instance.port, instance.health().name()),
         None => write!(f, " {id} removed"),

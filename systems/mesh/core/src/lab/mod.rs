@@ -69,7 +69,9 @@ impl Process for Node {
     fn records(&self) -> Vec<Record> {
         match self {
             Node::Store(store) => store.log.iter().cloned().map(Record::Change).collect(),
-            Node::Agent(it) => (it.starts > 0).then_some(Record::Start(it.starts)).into_iter().collect(),
+            Node::Agent(it) => {
+                (it.starts > 0).then_some(Record::Start(it.starts)).into_iter().collect()
+            }
         }
     }
 

@@ -25,7 +25,8 @@ fn health(driven: &Driven) -> Vec<Health> {
 #[test]
 fn a_result_changes_only_after_enough_probes_in_a_row() {
     let kind = Kind::Probe { target: Target::Tcp("a:1".into()), interval: SECOND, timeout: SECOND };
-    let definition = CheckDefinition { thresholds: [2, 3], ..CheckDefinition::new("c".into(), kind) };
+    let definition =
+        CheckDefinition { thresholds: [2, 3], ..CheckDefinition::new("c".into(), kind) };
     let mut driven = Driven::started(&[]);
     driven.register(checked("a", definition));
     let found = [Passing, Critical, Passing, Passing, Warning, Critical, Critical, Critical];

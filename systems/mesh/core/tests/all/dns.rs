@@ -15,7 +15,11 @@ const SRV: u8 = 33;
 
 fn query(name: &str, kind: u8) -> Vec<u8> {
     let labels = name.split('.').flat_map(|it| [it.len() as u8].into_iter().chain(it.bytes()));
-    [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0].into_iter().chain(labels).chain([0, 0, kind, 0, 1]).collect()
+    [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0]
+        .into_iter()
+        .chain(labels)
+        .chain([0, 0, kind, 0, 1])
+        .collect()
 }
 
 fn with_edns(mut query: Vec<u8>, size: u16, version: u8) -> Vec<u8> {

@@ -46,7 +46,8 @@ fn an_acknowledgement_refutes_the_rumor_of_its_own_packet() {
 #[test]
 fn an_indirect_ping_is_answered_under_the_number_of_its_sender() {
     let (mut driven, target) = (group(), "b".to_string());
-    let request = Message::IndirectPing { number: 70, target, address: address(3), wants_nack: true };
+    let request =
+        Message::IndirectPing { number: 70, target, address: address(3), wants_nack: true };
     let ping = sent(driven.input(Input::Packet(address(2), vec![request])), 3);
     let Message::Ping(number, _) = ping[0] else { panic!("{ping:?}") };
     assert_eq!(sent(driven.fire(Timer::Nack(number)), 2), [Message::Nack(70)]);

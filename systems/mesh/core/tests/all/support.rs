@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use mesh::Timer;
 use mesh::gossip::Member;
 use mesh::{Agent, Command, Input, Instance, Output, Reply, Settings, StoreRequest, StoreResponse};
-use mesh::Timer;
 use model::{Choices, Effect, Out, Process, Random};
 
 pub struct Driven {
@@ -55,7 +55,9 @@ impl Driven {
 
     pub fn call(&mut self, command: Command) -> Reply {
         let mut outputs = self.input(Input::Call(1, command)).into_iter();
-        outputs.find_map(|it| if let Output::Reply(_, reply) = it { Some(reply) } else { None }).unwrap()
+        outputs
+            .find_map(|it| if let Output::Reply(_, reply) = it { Some(reply) } else { None })
+            .unwrap()
     }
 
     pub fn register(&mut self, instance: Instance) {

@@ -119,7 +119,8 @@ impl Serve {
 
     async fn serve(&self) -> Result<(), Failure> {
         let stop = watch_for_stop(self.with_parent)?;
-        let mut hangups = signal(SignalKind::hangup()).map_err(|it| Failure::new(it.to_string()))?;
+        let mut hangups =
+            signal(SignalKind::hangup()).map_err(|it| Failure::new(it.to_string()))?;
         let [http, peers] = self.listen;
         let names = self.dns.map_or_else(|| beside(http, DNS, http.ip(), "--dns"), Ok)?;
         let loopback = Ipv4Addr::LOCALHOST.into();

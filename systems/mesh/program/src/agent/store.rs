@@ -149,7 +149,8 @@ impl Store {
         let key = String::from_utf8_lossy(&pair.key);
         let own = key.strip_prefix(&self.root).unwrap_or_default();
         let (agent, id) = own.split_once('/').unwrap_or((own, ""));
-        let revision = if id.is_empty() && pair.version == 0 { 0 } else { pair.mod_revision as u64 };
+        let revision =
+            if id.is_empty() && pair.version == 0 { 0 } else { pair.mod_revision as u64 };
         let change = Change { agent: agent.into(), id: id.into(), instance: None, revision };
         if id.is_empty() || pair.version == 0 {
             return Ok(change);
@@ -241,7 +242,8 @@ impl<'a> Link<'a> {
     async fn follow(&mut self, after: u64) -> Result<StoreResponse, String> {
         if self.watch.is_none() {
             let ((key, range_end), start_revision) = (range(&self.store.root), after as i64 + 1);
-            let create = pb::WatchCreateRequest { key, range_end, start_revision, ..<_>::default() };
+            let create =
+                pb::WatchCreateRequest { key, range_end, start_revision, ..<_>::default() };
             let request_union = Some(pb::watch_request::RequestUnion::CreateRequest(create));
             let (connection, request) = (self.connect().await?, pb::WatchRequest { request_union });
             let opened = self.limit(TIMEOUT, connection.open_stream("Watch", "Watch", &request));
@@ -257,7 +259,10 @@ impl<'a> Link<'a> {
         }
         let pairs = response.events.iter().filter_map(|event| event.kv.as_ref());
         let revision = pairs.clone().next_back().map_or(after, |pair| pair.mod_revision as u64);
-        Ok(StoreResponse::Changes(revision, pairs.map(|it| self.store.decode_or_skip(it)).collect()))
+        Ok(StoreResponse::Changes(
+            revision,
+            pairs.map(|it| self.store.decode_or_skip(it)).collect(),
+        ))
     }
 
     /// Fails unless the node answers a linearizable read soon. A node that is cut off keeps its

@@ -55,7 +55,8 @@ pub async fn query(
         }
     }
     let count = running.counts.changes.load(Relaxed).max((index >> HASH_BITS) + 1);
-    let index = if is_known { index } else { count << HASH_BITS | fingerprint(&answer) & HASH_MASK };
+    let index =
+        if is_known { index } else { count << HASH_BITS | fingerprint(&answer) & HASH_MASK };
     let body = if is_pretty { format!("{answer:#}\n") } else { answer.to_string() };
     let mut response = response(200, JSON, body);
     let is_current = running.read(|agent| agent.store_problem().is_none());

@@ -30,7 +30,8 @@ struct Unambiguous;
 /// Parses JSON.
 pub fn parse(bytes: &[u8]) -> Result<Value, String> {
     let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
-    let parsed = serde_json::from_slice(bytes).and_then(|Unambiguous| serde_json::from_slice(bytes));
+    let parsed =
+        serde_json::from_slice(bytes).and_then(|Unambiguous| serde_json::from_slice(bytes));
     parsed.map_err(|error| format!("the JSON is invalid: {error}"))
 }
 
@@ -72,7 +73,16 @@ pub fn instance(value: Value) -> Result<Instance, String> {
     let (tags, meta, is_from_file) = (fields.usual("Tags")?, fields.usual("Meta")?, false);
     fields.finish()?;
     let instance = Instance {
-        id, service, address, port, tags, meta, tagged_addresses, weights, checks, is_from_file,
+        id,
+        service,
+        address,
+        port,
+        tags,
+        meta,
+        tagged_addresses,
+        weights,
+        checks,
+        is_from_file,
     };
     instance.validate().map(|()| instance)
 }
@@ -95,7 +105,8 @@ pub fn report(value: Value) -> Result<(Health, String), String> {
 fn check(mut fields: Fields, usual_id: String, name: String) -> Result<Check, String> {
     let id = fields.take("CheckID")?.or(fields.take("ID")?).unwrap_or(usual_id);
     let (notes, health) = (fields.usual("Notes")?, fields.health()?.unwrap_or(Health::Critical));
-    let thresholds = [fields.usual("SuccessBeforePassing")?, fields.usual("FailuresBeforeCritical")?];
+    let thresholds =
+        [fields.usual("SuccessBeforePassing")?, fields.usual("FailuresBeforeCritical")?];
     let deregister_after = fields.time("DeregisterCriticalServiceAfter")?;
     // A probe has no TLS, and follows no redirect.
     _ = (fields.take::<bool>("TLSSkipVerify")?, fields.take::<bool>("DisableRedirects")?);
@@ -183,7 +194,9 @@ impl Fields {
     fn time(&mut self, name: &str) -> Result<Option<Duration>, String> {
         let time = match self.take::<Value>(name)? {
             None => Duration::ZERO,
-            Some(Value::String(text)) => parse_time(&text).map_err(|why| format!("{name}: {why}"))?,
+            Some(Value::String(text)) => {
+                parse_time(&text).map_err(|why| format!("{name}: {why}"))?
+            }
             Some(other) => Duration::from_nanos(other.as_u64().ok_or(format!("{name} is a time"))?),
         };
         Ok(Some(time).filter(|time| !time.is_zero()))

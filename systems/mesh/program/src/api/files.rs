@@ -55,12 +55,14 @@ pub fn parse(text: &str) -> Result<Vec<Instance>, String> {
 
 /// Returns a file, or the files of JSON in a folder. Editors and Kubernetes leave others there.
 fn list(path: &Path) -> Result<Vec<PathBuf>, String> {
-    let has = |file: &Path, end: &str| file.extension().is_some_and(|it| it.eq_ignore_ascii_case(end));
+    let has =
+        |file: &Path, end: &str| file.extension().is_some_and(|it| it.eq_ignore_ascii_case(end));
     let mut files = vec![path.to_path_buf()];
     if path.is_dir() {
         let found = path.read_dir().and_then(|all| all.map(|it| Ok(it?.path())).collect());
         files = found.map_err(|error| file::fail(path, error).to_string())?;
-        let is_hidden = |it: &Path| it.file_name().is_some_and(|it| it.as_encoded_bytes()[0] == b'.');
+        let is_hidden =
+            |it: &Path| it.file_name().is_some_and(|it| it.as_encoded_bytes()[0] == b'.');
         files.retain(|file| (has(file, "json") || has(file, "hcl")) && !is_hidden(file));
         files.sort();
     }

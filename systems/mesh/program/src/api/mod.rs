@@ -90,7 +90,8 @@ impl AccessFlags {
         let tls = self.cert_file.clone().zip(self.key_file.clone()).map(|(certificate, key)| {
             let trusted = self.trusted_ca_file.clone();
             let (requires_certificates, is_self_signed) = (trusted.is_some(), false);
-            let files = TlsFiles { certificate, key, trusted, requires_certificates, is_self_signed };
+            let files =
+                TlsFiles { certificate, key, trusted, requires_certificates, is_self_signed };
             Credentials::load(files).map_err(|why| Failure::new(why.to_string()))
         });
         Ok(Access { token, tls: tls.transpose()? })
@@ -102,7 +103,9 @@ pub fn read_token(path: &std::path::Path) -> Result<String, Failure> {
     let text = file::read(path)?;
     match text.split_whitespace().collect::<Vec<_>>()[..] {
         [token] if token.is_ascii() && (16..=4096).contains(&token.len()) => Ok(token.into()),
-        _ => Err(file::fail(path, "write one word of 16 to 4096 characters: `openssl rand -hex 32`")),
+        _ => {
+            Err(file::fail(path, "write one word of 16 to 4096 characters: `openssl rand -hex 32`"))
+        }
     }
 }
 

@@ -7,7 +7,8 @@ pub struct Parameters(Vec<(String, String)>);
 
 impl Parameters {
     pub fn parse(query: &str) -> Parameters {
-        let decode = |it: &str| percent_decode_str(&it.replace('+', " ")).decode_utf8_lossy().into();
+        let decode =
+            |it: &str| percent_decode_str(&it.replace('+', " ")).decode_utf8_lossy().into();
         let pairs = query.split('&').filter(|pair| !pair.is_empty());
         let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
         Parameters(pairs.map(|(name, value)| (decode(name), decode(value))).collect())
@@ -51,7 +52,9 @@ impl Parameters {
         self.0.retain(|(name, value)| !(value.is_empty() && ["filter", "near"].contains(&&**name)));
         match self.0.first().map(|(name, _)| name.as_str()) {
             None => Ok(()),
-            Some("consistent") => Err("an agent answers from its copy: leave out consistent".into()),
+            Some("consistent") => {
+                Err("an agent answers from its copy: leave out consistent".into())
+            }
             Some("filter") => Err("filter is not supported: select with tag and passing".into()),
             Some(name) => Err(format!("the parameter {name:?} is not supported at this path")),
         }

@@ -116,7 +116,9 @@ impl<'a> Selection<'a> {
             }
             View::OwnChecks => {
                 let checks = catalog.of_agent(me).flat_map(|instance| checks(me, instance));
-                checks.map(|it| (it["CheckID"].as_str().unwrap_or_default().to_string(), it)).collect()
+                checks
+                    .map(|it| (it["CheckID"].as_str().unwrap_or_default().to_string(), it))
+                    .collect()
             }
             View::Datacenters => json!([it.datacenter]),
             View::Nodes => it.nodes().into_iter().map(|name| it.node(name)).collect(),
@@ -125,8 +127,12 @@ impl<'a> Selection<'a> {
             }
             View::Node(name) => json!({ "Node": it.node(name), "Services": it.services(name) }),
             View::Services => it.tags(),
-            View::Service(name) => selected(name).map(|at| it.flat(at.agent, at.instance)).collect(),
-            View::Health(name) => selected(name).map(|at| it.entry(at.agent, at.instance)).collect(),
+            View::Service(name) => {
+                selected(name).map(|at| it.flat(at.agent, at.instance)).collect()
+            }
+            View::Health(name) => {
+                selected(name).map(|at| it.entry(at.agent, at.instance)).collect()
+            }
             View::ServiceChecks(name) => {
                 selected(name).flat_map(|at| checks(at.agent, at.instance)).collect()
             }
@@ -160,7 +166,8 @@ impl<'a> Renderer<'a> {
     }
 
     fn node(&self, name: &str) -> Value {
-        let address = self.agent.gossip().find(name).map(|(it, _)| host(it)).unwrap_or_default();
+        let address =
+            self.agent.gossip().find(name).map(|(it, _)| it.host().to_string()).unwrap_or_default();
         json!({
             "ID": "", "Node": name, "Address": address, "Datacenter": self.datacenter,
             "TaggedAddresses": {}, "Meta": {},
@@ -208,7 +215,8 @@ impl<'a> Renderer<'a> {
     }
 
     fn entry(&self, agent: &str, instance: &Instance) -> Value {
-        let checks = Vec::from_iter([self.liveness(agent)].into_iter().chain(checks(agent, instance)));
+        let checks =
+            Vec::from_iter([self.liveness(agent)].into_iter().chain(checks(agent, instance)));
         json!({ "Node": self.node(agent), "Service": self.service(instance), "Checks": checks })
     }
 
@@ -257,13 +265,9 @@ fn member((member, state): (&Member, State)) -> Value {
     };
     let version = |index: usize| member.versions.get(index).copied().unwrap_or(0);
     json!({
-        "Name": member.name, "Addr": host(member), "Port": member.address.port(),
+        "Name": member.name, "Addr": member.host(), "Port": member.address.port(),
         "Tags": decode_tags(&member.meta), "Status": status,
         "ProtocolMin": version(0), "ProtocolMax": version(1), "ProtocolCur": version(2),
         "DelegateMin": version(3), "DelegateMax": version(4), "DelegateCur": version(5),
     })
-}
-
-fn host(member: &Member) -> String {
-    member.address.ip().to_canonical().to_string()
 }

@@ -25,7 +25,8 @@ impl Keys {
         };
         let keys = text.split_whitespace().map(|word| parse(word).map(LessSafeKey::new));
         let keys = keys.collect::<Option<Vec<_>>>().filter(|keys| (1..=8).contains(&keys.len()));
-        let rule = "write 1 to 8 keys, each 16, 24 or 32 bytes in Base64: `openssl rand -base64 32`";
+        let rule =
+            "write 1 to 8 keys, each 16, 24 or 32 bytes in Base64: `openssl rand -base64 32`";
         Ok(Keys(keys.ok_or(rule)?))
     }
 

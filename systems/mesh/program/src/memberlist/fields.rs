@@ -170,7 +170,7 @@ pub fn decode_tags(meta: &[u8]) -> BTreeMap<String, String> {
 }
 
 /// Returns an address as Go has it. Go reads IPv4 in 4 bytes or in 16, but memberlist takes the two
-/// for different addresses. Serf advertises 4 bytes.
+/// for different addresses, so each keeps its form.
 pub fn split(address: SocketAddr) -> (Blob, u16) {
     let octets = match address.ip() {
         IpAddr::V4(ip) => ip.octets().to_vec(),

@@ -1,7 +1,7 @@
 //! The commands of the sidecar proxy, and the example that `up` starts.
 
 mod chaos;
-mod child;
+pub(crate) mod child;
 mod config;
 mod discovery;
 mod serve;

@@ -1,3 +1,6 @@
-//! Tests of `synod-mesh` as a process. They form one program, which is linked once.
+//! Tests of `synod-mesh` as a process. They form one program, which is linked once. Those of the
+//! agent need `synod-etcd` beside the program, where a build of the workspace puts it, or on the PATH.
 
+mod agent;
+mod formats;
 mod proxy;

@@ -1,0 +1,113 @@
+//! Clients of an agent's HTTP API and of its DNS, for the commands of this program.
+
+use std::error::Error;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use http_body_util::BodyExt;
+use hyper::client::conn::http1::{self, SendRequest};
+use hyper::{Method, Request};
+use hyper_util::rt::TokioIo;
+use serde_json::Value;
+use simple_dns::rdata::RData;
+use simple_dns::{CLASS, Name, Packet, Question, RCODE, TYPE};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+/// The time limit of a request. It is longer than any pause that `chaos` injects.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+type Outcome<T> = Result<T, Box<dyn Error>>;
+
+/// A client of one agent. It connects again after a failure.
+pub struct Api {
+    address: String,
+    pub token: Option<String>,
+    sender: Option<SendRequest<String>>,
+}
+
+pub struct Response {
+    pub status: u16,
+    /// The index for the next blocking query.
+    pub index: String,
+    pub body: String,
+}
+
+impl Api {
+    pub fn new(address: impl ToString) -> Api {
+        Api { address: address.to_string(), token: None, sender: None }
+    }
+
+    /// Returns the JSON at a path.
+    pub async fn get(&mut self, path: &str) -> Result<Value, String> {
+        let body = self.send(Method::GET, path, String::new()).await?.success()?.body;
+        serde_json::from_str(&body).map_err(|_| format!("{} is not an agent", self.address))
+    }
+
+    /// Returns any response, or why there is none.
+    pub async fn send(
+        &mut self,
+        verb: Method,
+        path: &str,
+        body: String,
+    ) -> Result<Response, String> {
+        let outcome = timeout(TIMEOUT, self.exchange(verb, path, body)).await;
+        let outcome = outcome.unwrap_or_else(|late| Err(late.into()));
+        outcome.map_err(|error| format!("cannot reach {}: {error}", self.address))
+    }
+
+    async fn exchange(&mut self, method: Method, path: &str, body: String) -> Outcome<Response> {
+        let mut sender = match self.sender.take() {
+            Some(sender) => sender,
+            None => {
+                let stream = TcpStream::connect(&self.address).await?;
+                stream.set_nodelay(true)?;
+                let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+                tokio::spawn(connection);
+                sender
+            }
+        };
+        let mut request = Request::builder().method(method).uri(path).header("host", &self.address);
+        if let Some(token) = &self.token {
+            request = request.header("x-consul-token", token);
+        }
+        sender.ready().await?;
+        let (head, body) = sender.send_request(request.body(body)?).await?.into_parts();
+        let body = String::from_utf8(body.collect().await?.to_bytes().into())?;
+        self.sender = (!head.headers.contains_key("connection")).then_some(sender);
+        let index = head.headers.get("x-consul-index").and_then(|it| it.to_str().ok());
+        Ok(Response { status: head.status.as_u16(), index: index.unwrap_or_default().into(), body })
+    }
+}
+
+impl Response {
+    /// Fails with the agent's reason, unless the status is 200.
+    pub fn success(self) -> Result<Response, String> {
+        if self.status == 200 { Ok(self) } else { Err(self.body.trim().into()) }
+    }
+}
+
+/// Returns the query for the SRV records of a name.
+pub fn query(name: &str) -> Result<Vec<u8>, String> {
+    let name = Name::new(name).map_err(|_| format!("{name} is not a name of DNS"))?;
+    let mut packet = Packet::new_query(1);
+    packet.questions.push(Question::new(name, TYPE::SRV.into(), CLASS::IN.into(), false));
+    packet.build_bytes_vec().map_err(|error| error.to_string())
+}
+
+/// Returns the ports of a name's SRV records in ascending order. It asks over TCP.
+pub async fn ports(server: SocketAddr, name: &str) -> Outcome<Vec<u16>> {
+    let (query, mut stream) = (query(name)?, TcpStream::connect(server).await?);
+    stream.write_all(&[&(query.len() as u16).to_be_bytes(), &query[..]].concat()).await?;
+    let mut response = vec![0; timeout(TIMEOUT, stream.read_u16()).await??.into()];
+    stream.read_exact(&mut response).await?;
+    let packet = Packet::parse(&response)?;
+    if !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError) {
+        return Err(format!("{:?}", packet.rcode()).into());
+    }
+    let port = |data: &RData| if let RData::SRV(record) = data { Some(record.port) } else { None };
+    let mut ports = Vec::from_iter(packet.answers.iter().filter_map(|it| port(&it.rdata)));
+    ports.sort_unstable();
+    Ok(ports)
+}

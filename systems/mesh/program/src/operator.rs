@@ -1,0 +1,104 @@
+//! `members` and `top`: what an agent sees, in the terminal.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use commands::cluster::top;
+use commands::failure::Failure;
+use commands::print::{print_line, visible};
+use hyper::Method;
+use node::Address;
+use serde_json::Value;
+use table::{Column, Table};
+
+use crate::client::Api;
+
+/// The arguments of `members`.
+#[derive(Args)]
+#[command(after_help = "An agent adds itself with `synod serve --join`.")]
+pub struct Members {
+    /// The HTTP API of any agent
+    #[arg(default_value = "127.0.0.1:8500")]
+    address: Address,
+    /// Remove the instances of this agent from the catalogue. It must have failed or left
+    #[arg(long, value_name = "NAME")]
+    remove: Option<String>,
+    /// A file with the token of the agents
+    #[arg(long, value_name = "FILE", requires = "remove")]
+    token_file: Option<PathBuf>,
+    /// Print one line of JSON
+    #[arg(long)]
+    json: bool,
+}
+
+/// The arguments of `top`.
+#[derive(Args)]
+#[command(after_help = "A browser shows the same at that address.")]
+pub struct Top {
+    /// The admin port of any agent
+    #[arg(default_value = "127.0.0.1:8502")]
+    address: Address,
+    /// Print the state once, as JSON
+    #[arg(long)]
+    json: bool,
+}
+
+impl Members {
+    pub fn run(self) -> Result<(), Failure> {
+        let mut api = Api::new(&self.address);
+        api.token = self.token_file.as_deref().map(crate::api::read_token).transpose()?;
+        let members = commands::program::runtime()?.block_on(async {
+            if let Some(name) = &self.remove {
+                mesh::check_label("the name of an agent", name)?;
+                let path = format!("/v1/agent/force-leave/{name}");
+                api.send(Method::PUT, &path, String::new()).await?.success()?;
+            }
+            api.get("/v1/agent/members").await
+        });
+        let mut members = members.map_err(Failure::new)?;
+        match self.remove {
+            _ if self.json => print_line(members),
+            Some(name) => print_line(format!("The instances of {name} are removed.")),
+            None => {
+                for member in members.as_array_mut().into_iter().flatten() {
+                    let states = ["unknown", "alive", "leaving", "left", "failed"];
+                    let state = states.get(member["Status"].as_u64().unwrap_or(0) as usize);
+                    member["State"] = state.copied().into();
+                }
+                print_line(table(&members, ["Name", "State", "Addr", "Port", "Tags"]).trim_end());
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Top {
+    pub fn run(self) -> Result<(), Failure> {
+        let wrong = |why| format!("{why}\nName an admin port: that of the HTTP API plus 2");
+        let ask = async || Api::new(&self.address).get("/status").await.map_err(wrong);
+        top::run(self.json, ask, |state| {
+            let problem = state["problem"].as_str().or(state["store_problem"].as_str());
+            format!(
+                "{}: {}\n\n{}\n{}",
+                text(&state["name"]),
+                visible(problem.unwrap_or("it serves, and follows the store")),
+                table(&state["members"], ["name", "state", "address", "instances"]),
+                table(&state["services"], ["name", "passing", "warning", "critical"]),
+            )
+        })
+    }
+}
+
+/// Returns some fields of each object in a list.
+fn table<const N: usize>(rows: &Value, fields: [&'static str; N]) -> String {
+    let mut table = Table::new(fields.map(|field| Column::left(field, 8)));
+    for row in rows.as_array().into_iter().flatten() {
+        let cells = fields.map(|field| text(&row[field]));
+        table.push(cells.each_ref().map(|cell| cell as &dyn std::fmt::Display));
+    }
+    table.to_string()
+}
+
+fn text(value: &Value) -> String {
+    visible(value.as_str().map_or_else(|| value.to_string(), String::from))
+}

@@ -1,0 +1,134 @@
+//! `up`: runs agents on this machine, with a store and an example of services.
+
+use std::cell::LazyCell;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+use std::thread::JoinHandle;
+
+use children::PORTS_PER_NODE;
+use clap::Args;
+use commands::cluster::up::{Cluster, UpFlags};
+use commands::cluster::{cluster_file, supervisor};
+use commands::failure::Failure;
+use commands::service::preflight::check_port_is_free;
+use commands::{file, installed};
+
+use crate::agent::{ADMIN, AgentFlags, DNS, PORT};
+use crate::example::Example;
+
+/// The distance from an agent's first port to that of a node of the store.
+const STORE: u16 = 6;
+
+/// The arguments of `up`.
+#[derive(Args)]
+#[command(
+    mut_arg("base_port", |flag| flag.default_value(&*PORT.to_string().leak()).help(
+        "The first port: agent i has the HTTP API on BASE_PORT + 10 i, and gossip, the admin port \
+         and DNS on the next three. The store and the example use the rest of the first 30")),
+    mut_arg("data", |flag| flag.default_value("synod-mesh-data")),
+    after_help = "Agent i reads the files of services in DATA/ni/services."
+)]
+pub struct Up {
+    #[command(flatten)]
+    cluster: UpFlags,
+    /// Start no example of services
+    #[arg(long)]
+    no_example: bool,
+    /// Use the running store at these addresses, and start none
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
+    store: Vec<node::Address>,
+    #[command(flatten)]
+    agent: AgentFlags,
+}
+
+impl Up {
+    /// Runs everything until it is asked to stop.
+    pub fn run(self) -> Result<(), Failure> {
+        let Up { cluster: flags, agent, .. } = &self;
+        self.check_ports()?;
+        agent.zone().and(agent.wire())?;
+        let program = self.store.is_empty().then(store_program).transpose()?;
+        let number = cluster_file::open(&flags.data, flags.nodes, None)?;
+        let start = |program: PathBuf| {
+            gfs_beside::start("the store", &program, &flags.data.join("store"), self.port(STORE))
+                .map_err(|why| Failure::new(format!("cannot start the store: {why}")))
+        };
+        let started = program.map(start).transpose()?;
+        let store = match started {
+            Some(_) => gfs_beside::addresses(self.port(STORE)),
+            None => self.store.iter().map(ToString::to_string).collect(),
+        };
+        for node in 0..flags.nodes {
+            let folder = flags.data.join(format!("n{node}/services"));
+            node::private::create_dir_all(&folder).map_err(|error| file::fail(&folder, error))?;
+        }
+        let example = Example::new(flags);
+        example.define(!self.no_example)?;
+        let (_services, proxy) = (!self.no_example).then(|| example.start()).transpose()?.unzip();
+        let proxy = LazyCell::new(move || proxy.map(JoinHandle::join));
+        let hints = self.hints(&example);
+        let cluster = Cluster {
+            title: "Synod mesh".into(),
+            number,
+            has_leader: false,
+            quorum: None,
+            node_flags: [agent.arguments(), vec![format!("--store={}", store.join(","))]].concat(),
+            ignored_variables: Vec::new(),
+            hints: Box::new(move |_| {
+                LazyCell::force(&proxy); // The hints must work as soon as they are printed.
+                hints.clone()
+            }),
+        };
+        supervisor::run(flags, &cluster)
+    }
+
+    fn check_ports(&self) -> Result<(), Failure> {
+        let flags = &self.cluster;
+        flags.check_ports()?;
+        let count = PORTS_PER_NODE * gfs_beside::NODES;
+        if flags.base_port == 0 || flags.base_port.checked_add(STORE + count).is_none() {
+            return Err(Failure::new("choose a --base-port from 1 to 65499"));
+        }
+        flags.check_ports_are_free()?;
+        let further =
+            (0..flags.nodes).flat_map(|it| [ADMIN, DNS].map(|at| PORTS_PER_NODE * it + at));
+        further.map(|distance| loopback(self.port(distance))).try_for_each(check_port_is_free)
+    }
+
+    fn port(&self, distance: u16) -> u16 {
+        self.cluster.base_port + distance
+    }
+
+    fn hints(&self, example: &Example) -> Vec<String> {
+        let (http, domain) = (self.cluster.clients(0), &self.agent.domain);
+        let dig = format!("dig @127.0.0.1 -p {} +short", self.port(DNS));
+        let register = r#"-X PUT -d '{"Name": "web", "Port": 8080}'"#;
+        let mut lines = vec![
+            format!("Try   curl {register} http://{http}/v1/agent/service/register"),
+            format!("      {dig} web.service.{domain} SRV"),
+        ];
+        if !self.no_example {
+            lines.extend([
+                "The example: front calls catalog and reviews through proxies, with mutual TLS."
+                    .into(),
+                format!("      {dig} reviews.service.{domain} SRV"),
+                format!("      curl http://{http}/v1/health/service/reviews?passing"),
+                format!("      curl http://{}/reviews", example.front()),
+            ]);
+        }
+        let console = loopback(self.port(ADMIN));
+        lines.push(format!("Open  http://{console}/ to see the members and the services."));
+        lines
+    }
+}
+
+/// Returns the program of the store. `synod` has its commands built in.
+pub fn store_program() -> Result<PathBuf, Failure> {
+    let missing =
+        || format!("cannot start the store: {}", installed::describe_missing("synod-etcd"));
+    installed::system("etcd").or_else(installed::synod).ok_or_else(|| Failure::new(missing()))
+}
+
+pub fn loopback(port: u16) -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, port).into()
+}

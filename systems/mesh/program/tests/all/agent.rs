@@ -1,0 +1,186 @@
+//! Agents as processes, with a real store.
+
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::{Value, json};
+use testkit::{Cluster, Running, free_ports, wait_for};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-mesh");
+
+const TOKEN: &str = "0123456789abcdef";
+
+struct Agent {
+    process: Running,
+    port: u16,
+}
+
+fn store_program() -> PathBuf {
+    let beside = Path::new(PROGRAM).with_file_name("synod-etcd");
+    if beside.exists() { beside } else { "synod-etcd".into() }
+}
+
+fn store() -> Cluster {
+    Cluster::new(store_program(), 1)
+}
+
+impl Agent {
+    fn start(store: &Cluster, name: &str, flags: &str) -> Agent {
+        let (port, store) = (free_ports(1), store.endpoint(0));
+        let words = format!(
+            "serve --with-parent --name={name} --store={store} --gossip-interval=40 \
+             --listen=127.0.0.1:{port}/127.0.0.1:{} {flags}",
+            port + 1
+        );
+        let arguments = Vec::from_iter(words.split_whitespace().map(String::from));
+        let mut process = Running::spawn(PROGRAM, &arguments);
+        process.wait_for("answers queries");
+        Agent { process, port }
+    }
+
+    fn join(&self) -> String {
+        format!("--join=127.0.0.1:{}", self.port + 1)
+    }
+
+    /// Returns the status, the index and the body.
+    fn send(&self, line: &str, headers: &str, body: &str) -> (u16, String, String) {
+        let mut stream = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
+        let (length, mut response) = (body.len(), String::new());
+        write!(stream, "{line} HTTP/1.0\r\n{headers}content-length: {length}\r\n\r\n{body}")
+            .unwrap();
+        stream.read_to_string(&mut response).unwrap();
+        let (head, body) = response.split_once("\r\n\r\n").unwrap();
+        let index = head.lines().find_map(|line| line.strip_prefix("X-Consul-Index: "));
+        (head[9..12].parse().unwrap(), index.unwrap_or_default().into(), body.into())
+    }
+
+    /// Sends a change until the store has confirmed it, and returns the status.
+    fn put(&self, path: &str, body: Value) -> u16 {
+        let send = || self.send(&format!("PUT /v1/agent/{path}"), "", &body.to_string()).0;
+        wait_for(path, || Some(send()).filter(|status| *status != 503))
+    }
+
+    /// Waits until the instances of `web` are exactly these.
+    fn expect(&self, query: &str, ids: &[&str]) {
+        wait_for(&format!("{ids:?} at {query}"), || {
+            let (_, _, body) = self.send(&format!("GET /v1/health/service/web?{query}"), "", "");
+            let entries: Vec<Value> = serde_json::from_str(&body).ok()?;
+            entries.iter().map(|it| &it["Service"]["ID"]).eq(ids).then_some(())
+        });
+    }
+}
+
+#[test]
+fn instances_follow_their_checks_and_outlive_their_agent() {
+    let (store, service) = (store(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let a = Agent::start(&store, "a", "");
+    let b = Agent::start(&store, "b", &a.join());
+    let check = json!({ "tcp": service.local_addr().unwrap(), "interval": "100ms" });
+    assert_eq!(a.put("service/register", json!({ "name": "web", "id": "x", "check": check })), 200);
+    let reported = json!({ "Name": "web", "ID": "y/1", "Check": { "TTL": "1h" } });
+    assert_eq!(a.put("service/register", reported), 200);
+    b.expect("passing", &["x"]);
+    assert_eq!(a.put("check/pass/service:y%2F1", Value::Null), 200);
+    drop(service);
+    b.expect("passing", &["y/1"]);
+    assert_eq!(b.put("force-leave/a", Value::Null), 400, "it is alive");
+
+    drop(a);
+    b.expect("passing", &[]);
+    b.expect("", &["x", "y/1"]);
+    let a = Agent::start(&store, "a", &b.join());
+    b.expect("passing", &["y/1"]);
+    assert_eq!(a.put("service/maintenance/y/1?enable=true", Value::Null), 200);
+    b.expect("passing", &[]);
+
+    assert_eq!(a.process.stop().code, Some(0));
+    wait_for("the removal", || (b.put("force-leave/a", Value::Null) == 200).then_some(()));
+    b.expect("", &[]);
+}
+
+#[test]
+fn a_blocking_query_ends_with_the_next_change_of_its_answer() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    let get = |query: &str| agent.send(&format!("GET /v1/catalog/service/web?{query}"), "", "");
+    let (_, index, _) = get("");
+    assert_eq!(get(&format!("index={index}&wait=20ms")), (200, index.clone(), "[]".into()));
+    let port = agent.port;
+    let mut waiting = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    write!(waiting, "GET /v1/catalog/service/web?index={index} HTTP/1.0\r\n\r\n").unwrap();
+    agent.put("service/register", json!({ "Name": "other" }));
+    agent.put("service/register", json!({ "Name": "WEB", "Port": 81 }));
+    assert!(std::io::read_to_string(waiting).unwrap().contains(r#""ServicePort":81"#));
+    let (_, next, _) = get(&format!("index={index}"));
+    assert!(next.parse::<u64>().unwrap() > index.parse().unwrap());
+}
+
+#[test]
+fn a_request_that_is_not_obeyed_is_refused_with_its_reason() {
+    let (store, folder) = (store(), tempfile::tempdir().unwrap());
+    let file = folder.path().join("token");
+    std::fs::write(&file, TOKEN).unwrap();
+    let agent = Agent::start(&store, "a", &format!("--token-file={}", file.display()));
+    let (register, token) =
+        ("PUT /v1/agent/service/register", format!("x-consul-token: {TOKEN}\r\n"));
+    let foreign = format!("{token}origin: http://example.com\r\n");
+    for (line, headers, body, status, reason) in [
+        (register, "", "", 403, "Permission denied"),
+        (register, "x-consul-token: 0123456789abcdeF\r\n", "", 403, "Permission denied"),
+        (register, &foreign, "", 403, "browser"),
+        (register, &token, r#"{"Name":"a b"}"#, 400, "letters"),
+        (register, &token, r#"{"Name":"a","Port":65536}"#, 400, "65535"),
+        (register, &token, r#"{"Name":"a","Port":1,"Port":2}"#, 400, "twice"),
+        (register, &token, r#"{"Name":"a","Check":{"Args":["ls"]}}"#, 400, "Args"),
+        (register, &token, r#"{"Name":"a","Check":{"TTL":10}}"#, 400, "10ms"),
+        (register, &token, r#"{"Name":"a","Connect":{"SidecarService":{}}}"#, 400, "Connect"),
+        ("PUT /v1/agent/service/deregister/a", &token, "", 404, "Unknown service"),
+        ("GET /v1/agent/service/register", "", "", 405, "PUT"),
+        ("GET /v1/health/service/a?filter=x", "", "", 400, "filter"),
+        ("GET /v1/health/service/a?dc=dc2", "", "", 400, "dc1"),
+        ("GET /v1/kv/a", "", "", 501, "not supported"),
+    ] {
+        let (found, _, text) = agent.send(line, headers, body);
+        assert!(found == status && text.contains(reason), "{line} {body}: {found} {text}");
+    }
+}
+
+#[test]
+fn a_reload_takes_all_files_or_none() {
+    let (store, folder) = (store(), tempfile::tempdir().unwrap());
+    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    write("a.json", r#"{"service": {"name": "web", "id": "old"}}"#);
+    let flag = format!("--services={}", folder.path().display());
+    let agent = Agent::start(&store, "a", &flag);
+    write("a.json", r#"{"services": [{"name": "web", "id": "new"}]}"#);
+    write("b.json", r#"{"Name": "db", "ID": "new"}"#);
+    assert_eq!(agent.put("reload", Value::Null), 400);
+    agent.expect("", &["old"]);
+    let refused = Command::new(PROGRAM).args(["serve", "--store=127.0.0.1:1", &flag]).output();
+    assert!(String::from_utf8(refused.unwrap().stderr).unwrap().contains("b.json"));
+    write("b.json", "[]");
+    assert_eq!(agent.put("reload", Value::Null), 200);
+    agent.expect("", &["new"]);
+}
+
+#[test]
+fn agents_answer_without_their_store_and_fill_an_empty_one_again() {
+    let mut store = store();
+    let a = Agent::start(&store, "a", "");
+    let b = Agent::start(&store, "b", &a.join());
+    a.put("service/register", json!({ "Name": "web", "ID": "x" }));
+    b.expect("passing", &["x"]);
+    let (address, folder) = (store.endpoint(0), tempfile::tempdir().unwrap());
+    store.kill_all();
+    b.expect("passing", &["x"]);
+    let peers = free_ports(1);
+    let words = format!(
+        "serve --with-parent --node=0 --cluster=1 --members={address}/127.0.0.1:{peers} --data={}",
+        folder.path().display()
+    );
+    let _empty =
+        Running::spawn(store_program(), &Vec::from_iter(words.split(' ').map(String::from)));
+    Agent::start(&store, "c", &a.join()).expect("passing", &["x"]);
+}
