@@ -144,8 +144,8 @@ impl Store {
         format!("{}{agent}/", self.root)
     }
 
-    /// Returns what a key says. A removed key has the version 0.
-    fn decode(&self, pair: &KeyValue) -> Result<Change, (Change, String)> {
+    /// Returns what a key says, and why its value is unreadable. A removed key has the version 0.
+    fn decode(&self, pair: &KeyValue) -> (Change, Option<String>) {
         let key = String::from_utf8_lossy(&pair.key);
         let own = key.strip_prefix(&self.root).unwrap_or_default();
         let (agent, id) = own.split_once('/').unwrap_or((own, ""));
@@ -153,21 +153,20 @@ impl Store {
             if id.is_empty() && pair.version == 0 { 0 } else { pair.mod_revision as u64 };
         let change = Change { agent: agent.into(), id: id.into(), instance: None, revision };
         if id.is_empty() || pair.version == 0 {
-            return Ok(change);
+            return (change, None);
         }
         match decode_instance(&pair.value) {
-            Ok(instance) if instance.id == id => Ok(Change { instance: Some(instance), ..change }),
-            Ok(_) => Err((change, format!("the key {key:?} has an instance with another ID"))),
-            Err(why) => Err((change, format!("the key {key:?} cannot be read: {why}"))),
+            Ok(it) if it.id == id => (Change { instance: Some(it), ..change }, None),
+            Ok(_) => (change, Some(format!("the key {key:?} has an instance with another ID"))),
+            Err(why) => (change, Some(format!("the key {key:?} cannot be read: {why}"))),
         }
     }
 
     /// Does the same, but counts an unreadable instance as removed.
     fn decode_or_skip(&self, pair: &KeyValue) -> Change {
-        self.decode(pair).unwrap_or_else(|(change, why)| {
-            tracing::warn!(event = "store", "{why}");
-            change
-        })
+        let (change, problem) = self.decode(pair);
+        problem.iter().for_each(|why| tracing::warn!(event = "store", "{why}"));
+        change
     }
 }
 
@@ -200,8 +199,10 @@ impl<'a> Link<'a> {
         let guard = self.store.guard(agent);
         let operations = vec![put(guard.clone(), Vec::new()), get(&guard)];
         let (revision, pairs) = contents(self.transact(None, operations, LONG_TIMEOUT).await?);
-        let changes = pairs.iter().map(|pair| self.store.decode(pair).map_err(|(_, why)| why));
-        let instances = changes.filter_map(|change| change.map(|it| it.instance).transpose());
+        let instances = pairs.iter().filter_map(|pair| match self.store.decode(pair) {
+            (change, None) => change.instance.map(Ok),
+            (_, Some(why)) => Some(Err(why)),
+        });
         Ok(StoreResponse::Claimed(revision, instances.collect::<Result<_, _>>()?))
     }
 

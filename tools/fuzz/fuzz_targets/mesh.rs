@@ -1,0 +1,4 @@
+//! The gossip, the queries, the definitions and the stored values of an agent of the mesh.
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|input: &[u8]| _ = synod_mesh::fuzzing::read(input));

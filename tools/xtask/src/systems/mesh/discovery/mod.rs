@@ -1,0 +1,51 @@
+//! The agents of the mesh, with foreign clients and a foreign member.
+
+pub mod bench;
+pub mod clients;
+pub mod serf;
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+
+use crate::install;
+use crate::process::{Background, Run, command, free_ports};
+
+/// The time that an event may take on a busy machine.
+const DEADLINE: Duration = Duration::from_secs(60);
+
+/// A running `up`. Dropping it stops it.
+struct Mesh {
+    process: Background,
+    /// The port of the first agent's HTTP API.
+    port: u16,
+}
+
+impl Mesh {
+    /// Runs a command that has `up` and its flags, and waits until three agents serve.
+    fn start(mut up: Command, data: &Path) -> Result<Mesh> {
+        let port = free_ports(30)?;
+        up.arg(format!("--base-port={port}")).arg("--data").arg(data).stdout(Stdio::null());
+        let mut mesh = Mesh { process: up.start()?, port };
+        for agent in 0..3 {
+            mesh.expect(curl(port + 10 * agent + 2, "/readyz")?, "ok")?;
+        }
+        Ok(mesh)
+    }
+
+    /// Repeats a command until its output has a text, and returns that output.
+    fn expect(&mut self, mut command: Command, text: &str) -> Result<String> {
+        self.process.wait_for(DEADLINE, || {
+            let output = command.read()?;
+            ensure!(output.contains(text), "{command:?} does not print {text:?}, but:\n{output}");
+            Ok(output)
+        })
+    }
+}
+
+fn curl(port: u16, path: &str) -> Result<Command> {
+    let words = format!("-q -sS --fail-with-body --noproxy * -m 20 http://127.0.0.1:{port}{path}");
+    Ok(command(install::debian("curl", "curl")?, &words))
+}
