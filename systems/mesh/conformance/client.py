@@ -12,7 +12,9 @@ def await_healthy(expected, **selection):
     """Follows the second agent with blocking queries until it has exactly these instances."""
     index, deadline = None, time.monotonic() + 60
     while True:
-        index, found = second.health.service("api", index, "5s", passing=True, **selection)
+        index, found = second.health.service(
+            "api", index=index, wait="5s", passing=True, **selection
+        )
         if [entry["Service"]["ID"] for entry in found] == expected:
             return found
         assert time.monotonic() < deadline, found
