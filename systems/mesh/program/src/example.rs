@@ -42,7 +42,8 @@ impl Example<'_> {
     /// Writes the file of services of each agent, or removes it.
     pub fn define(&self, is_wanted: bool) -> Result<(), Failure> {
         let called = CALLED.map(|(name, own, proxy)| (name, own, Some(proxy)));
-        let definitions = called.into_iter().chain([("front", FRONT, None)]).map(|(name, own, proxy)| {
+        let all = called.into_iter().chain([("front", FRONT, None)]);
+        let definitions = all.map(|(name, own, proxy)| {
             let (address, proxy) = (self.address(own), proxy.map(|it| self.address(it).port()));
             // The services listen before the agents start.
             let check = json!({
@@ -68,8 +69,15 @@ impl Example<'_> {
 
     /// Starts the services and their proxies. They end when the result is dropped. The proxy of
     /// `front` waits for the agents, so a thread starts it.
-    pub fn start(&self) -> Result<(Vec<Process>, JoinHandle<Option<Process>>), Failure> {
+    pub fn start(
+        &self,
+        collector: Option<&str>,
+    ) -> Result<(Vec<Process>, JoinHandle<Option<Process>>), Failure> {
         let (folder, mut processes) = (self.0.data.join("example"), Vec::new());
+        // A string of JSON is one of TOML too.
+        let spans =
+            collector.map(|url| format!("otlp_endpoint = {}\ntrace_one_in = 1\n", json!(url)));
+        let spans = spans.unwrap_or_default();
         for name in ["front", "catalog", "reviews"] {
             mesh_proxy::identity::issue(&folder, name, DAYS).map_err(Failure::new)?;
         }
@@ -77,8 +85,8 @@ impl Example<'_> {
             let (own, proxy) = (self.address(own), self.address(proxy));
             processes.push(child::start(&["example", name, &format!("--listen={own}")], drop)?);
             let config = format!(
-                "certificates = \"{name}\"\n\n[inbound]\nlisten = \"{proxy}\"\nto = [\"{own}\"]\n\
-                 allow = [\"front\"]\n"
+                "{spans}certificates = \"{name}\"\n\n[inbound]\nlisten = \"{proxy}\"\n\
+                 to = [\"{own}\"]\nallow = [\"front\"]\n"
             );
             let path = folder.join(format!("{name}-{}.toml", own.port()));
             processes.push(child::start_proxy(&path, &config)?);
@@ -86,7 +94,7 @@ impl Example<'_> {
         let agents = Vec::from_iter((0..self.0.nodes).map(|it| self.0.clients(it).to_string()));
         let admin = self.address(PROXY_ADMIN);
         let mut config =
-            format!("agents = {agents:?}\nadmin = \"{admin}\"\ncertificates = \"front\"\n");
+            format!("{spans}agents = {agents:?}\nadmin = \"{admin}\"\ncertificates = \"front\"\n");
         let mut arguments = format!("example front --workers=32 --listen={}", self.front());
         for (name, distance) in UPSTREAMS {
             let address = self.address(distance);

@@ -61,7 +61,10 @@ enum Command {
 pub fn main() -> ExitCode {
     introduce::<Program>();
     exhibit::register([vec![mesh::lab::MESH], proxy::entries()].concat());
-    let own: [(&str, &str); 0] = [];
+    let own = [
+        ("mesh/late-write", include_str!("../../stories/late-write.story")),
+        ("mesh/resurrection", include_str!("../../stories/resurrection.story")),
+    ];
     STORIES.register([&own, proxy::STORIES].concat().leak());
     let program: Program = parse(std::env::args_os().collect());
     // With --json, the standard output of an agent is its log, and its parent reads standard error.

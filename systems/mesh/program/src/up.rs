@@ -34,6 +34,9 @@ pub struct Up {
     /// Start no example of services
     #[arg(long)]
     no_example: bool,
+    /// Let the proxies of the example send a span of every request to this collector
+    #[arg(long, value_name = "URL", conflicts_with = "no_example")]
+    otlp_endpoint: Option<String>,
     /// Use the running store at these addresses, and start none
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     store: Vec<node::Address>,
@@ -64,7 +67,10 @@ impl Up {
         }
         let example = Example::new(flags);
         example.define(!self.no_example)?;
-        let (_services, proxy) = (!self.no_example).then(|| example.start()).transpose()?.unzip();
+        let (_services, proxy) = (!self.no_example)
+            .then(|| example.start(self.otlp_endpoint.as_deref()))
+            .transpose()?
+            .unzip();
         let proxy = LazyCell::new(move || proxy.map(JoinHandle::join));
         let hints = self.hints(&example);
         let cluster = Cluster {

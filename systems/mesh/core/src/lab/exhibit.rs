@@ -78,21 +78,21 @@ impl Exhibit for Node {
         ..Card::USUAL
     };
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 2, settings = "quick", states = 1)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 10_052)],
         steps: &[
-            shortest!(mutant = "no-guard", nodes = 2, settings = "follow=false", steps = 1),
-            shortest!(mutant = "early-reply", nodes = 2, settings = "follow=false", steps = 1),
+            shortest!(mutant = "no-guard", nodes = 2, settings = "follow=false", steps = 21),
+            shortest!(mutant = "early-reply", nodes = 2, settings = "follow=false", steps = 11),
             shortest!(
                 mutant = "early-not-found",
                 nodes = 2,
                 settings = "follow=false removals=2",
-                steps = 1
+                steps = 15
             ),
             shortest!(
                 mutant = "stale-probe",
                 nodes = 2,
                 settings = "follow=false probes=true removals=0",
-                steps = 1
+                steps = 7
             ),
         ],
         runs: &[("no-guard", 0), ("*", 200)],

@@ -71,8 +71,11 @@ fn respond(running: &Running, agent: &Agent, path: &str) -> Response<String> {
 
 fn status(agent: &Agent) -> Value {
     let members = agent.gossip().members().map(|(member, state)| {
-        let (name, instances) = (&member.name, agent.catalog().count(&member.name));
-        json!({ "name": name, "address": member.address, "state": state.name(), "instances": instances })
+        let instances = agent.catalog().count(&member.name);
+        json!({
+            "name": member.name, "address": member.address, "state": state.name(),
+            "instances": instances,
+        })
     });
     let services = agent.catalog().services().map(|name| {
         let count = |health| agent.locate(name).filter(|it| it.health == health).count();

@@ -14,7 +14,8 @@ async function refresh() {
   try {
     const state = await (await fetch("status", { signal: AbortSignal.timeout(5000) })).json();
     problem = state.problem ?? state.store_problem;
-    element("health").textContent = `${state.name}: ${problem ?? "it serves, and follows the store"}.`;
+    element("health").textContent =
+      `${state.name}: ${problem ?? "it serves, and follows the store"}.`;
     fill("services", state.services, ["name", "passing", "warning", "critical"],
       (service) => service.critical > 0);
     fill("members", state.members, ["name", "state", "address", "instances"],

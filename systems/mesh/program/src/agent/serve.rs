@@ -50,7 +50,7 @@ SIGHUP reads the files of services again.";
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Serve {
-    /// The name of this agent, which no other has. Without it, one is made of its address for gossip
+    /// The name of this agent, which no other has. Without it, its address for gossip gives one
     #[arg(long)]
     name: Option<String>,
     /// The addresses of the HTTP API and of gossip. Other members must reach the second one
@@ -60,7 +60,7 @@ pub struct Serve {
     /// The address of DNS. Without it, that of the HTTP API with its port plus 3
     #[arg(long, value_name = "IP:PORT")]
     dns: Option<SocketAddr>,
-    /// The admin port, which has no login. Without it, the port of the HTTP API plus 2, on 127.0.0.1
+    /// The admin port, which has no login. Without it, that of the API plus 2, on 127.0.0.1
     #[arg(long, value_name = "IP:PORT")]
     admin: Option<SocketAddr>,
     /// The addresses for gossip of some other members. They need not run yet

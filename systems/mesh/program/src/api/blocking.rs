@@ -2,8 +2,8 @@
 //!
 //! Each agent decides for itself who has failed, so no revision of the store names an answer. An
 //! index is therefore a count, followed by 24 bits of the answer's hash. A query waits while the
-//! answer has the hash of its index, so a client can take its index to any agent, or to one that has
-//! restarted. The count makes each new index greater than the one that the client has sent.
+//! answer has the hash of its index, so a client can take its index to any agent, also after a
+//! restart. The count makes each new index greater than the one that the client has sent.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -47,8 +47,8 @@ pub async fn query(
     let first = fingerprint(&answer);
     let mut is_known = index != 0 && (first ^ index) & HASH_MASK == 0;
     while is_known && let Ok(change) = timeout_at(deadline, changes.recv()).await {
-        if !matches!((change, view.service()), (Ok(Some(it)), Some(own)) if !it.eq_ignore_ascii_case(own))
-        {
+        let names = change.ok().flatten().zip(view.service());
+        if names.is_none_or(|(changed, own)| changed.eq_ignore_ascii_case(own)) {
             changes = changes.resubscribe();
             answer = render()?;
             is_known = fingerprint(&answer) == first;

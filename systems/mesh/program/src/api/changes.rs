@@ -9,8 +9,8 @@ use super::definition;
 use super::parameters::Parameters;
 use crate::agent::{self, Running};
 
-const UNCONFIRMED: &str = "The store has not confirmed the change. This agent has made it and keeps \
-    trying, but a restart may undo it. Send the request again";
+const UNCONFIRMED: &str = "The store has not confirmed the change. This agent has made it and \
+    keeps trying, but a restart may undo it. Send the request again";
 
 /// What a path asks for.
 #[derive(Clone, Copy)]

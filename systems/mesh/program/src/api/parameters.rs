@@ -37,7 +37,7 @@ impl Parameters {
         self.take(name)?.map(parse).transpose()
     }
 
-    /// Takes the parameters that name a datacenter, a namespace or a partition. There is one of each.
+    /// Takes the parameters that name a datacenter, a namespace or a partition.
     pub fn check_scope(&mut self, datacenter: &str) -> Result<(), String> {
         for (name, only) in [("dc", datacenter), ("ns", "default"), ("partition", "default")] {
             if self.take(name)?.is_some_and(|it| !it.is_empty() && !it.eq_ignore_ascii_case(only)) {

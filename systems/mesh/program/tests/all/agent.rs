@@ -148,6 +148,15 @@ fn a_request_that_is_not_obeyed_is_refused_with_its_reason() {
 }
 
 #[test]
+fn only_the_story_without_the_guard_brings_the_instance_back() {
+    for (story, is_violated) in [("mesh/late-write", false), ("mesh/resurrection", true)] {
+        let output = Command::new(PROGRAM).args(["story", story]).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(String::from_utf8_lossy(&output.stdout).contains("VIOLATION"), is_violated);
+    }
+}
+
+#[test]
 fn a_reload_takes_all_files_or_none() {
     let (store, folder) = (store(), tempfile::tempdir().unwrap());
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();

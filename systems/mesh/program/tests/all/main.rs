@@ -1,5 +1,5 @@
 //! Tests of `synod-mesh` as a process. They form one program, which is linked once. Those of the
-//! agent need `synod-etcd` beside the program, where a build of the workspace puts it, or on the PATH.
+//! agent need `synod-etcd` beside the program, as after a build of the workspace, or on the PATH.
 
 mod agent;
 mod formats;

@@ -1,5 +1,6 @@
 //! The agents of the mesh, and its proxy.
 
+mod discovery;
 mod proxy;
 
 use crate::system::System;
@@ -10,11 +11,16 @@ pub const SYSTEM: System = System {
     package: "synod-mesh",
     tested_program: "synod-mesh",
     generators: &[],
-    conformance: &[proxy::checks::CURL],
+    conformance: &[
+        discovery::clients::CLIENTS,
+        discovery::serf::SERF,
+        discovery::clients::CHAOS,
+        proxy::checks::CURL,
+    ],
     suite: Some(proxy::differential::compare),
     peer_name: "haproxy",
     peer: || crate::install::debian("haproxy", "haproxy"),
-    benchmarks: &[proxy::bench::PROXY, proxy::bench::NEIGHBOUR],
+    benchmarks: &[proxy::bench::PROXY, proxy::bench::NEIGHBOUR, discovery::bench::DISCOVERY],
     promises: &[],
     train: |_, _| Ok(()),
 };

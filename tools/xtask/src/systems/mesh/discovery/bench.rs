@@ -26,7 +26,9 @@ fn measure(round: &Round, samples: &mut Samples) -> Result<()> {
             let words = format!("bench --json --agents {agents} {size}");
             let figures: BTreeMap<String, f64> =
                 serde_json::from_str(&command(&contender.program, &words).read()?)?;
-            figures.iter().for_each(|(name, value)| samples.add(contender.name, point, name, *value));
+            figures
+                .iter()
+                .for_each(|(name, value)| samples.add(contender.name, point, name, *value));
         }
     }
     Ok(())

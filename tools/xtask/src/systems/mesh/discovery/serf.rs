@@ -46,14 +46,16 @@ fn mix(program: &Path, serf: &Path, key: Option<&str>) -> Result<()> {
         agent.args(key.map(|key| format!("-encrypt={key}"))).arg("-retry-interval=1s");
         agent.stdout(log).start()
     };
-    let at_serf = |words: &str| command(serf, &format!("members -rpc-addr={} {words}", at(own + 6)));
+    let at_serf =
+        |words: &str| command(serf, &format!("members -rpc-addr={} {words}", at(own + 6)));
     let at_agent = || -> Command { command(program, &format!("members {} --json", at(port + 20))) };
     let guest = |status| format!(r#""Status":{status},"Tags":{{"role":"guest"}}"#);
 
     // The further agent knows only Serf, so it learns of the others from Serf's list.
     let mut member = start_serf()?;
     let (listen, store) = (format!("{}/{}", at(own), at(own + 1)), at(port + 6));
-    let serve = format!("serve --name=far --listen={listen} --store={store} --join={}", at(own + 5));
+    let serve =
+        format!("serve --name=far --listen={listen} --store={store} --join={}", at(own + 5));
     let mut agent = ours(&serve).stdout(Stdio::null()).start()?;
     mesh.expect(at_agent(), &guest(1))?;
     mesh.expect(at_agent(), r#""Name":"far""#)?;
