@@ -95,7 +95,14 @@ impl Exhibit for Node {
                 steps = 7
             ),
         ],
-        runs: &[("no-guard", 0), ("*", 200)],
+        runs: &[
+            ("no-guard", 0),
+            ("early-reply", 100),
+            ("early-not-found", 0),
+            ("stale-probe", 100),
+            ("ignores-failures", 100),
+            ("merges-snapshot", 100),
+        ],
         sizes: &[2, 4],
         sound: 15,
         marks_from: 4,
