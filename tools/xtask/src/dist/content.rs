@@ -40,6 +40,7 @@ const DOCUMENTS: &[&str] = &[
     "systems/spanner/stories/",
     "systems/mapreduce/stories/",
     "systems/mapreduce/examples/",
+    "systems/mesh/stories/",
     "systems/percolator/stories/",
     "systems/percolator/examples/",
     "systems/coda/stories/",

@@ -98,7 +98,7 @@ impl Exhibit for Node {
         runs: &[
             ("no-guard", 0),
             ("early-reply", 100),
-            ("early-not-found", 0),
+            ("early-not-found", 400),
             ("stale-probe", 100),
             ("ignores-failures", 100),
             ("merges-snapshot", 100),
