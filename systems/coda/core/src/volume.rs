@@ -94,7 +94,7 @@ struct Client {
 }
 
 impl Default for Policy {
-    /// Returns a grace of ten minutes, which outlasts any request to GFS, and a retention of a week.
+    /// Returns ten minutes of grace, which outlast any request to GFS, and a week of retention.
     fn default() -> Policy {
         Policy { grace: 600_000, retention: 7 * 86_400_000, page_bytes: PART_BYTES, mutant: None }
     }

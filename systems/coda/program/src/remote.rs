@@ -135,7 +135,7 @@ impl Remote {
         }
     }
 
-    /// Stores a piece in GFS, unless it is there. Returns the volume's reply if that wants no piece.
+    /// Stores a piece in GFS, unless it is there. Returns the volume's reply if it wants none.
     pub fn upload(
         &self,
         id: TransactionId,

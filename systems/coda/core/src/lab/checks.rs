@@ -144,7 +144,7 @@ fn no_failure(nodes: &[&Node]) -> Result<(), String> {
     failed.map_or(Ok(()), |(node, why)| Err(format!("n{node} fails: {why}.")))
 }
 
-/// Closed contents are in the log or in the volume, until a program that has seen them replaces them.
+/// Closed contents are in the log or in the volume, until a client that had them replaces them.
 fn no_closed_file_is_lost(nodes: &[&Node]) -> Result<(), String> {
     let objects = server(nodes).volume.names().objects();
     let mut kept = BTreeSet::from_iter(objects.map(|it| it.contents.checksum));

@@ -13,7 +13,7 @@ use crate::venus::{AttributeChange, Error, Keep, OpenMode, Replacement, Settings
 use crate::version::Id;
 
 /// The size of a sector. The header of the journal fits into one.
-const SECTOR: usize = 32;
+const SECTOR: usize = 256;
 
 const ACCESS: Access = Access { mode: 0o755, owner: 0, group: 0 };
 

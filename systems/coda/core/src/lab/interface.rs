@@ -68,7 +68,7 @@ pub enum Record {
     Client { image: Image, ledger: Ledger, starts: u64 },
 }
 
-/// What the programs of one client have done, by the checksums of contents. Only the checks read it.
+/// The work of one client's programs, by the checksums of contents. Only the checks read it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Ledger {
     /// The contents that they have written and closed.

@@ -153,7 +153,9 @@ impl Exhibit for Node {
             20..=22 => Request::Remove(file),
             23 => Request::Remove(folder),
             24..=25 => Request::Move(file, other),
-            26..=29 => Request::Move(folder, target),
+            26..=27 => Request::Move(folder, target),
+            28 => Request::Move("d".into(), "e/d".into()),
+            29 => Request::Move("e".into(), "d/e".into()),
             30 => Request::Link(file, other),
             31 => Request::Chmod(file, 0o700 | random.below(4) as u16),
             32..=33 => Request::Repair(

@@ -7,7 +7,7 @@
 //! | 4, 4, n | for each record: its length, the CRC-32C of its offset and its bytes, and these |
 //!
 //! Records up to the durable length are synced, and so are the contents that they name. Damage
-//! there is an error. A later record may be torn by a power cut, and the journal then ends before it.
+//! there is an error. A power cut may tear a later record, and the journal then ends before it.
 
 use alloc::format;
 use alloc::vec::Vec;

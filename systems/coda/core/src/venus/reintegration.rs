@@ -238,8 +238,8 @@ impl<F: Files> Venus<F> {
         base.extend(pull.objects);
         let mut names = self.names().clone();
         names.update(base.iter().map(|(id, object)| (*id, object.as_ref())));
-        let (changes, mutant) = (self.state.changes(), self.settings.mutant);
-        let outcome = merge(&mut names, identity.client, changes, &mut Counters::default(), mutant);
+        let changes = self.state.changes();
+        let outcome = merge(&mut names, identity.client, changes, &mut Counters::default(), None);
         if outcome.has_conflicts {
             return None;
         }

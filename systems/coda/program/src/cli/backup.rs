@@ -123,7 +123,7 @@ fn snapshot(remote: &Remote, identity: Identity) -> Result<Vec<Object>, String> 
     }
 }
 
-/// Makes all objects the work of one client, because the new volume gives the old numbers out again.
+/// Makes all objects the work of one client, because the new volume reuses the old numbers.
 fn renumber(mut objects: Vec<Object>, client: ClientId) -> Vec<Object> {
     let others = objects.iter().map(|it| it.id).filter(|id| *id != Id::ROOT);
     let ids = BTreeMap::from_iter(others.zip((1..).map(|counter| Id::new(client, counter))));

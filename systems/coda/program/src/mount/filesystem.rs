@@ -31,9 +31,13 @@ use super::disk::Disk;
 use super::posix::{self, BLOCK, TTL, errno, stat};
 use crate::remote::{now, to_time};
 
-/// The two kinds of handles of files. The cache manager counts the handles of each file.
+/// The kinds of handles of files. The cache manager counts the handles of each file.
 const READER: FileHandle = FileHandle(0);
 const WRITER: FileHandle = FileHandle(1);
+const EXECUTOR: FileHandle = FileHandle(2);
+
+/// The flag with which Linux opens a program that it executes.
+const EXECUTES: i32 = 0x20;
 
 /// The entries of an open folder, as they were when its listing began.
 type Listing = Vec<(Id, FileType, Bytes)>;
@@ -42,11 +46,13 @@ pub struct Mount {
     client: Arc<Client>,
     syncs_on_close: bool,
     listings: Mutex<BTreeMap<u64, Listing>>,
+    /// The files that are being executed, once for each handle.
+    running: Arc<Mutex<Vec<Id>>>,
 }
 
 impl Mount {
     pub fn new(client: Arc<Client>, syncs_on_close: bool) -> Mount {
-        Mount { client, syncs_on_close, listings: Mutex::default() }
+        Mount { client, syncs_on_close, listings: Mutex::default(), running: Arc::default() }
     }
 
     /// Makes a call that may lack contents or room, and passes its result on.
@@ -244,6 +250,17 @@ impl Filesystem for Mount {
 
     fn open(&self, _: &Request, ino: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
         let (id, mode) = (Id(ino.0), posix::open_mode(flags.0));
+        // Without write access, the kernel notices a running program only after the truncation.
+        let only_truncates = flags.0 & (libc::O_ACCMODE | libc::O_TRUNC) == libc::O_TRUNC;
+        if only_truncates && lock(&self.running).contains(&id) {
+            return reply.error(Errno::ETXTBSY);
+        }
+        let running = self.running.clone();
+        let handle = match mode {
+            OpenMode::Read if flags.0 & EXECUTES != 0 => EXECUTOR,
+            OpenMode::Read => READER,
+            _ => WRITER,
+        };
         self.attempt(
             id,
             move |venus| venus.open(id, mode, now()),
@@ -253,7 +270,8 @@ impl Filesystem for Mount {
                     flags.set(FopenFlags::FOPEN_KEEP_CACHE, !is_rewritten);
                     flags.set(FopenFlags::FOPEN_NOFLUSH, mode == OpenMode::Read);
                     forget_attributes(client, id, is_rewritten);
-                    reply.opened(if mode == OpenMode::Read { READER } else { WRITER }, flags);
+                    lock(&running).extend((handle == EXECUTOR).then_some(id));
+                    reply.opened(handle, flags);
                 }
                 Err(failed) => reply.error(errno(failed)),
             },
@@ -358,7 +376,11 @@ impl Filesystem for Mount {
         _: bool,
         reply: ReplyEmpty,
     ) {
-        let mode = if handle == READER { OpenMode::Read } else { OpenMode::Write };
+        let mode = if handle == WRITER { OpenMode::Write } else { OpenMode::Read };
+        if handle == EXECUTOR {
+            let mut running = lock(&self.running);
+            _ = running.iter().position(|id| id.0 == ino.0).map(|index| running.swap_remove(index));
+        }
         let closed = self.client.with(|venus| venus.close(Id(ino.0), mode));
         confirm(
             reply,

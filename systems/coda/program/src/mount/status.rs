@@ -131,7 +131,8 @@ fn list(names: &Namespace, object: &Object, conflict: &Conflict, own: ClientId) 
         ConflictKind::Access(Access { mode, owner, group }) => (
             "access",
             format!(
-                "{earlier} chose the mode {mode:o} and the owner {owner}:{group}, and later {later} chose others"
+                "{earlier} chose the mode {mode:o} and the owner {owner}:{group}, \
+                 and later {later} chose others"
             ),
         ),
     };

@@ -1,4 +1,4 @@
-//! The client of `bench` and `chaos`. It has no cache, and sees the root as a map of keys to values.
+//! The client of `bench` and `chaos`. It has no cache, and uses files as keys with values.
 //!
 //! A `put` is a whole reintegration of one file, and a `get` is a lookup and a download. The later
 //! of two concurrent writers keeps the name, so the history is linearizable.

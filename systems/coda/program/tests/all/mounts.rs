@@ -35,7 +35,8 @@ fn a_second_client_gets_callbacks_and_every_kind_of_change() {
     }
     site.shell(&format!(
         "mkdir a/d; ln a/f a/d/hard; ln -s ../f a/d/soft; mkfifo a/d/pipe; chmod 640 a/f
-         seq 700000 > large; cp -p large a/large; truncate -s 2 a/d/hard; echo .... > a/mapped; {MAPS}
+         seq 700000 > large; cp -p large a/large; truncate -s 2 a/d/hard
+         echo .... > a/mapped; {MAPS}
          exec 3<>a/gone; rm a/gone; echo kept >&3; grep -q kept /dev/fd/3"
     ));
     site.sync("a b");
@@ -110,7 +111,10 @@ fn a_small_cache_passes_more_than_it_holds_and_refuses_what_cannot_fit() {
     }
     let site = Site::new(1);
     let _mount = site.mount("a", &["--cache-size=1M"]);
-    site.shell("seq 60000 > part; for n in 1 2 3 4 5; do cp part a/$n; done; for n in 1 2 3 4 5; do cmp part a/$n; done");
+    site.shell(
+        "seq 60000 > part; for n in 1 2 3 4 5; do cp part a/$n; done
+         for n in 1 2 3 4 5; do cmp part a/$n; done",
+    );
     site.sync("a");
     let bytes: u64 =
         site.shell("coda sync a >/dev/null; cat a.cache/contents/* | wc -c").parse().unwrap();

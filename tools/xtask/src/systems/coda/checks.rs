@@ -24,7 +24,7 @@ pub const CHECKS: &[Check] = &[
 
 /// Git without the settings of this machine.
 const GIT: &str = "export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
-    git() { command git -c user.name=test -c user.email=test@example.invalid -c gc.auto=0 \"$@\"; }";
+    git() { command git -c user.name=test -c user.email=test@example.invalid \"$@\"; }";
 
 /// The number of turns of each mount in `kills`.
 const TURNS: u64 = 8;
@@ -33,7 +33,8 @@ fn offline(program: &Path) -> Result<()> {
     debian("git", "git").and(debian("make", "make")).and(debian("cc", "gcc"))?;
     let mut site = Site::start(program)?;
     site.mount("a", "").and_then(|()| site.mount("b", ""))?;
-    site.shell(&format!("{GIT}\n{PROJECT}\ncd b; project 3; git init -q --template=; git add .; git commit -qm first"))?;
+    let first = "cd b; project 3; git init -q --template=; git add .; git commit -qm first";
+    site.shell(&format!("{GIT}\n{PROJECT}\n{first}"))?;
     site.sync("b a")?;
     site.shell("coda hoard a")?;
     site.stop_servers()?;
@@ -59,7 +60,9 @@ fn kills(program: &Path) -> Result<()> {
     site.sync("a b c")?;
     let mut lines = BTreeSet::new();
     for (turn, name) in (0..3 * TURNS).zip(names.iter().cycle()) {
-        site.shell(&format!("mkdir {name}/d{turn}; echo own{turn} > {name}/t{turn}; mv {name}/t{turn} {name}/d{turn}/f"))?;
+        site.shell(&format!(
+            "cd {name}; mkdir d{turn}; echo own{turn} > {name}; mv {name} d{turn}/f"
+        ))?;
         lines.insert(format!("own{turn}"));
         // A disconnected client may know of a version that it has not downloaded.
         lines.extend(site.shell(&format!("echo line{turn} >> {name}/shared; echo line{turn}")));

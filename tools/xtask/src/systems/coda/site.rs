@@ -19,12 +19,17 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// Writes a C project of `$1` files that share twenty headers.
 pub const PROJECT: &str = r#"project() {
     mkdir -p include src
-    for h in $(seq 20); do echo "static inline int h$h(int x) { return x + $h; }" > include/h$h.h; done
-    for n in $(seq $1); do
-        { echo '#include <stdio.h>'; seq -f '#include "h%g.h"' 20; echo "int f$n(void) { return h1($n); }"; } > src/f$n.c
+    for h in $(seq 20); do
+        echo "static inline int h$h(int x) { return x + $h; }" > include/h$h.h
     done
-    printf '#include <stdio.h>\nint f2(void);\nint main(void) { printf("%%d", f2()); }\n' > src/main.c
-    printf 'CFLAGS = -Iinclude -MMD\nprogram: $(patsubst %%.c,%%.o,$(wildcard src/*.c))\n\t$(CC) -o $@ $^\n-include src/*.d\n' > Makefile
+    for n in $(seq $1); do
+        { echo '#include <stdio.h>'; seq -f '#include "h%g.h"' 20; } > src/f$n.c
+        echo "int f$n(void) { return h1($n); }" >> src/f$n.c
+    done
+    printf '#include <stdio.h>\nint f2(void);\nint main(void) { printf("%%d", f2()); }\n' \
+        > src/main.c
+    printf 'program: $(patsubst %%.c,%%.o,$(wildcard src/*.c))\n' > Makefile
+    printf '\t$(CC) -o $@ $^\nCFLAGS = -Iinclude -MMD\n-include src/*.d\n' >> Makefile
 }"#;
 
 /// A cluster. Dropping it takes its mounts away.
