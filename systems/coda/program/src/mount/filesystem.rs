@@ -48,11 +48,15 @@ pub struct Mount {
     listings: Mutex<BTreeMap<u64, Listing>>,
     /// The files that are being executed, once for each handle.
     running: Arc<Mutex<Vec<Id>>>,
+    /// The attributes of removed objects, until the kernel forgets them. A pipe or a folder can be
+    /// in use without a handle of ours.
+    removed: Mutex<BTreeMap<u64, FileAttr>>,
 }
 
 impl Mount {
     pub fn new(client: Arc<Client>, syncs_on_close: bool) -> Mount {
-        Mount { client, syncs_on_close, listings: Mutex::default(), running: Arc::default() }
+        let (listings, running, removed) = Default::default();
+        Mount { client, syncs_on_close, listings, running, removed }
     }
 
     /// Makes a call that may lack contents or room, and passes its result on.
@@ -84,6 +88,17 @@ impl Mount {
         enter(reply, self.client.with(create));
     }
 
+    fn remove(&self, link: &Link, is_folder: bool) -> Result<(), Error> {
+        let last = self.client.with(|venus| {
+            let last = stat(venus, venus.lookup(link)?.ok_or(Error::NotFound)?)?;
+            venus.remove(link, is_folder, now()).map(|()| last)
+        })?;
+        if is_folder || last.nlink == 1 {
+            lock(&self.removed).insert(last.ino.0, FileAttr { nlink: 0, ..last });
+        }
+        Ok(())
+    }
+
     fn sync(&self, reply: ReplyEmpty) {
         self.aside(|client| confirm(reply, client.sync_disk()));
     }
@@ -111,7 +126,12 @@ impl Filesystem for Mount {
     }
 
     fn getattr(&self, _: &Request, ino: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
-        self.client.with(|venus| describe(reply, stat(venus, Id(ino.0)).map_err(Failed::Local)));
+        let last = |error| lock(&self.removed).get(&ino.0).copied().ok_or(Failed::Local(error));
+        self.client.with(|venus| describe(reply, stat(venus, Id(ino.0)).or_else(last)));
+    }
+
+    fn forget(&self, _: &Request, ino: INodeNo, _: u64) {
+        lock(&self.removed).remove(&ino.0);
     }
 
     fn setattr(
@@ -211,11 +231,11 @@ impl Filesystem for Mount {
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        confirm(reply, self.client.with(|venus| venus.remove(&link(parent, name), false, now())));
+        confirm(reply, self.remove(&link(parent, name), false));
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        confirm(reply, self.client.with(|venus| venus.remove(&link(parent, name), true, now())));
+        confirm(reply, self.remove(&link(parent, name), true));
     }
 
     fn rename(

@@ -15,7 +15,7 @@ use std::time::Duration;
 use std::{fs, io, thread};
 
 use coda::Venus;
-use coda::venus::Settings;
+use coda::venus::{Error, Settings};
 use commands::failure::Failure;
 use commands::file;
 use commands::print::{print_notice, print_or_continue};
@@ -73,12 +73,14 @@ impl MountCommand {
             ));
         }
         let disk = Disk::open(&cache).map_err(|error| file::fail(&cache, error))?;
-        let venus = Venus::recover(disk, Settings::new(self.cache_size)).map_err(|error| {
-            Failure::damaged(format!(
+        let explain = |error| match error {
+            Error::NoSpace => file::fail(&cache, "its disk is full: make room there"),
+            error => Failure::damaged(format!(
                 "{}: {error}. Keep this folder, and mount with another --cache",
                 cache.display()
-            ))
-        })?;
+            )),
+        };
+        let venus = Venus::recover(disk, Settings::new(self.cache_size)).map_err(explain)?;
         end_at_panic();
         let client = Arc::new(Client::new(venus, remote));
         threads::start(&client);

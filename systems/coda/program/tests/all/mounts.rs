@@ -37,7 +37,8 @@ fn a_second_client_gets_callbacks_and_every_kind_of_change() {
         "mkdir a/d; ln a/f a/d/hard; ln -s ../f a/d/soft; mkfifo a/d/pipe; chmod 640 a/f
          seq 700000 > large; cp -p large a/large; truncate -s 2 a/d/hard
          echo .... > a/mapped; {MAPS}
-         exec 3<>a/gone; rm a/gone; echo kept >&3; grep -q kept /dev/fd/3"
+         exec 3<>a/gone; rm a/gone; echo kept >&3; grep -q kept /dev/fd/3
+         mkfifo a/p; exec 4<>a/p; rm a/p; test -p /dev/fd/4"
     ));
     site.sync("a b");
     let list = |name| site.shell(&format!("cd {name}; find . -printf '%p %y %m %n %s %i %T@\\n'"));
