@@ -56,8 +56,8 @@ n0 saves volume version=7 rows=21 blobs=3
 n0 waits to send n2 Committed
 n0 sends n2 Committed
 n2 saves cache
-n2 waits to send n0 Pull after=6
-n2 sends n0 Pull after=6
+n2 waits to send n0 Pull after=5
+n2 sends n0 Pull after=5
 n0 sends n2 Changes version=7 f[c2:1 c1:4]
 n2 saves cache
 violation: NoClosedFileIsLost: A file that n1 has closed is gone, and nobody who saw it has replaced it.

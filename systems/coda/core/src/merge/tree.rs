@@ -136,8 +136,8 @@ impl Merge<'_> {
             Some((*id, now.clone(), was.clone()))
         });
         if let Some((id, now, was)) = moved {
-            let other =
-                cycle.iter().filter_map(|it| self.get(*it)).find(|it| it.writer != self.client);
+            let former = |it: &Id| self.former.get(it).cloned().unwrap_or_else(|| self.get(*it));
+            let other = cycle.iter().filter_map(former).find(|it| it.writer != self.client);
             self.relink(id, &now, was);
             self.found
                 .entry(id)

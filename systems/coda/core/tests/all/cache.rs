@@ -2,6 +2,7 @@
 
 use coda::Venus;
 use coda::venus::{Error, OpenMode, Settings};
+use coda::version::Id;
 use files::{Files, Image, MemoryFiles};
 use model::Random;
 
@@ -16,9 +17,10 @@ fn later_changes_cancel_earlier_ones() {
     let mut servers = Servers::default();
     let mut client = servers.client();
     run(&mut client, "mkdir d; write d/t 1; mv d e; ln e/t u; rm e/t; rmdir e; rm u").unwrap();
-    assert!(client.is_clean());
+    // Only the root has changed.
+    assert_eq!(client.usage().changes, 1);
     run(&mut client, "write f 1; write f 22; append f 3; mv f g; chmod g 1; mv g h").unwrap();
-    assert_eq!((client.usage().changes, client.usage().bytes), (1, 3));
+    assert_eq!((client.usage().changes, client.usage().bytes), (2, 3));
     servers.sync(&mut client).unwrap();
     assert_eq!(Vec::from_iter(servers.gfs.values()), [b"223"]);
 }
@@ -50,7 +52,7 @@ fn a_removed_file_works_until_its_last_close_and_leaves_nothing() {
     assert_eq!(client.read(file, 0, 10).unwrap(), b"axyz");
     assert!(client.attributes(file).unwrap().links.is_empty());
     client.close(file, OpenMode::Write).and(client.sync()).unwrap();
-    assert!(client.is_clean());
+    assert!(client.changes().all(|change| change.id() == Some(Id::ROOT)));
     assert_eq!(client.files().list().unwrap(), ["journal"]);
 }
 

@@ -23,7 +23,8 @@ fn a_client_needs_the_token_and_the_authority() {
 #[test]
 fn a_server_refuses_to_start_without_a_token_and_a_gfs() {
     let folder = tempfile::tempdir().unwrap();
-    let output = Command::new(PROGRAM).arg("serve").current_dir(&folder).output().unwrap();
+    let output =
+        Command::new(PROGRAM).args(["serve", "--data=node"]).current_dir(&folder).output().unwrap();
     assert!(
         String::from_utf8_lossy(&output.stderr).contains("needs --token-file and --gfs"),
         "{output:?}"
