@@ -2,6 +2,7 @@
 
 mod bayou;
 pub mod bigtable;
+mod coda;
 mod dynamo;
 mod etcd;
 mod gfs;
@@ -25,6 +26,7 @@ pub const SYSTEMS: &[System] = &[
     bigtable::SYSTEM,
     percolator::SYSTEM,
     spanner::SYSTEM,
+    coda::SYSTEM,
     tracing::SYSTEM,
     mesh::SYSTEM,
 ];
