@@ -9,7 +9,8 @@ use core::fmt::{self, Display};
 use serde::{Deserialize, Serialize};
 
 use crate::Mutant;
-use crate::message::{AuthError, Refusal, Session, Stamp};
+use crate::message::AuthError::{BadCredential, RejectedCredential};
+use crate::message::{Refusal, Session, Stamp};
 
 model::named! {
     /// How often a call may be executed.
@@ -224,9 +225,13 @@ impl Client {
         let cause = Cause::Refused(refusal);
         Step::Finish(Err(match (form, refusal) {
             (_, Refusal::SystemError) => CallError::Unknown(cause),
-            (Form::Stamped { is_second_session }, Refusal::Auth(AuthError::RejectedCredential)) => {
+            (
+                Form::Stamped { is_second_session },
+                Refusal::Auth(RejectedCredential | BadCredential),
+            ) => {
                 self.is_in_doubt = true;
                 // The server has refused one copy. It may have executed another before it forgot.
+                // A server of another kind at the same address may call the stamp malformed.
                 let was_only_copy = copies == Copies::One && !self.is_duplicating;
                 if !was_only_copy && self.mutant != Some(Mutant::RepeatInNewSession) {
                     CallError::Unknown(Cause::SessionLost)

@@ -11,10 +11,14 @@
 //! | [`record`], [`message`] | bytes to calls and replies, and back |
 //! | [`client`] | when a call is sent again, and whether it may have been executed |
 //! | [`server`] | whether a call is executed, and whether it is an orphan |
-#![no_std]
+//! | [`binder`] | at which address a program is served |
+#![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
+pub mod binder;
 pub mod client;
+#[cfg(feature = "lab")]
+pub mod lab;
 pub mod message;
 mod mutant;
 pub mod record;

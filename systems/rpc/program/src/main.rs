@@ -1,3 +1,5 @@
 //! Remote procedure calls: a generator of stubs, and a binder.
 
-fn main() {}
+fn main() -> std::process::ExitCode {
+    synod_rpc::main()
+}

@@ -4,7 +4,10 @@ use std::fmt::{self, Debug};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use rpc::message::{Call, Credential};
+
+use crate::local::Lender;
 
 /// The way by which a call has arrived.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -35,13 +38,30 @@ pub struct Caller {
     /// The identity that the caller claims.
     pub credential: Credential,
     pub(crate) is_orphan: Option<Arc<dyn Fn() -> bool + Send + Sync>>,
+    pub(crate) lender: Option<Lender>,
 }
 
 impl Caller {
     /// Returns the caller of a call from `address`.
     pub fn new(address: SocketAddr, transport: Transport, call: Call) -> Caller {
         let Call { xid, program, version, procedure, credential, .. } = call;
-        Caller { address, transport, xid, program, version, procedure, credential, is_orphan: None }
+        Caller {
+            address,
+            transport,
+            xid,
+            program,
+            version,
+            procedure,
+            credential,
+            is_orphan: None,
+            lender: None,
+        }
+    }
+
+    /// Returns bytes for the result, as [`Client::buffer`](crate::Client::buffer) does for
+    /// arguments. Call it only while the procedure runs.
+    pub fn buffer(&self, length: usize, fill: impl FnOnce(&mut [u8])) -> Bytes {
+        buffer(self.lender.as_ref(), length, fill)
     }
 
     /// Returns whether the caller has died or given up. A thread cannot be ended safely from
@@ -65,4 +85,21 @@ impl Transport {
     pub fn limit(self) -> usize {
         if self == Transport::Udp { crate::MAX_DATAGRAM } else { crate::MAX_RECORD }
     }
+}
+
+/// Returns bytes that `fill` has written: in shared memory if possible, and otherwise on the heap.
+pub(crate) fn buffer(
+    lender: Option<&Lender>,
+    length: usize,
+    fill: impl FnOnce(&mut [u8]),
+) -> Bytes {
+    let lent = match lender {
+        Some(lender) => lender.lend(length, fill),
+        None => Err(fill),
+    };
+    lent.unwrap_or_else(|fill| {
+        let mut bytes = vec![0; length];
+        fill(&mut bytes);
+        bytes.into()
+    })
 }

@@ -1,6 +1,7 @@
 //! A client that waits for each reply.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -59,6 +60,11 @@ impl Client {
         Client::new(Address::Udp(server))
     }
 
+    /// Returns a client that calls through shared memory. It binds at the Unix socket `path`.
+    pub fn local(path: impl Into<PathBuf>) -> Client {
+        Client::new(Address::Local(path.into()))
+    }
+
     /// Sets the credential. The default is none.
     #[must_use]
     pub fn with_credential(self, credential: Credential) -> Client {
@@ -75,6 +81,18 @@ impl Client {
     #[must_use]
     pub fn with_timeout(self, timeout: Duration) -> Client {
         Client { timeout: timeout.min(MAX_TIMEOUT), ..self }
+    }
+
+    /// Returns `length` bytes for the arguments, all of which `fill` must write. Under LRPC they lie
+    /// in the shared memory, so a call copies them only once, on the server's side. That memory holds
+    /// one buffer at a time; any other is on the heap.
+    pub fn buffer(&mut self, length: usize, fill: impl FnOnce(&mut [u8])) -> Bytes {
+        if self.link.is_none() && self.address.transport() == Transport::Local {
+            // The call will report a failure.
+            self.link = self.address.connect(Instant::now() + self.timeout).ok();
+        }
+        let lender = if let Some(Link::Local(it)) = &self.link { Some(it.lender()) } else { None };
+        crate::caller::buffer(lender, length, fill)
     }
 
     /// Calls a procedure.
@@ -112,13 +130,17 @@ impl Client {
                 self.core.doubt_session();
             }
         }
-        self.core.begin(self.semantics);
+        self.core.begin(match (self.address.transport(), self.semantics) {
+            // Shared memory neither loses nor duplicates, so one copy without a session is enough.
+            (Transport::Local, Semantics::AtMostOnce) => Semantics::Maybe,
+            (_, semantics) => semantics,
+        });
         let result = self.run(Attempt { header, arguments, deadline, interval: FIRST_INTERVAL });
         self.used = Instant::now();
         result
     }
 
-    pub(crate) fn new(address: Address) -> Client {
+    fn new(address: Address) -> Client {
         let is_duplicating = address.transport() == Transport::Udp;
         Client {
             address,

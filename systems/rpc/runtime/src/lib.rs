@@ -3,9 +3,15 @@
 //! [`Client`] and [`Server`] use threads, and call at most once. The module [`tasks`] serves
 //! idempotent programs on tokio. The crate `rpc` makes every decision; this one moves the bytes.
 
+// The stubs of the binder name this crate as those of any other program do.
+extern crate self as rpc_runtime;
+
+pub mod binder;
 mod caller;
 mod client;
 mod link;
+#[cfg_attr(not(target_os = "linux"), path = "local/unsupported.rs")]
+mod local;
 mod procedure;
 mod server;
 mod stream;

@@ -2,12 +2,15 @@
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream, UdpSocket};
+use std::os::unix::net::UnixStream;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use rpc::record::{MAX_RECORD, Reader};
 use xdr::Encoded;
 
+use crate::local::Channel;
 use crate::{Transport, stream};
 
 /// The timeout of a client's socket, and so the precision of its deadlines. It is set once, because
@@ -19,12 +22,14 @@ const TICK: Duration = Duration::from_millis(20);
 pub enum Address {
     Udp(SocketAddr),
     Tcp(SocketAddr),
+    Local(PathBuf),
 }
 
 /// A socket that is connected to a server.
 pub enum Link {
     Udp(UdpSocket, Vec<u8>),
     Tcp(TcpStream, Reader),
+    Local(Channel),
 }
 
 impl Address {
@@ -32,6 +37,7 @@ impl Address {
         match self {
             Address::Udp(_) => Transport::Udp,
             Address::Tcp(_) => Transport::Tcp,
+            Address::Local(_) => Transport::Local,
         }
     }
 
@@ -50,6 +56,9 @@ impl Address {
                 socket.set_read_timeout(Some(TICK))?;
                 Ok(Link::Udp(socket, vec![0; 1 << 16]))
             }
+            Address::Local(path) => {
+                Channel::bind(UnixStream::connect(path)?, timeout, TICK).map(Link::Local)
+            }
             Address::Tcp(server) => {
                 let stream = TcpStream::connect_timeout(server, timeout)?;
                 stream.set_nodelay(true)?;
@@ -66,6 +75,10 @@ impl Link {
         match self {
             Link::Udp(socket, _) => socket.send(&message.to_vec()).map(drop),
             Link::Tcp(stream, _) => stream::write(stream, message, deadline),
+            Link::Local(channel) => {
+                channel.send(message);
+                Ok(())
+            }
         }
     }
 
@@ -78,6 +91,7 @@ impl Link {
                 Err(error) => Err(error),
             },
             Link::Tcp(stream, reader) => stream::read(stream, reader),
+            Link::Local(channel) => channel.receive(),
         }
     }
 
@@ -86,6 +100,7 @@ impl Link {
         match self {
             Link::Udp(..) => false,
             Link::Tcp(stream, _) => stream::is_closed(stream),
+            Link::Local(channel) => channel.watch()(),
         }
     }
 }

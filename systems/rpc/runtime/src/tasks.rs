@@ -56,8 +56,7 @@ pub async fn serve_within(
                 match connection.poll_record(context) {
                     Poll::Pending => is_drained = true,
                     Poll::Ready(Ok(Some(message))) => {
-                        let origin = (address, Transport::Tcp);
-                        let mut call = Box::pin(answer(message, origin, served, &dispatch));
+                        let mut call = Box::pin(answer(message, address, served, &dispatch));
                         if poll_call(&mut call, &mut connection.output, context) {
                             running.push(call);
                         }
@@ -83,9 +82,9 @@ pub async fn serve_within(
 }
 
 /// Returns the reply to one message, if it is a call.
-pub async fn answer(
+async fn answer(
     message: Bytes,
-    (address, transport): (SocketAddr, Transport),
+    address: SocketAddr,
     served: &[(u32, u32)],
     dispatch: &impl AsyncFn(&Caller, Bytes) -> Result<Encoded, Refusal>,
 ) -> Option<Encoded> {
@@ -97,11 +96,13 @@ pub async fn answer(
             (xid, Err(Refusal::Auth(AuthError::RejectedCredential)))
         }
         Ok((call, arguments)) => match call.find(served) {
-            Ok(_) => (call.xid, dispatch(&Caller::new(address, transport, call), arguments).await),
+            Ok(_) => {
+                (call.xid, dispatch(&Caller::new(address, Transport::Tcp, call), arguments).await)
+            }
             Err(refusal) => (call.xid, Err(refusal)),
         },
     };
-    Some(Reply::encode(xid, &result, transport.limit()))
+    Some(Reply::encode(xid, &result, MAX_RECORD))
 }
 
 /// A client that sends each call once, and waits without a timeout. A call may be cancelled.

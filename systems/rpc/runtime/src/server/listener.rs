@@ -22,8 +22,8 @@ pub struct Listener {
     transport: Transport,
     address: SocketAddr,
     pub(super) stop: Arc<Stop>,
-    /// Ends the wait of the thread that accepts connections.
-    pub(super) wake: Option<Box<dyn FnOnce() + Send + Sync>>,
+    /// Ends the wait of the thread that accepts connections, and returns whether it could.
+    pub(super) wake: Option<Box<dyn FnOnce() -> bool + Send + Sync>>,
     pub(super) threads: Vec<JoinHandle<()>>,
 }
 
@@ -88,8 +88,9 @@ impl Listener {
 impl Drop for Listener {
     fn drop(&mut self) {
         self.stop.0.store(true, Ordering::Release);
-        self.wake.take().into_iter().for_each(|wake| wake());
-        self.threads.drain(..).for_each(|thread| _ = thread.join());
+        if self.wake.take().is_none_or(|wake| wake()) {
+            self.threads.drain(..).for_each(|thread| _ = thread.join());
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! A server whose procedures run on threads.
 
 mod listener;
+mod shared_memory;
 mod sockets;
 
 use std::io;
@@ -17,6 +18,7 @@ use rpc::message::{AuthError, BadCall, Call, Refusal, Reply, SESSION_PROGRAM};
 use rpc::server::{Admission, CallId, Fingerprint, Limits};
 use xdr::Encoded;
 
+use crate::local::Lender;
 use crate::{Caller, Service, Transport};
 
 /// The lease of a datagram without a stamp. The C library gives up after 25 s.
@@ -50,6 +52,7 @@ struct Origin {
     transport: Transport,
     /// Returns whether the client has closed its connection, if it has one.
     is_closed: Option<Arc<dyn Fn() -> bool + Send + Sync>>,
+    lender: Option<Lender>,
 }
 
 /// What a listener does with a message.
@@ -141,7 +144,7 @@ impl Server {
         id: Option<CallId>,
     ) -> Result<Encoded, Refusal> {
         let mut caller = Caller::new(origin.address, origin.transport, call);
-        caller.is_orphan = origin.is_closed.clone();
+        (caller.is_orphan, caller.lender) = (origin.is_closed.clone(), origin.lender.clone());
         if let Some(id) = id {
             let (server, is_closed) = (self.clone(), origin.is_closed.clone());
             let was_closed = AtomicBool::new(false);
@@ -171,6 +174,12 @@ impl Server {
 
     fn now(&self) -> Moment {
         Moment::ZERO + self.0.started.elapsed()
+    }
+}
+
+impl Origin {
+    fn new(address: SocketAddr, transport: Transport) -> Origin {
+        Origin { address, transport, is_closed: None, lender: None }
     }
 }
 

@@ -31,7 +31,7 @@ impl Server {
         let (socket, server) = (TcpListener::bind(address)?, self.clone());
         let address = socket.local_addr()?;
         let mut listener = Listener::new(Transport::Tcp, address);
-        listener.wake = Some(Box::new(move || _ = TcpStream::connect(address)));
+        listener.wake = Some(Box::new(move || TcpStream::connect(address).is_ok()));
         listener.accept(move || socket.accept(), move |it, stop| server.serve_stream(it, stop))?;
         Ok(listener)
     }
@@ -56,7 +56,7 @@ impl Server {
         let mut buffer = vec![0; 1 << 16];
         while !stop.is_set() {
             let Ok((count, address)) = socket.recv_from(&mut buffer) else { continue };
-            let origin = Origin { address, transport: Transport::Udp, is_closed: None };
+            let origin = Origin::new(address, Transport::Udp);
             let message = Bytes::copy_from_slice(&buffer[..count]);
             if let Answer::Reply(reply) = self.answer(message, &origin) {
                 // The client repeats a call whose reply is lost.
@@ -72,7 +72,7 @@ impl Server {
         stream.set_write_timeout(Some(TICK))?;
         let watched = Arc::downgrade(&stream);
         let is_closed = Arc::new(move || watched.upgrade().is_none_or(|it| stream::is_closed(&it)));
-        let origin = Origin { address, transport: Transport::Tcp, is_closed: Some(is_closed) };
+        let origin = Origin { is_closed: Some(is_closed), ..Origin::new(address, Transport::Tcp) };
         let (mut reader, mut used) = (Reader::new(MAX_RECORD), Instant::now());
         while !stop.is_set() && used.elapsed() < IDLE_TIMEOUT {
             let Some(message) = stream::read(&stream, &mut reader)? else { continue };

@@ -1,0 +1,65 @@
+//! The binder's rules and its format.
+
+use std::net::IpAddr;
+
+use replica::Machine;
+use rpc::binder::*;
+
+fn host(number: u8) -> IpAddr {
+    [10, 0, 0, number].into()
+}
+
+fn at(program: u32, version: u32, number: u8, address: &str) -> Registration {
+    let key = Key { program, version, network: "tcp".into(), host: host(number) };
+    Registration { key, address: address.into(), owner: "0".into() }
+}
+
+#[test]
+fn a_lookup_prefers_the_version_and_then_the_host() {
+    let found =
+        [at(7, 1, 1, "0.0.0.0.0.1"), at(7, 2, 2, "0.0.0.0.0.2"), at(7, 2, 3, "127.0.0.1.0.3")];
+    let ask = |version, number| {
+        let server = choose(&found, &at(7, version, number, "").key).unwrap();
+        server.address_for(host(number), host(9))
+    };
+    assert_eq!(ask(1, 1), "10.0.0.9.0.1");
+    assert_eq!(ask(2, 1), "10.0.0.2.0.2");
+    assert_eq!(ask(2, 3), "127.0.0.1.0.3");
+    assert_eq!(ask(5, 2), "10.0.0.9.0.2");
+}
+
+#[test]
+fn other_machines_change_nothing_and_get_no_more_than_they_send() {
+    assert!(may_register("::ffff:127.0.0.1".parse().unwrap()) && !may_register(host(1)));
+    assert_eq!(datagram_limit(host(1), 40), 40);
+}
+
+#[test]
+fn a_full_binder_refuses_and_fits_into_its_checkpoint() {
+    let mut binder = Binder::default();
+    for program in 0..=MAX_REGISTRATIONS {
+        let reply = binder.apply(Command::Set(at(program as u32, 1, 1, "0.0.0.0.0.1")), 0);
+        assert_eq!(reply, Reply::Done(program < MAX_REGISTRATIONS));
+    }
+    let (mut copy, mut next) = (Binder::default(), Some(Default::default()));
+    while let Some(from) = next {
+        let part;
+        (part, next) = binder.part(&from);
+        copy.add_part(part);
+    }
+    assert!(copy == binder);
+}
+
+#[test]
+fn commands_and_parts_of_format_1_are_read() {
+    let key = |program| [&[program, 1, 3][..], b"tcp", &[0, 10, 0, 0, 1]].concat();
+    let registration = |program| [&key(program)[..], b"\x0b0.0.0.0.0.1\x010"].concat();
+    let mut binder = Binder::default();
+    let part = [vec![2], registration(5), registration(6)].concat();
+    binder.add_part(postcard::from_bytes(&part).unwrap());
+    for command in [[vec![0], registration(7)].concat(), [vec![1], key(5)].concat()] {
+        binder.apply(postcard::from_bytes(&command).unwrap(), 0);
+    }
+    let expected = [6, 7].map(|program| at(program, 1, 1, "0.0.0.0.0.1"));
+    assert_eq!(binder.query(&Query::All), Reply::Found(expected.into()));
+}

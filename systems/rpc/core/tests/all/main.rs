@@ -1,0 +1,6 @@
+//! Tests of the core. They form one program, which is linked once.
+
+mod binder;
+mod calls;
+
+pinned::tests!(&[rpc::lab::CALLS]);

@@ -1,0 +1,124 @@
+//! The binder as a served system.
+
+mod client;
+mod datagrams;
+mod procedures;
+mod simulation;
+mod transport_address;
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
+use std::sync::Arc;
+
+use commands::system::{OverRaft, Replication, System};
+use exhibit::Entry;
+use node::{Address, Config, Handle, Protocol};
+use procedures::{Node, SERVED};
+use replica::Member;
+use replica::joiner::Place;
+use rpc::binder::to_universal;
+use rpc_runtime::{Caller, tasks};
+use simulation::Binder;
+use tokio::net::TcpStream;
+
+/// The size of a call in bytes: a header with two credentials of 400, and a registration.
+const MAX_CALL: usize = 4096;
+
+/// The binder has no flags of its own.
+#[derive(clap::Args)]
+pub struct Flags {}
+
+/// Raft, and beside it a socket for UDP.
+pub struct WithDatagrams;
+
+type Raft = OverRaft<Binder>;
+type Process = <Raft as Replication>::Process;
+
+impl System for Flags {
+    const NAME: &str = "rpc";
+    const ABOUT: &str = "Remote procedure calls: a generator of stubs, and a replicated binder";
+    const NUMBER: u8 = 9;
+    const PORT: u16 = 7111;
+    const FORMATS: &[(&str, u64)] = &[("registrations", rpc::binder::FORMAT)];
+
+    type Replication = WithDatagrams;
+    type Client = client::Connection;
+
+    fn replication(&self) -> WithDatagrams {
+        WithDatagrams
+    }
+
+    async fn serve(&self, stream: TcpStream, node: &Arc<Node>) -> io::Result<()> {
+        let reached = stream.local_addr()?.ip().to_canonical();
+        let dispatch =
+            async |caller: &Caller, arguments| node.call(caller, reached, arguments).await;
+        tasks::serve_within(MAX_CALL, stream, SERVED, dispatch).await
+    }
+
+    /// ONC RPC has no message that is not the reply to a call, so the connection only closes.
+    fn refusal(_: &str) -> Vec<u8> {
+        Vec::new()
+    }
+
+    fn hints(&self, node: SocketAddr) -> Vec<String> {
+        vec![
+            format!("rpcinfo -T tcp -a {} 100000", to_universal(node)),
+            format!("synod rpc example serve --binder {node} &"),
+            format!("synod rpc example add 5 --binder {node}"),
+        ]
+    }
+
+    /// `chaos` draws its plans from this one, so it is the binder.
+    fn exhibit() -> Entry {
+        Raft::exhibit()
+    }
+
+    fn further_exhibits() -> &'static [Entry] {
+        const { &[rpc::lab::CALLS.with_companions(&["rpc-binder"])] }
+    }
+}
+
+impl Replication for WithDatagrams {
+    const PROTOCOL: Protocol = Raft::PROTOCOL;
+    const NEEDS_LEADER: bool = true;
+
+    type Process = Process;
+    type State = Arc<Node>;
+
+    fn process(&self, place: &Place, own: &Member, config: &Config) -> Process {
+        Raft::member(place, own, config)
+    }
+
+    fn state(&self, handle: Handle<Process>, own: &Member, config: &Config) -> Arc<Node> {
+        let text = own.clients.concat();
+        let address: Address = text.parse().expect("A member has one address for clients.");
+        let listen = bound_interface().map_or(address.listen(), |ip| (ip, address.port).into());
+        let opened = host(&text).and_then(|host| Ok((host, datagrams::open(listen)?)));
+        let (host, socket) = opened.unwrap_or_else(|error| {
+            eprintln!("error: cannot serve UDP as {text}: {error}");
+            std::process::exit(2)
+        });
+        let node =
+            Arc::new(Node { state: Raft::default().state(handle, own, config), host, listen });
+        tokio::spawn(datagrams::serve(socket, node.clone()));
+        node
+    }
+
+    async fn answer(question: &[u8], config: &Config, handle: &Handle<Process>) -> Vec<u8> {
+        Raft::answer(question, config, handle).await
+    }
+}
+
+/// Returns the machine of a node with this address. All of loopback is one machine.
+fn host(address: &str) -> io::Result<IpAddr> {
+    let ip = address.to_socket_addrs()?.map(|it| it.ip()).min().ok_or(io::ErrorKind::NotFound)?;
+    Ok(if ip.is_loopback() { Ipv4Addr::LOCALHOST.into() } else { ip })
+}
+
+/// Returns the value of `--bind`. The platform has checked it, but applies it only to TCP.
+fn bound_interface() -> Option<IpAddr> {
+    let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
+    let mut from_flag = words.skip_while(|it| it != "--bind" && !it.starts_with("--bind="));
+    let flag = from_flag.next()?;
+    flag.strip_prefix("--bind=").map(String::from).or_else(|| from_flag.next())?.parse().ok()
+}

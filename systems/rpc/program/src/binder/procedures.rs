@@ -1,0 +1,215 @@
+//! Translates the procedures of the port mapper and of rpcbind into commands and queries.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use bytes::Bytes;
+use commands::system::ReplicatedState;
+use replica::Operation;
+use rpc::binder::{
+    Command, Key, PROGRAM, Query, Registration, Reply, choose, from_universal, may_register,
+    to_universal,
+};
+use rpc_runtime::binder::network;
+use rpc_runtime::binder::wire::{
+    AddressItem, Binding, BindingItem, Mapping, MappingItem, Netbuf, PortMapperCall, RpcbindCall,
+    port_mapper, rpcbind,
+};
+use rpc_runtime::{AuthError, Caller, Refusal, Transport};
+use xdr::{Decoder, Encoded, Text};
+
+use super::simulation::Binder;
+use super::transport_address;
+
+pub const SERVED: &[(u32, u32)] = &[(PROGRAM, 2), (PROGRAM, 3), (PROGRAM, 4)];
+
+/// The port mapper's numbers for its two networks.
+const PROTOCOLS: [(u32, &str); 2] = [(6, "tcp"), (17, "udp")];
+
+/// One node of the binder.
+pub struct Node {
+    pub state: ReplicatedState<Binder>,
+    /// The machine whose registrations it takes.
+    pub host: IpAddr,
+    pub listen: SocketAddr,
+}
+
+type Outcome<T = Encoded> = Result<T, Refusal>;
+
+impl Node {
+    /// Executes a call that has arrived at the address `reached`, which may be unspecified.
+    pub async fn call(&self, caller: &Caller, reached: IpAddr, arguments: Bytes) -> Outcome {
+        let input = &mut Decoder::new(arguments);
+        match (caller.version, caller.procedure) {
+            (_, 0) => Ok(Encoded::default()),
+            (2, number) => {
+                self.port_mapper(caller, known(PortMapperCall::decode(number, input))?).await
+            }
+            (3, 9..) => Err(Refusal::ProcedureUnavailable),
+            (_, number) => {
+                self.rpcbind(caller, reached, known(RpcbindCall::decode(number, input))?).await
+            }
+        }
+    }
+
+    async fn port_mapper(&self, caller: &Caller, call: PortMapperCall) -> Outcome {
+        let key = |it: Mapping, network: &str| self.key(it.program, it.version, network);
+        let named = |it: Mapping| PROTOCOLS.iter().find(|(number, _)| *number == it.protocol);
+        match call {
+            PortMapperCall::Set(it) => {
+                let (Some((_, network)), Ok(port)) = (named(it), u16::try_from(it.port)) else {
+                    return port_mapper::SET.reply(&false);
+                };
+                let address = to_universal((Ipv4Addr::UNSPECIFIED, port).into());
+                let new = Registration { key: key(it, network), address, owner: "unknown".into() };
+                port_mapper::SET.reply(&self.change(caller, Command::Set(new)).await?)
+            }
+            PortMapperCall::Unset(it) => {
+                let tcp = self.change(caller, Command::Unset(key(it, "tcp"))).await?;
+                let udp = self.change(caller, Command::Unset(key(it, "udp"))).await?;
+                port_mapper::UNSET.reply(&(tcp || udp))
+            }
+            PortMapperCall::GetPort(it) => {
+                // A port says nothing about another machine.
+                let found = self.own(Query::Program(it.program)).await?;
+                let server = named(it).and_then(|(_, network)| choose(&found, &key(it, network)));
+                let port = server.and_then(Registration::socket).map_or(0, |it| it.port());
+                port_mapper::GET_PORT.reply(&port.into())
+            }
+            PortMapperCall::Dump => {
+                let item = |it: &Registration| {
+                    let Key { program, version, ref network, .. } = it.key;
+                    let &(protocol, _) = PROTOCOLS.iter().find(|(_, name)| name == network)?;
+                    let port = it.socket()?.port().into();
+                    Some(MappingItem { mapping: Mapping { program, version, protocol, port } })
+                };
+                port_mapper::DUMP
+                    .reply(&self.own(Query::All).await?.iter().filter_map(item).collect())
+            }
+        }
+    }
+
+    async fn rpcbind(&self, caller: &Caller, reached: IpAddr, call: RpcbindCall) -> Outcome {
+        let key = |it: &Binding| Ok(self.key(it.program, it.version, &string(&it.network)?));
+        match call {
+            RpcbindCall::Set(it) => {
+                let (key, address, owner) = (key(&it)?, string(&it.address)?, string(&it.owner)?);
+                let command = Command::Set(Registration { key, address, owner });
+                rpcbind::SET.reply(&self.change(caller, command).await?)
+            }
+            RpcbindCall::Unset(it) => {
+                rpcbind::UNSET.reply(&self.change(caller, Command::Unset(key(&it)?)).await?)
+            }
+            RpcbindCall::GetAddress(ref it) | RpcbindCall::GetVersionAddress(ref it) => {
+                // RFC 1833 §2.2.1: the network is that of the call, whatever the argument says.
+                let key =
+                    self.key(it.program, it.version, network(caller.transport, caller.address));
+                let found = self.find(Query::Program(it.program)).await?;
+                let takes_any_version = matches!(call, RpcbindCall::GetAddress(_));
+                let server = choose(&found, &key)
+                    .filter(|server| takes_any_version || server.key.version == it.version);
+                let address = server.map(|server| self.address(server, reached, it));
+                rpcbind::GET_ADDRESS.reply(&address.unwrap_or_default())
+            }
+            RpcbindCall::GetAddressList(it) => {
+                let mut found = self.find(Query::Program(it.program)).await?;
+                let is_ipv4 = caller.address.ip().to_canonical().is_ipv4();
+                found.retain(|server| {
+                    server.key.version == it.version
+                        && server.is_reachable_from(self.host)
+                        && server.socket().is_some_and(|socket| socket.is_ipv4() == is_ipv4)
+                });
+                let item = |server| address_item(server, self.address(server, reached, &it));
+                rpcbind::GET_ADDRESS_LIST.reply(&found.iter().map(item).collect())
+            }
+            RpcbindCall::Dump => {
+                rpcbind::DUMP.reply(&self.own(Query::All).await?.into_iter().map(binding).collect())
+            }
+            RpcbindCall::GetTime => {
+                let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+                rpcbind::GET_TIME.reply(&(time.as_secs() as u32))
+            }
+            RpcbindCall::ToTransport(text) => {
+                let address = text.as_str().and_then(from_universal);
+                let bytes = Bytes::from(address.map(transport_address::encode).unwrap_or_default());
+                rpcbind::TO_TRANSPORT.reply(&Netbuf { capacity: bytes.len() as u32, bytes })
+            }
+            RpcbindCall::ToUniversal(Netbuf { bytes, .. }) => {
+                let address = transport_address::decode(&bytes).map(to_universal);
+                rpcbind::TO_UNIVERSAL.reply(&address.unwrap_or_default().into())
+            }
+        }
+    }
+
+    async fn change(&self, caller: &Caller, command: Command) -> Outcome<bool> {
+        if !may_register(caller.address.ip()) {
+            return Err(Refusal::Auth(AuthError::TooWeak));
+        }
+        let reply = self.state.execute(Operation::Update(command)).await;
+        Ok(reply.map_err(|_| Refusal::SystemError)? == Reply::Done(true))
+    }
+
+    /// Returns registrations of all machines, after those of this node itself.
+    async fn find(&self, query: Query) -> Outcome<Vec<Registration>> {
+        let mut found = Vec::new();
+        if matches!(query, Query::All | Query::Program(PROGRAM)) {
+            for transport in [Transport::Tcp, Transport::Udp] {
+                found.extend(SERVED.iter().rev().map(|&(program, version)| Registration {
+                    key: self.key(program, version, network(transport, self.listen)),
+                    address: to_universal(self.listen),
+                    owner: "superuser".into(),
+                }));
+            }
+        }
+        if query != Query::Program(PROGRAM) {
+            let Ok(Reply::Found(stored)) = self.state.execute(Operation::Read(query)).await else {
+                return Err(Refusal::SystemError);
+            };
+            found.extend(stored);
+        }
+        Ok(found)
+    }
+
+    /// Returns only those of this node's machine.
+    async fn own(&self, query: Query) -> Outcome<Vec<Registration>> {
+        Ok(self.find(query).await?.into_iter().filter(|it| it.key.host == self.host).collect())
+    }
+
+    /// Returns a server's address for a client. Its argument has the address that it has called.
+    fn address(&self, server: &Registration, reached: IpAddr, argument: &Binding) -> Text {
+        let called = argument.address.as_str().and_then(from_universal).map(|it| it.ip());
+        let known = [Some(reached), called].into_iter().flatten().find(|it| !it.is_unspecified());
+        server.address_for(self.host, known.unwrap_or(self.host)).into()
+    }
+
+    fn key(&self, program: u32, version: u32, network: &str) -> Key {
+        Key { program, version, network: network.into(), host: self.host }
+    }
+}
+
+/// Returns a decoded call. The indirect calls are unknown on purpose: they let anybody direct large
+/// replies at a forged address, and reach servers as if from this machine.
+fn known<T>(call: Option<Result<T, xdr::Error>>) -> Outcome<T> {
+    call.ok_or(Refusal::ProcedureUnavailable)?.map_err(|_| Refusal::GarbageArguments)
+}
+
+fn string(text: &Text) -> Outcome<String> {
+    text.as_str().map(String::from).ok_or(Refusal::GarbageArguments)
+}
+
+fn binding(Registration { key, address, owner }: Registration) -> BindingItem {
+    let Key { program, version, network, .. } = key;
+    let (network, address, owner) = (network.into(), address.into(), owner.into());
+    BindingItem { binding: Binding { program, version, network, address, owner } }
+}
+
+fn address_item(server: &Registration, address: Text) -> AddressItem {
+    let network = server.key.network.as_str();
+    AddressItem {
+        address,
+        network: network.into(),
+        semantics: if network.starts_with("udp") { 1 } else { 3 },
+        family: if network.ends_with('6') { "inet6" } else { "inet" }.into(),
+        protocol: network.trim_end_matches('6').into(),
+    }
+}

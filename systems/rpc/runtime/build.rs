@@ -1,0 +1,5 @@
+//! Generates the binder's stubs.
+
+fn main() {
+    rpc_stubs::build("binder.x");
+}
