@@ -121,8 +121,9 @@ impl Config {
         if let Some(route) = &self.inbound {
             self.check_inbound(route).map_err(|why| format!("inbound: {why}"))?;
         }
-        for route in &self.upstream {
-            let name = route.service.as_deref().unwrap_or("upstream");
+        for (number, route) in (1..).zip(&self.upstream) {
+            let name = route.service.clone().filter(|name| identity::check_name(name).is_ok());
+            let name = name.unwrap_or_else(|| format!("upstream {number}"));
             self.check_upstream(route).map_err(|why| format!("{name}: {why}"))?;
         }
         Ok(())
