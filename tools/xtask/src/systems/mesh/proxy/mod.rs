@@ -47,7 +47,8 @@ impl Servers {
     fn haproxy(&self, program: &Path, hop: &Hop, bind: &str, server: &str) -> Result<Background> {
         let (port, mode) = (hop.port, hop.protocol);
         let mut config = format!(
-            "global\n nbthread 1\n maxconn 2000\nlisten hop\n mode {mode}\n balance roundrobin\n \
+            "global\n nbthread 1\n maxconn 2000\n h1-accept-payload-with-any-method\n\
+             listen hop\n mode {mode}\n balance roundrobin\n \
              timeout connect 1m\n timeout client 1m\n timeout server 1m\n \
              bind 127.0.0.1:{port} {bind}\n"
         );
