@@ -20,6 +20,10 @@ use crate::http::export::{JSON, PROTOBUF};
 use crate::refusal::{Refusal, Result};
 use crate::units::duration;
 
+/// The events and the links of a span that its JSON has. An SDK keeps 128 of each, and an empty one
+/// takes 300 times its size while it is drawn.
+const MAX_EVENTS: usize = 10_000;
+
 impl Reader<'_> {
     pub(super) async fn trace(&self, id: &str, mut parameters: Parameters) -> Result<Document> {
         let id: TraceId =
@@ -75,11 +79,15 @@ fn draw(trace: &Trace, mut warnings: Vec<String>) -> Vec<u8> {
         serde_json::to_writer(&mut out, &json).expect("A vector takes any JSON.");
     }
     warnings.extend(explain_flaws(trace));
-    let resources = trace.resources.iter().map(|origin| attributes(origin.resource, 1, 0));
+    out.extend(b"],\"resources\":[");
+    for (at, origin) in trace.resources.iter().enumerate() {
+        out.extend((at > 0).then_some(b','));
+        out.extend(attributes(origin.resource, 1, 0).to_string().as_bytes());
+    }
     let rest = json!({
         "trace_id": trace.nodes.first().map(|node| node.span.trace.to_string()),
         "start_ns": start, "duration_ns": end - start,
-        "resources": Vec::from_iter(resources), "warnings": warnings,
+        "warnings": warnings,
     });
     out.extend(b"],".iter().chain(&rest.to_string().as_bytes()[1..]));
     out
@@ -87,12 +95,12 @@ fn draw(trace: &Trace, mut warnings: Vec<String>) -> Vec<u8> {
 
 fn describe(node: &Node, zero: u64) -> Json {
     let (span, parent) = (node.span, SpanId::of(node.span.parent));
-    let events = repeated(span.bytes, 11).map(|event| {
+    let events = repeated(span.bytes, 11).take(MAX_EVENTS).map(|event| {
         let offset = i128::from(last(event, 1).number()) + node.shift - i128::from(zero);
         let (name, attributes) = (text(last(event, 2).bytes()), attributes(event, 3, 0));
         json!({ "name": name, "offset_ns": clamp(offset), "attributes": attributes })
     });
-    let links = repeated(span.bytes, 13).map(|link| {
+    let links = repeated(span.bytes, 13).take(MAX_EVENTS).map(|link| {
         json!({
             "trace_id": TraceId::of(last(link, 1).bytes()).to_string(),
             "span_id": SpanId::of(last(link, 2).bytes()).to_string(),
@@ -100,7 +108,11 @@ fn describe(node: &Node, zero: u64) -> Json {
         })
     });
     let named = |names: &[&'static str], number| *names.get(number as usize).unwrap_or(&names[0]);
-    let [attributes_lost, events_lost, links_lost] = [10, 12, 14].map(|it| last(span.bytes, it));
+    // The number of dropped items is the field after the items.
+    let [events_lost, links_lost] = [11, 13].map(|number| {
+        let hidden = repeated(span.bytes, number).skip(MAX_EVENTS).count();
+        last(span.bytes, number + 1).number().saturating_add(hidden as u64)
+    });
     json!({
         "span_id": span.id.to_string(), "parent_id": (parent.0 != 0).then(|| parent.to_string()),
         "name": text(span.name), "kind": named(KINDS, span.kind), "depth": node.depth,
@@ -112,8 +124,8 @@ fn describe(node: &Node, zero: u64) -> Json {
         "scope": { "name": text(last(node.scope, 1).bytes()),
             "version": text(last(node.scope, 2).bytes()) },
         "events": Vec::from_iter(events), "links": Vec::from_iter(links),
-        "dropped": { "attributes": attributes_lost.number(), "events": events_lost.number(),
-            "links": links_lost.number() },
+        "dropped": { "attributes": last(span.bytes, 10).number(), "events": events_lost,
+            "links": links_lost },
         "flaw": node.flaw.map(|flaw| explain(flaw).0),
     })
 }

@@ -14,6 +14,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 use commands::completions::Completions;
 use commands::failure::{CODES, Failure};
 use commands::lab::LabCommand;
+use commands::lab::built_in::STORIES;
 use commands::manual::Manual;
 use commands::program;
 
@@ -60,6 +61,12 @@ enum Command {
 pub fn main() -> ExitCode {
     program::introduce::<Program>();
     exhibit::register(dapper::lab::entries().to_vec());
+    STORIES.register(&[
+        ("tracing/one-request", include_str!("../../../stories/one-request.story")),
+        ("tracing/lost-parent", include_str!("../../../stories/lost-parent.story")),
+        ("tracing/trusted-clocks", include_str!("../../../stories/trusted-clocks.story")),
+        ("tracing/sampled-at-each-hop", include_str!("../../../stories/sampled-at-each-hop.story")),
+    ]);
     let Program { command } = program::parse(std::env::args_os().collect());
     // The parent of a server reads its errors on standard error.
     let is_server = matches!(command, Command::Up(_) | Command::Serve(_));

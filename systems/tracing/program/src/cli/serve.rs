@@ -15,6 +15,7 @@ use commands::service::{memory, preflight};
 use dapper::store::Bounds;
 use node::tls::{Credentials, TlsFiles};
 use node::{Address, Gate, LimitedPort, Url};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
 use tokio::sync::mpsc;
 
@@ -24,6 +25,9 @@ use crate::cluster::{Cluster, PEER_TIMEOUT, Peers};
 use crate::collector::Collector;
 use crate::http::{Access, Server};
 use crate::units::now;
+
+/// The open files that are not for clients: 8 reads of 64 peers, and as many again for segments.
+const RESERVED_FILES: u64 = 1024;
 
 #[derive(Args)]
 pub struct Serve {
@@ -217,8 +221,9 @@ impl Settings {
         memory::use_small_pages();
         let (mut stop, (failed, mut failures)) =
             (watch_for_stop(with_parent)?, mpsc::unbounded_channel());
+        let clients = self.limit_clients(plans.iter().map(|plan| plan.addresses.len()).sum());
         for Plan { data, addresses, peers, access, gate } in plans {
-            let ports = addresses.into_iter().map(|address| self.listen(address));
+            let ports = addresses.into_iter().map(|address| listen(address, clients));
             let ports = ports.collect::<Result<Vec<_>, _>>()?;
             let bounds = Bounds::for_disk(self.max_disk_mib << 20);
             let collector = Collector::open(&data, bounds, gate, failed.clone())?;
@@ -239,14 +244,27 @@ impl Settings {
         Ok(())
     }
 
-    fn listen(&self, address: SocketAddr) -> Result<LimitedPort, Failure> {
-        if address.port() == 0 {
-            return Err(Failure::new("choose a port from 1 to 65535"));
+    /// Returns the connections at each port. They must not take the files that the store needs.
+    fn limit_clients(&self, ports: usize) -> usize {
+        let most = getrlimit(Resource::Nofile).maximum;
+        // After a failure, the lower limit counts below.
+        _ = setrlimit(Resource::Nofile, Rlimit { current: most, maximum: most });
+        let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+        let possible = (files - RESERVED_FILES.min(files / 2)) / ports as u64;
+        if possible < self.max_clients.into() {
+            print_notice(format!("ulimit -n is {files}, so a port takes only {possible} clients"));
         }
-        preflight::check_port_is_free(address)?;
-        LimitedPort::open(address, self.max_clients as usize)
-            .map_err(|why| Failure::new(format!("cannot listen on {address}: {why}")))
+        possible.min(self.max_clients.into()) as usize
     }
+}
+
+fn listen(address: SocketAddr, clients: usize) -> Result<LimitedPort, Failure> {
+    if address.port() == 0 {
+        return Err(Failure::new("choose a port from 1 to 65535"));
+    }
+    preflight::check_port_is_free(address)?;
+    LimitedPort::open(address, clients)
+        .map_err(|why| Failure::new(format!("cannot listen on {address}: {why}")))
 }
 
 pub fn url(address: SocketAddr) -> Url {

@@ -72,13 +72,13 @@ function drawGraph(nodes, edges, since) {
 }
 
 function drawCall(edge, from, to, most) {
-  const isForward = from.column < to.column;
-  // A call that skips a column bends above the boxes between, and one that returns bends below.
-  const bend = isForward ? (to.column - from.column > 1 ? -0.9 * BOX.row : 0) : 0.6 * BOX.row;
-  const [a, b] = isForward
-    ? [[from.x + BOX.width, from.y + BOX.height / 2], [to.x - 2, to.y + BOX.height / 2]]
-    : [[from.x + BOX.width / 3, from.y + BOX.height], [to.x + BOX.width / 2, to.y + BOX.height + 2]];
-  const pull = isForward ? 50 : 0;
+  const way = Math.sign(to.column - from.column);
+  // A call that skips a column bends around the boxes between. One that returns runs lower.
+  const bend = Math.abs(to.column - from.column) > 1 ? -0.9 * way * BOX.row : 0;
+  const height = BOX.height * (way > 0 ? 0.5 : 0.85);
+  const a = [from.x + (way > 0 ? BOX.width : 0), from.y + height];
+  const b = [to.x + (way > 0 ? -2 : BOX.width + 2), to.y + height];
+  const pull = 50 * way;
   const d = `M${a}C${a[0] + pull} ${a[1] + bend} ${b[0] - pull} ${b[1] + bend} ${b}`;
   const line = shape("path", { d, "marker-end": "url(#arrow)", class: edge.errors ? "failed" : "" });
   line.style.strokeWidth = 1 + (2 * edge.spans) / most;
@@ -88,11 +88,12 @@ function drawCall(edge, from, to, most) {
 
 function drawService(node, since) {
   const line = (y, kind, text) => shape("text", { x: BOX.width / 2, y, class: kind }, text);
-  const name = node.name.length > 20 ? `${node.name.slice(0, 19)}…` : node.name;
+  const name = node.name.length > 19 ? `${node.name.slice(0, 18)}…` : node.name;
+  const spans = node.spans === 1 ? "1 span" : `${count(node.spans)} spans`;
   const errors = node.errors ? `, ${count(node.errors)} failed` : "";
   const box = shape("g", { transform: `translate(${node.x} ${node.y})` },
     shape("title", {}, node.name), shape("rect", { width: BOX.width, height: BOX.height, rx: 8 }),
-    line(20, "name", name), line(37, "note", `${count(node.spans)} spans${errors}`),
+    line(20, "name", name), line(37, "note", spans + errors),
     line(52, "note", `median ${duration(node.p50_ns)}`));
   box.style.setProperty("--colour", colour(node.name));
   return shape("a", { href: link({ service: node.name, since }) }, box);

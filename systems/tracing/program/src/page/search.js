@@ -44,12 +44,11 @@ function listTraces(traces) {
     const bar = make("div");
     bar.style.width = `${(100 * trace.duration_ns) / longest}%`;
     bar.style.background = colour(trace.service);
-    const errors = make("span", { className: "error" }, trace.errors ? `${trace.errors} failed, ` : "");
     const all = Object.keys(trace.services);
     const services = all.slice(0, 8).map((name) => service(name));
     return make("tr", {}, cell(moment(trace.start_ns)), cell(root, "value"),
       cell(duration(trace.duration_ns), "number"), cell(bar, "length"),
-      make("td", { className: "number" }, errors, count(trace.spans)),
+      cell(count(trace.spans), "number"), cell(trace.errors || "", "number error"),
       make("td", {}, ...services, all.length > 8 ? `and ${all.length - 8} more` : ""));
   });
   element("traces").replaceChildren(...rows);

@@ -27,7 +27,9 @@ async function showTrace(state, signal) {
   Object.assign(view, { trace, chosen: wanted ?? root });
   element("title").textContent = `${root.service}: ${root.name}`;
   const sums = criticalTimes(trace.spans);
-  element("facts").textContent = [moment(trace.start_ns), duration(trace.duration_ns),
+  const [own, all] = [root, trace].map((it) => duration(it.duration_ns));
+  const length = own === all ? own : `${own}, and ${all} with all spans`;
+  element("facts").textContent = [moment(trace.start_ns), length,
     `spans: ${count(trace.spans.length)}`, `services: ${sums.length}`, trace.trace_id].join(" · ");
   showShares(sums);
   element("download").href = `api/traces/${id}?format=otlp`;

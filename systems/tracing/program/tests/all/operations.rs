@@ -93,3 +93,11 @@ fn chaos_finds_no_violation() {
     let (is_ok, output) = run("chaos --seconds=2");
     assert!(is_ok && output.contains("no violation") || output.contains("is in use"), "{output}");
 }
+
+#[test]
+fn the_stories_of_the_lesson_have_their_recorded_effects() {
+    for name in ["one-request", "lost-parent", "trusted-clocks", "sampled-at-each-hop"] {
+        let (is_ok, output) = run(&format!("story tracing/{name}"));
+        assert!(is_ok, "{output}");
+    }
+}
