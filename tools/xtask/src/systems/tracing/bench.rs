@@ -15,7 +15,7 @@ use crate::process::{Background, Run, command};
 /// The rate and the memory of one collector.
 pub const INTAKE: Benchmark = Benchmark {
     name: "intake",
-    about: "stored spans a second and peak memory, at full load and at 10,240 spans a second",
+    about: "stored spans a second and peak memory, at full load and at two fixed rates",
     has_peer: true,
     round: intake,
 };
@@ -30,8 +30,8 @@ pub const GROWTH: Benchmark = Benchmark {
 
 /// The loads, as flags of `bench`. An export has 512 spans.
 const LOADS: [(&str, &str); 3] = [
-    ("1 exporter", "--clients=1"),
-    ("4 exporters", "--clients=4"),
+    ("full load", "--clients=4"),
+    ("102,400 spans/s", "--clients=4 --rate=200"),
     ("10,240 spans/s", "--clients=1 --rate=20"),
 ];
 
@@ -56,6 +56,7 @@ fn intake(round: &Round, samples: &mut Samples) -> Result<()> {
             let (before, began) = (count(port + 1, counter)?, Instant::now());
             generator.keep_running(Duration::from_secs(round.size.seconds))?;
             let spans = count(port + 1, counter)? - before;
+            ensure!(spans > 0.0, "{name} has stored no span, or lacks the metric {counter}");
             samples.add(name, point, "spans/s", spans / began.elapsed().as_secs_f64());
             samples.add(name, point, "peak MiB", peak_mib(process)?);
             // Jaeger would first work off its queue.
@@ -72,7 +73,7 @@ fn intake(round: &Round, samples: &mut Samples) -> Result<()> {
             }
             for (name, storage) in [(contender.name, "badger"), ("in memory", "memory")] {
                 let mut it = Jaeger::start(&contender.program, storage)?;
-                let counter = "jaeger_collector_spans_saved_by_svc";
+                let counter = "jaeger_spans_saved_by_svc";
                 measure(name, &mut it.process, it.port, "jaeger", counter)?;
             }
         }
