@@ -268,7 +268,7 @@ impl<F: Files> Scan<'_, F> {
         Ok(())
     }
 
-    /// Returns the export in a block. It is empty if there are keys, and the block has none of them.
+    /// Returns the export in a block. It is empty if there are keys, and the block has none.
     fn open(&mut self, block: &Stored, keys: &[Key]) -> Vec<u8> {
         let has = |key: &Key| block.summary.keys.binary_search(&key.0).is_ok();
         if !keys.is_empty() && !keys.iter().any(has) {

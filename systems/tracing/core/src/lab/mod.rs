@@ -56,7 +56,7 @@ impl Exhibit for Node {
         ..Card::USUAL
     };
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 2, settings = "cuts=1", states = 2_635, depth = 16)],
+        states: &[state_space!(nodes = 2, settings = "cuts=1", states = 2_635)],
         steps: &[shortest!(mutant = "shows-repeats", nodes = 2, settings = "cuts=0", steps = 7)],
         runs: &[("*", 60)],
         sizes: &[4],

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::Document;
 use crate::collector::{Collector, Status};
 
-/// Returns a probe or the metrics, if this is their path. They show no spans, so they need no token.
+/// Returns a probe or the metrics, if this is their path. They show no spans, and need no token.
 pub fn monitor(path: &str, collector: &Collector) -> Option<Document> {
     match path {
         "/livez" => Some(Document::new("text/plain; charset=utf-8", "ok\n")),

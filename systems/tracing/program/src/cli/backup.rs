@@ -1,5 +1,5 @@
-//! `backup` and `restore`. A backup has the blocks of all collectors, the newest first. It ends with
-//! an empty block that names its own offset, so a file that was cut off is refused.
+//! `backup` and `restore`. A backup has the blocks of all collectors, the newest first. It ends
+//! with an empty block that names its own offset, so a file that was cut off is refused.
 
 use std::fs::File;
 use std::io::{self, Write};

@@ -34,8 +34,8 @@ pub struct Serve {
     /// The folder of the spans; created if it does not exist
     #[arg(long, value_name = "FOLDER", value_parser = folder)]
     data: PathBuf,
-    /// The addresses for exporters, readers and other collectors. Each takes gRPC and HTTP. One that
-    /// other machines reach needs --token-file or --client-cert-auth
+    /// The addresses for exporters, readers and other collectors. Each takes gRPC and HTTP. One
+    /// that other machines reach needs --token-file or --client-cert-auth
     #[arg(
         long,
         value_name = "IP:PORT,...",
@@ -207,7 +207,8 @@ impl Up {
         format!(
             "Synod tracing\n{}\
              Try   export OTEL_EXPORTER_OTLP_ENDPOINT=http://{address}   # for any SDK\n      \
-             curl http://{address}/v1/traces -H 'Content-Type: application/json' -d '{export}'\n      \
+             curl http://{address}/v1/traces -H 'Content-Type: application/json' \
+             -d '{export}'\n      \
              synod-tracing search --endpoint {address}\n\
              Open  http://{address}/ to see the traces. Ctrl-C stops all.",
             String::from_iter(lines)

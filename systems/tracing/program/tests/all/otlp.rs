@@ -26,7 +26,8 @@ pub const EXPORT: &str = r#"{"resourceSpans": [{
       {"key": "nan", "value": {"doubleValue": "NaN"}},
       {"key": "bytes", "value": {"bytesValue": "_-8"}},
       {"key": "map", "value": {"kvlistValue": {"values": [{"key": "a", "value": {}}]}}},
-      {"key": "list", "value": {"arrayValue": {"values": [{"boolValue": true}, {"doubleValue": 2}]}}}
+      {"key": "list", "value": {"arrayValue": {"values": [
+        {"boolValue": true}, {"doubleValue": 2}]}}}
     ]}, {"traceId": "ab", "spanId": "0000000000000002"}]}]}]}"#;
 
 pub fn gzip(bytes: &[u8]) -> Vec<u8> {
@@ -50,7 +51,8 @@ fn json_keeps_every_value_and_counts_an_invalid_span() {
         "dropped": { "attributes": 0, "events": 0, "links": 3 },
         "scope": { "name": "library", "version": "1" },
         "attributes": {
-            "int": i64::MIN, "nan": "NaN", "bytes": "/+8=", "map": { "a": null }, "list": [true, 2.0],
+            "int": i64::MIN, "nan": "NaN", "bytes": "/+8=", "map": { "a": null },
+            "list": [true, 2.0],
         },
     });
     expected.as_object().unwrap().iter().for_each(|(key, it)| assert_eq!(&span[key], it, "{key}"));

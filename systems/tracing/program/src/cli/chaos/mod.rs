@@ -1,7 +1,7 @@
 //! `chaos`: real collectors are killed and paused, and their disks stall, fill up and fail.
 //!
-//! Exporters retry at any collector, as the SDKs do behind a balancer. A read without a warning must
-//! show each acknowledged span once, unless its collector has had reason to delete it.
+//! Exporters retry at any collector, as the SDKs do behind a balancer. A read without a warning
+//! must show each acknowledged span once, unless its collector has had reason to delete it.
 
 mod nodes;
 mod workload;

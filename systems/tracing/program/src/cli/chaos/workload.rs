@@ -16,8 +16,8 @@ use crate::cli::shop::{self, Order, TRACE};
 use crate::remote::Remote;
 use crate::units::now;
 
-/// The bytes that any collector must keep. Three segments of 256 KiB allow for a deletion, a commit,
-/// and the writes of exports that a client had given up before.
+/// The bytes that any collector must keep. Three segments of 256 KiB allow for a deletion, a
+/// commit, and the writes of exports that a client had given up before.
 const KEPT_BYTES: u64 = (DISK_MIB << 20) - (768 << 10);
 
 /// The pause of a client between two traces, and before a retry.
