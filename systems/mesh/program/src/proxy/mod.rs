@@ -80,8 +80,8 @@ pub fn entries() -> Vec<Entry> {
     vec![mesh_policy::lab::SIDECAR]
 }
 
-/// Gives bytes to the parser of a proxy's file, for the fuzzer and for seeded tests. Returns whether
-/// they are valid.
+/// Gives bytes to the parser of a proxy's file, for the fuzzer and for seeded tests. Returns
+/// whether they are valid.
 pub fn is_config(input: &[u8]) -> bool {
     str::from_utf8(input).is_ok_and(|text| config::Config::parse(text).is_ok())
 }

@@ -59,11 +59,16 @@ fn rates(round: &Round, samples: &mut Samples) -> Result<()> {
             let proxies = start(&servers, contender, load, port, &to)?;
             let used = || proxies.iter().map(Background::cpu_seconds).sum::<Result<f64>>();
             let url = format!("http://127.0.0.1:{port}/");
-            generate(load, &url, connections, 1)?;
+            if load != Load::Tls {
+                generate(load, &url, connections, 1)?;
+            }
             let before = used()?;
             let (requests, rate) = generate(load, &url, connections, round.size.seconds)?;
             samples.add(contender.name, point, "requests/s", rate);
-            samples.add(contender.name, point, "CPU us", (used()? - before) * 1e6 / requests);
+            // With TLS, that time would include the handshakes.
+            if load != Load::Tls {
+                samples.add(contender.name, point, "CPU us", (used()? - before) * 1e6 / requests);
+            }
             let memory = proxies.iter().map(Background::resident_mib).sum::<Result<f64>>()?;
             samples.add(contender.name, point, "MiB", memory);
         }
@@ -101,10 +106,12 @@ fn start(
 
 /// Returns the number of requests and their rate. Fails if any request does.
 fn generate(load: Load, url: &str, connections: u32, seconds: u64) -> Result<(f64, f64)> {
-    if load == Load::Http2 {
+    if load == Load::Http2 || load == Load::Tls {
+        // Only `h2load` keeps its connections after a warm-up, in which the handshakes end.
+        let mode = if load == Load::Tls { "--h1 --warm-up-time 3" } else { "-m 8" };
         let h2load = install::debian("h2load", "nghttp2-client")?;
         let report =
-            command(h2load, &format!("-c {connections} -m 8 -D {seconds} {url}")).read()?;
+            command(h2load, &format!("-c {connections} {mode} -D {seconds} {url}")).read()?;
         ensure!(figure(&report, r"(\d+) failed")? == 0.0, "requests have failed:\n{report}");
         return Ok((figure(&report, r"(\d+) succeeded")?, figure(&report, r"([\d.]+) req/s")?));
     }
