@@ -43,6 +43,8 @@ const DOCUMENTS: &[&str] = &[
     "systems/mesh/stories/",
     "systems/percolator/stories/",
     "systems/percolator/examples/",
+    "systems/rpc/stories/",
+    "systems/rpc/example/",
     "systems/coda/stories/",
 ];
 

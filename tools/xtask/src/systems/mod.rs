@@ -9,6 +9,7 @@ mod gfs;
 mod mapreduce;
 mod mesh;
 mod percolator;
+mod rpc;
 mod spanner;
 mod tracing;
 mod zookeeper;
@@ -26,6 +27,7 @@ pub const SYSTEMS: &[System] = &[
     bigtable::SYSTEM,
     percolator::SYSTEM,
     spanner::SYSTEM,
+    rpc::SYSTEM,
     coda::SYSTEM,
     tracing::SYSTEM,
     mesh::SYSTEM,

@@ -2,6 +2,7 @@
 
 mod client;
 mod datagrams;
+mod ipv6_loopback;
 mod procedures;
 mod simulation;
 mod transport_address;
@@ -101,6 +102,7 @@ impl Replication for WithDatagrams {
         let node =
             Arc::new(Node { state: Raft::default().state(handle, own, config), host, listen });
         tokio::spawn(datagrams::serve(socket, node.clone()));
+        ipv6_loopback::serve(&node);
         node
     }
 

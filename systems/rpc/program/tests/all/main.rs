@@ -31,7 +31,7 @@ fn the_stories_end_as_the_lesson_says() {
         ("at-least-once", "executes #1", 3),
         ("at-most-once", "executes #", 2),
         ("at-most-once", "#2 is unknown", 1),
-        ("no-incarnation", "executes #1 twice", 1),
+        ("no-incarnation", "VIOLATION The server executes #1 twice", 1),
         ("orphan", "ends the orphan #2", 1),
     ] {
         let (_, output) = run(&format!("story rpc/{story}"));
