@@ -1,2 +1,53 @@
-//! The key distribution centre of Kerberos 5, as a deterministic machine.
-#![no_std]
+//! The key distribution centre of Kerberos 5 (RFC 4120), as deterministic state machines.
+//!
+//! Every principal shares a key with the centre, and with nobody else. A client proves its key once
+//! and gets a ticket-granting ticket. With that it gets a ticket for each service: a new session
+//! key and the client's name, encrypted in the service's key. The service needs no call to the
+//! centre to believe it.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`messages`], [`envelope`], [`admin`] | what travels |
+//! | [`crypto`] | keys, encryption and checksums |
+//! | [`database`], [`principal`] | what consensus replicates |
+//! | [`kdc`] | how one node answers a request |
+//! | [`acceptor`], [`client`] | the other two parties |
+//! | [`keytab`], [`backup`] | files |
+#![cfg_attr(not(feature = "lab"), no_std)]
+extern crate alloc;
+
+pub mod acceptor;
+pub mod admin;
+pub mod backup;
+pub mod client;
+pub mod crypto;
+pub mod database;
+mod der;
+pub mod envelope;
+pub mod kdc;
+pub mod keytab;
+#[cfg(feature = "lab")]
+pub mod lab;
+mod master;
+pub mod messages;
+mod mutant;
+pub mod principal;
+mod refusal;
+
+pub use master::MasterKey;
+pub use mutant::Mutant;
+pub use refusal::{Refusal, code};
+
+/// A time of day.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Now {
+    /// The seconds since 1970.
+    pub seconds: i64,
+    /// The microseconds since then.
+    pub microseconds: u32,
+}
+
+/// Returns the compact encoding of one of our own values.
+pub fn pack(value: &impl serde::Serialize) -> alloc::vec::Vec<u8> {
+    postcard::to_allocvec(value).expect("Every value has an encoding.")
+}

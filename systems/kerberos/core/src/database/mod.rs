@@ -1,0 +1,281 @@
+//! The replicated state: principals, their wrong passwords, and the proofs that have been used.
+//!
+//! The machine sees no key in the clear. A node reads a principal, checks a client's proof against
+//! it, and then logs what it has found. The command takes effect only if the keys are still those
+//! that the node has read. Right and wrong passwords both pass through the log before the client
+//! learns which it was, so concurrent guesses at many nodes get no more answers than the limit.
+
+mod interface;
+mod recent;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use replica::Machine;
+use serde::{Deserialize, Serialize};
+use storage::tree::{NewEntry, Position, Tree};
+
+use crate::principal::Principal;
+pub use interface::{Change, Command, Identity, Lockout, Outcome, Query, Realm, Reply};
+pub use recent::{MAX_PROOFS, MAX_SKEW, Proof, Recent};
+
+/// The version of the commands and records.
+pub const FORMAT: u8 = 1;
+
+/// The maximum number of principals. One with two versions of four keys has about 450 bytes.
+pub const MAX_PRINCIPALS: u64 = 4_000_000;
+
+/// The bytes after which a page ends. With one more principal of at most 4 KiB, and a ticket, it
+/// fits into a request that restores it.
+const PAGE_BYTES: usize = 16 << 10;
+
+/// The bytes after which a part of a checkpoint ends.
+const PART_BYTES: usize = 256 << 10;
+
+type Table = Tree<2048>;
+
+/// The database of a realm.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Database {
+    realm: Option<Realm>,
+    principals: Table,
+    count: u64,
+    recent: Recent,
+    counts: Counts,
+}
+
+/// What has happened since the realm was founded.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+struct Counts {
+    logins: i64,
+    failures: i64,
+    lockouts: i64,
+    replays: i64,
+}
+
+/// A part of a checkpoint: some entries of one table, and all that is small.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Part {
+    realm: Option<Realm>,
+    counts: Counts,
+    floor: u32,
+    has_proofs: bool,
+    entries: Vec<(Bytes, Bytes)>,
+}
+
+impl Machine for Database {
+    type Command = Command;
+    type Query = Query;
+    type Reply = Reply;
+    type Part = Part;
+
+    /// Ignores the time of the log, which stands still while no leader runs. Tickets and locks
+    /// need the time of day, so commands carry it.
+    fn apply(&mut self, command: Command, _: u64) -> Reply {
+        let (outcome, time) = match command {
+            Command::Found(realm, principals) => {
+                if self.realm.is_none() {
+                    principals.iter().for_each(|(name, it)| self.store(name, it));
+                }
+                return Reply::Realm(self.realm.get_or_insert(realm).clone());
+            }
+            Command::Login(client, proof) => self.login(&client, &proof),
+            Command::Fail { client, guess, now, lockout } => {
+                (self.fail(&client, guess, now, lockout), now)
+            }
+            Command::Change(author, proof, change) => {
+                self.recent.screen(&proof).unwrap_or_else(|| {
+                    let outcome = self.change(&author, change).err().unwrap_or(Outcome::Done);
+                    self.recent.remember(&proof, outcome);
+                    (outcome, proof.now.into())
+                })
+            }
+        };
+        self.counts.replays += i64::from(outcome == Outcome::Replay);
+        Reply::Outcome(outcome, time)
+    }
+
+    fn query(&self, query: &Query) -> Reply {
+        match query {
+            Query::Get(names) => Reply::Principals(names.iter().map(|it| self.load(it)).collect()),
+            Query::List(after) => {
+                let entries = entries_after(&self.principals, after.as_bytes(), PAGE_BYTES);
+                let decode = |(name, value): (&[u8], &[u8])| {
+                    Some((String::from_utf8(name.into()).ok()?, postcard::from_bytes(value).ok()?))
+                };
+                Reply::Page(entries.filter_map(decode).collect())
+            }
+        }
+    }
+
+    /// A place is the number of a table, and the last name of it that earlier parts have.
+    fn part(&self, from: &Bytes) -> (Part, Option<Bytes>) {
+        let (&number, after) = from.split_first().unwrap_or((&0, &[]));
+        let has_proofs = number == 1;
+        let table = if has_proofs { &self.recent.table } else { &self.principals };
+        let copy = |(name, value)| (Bytes::copy_from_slice(name), Bytes::copy_from_slice(value));
+        let entries = Vec::from_iter(entries_after(table, after, PART_BYTES).map(copy));
+        let last = entries.last().map(|(name, _)| name);
+        let next = match last.filter(|last| entries_after(table, last, 1).next().is_some()) {
+            Some(last) => Some([&[number], &last[..]].concat().into()),
+            None => (!has_proofs).then_some(Bytes::from_static(&[1])),
+        };
+        let (realm, counts, floor) = (self.realm.clone(), self.counts, self.recent.floor);
+        (Part { realm, counts, floor, has_proofs, entries }, next)
+    }
+
+    fn add_part(&mut self, part: Part) {
+        (self.realm, self.counts, self.recent.floor) = (part.realm, part.counts, part.floor);
+        let (table, count) = match part.has_proofs {
+            true => (&mut self.recent.table, &mut self.recent.count),
+            false => (&mut self.principals, &mut self.count),
+        };
+        part.entries.iter().for_each(|(name, value)| *count += u64::from(put(table, name, value)));
+    }
+
+    fn weight(command: &Command) -> usize {
+        match command {
+            Command::Login(client, _) | Command::Fail { client, .. } => 48 + client.name.len(),
+            other => crate::pack(other).len(),
+        }
+    }
+
+    fn size(&self) -> u64 {
+        self.principals.size() + self.recent.table.size()
+    }
+
+    fn gauges(&self) -> Vec<(&'static str, &'static str, i64)> {
+        let Counts { logins, failures, lockouts, replays } = self.counts;
+        Vec::from([
+            ("kerberos_principals", "The principals of the realm.", self.count as i64),
+            ("kerberos_logins", "The logins so far.", logins),
+            ("kerberos_wrong_passwords", "The wrong passwords that were counted.", failures),
+            ("kerberos_lockouts", "How often a principal was locked.", lockouts),
+            ("kerberos_replays", "The replays that were refused.", replays),
+            ("kerberos_proofs", "The entries of the replay cache.", self.recent.count as i64),
+        ])
+    }
+}
+
+impl Database {
+    fn login(&mut self, client: &Identity, proof: &Proof) -> (Outcome, i64) {
+        let now = proof.now.into();
+        let mut principal = match self.load_unlocked(client, now) {
+            Ok(principal) => principal,
+            Err(outcome) => return (outcome, now),
+        };
+        // A retransmission forgets no failures, or an eavesdropper could guess without end.
+        if let Some(earlier) = self.recent.screen(proof) {
+            return earlier;
+        }
+        self.recent.remember(proof, Outcome::Done);
+        self.counts.logins += 1;
+        if !principal.failures.is_empty() {
+            principal.forget_failures();
+            self.store(&client.name, &principal);
+        }
+        (Outcome::Done, now)
+    }
+
+    fn fail(&mut self, client: &Identity, guess: u64, now: i64, lockout: Lockout) -> Outcome {
+        let mut principal = match self.load_unlocked(client, now) {
+            Ok(principal) => principal,
+            Err(outcome) => return outcome,
+        };
+        if now >= principal.failures_until {
+            principal.forget_failures();
+        }
+        if !principal.failures.contains(&guess) {
+            principal.failures.push(guess);
+            principal.failures_until = now.saturating_add(lockout.seconds.into());
+            principal.has_too_many_failures = principal.failures.len() >= lockout.failures.into();
+            self.counts.failures += 1;
+            self.counts.lockouts += i64::from(principal.has_too_many_failures);
+            self.store(&client.name, &principal);
+        }
+        Outcome::Done
+    }
+
+    fn change(&mut self, author: &Identity, change: Change) -> Result<(), Outcome> {
+        let known = self.load(&author.name).filter(|it| it.id == author.id);
+        let known = known.ok_or(Outcome::Outdated)?;
+        match change {
+            // A ticket for which the old password has paid cannot replace the new one.
+            Change::OwnKeys(_) if known.version != author.version => return Err(Outcome::Outdated),
+            Change::OwnKeys(keys) => self.set_keys(&author.name, keys, true)?,
+            _ if !known.rights.is_admin => return Err(Outcome::Denied),
+            Change::Add(name, _) if self.load(&name).is_some() => return Err(Outcome::Exists),
+            Change::Add(..) | Change::Restore(_) if self.count >= MAX_PRINCIPALS => {
+                return Err(Outcome::Full);
+            }
+            Change::Add(name, principal) => self.store(&name, &principal),
+            Change::Restore(page) => page.iter().for_each(|(name, it)| self.store(name, it)),
+            Change::Keys { name, keys, has_password } => self.set_keys(&name, keys, has_password)?,
+            Change::Remove(name) => {
+                let position = Position { name: name.as_bytes(), revision: 0 };
+                self.principals.remove(position).then_some(()).ok_or(Outcome::Unknown)?;
+                self.count -= 1;
+            }
+            Change::Unlock(name) => {
+                let mut principal = self.load(&name).ok_or(Outcome::Unknown)?;
+                principal.forget_failures();
+                self.store(&name, &principal);
+            }
+        }
+        Ok(())
+    }
+
+    fn set_keys(&mut self, name: &str, keys: Bytes, has_password: bool) -> Result<(), Outcome> {
+        let old = self.load(name).ok_or(Outcome::Unknown)?;
+        let new = Principal::new(old.id, keys, has_password, old.rights);
+        let (version, previous_keys) = (old.version.wrapping_add(1), Some(old.keys));
+        self.store(name, &Principal { version, previous_keys, ..new });
+        Ok(())
+    }
+
+    fn load_unlocked(&self, client: &Identity, now: i64) -> Result<Principal, Outcome> {
+        match self.load(&client.name) {
+            Some(it) if (it.id, it.version) != (client.id, client.version) => Err(Outcome::Outdated),
+            Some(it) if it.is_locked(now) => Err(Outcome::Locked),
+            other => other.ok_or(Outcome::Outdated),
+        }
+    }
+
+    fn load(&self, name: &str) -> Option<Principal> {
+        postcard::from_bytes(get(&self.principals, name.as_bytes())?).ok()
+    }
+
+    fn store(&mut self, name: &str, principal: &Principal) {
+        self.count += u64::from(put(&mut self.principals, name.as_bytes(), &crate::pack(principal)));
+    }
+}
+
+impl core::fmt::Display for Part {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        let what = if self.has_proofs { "proofs" } else { "principals" };
+        write!(f, "{} {what}", self.entries.len())
+    }
+}
+
+fn get<'a>(table: &'a Table, name: &[u8]) -> Option<&'a [u8]> {
+    table.get(Position { name, revision: 0 }).map(|entry| entry.value)
+}
+
+/// Inserts or replaces an entry. Returns whether it is new.
+fn put(table: &mut Table, name: &[u8], value: &[u8]) -> bool {
+    !table.insert(NewEntry { name, revision: 0, attributes: &[], value })
+}
+
+/// Returns the entries after a name, until they have this many bytes.
+fn entries_after<'a>(
+    table: &'a Table,
+    name: &[u8],
+    bytes: usize,
+) -> impl Iterator<Item = (&'a [u8], &'a [u8])> + use<'a> {
+    table.from(Position { name, revision: -1 }).scan(0, move |size, entry| {
+        let has_room = *size < bytes;
+        *size += entry.name.len() + entry.value.len();
+        has_room.then_some((entry.name, entry.value))
+    })
+}

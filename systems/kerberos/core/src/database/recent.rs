@@ -1,0 +1,103 @@
+//! The replay cache: the timestamps and authenticators that have been used.
+//!
+//! A proof in the same request again is a retransmission, and gets the first outcome. In another
+//! request it is a replay (RFC 4120, 3.1.2). Old proofs are forgotten, and the time of the last
+//! forgotten one is a floor below which none is accepted. So neither a slow clock nor a late command
+//! brings one back.
+
+use model::Named;
+use serde::{Deserialize, Serialize};
+use storage::tree::Position;
+
+use super::{Outcome, Table, get, put};
+use crate::crypto::digest;
+use crate::messages::{Encrypted, Time};
+
+/// The seconds by which a client's clock may differ from a node's. RFC 4120, 1.6 suggests them.
+pub const MAX_SKEW: i64 = 300;
+
+/// The number of proofs that are remembered: 3,300 a second for all of [`MAX_SKEW`], in 45 MB.
+/// At a higher rate they are forgotten earlier, and a client's clock may be less slow.
+pub const MAX_PROOFS: u64 = 1_000_000;
+
+/// The seconds for which a proof is remembered in any case. That allows 100,000 a second.
+const MIN_MEMORY: i64 = 10;
+
+/// An encrypted timestamp or authenticator that a node has verified.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Proof {
+    /// The time in it, in seconds since 1970.
+    pub time: u32,
+    /// A digest of its ciphertext, which begins with a random block.
+    pub id: [u8; 8],
+    /// A digest of the whole request.
+    pub request: [u8; 12],
+    /// The node's time.
+    pub now: u32,
+}
+
+/// The proofs by time and id, each with its request, its arrival and its outcome.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Recent {
+    pub(super) table: Table,
+    pub(super) count: u64,
+    pub(super) floor: u32,
+}
+
+impl Proof {
+    /// Returns the proof in a request with this digest.
+    pub fn new(encrypted: &Encrypted, time: Time, request: &[u8; 32], now: i64) -> Proof {
+        let clamp = |time: i64| time.clamp(0, u32::MAX.into()) as u32;
+        let request = core::array::from_fn(|index| request[index]);
+        Proof { time: clamp(time.0), id: digest(&encrypted.cipher), request, now: clamp(now) }
+    }
+
+    fn name(&self) -> [u8; 12] {
+        let time = self.time.to_be_bytes();
+        core::array::from_fn(|index| if index < 4 { time[index] } else { self.id[index - 4] })
+    }
+}
+
+impl Recent {
+    /// Returns the outcome of a request that must not be executed, with the time of its first
+    /// arrival. A request that gets `None` is executed, and then passed to [`Recent::remember`].
+    pub fn screen(&mut self, proof: &Proof) -> Option<(Outcome, i64)> {
+        let now = i64::from(proof.now);
+        if (i64::from(proof.time) - now).abs() > MAX_SKEW {
+            return Some((Outcome::Skew, now));
+        }
+        if let Some(seen) = get(&self.table, &proof.name()) {
+            return Some(match seen.strip_prefix(&proof.request) {
+                Some(&[a, b, c, d, outcome]) => {
+                    (Outcome::ALL[usize::from(outcome)], u32::from_be_bytes([a, b, c, d]).into())
+                }
+                _ => (Outcome::Replay, now),
+            });
+        }
+        // A floor far in the future comes from a clock that was wrong, and would refuse everybody.
+        if proof.time <= self.floor && i64::from(self.floor) <= now + MAX_SKEW {
+            return Some((Outcome::Skew, now));
+        }
+        // Each new proof removes up to two old ones, so the cache shrinks after a burst.
+        self.forget_one(now - MAX_SKEW);
+        self.forget_one(now - if self.count < MAX_PROOFS { MAX_SKEW } else { MIN_MEMORY });
+        (self.count >= MAX_PROOFS).then_some((Outcome::Busy, now))
+    }
+
+    /// Notes the outcome of a request.
+    pub fn remember(&mut self, proof: &Proof, outcome: Outcome) {
+        let value = [&proof.request[..], &proof.now.to_be_bytes(), &[outcome as u8]].concat();
+        self.count += u64::from(put(&mut self.table, &proof.name(), &value));
+    }
+
+    /// Forgets the oldest proof if it is from before a time.
+    fn forget_one(&mut self, before: i64) {
+        let oldest = self.table.from(Position::FIRST).next();
+        let Some(&name) = oldest.and_then(|it| it.name.first_chunk::<12>()) else { return };
+        let time = u32::from_be_bytes([name[0], name[1], name[2], name[3]]);
+        if i64::from(time) < before {
+            self.table.remove(Position { name: &name, revision: 0 });
+            (self.floor, self.count) = (time, self.count - 1);
+        }
+    }
+}

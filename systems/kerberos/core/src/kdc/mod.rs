@@ -1,0 +1,324 @@
+//! The key distribution centre of one node: from the bytes of a request to those of its response.
+//!
+//! An [`Exchange`] asks for one thing at a time: an operation of the replicated database, or the
+//! keys of a password. Every decision rests on a linearizable read or on a command, so a node that
+//! is cut off issues nothing.
+//!
+//! A node draws no random numbers. It derives each session key from the master key, the request and
+//! the keys involved. A retransmission thus gets the same response again, and none is stored.
+
+mod grant;
+mod issue;
+mod login;
+mod management;
+mod terms;
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::net::IpAddr;
+
+use bytes::Bytes;
+use replica::Operation;
+
+use crate::acceptor::Acceptor;
+use crate::crypto::{Entropy, Key, KeyKind, digest};
+use crate::database::{Command, Lockout, Query, Reply};
+use crate::der::APPLICATION;
+use crate::messages::{Constant, Der, ErrorMessage, KdcRequest, Name, RequestBody, Time, tag};
+use crate::principal::{self, Principal};
+use crate::refusal::{Refusal, code, require};
+use crate::{MasterKey, Mutant, Now, envelope};
+use grant::Grant;
+use login::Login;
+use management::Management;
+
+/// The maximum size of a request in bytes. One of MIT's has about 1,200, and a page of a backup at
+/// most 20 KiB. An [`envelope`] of this size cannot begin with the tag of another request.
+pub const MAX_REQUEST: usize = 24 << 10;
+
+/// The settings of a node.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Policy {
+    /// The longest life of a ticket in seconds.
+    pub max_life: u32,
+    /// The seconds for which a ticket can be renewed at most. With 0, none can.
+    pub max_renewable_life: u32,
+    /// When wrong passwords lock a principal.
+    pub lockout: Lockout,
+    /// The maximum size of a response over UDP in bytes. A larger one sends the client to TCP.
+    pub max_datagram: u16,
+}
+
+/// The key distribution centre of one node.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Kdc {
+    realm: String,
+    ticket_service: String,
+    master: MasterKey,
+    sessions: Entropy,
+    policy: Policy,
+    mutant: Option<Mutant>,
+    /// The ticket-granting service as it was last read. It only predicts whom a ticket names, so
+    /// that one read is enough.
+    last_ticket_service: Option<Principal>,
+    /// When the latest requests for service tickets first arrived, in two generations.
+    arrivals: [BTreeMap<u64, i64>; 2],
+}
+
+/// When and how a request has arrived.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Arrival {
+    /// The time of day.
+    pub now: Now,
+    /// The address of the client.
+    pub client: IpAddr,
+    /// The address of this node.
+    pub server: IpAddr,
+    /// Whether it has come over UDP.
+    pub is_datagram: bool,
+}
+
+/// A request in progress.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Exchange {
+    request: Request,
+    stage: Stage,
+}
+
+/// What an exchange needs next.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub enum Step {
+    /// It ends with this response.
+    Respond(Vec<u8>),
+    /// It ends without one. Two servers that answered garbage could answer each other forever.
+    Ignore,
+    /// It needs [`Input::Reply`].
+    Execute(Operation<Command, Query>),
+    /// It needs [`Input::Keys`]. They take so long that other requests should not wait for them.
+    Derive(Derivation),
+}
+
+/// What an exchange gets.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub enum Input {
+    /// The reply of the database.
+    Reply(Reply),
+    /// The result of a derivation.
+    Keys(Vec<Key>),
+    /// The reason why there is neither. A command may still take effect.
+    Unavailable(String),
+}
+
+/// The keys of a password, before they are computed.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Derivation {
+    /// The password.
+    pub password: Bytes,
+    /// The [salt](principal::salt).
+    pub salt: String,
+    /// The types of the keys.
+    pub kinds: Vec<KeyKind>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Request {
+    bytes: Bytes,
+    digest: [u8; 32],
+    arrival: Arrival,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[allow(clippy::large_enum_variant, reason = "Almost every exchange has a large stage.")]
+enum Stage {
+    Unread,
+    Login(Login),
+    Grant(Grant),
+    Management(Management),
+}
+
+impl Policy {
+    /// A day, a week, five guesses in five minutes, and what one Ethernet frame holds.
+    pub const USUAL: Policy = Policy {
+        max_life: 86_400,
+        max_renewable_life: 7 * 86_400,
+        lockout: Lockout { failures: 5, seconds: 300 },
+        max_datagram: 1400,
+    };
+}
+
+impl Derivation {
+    /// Computes the keys.
+    pub fn run(&self) -> Vec<Key> {
+        let derive = |&kind| Key::from_password(kind, &self.password, self.salt.as_bytes());
+        self.kinds.iter().map(derive).collect()
+    }
+}
+
+impl Kdc {
+    /// Returns the centre of a realm.
+    pub fn new(realm: &str, master: MasterKey, policy: Policy, mutant: Option<Mutant>) -> Kdc {
+        Kdc {
+            realm: realm.into(),
+            ticket_service: principal::ticket_service(realm),
+            sessions: master.sessions(),
+            master,
+            policy,
+            mutant,
+            last_ticket_service: None,
+            arrivals: Default::default(),
+        }
+    }
+
+    /// Begins the exchange for a request of any kind.
+    pub fn begin(&mut self, bytes: Bytes, arrival: Arrival) -> (Exchange, Step) {
+        let request = Request { digest: digest(&bytes), bytes, arrival };
+        let mut exchange = Exchange { request, stage: Stage::Unread };
+        let step = self.read(&mut exchange);
+        let step = self.conclude(&exchange, step);
+        (exchange, step)
+    }
+
+    /// Continues an exchange with what its last step has asked for.
+    pub fn advance(&mut self, exchange: &mut Exchange, input: Input) -> Step {
+        let Exchange { request, stage } = exchange;
+        let step = match (stage, input) {
+            (_, Input::Unavailable(why)) => {
+                Err(Refusal::new(code::SVC_UNAVAILABLE, format!("{why}: try another node")))
+            }
+            (Stage::Login(login), Input::Reply(reply)) => login.advance(self, request, reply),
+            (Stage::Grant(grant), Input::Reply(reply)) => grant.advance(self, request, reply),
+            (Stage::Management(management), input) => management.advance(self, request, input),
+            _ => Err(out_of_order()),
+        };
+        self.conclude(exchange, step)
+    }
+
+    fn read(&mut self, exchange: &mut Exchange) -> Result<Step, Refusal> {
+        let Request { bytes, arrival, .. } = &exchange.request;
+        let is_kind = |&number: &u8| bytes.first() == Some(&(APPLICATION | number));
+        let Some(kind) = [tag::AS_REQ, tag::TGS_REQ].into_iter().find(is_kind) else {
+            return match envelope::split(bytes).filter(|(_, first, _)| !first.is_empty()) {
+                Some(_) => Management::begin(&mut exchange.stage, bytes),
+                None if arrival.is_datagram => Ok(Step::Ignore),
+                None => Err(Refusal::new(code::GENERIC, "this is no request of Kerberos 5")),
+            };
+        };
+        require(bytes.len() <= MAX_REQUEST, code::FIELD_TOOLONG, TOO_LONG)?;
+        let message = KdcRequest::decode_as(kind, bytes).filter(|it| it.kind == i64::from(kind));
+        let body = message.as_ref().and_then(|message| RequestBody::decode(&message.body.0));
+        let (message, body) = match message.zip(body) {
+            Some(decoded) => decoded,
+            // The error would be larger than the datagram, whose sender may be forged.
+            None if arrival.is_datagram => return Ok(Step::Ignore),
+            None => return Err(Refusal::malformed("the request")),
+        };
+        require(message.version == 5, code::BAD_PVNO, "only Kerberos 5 is supported")?;
+        if body.realm != self.realm {
+            let text = format!("this server has only the realm {}", self.realm);
+            return Err(Refusal::new(code::WRONG_REALM, text));
+        }
+        let step;
+        (step, exchange.stage) = if kind == tag::AS_REQ {
+            let login = Login::new(message, body)?;
+            (login.read(), Stage::Login(login))
+        } else {
+            let grant = Grant::new(self, message, body)?;
+            (grant.read(), Stage::Grant(grant))
+        };
+        Ok(step)
+    }
+
+    /// Turns a refusal into an error message, and keeps a large response out of a datagram.
+    fn conclude(&self, exchange: &Exchange, step: Result<Step, Refusal>) -> Step {
+        let Exchange { request: Request { arrival, .. }, stage } = exchange;
+        let error = |refusal, body| error_message(&self.realm, refusal, arrival.now, body);
+        let response = match (step, stage) {
+            (Ok(Step::Respond(response)), _) => response,
+            (Ok(step), _) => return step,
+            (Err(refusal), Stage::Unread) => error(refusal, None),
+            (Err(refusal), Stage::Login(Login { body, .. }) | Stage::Grant(Grant { body, .. })) => {
+                error(refusal, Some(body))
+            }
+            (Err(refusal), Stage::Management(_)) => {
+                let error = error(management::with_result(refusal), None);
+                envelope::join(envelope::CHANGE_PASSWORD, &[], &error)
+            }
+        };
+        if arrival.is_datagram && response.len() > self.policy.max_datagram.into() {
+            return Step::Respond(error(Refusal::new(code::RESPONSE_TOO_BIG, "use TCP"), None));
+        }
+        Step::Respond(response)
+    }
+
+    /// Returns the current keys of a principal.
+    fn keys(&self, name: &str, principal: &Principal) -> Result<Vec<Key>, Refusal> {
+        self.keys_of_version(name, principal, None)
+    }
+
+    /// Returns the keys of a principal that have the version which a ticket names.
+    fn keys_of_version(
+        &self,
+        name: &str,
+        principal: &Principal,
+        version: Option<i64>,
+    ) -> Result<Vec<Key>, Refusal> {
+        let sealed = match version.map(|it| principal.version.wrapping_sub(it as u32)) {
+            None | Some(0) => Some(&principal.keys),
+            Some(1) => principal.previous_keys.as_ref(),
+            Some(_) => None,
+        };
+        let gone = || Refusal::new(code::BADKEYVER, "the key of the ticket is gone: log in again");
+        let keys = self.master.open(name, sealed.ok_or_else(gone)?).filter(|it| !it.is_empty());
+        keys.ok_or_else(|| Refusal::new(code::GENERIC, "the master key does not fit the database"))
+    }
+
+    fn acceptor(&self, request: &Request, usage: u32) -> Acceptor {
+        let Arrival { now, client: sender, .. } = request.arrival;
+        Acceptor { now: now.seconds, sender, usage, is_validating: false, mutant: self.mutant }
+    }
+}
+
+/// The sentence for a request above [`MAX_REQUEST`].
+pub const TOO_LONG: &str = "a request has at most 24 KiB";
+
+/// Returns an encoded `KRB-ERROR`. It carries the server's time, by which a client corrects its own.
+pub fn error_message(realm: &str, why: Refusal, now: Now, body: Option<&RequestBody>) -> Vec<u8> {
+    let client = body.and_then(|body| body.client.clone());
+    let service = body.and_then(|body| body.service.clone());
+    let message = ErrorMessage {
+        version: Constant,
+        kind: Constant,
+        client_time: None,
+        client_microseconds: None,
+        time: Time(now.seconds),
+        microseconds: now.microseconds.into(),
+        code: why.code,
+        client_realm: client.as_ref().map(|_| realm.into()),
+        client,
+        realm: realm.into(),
+        service: service.unwrap_or_else(|| Name::new(&principal::ticket_service(realm))),
+        text: Some(why.text),
+        details: why.details,
+    };
+    message.encode()
+}
+
+fn get(names: impl Into<Vec<String>>) -> Step {
+    Step::Execute(Operation::Read(Query::Get(names.into())))
+}
+
+/// Returns the records of a reply to [`get`].
+fn principals<const N: usize>(reply: Reply) -> Result<[Option<Principal>; N], Refusal> {
+    let Reply::Principals(all) = reply else { return Err(out_of_order()) };
+    all.try_into().map_err(|_| out_of_order())
+}
+
+fn out_of_order() -> Refusal {
+    Refusal::new(code::GENERIC, "the server has lost track of this request")
+}
+
+fn unknown_service() -> Refusal {
+    Refusal::new(code::S_PRINCIPAL_UNKNOWN, "no service has this name")
+}

@@ -1,0 +1,120 @@
+//! The flags and times of a new ticket (RFC 4120, 3.1.3 and 3.3.3).
+//!
+//! A ticket never allows more than the request, the policy, and the ticket from which it comes.
+
+use super::Policy;
+use crate::database::MAX_SKEW;
+use crate::messages::flag::{
+    ANONYMOUS, CNAME_IN_ADDL_TKT, ENC_PA_REP, ENC_TKT_IN_SKEY, FORWARDABLE, FORWARDED, INITIAL,
+    INVALID, MAY_POSTDATE, POSTDATED, PRE_AUTHENT, PROXIABLE, PROXY, RENEW, RENEWABLE, RENEWABLE_OK,
+    TRANSITED_POLICY_CHECKED, VALIDATE,
+};
+use crate::messages::{Flags, RequestBody, TicketContent, Time};
+use crate::refusal::{Refusal, code, require};
+
+/// The life of a ticket that changes passwords or principals, in seconds.
+const MANAGEMENT_LIFE: u32 = 300;
+
+/// The options that need a flag in the presented ticket, with the sentence if it is missing.
+const NEEDS: [(u32, u32, &str); 5] = [
+    (FORWARDED, FORWARDABLE, "the ticket is not forwardable"),
+    (PROXY, PROXIABLE, "the ticket is not proxiable"),
+    (POSTDATED, MAY_POSTDATE, "the ticket does not allow postdating"),
+    (RENEW, RENEWABLE, "the ticket is not renewable"),
+    (VALIDATE, INVALID, "the ticket is valid already"),
+];
+
+/// The flags of a ticket, and its times in seconds since 1970.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Terms {
+    pub flags: u32,
+    pub login_time: i64,
+    pub start: i64,
+    pub end: i64,
+    pub renew_until: Option<i64>,
+}
+
+impl Terms {
+    /// Returns the terms of a login. One for a service that manages principals is short.
+    pub fn of_login(
+        body: &RequestBody,
+        policy: &Policy,
+        is_for_management: bool,
+        now: i64,
+    ) -> Result<Terms, Refusal> {
+        let needs_ticket = body.options.has(FORWARDED | PROXY | RENEW | VALIDATE | ENC_TKT_IN_SKEY);
+        require(!needs_ticket, code::BADOPTION, "an option needs a ticket, and a login has none")?;
+        let all = FORWARDABLE | PROXIABLE | MAY_POSTDATE | RENEWABLE;
+        let (flags, end) = match is_for_management {
+            true => (PRE_AUTHENT, now + i64::from(MANAGEMENT_LIFE)),
+            false => (PRE_AUTHENT | all, i64::MAX),
+        };
+        let limits = Terms { flags, login_time: now, start: now, end, renew_until: Some(i64::MAX) };
+        let terms = limits.narrow(body, policy, now)?;
+        Ok(Terms { flags: terms.flags | INITIAL, ..terms })
+    }
+
+    /// Returns the terms of a ticket for which the client presents another one.
+    pub fn of_grant(
+        body: &RequestBody,
+        policy: &Policy,
+        ticket: &TicketContent,
+        now: i64,
+    ) -> Result<Terms, Refusal> {
+        let old = Terms {
+            flags: ticket.flags.0 & !(INITIAL | ENC_PA_REP),
+            login_time: ticket.login_time.0,
+            start: ticket.start.unwrap_or(ticket.login_time).0,
+            end: ticket.end.0,
+            renew_until: ticket.renew_until.map(|time| time.0),
+        };
+        let terms = old.narrow(body, policy, now)?;
+        Ok(Terms { flags: terms.flags | TRANSITED_POLICY_CHECKED, ..terms })
+    }
+
+    /// Returns what a request gets within these terms.
+    fn narrow(self, body: &RequestBody, policy: &Policy, now: i64) -> Result<Terms, Refusal> {
+        let (options, held) = (body.options, Flags(self.flags));
+        let text = "anonymous tickets and constrained delegation are not supported";
+        require(!options.has(ANONYMOUS | CNAME_IN_ADDL_TKT), code::BADOPTION, text)?;
+        for (option, needed, text) in NEEDS {
+            require(!options.has(option) || held.has(needed), code::BADOPTION, text)?;
+        }
+        if options.has(VALIDATE) {
+            return Ok(Terms { flags: self.flags & !INVALID, ..self });
+        }
+        if options.has(RENEW) {
+            let last = self.renew_until.unwrap_or(0);
+            require(now < last, code::TKT_EXPIRED, "the ticket cannot be renewed any longer")?;
+            let life = (self.end - self.start).min(policy.max_life.into());
+            return Ok(Terms { start: now, end: last.min(now + life), ..self });
+        }
+        let mut flags = options.0 & self.flags & (FORWARDABLE | PROXIABLE | MAY_POSTDATE)
+            | options.0 & (FORWARDED | PROXY)
+            | self.flags & (FORWARDED | PRE_AUTHENT);
+        let (from, mut start) = (body.from.map_or(now, |from| from.0), now);
+        if options.has(POSTDATED) {
+            let horizon = now + i64::from(policy.max_life.max(policy.max_renewable_life));
+            require(from <= horizon, code::POLICY, "the ticket would start too late")?;
+            (flags, start) = (flags | POSTDATED | INVALID, from);
+        }
+        let text = "a ticket that starts later needs the option POSTDATED";
+        require(from <= start + MAX_SKEW, code::CANNOT_POSTDATE, text)?;
+        // The first second of 1970 asks for as much as is allowed.
+        let wish = |time: Option<Time>| time.filter(|it| it.0 != 0).map_or(i64::MAX, |it| it.0);
+        let end = wish(body.until).min(start + i64::from(policy.max_life)).min(self.end);
+        require(start < end, code::NEVER_VALID, "the ticket would end before it starts")?;
+        let wish = match options.has(RENEWABLE) {
+            true => Some(wish(body.renew_until)),
+            false => options.has(RENEWABLE_OK).then(|| wish(body.until)),
+        };
+        let limit = self.renew_until.filter(|_| held.has(RENEWABLE));
+        let renew_until = wish.zip(limit).map(|(wish, limit)| {
+            wish.min(limit).min(start + i64::from(policy.max_renewable_life))
+        });
+        let least = if options.has(RENEWABLE) { start } else { end };
+        let renew_until = renew_until.filter(|&last| last > least);
+        flags |= renew_until.map_or(0, |_| RENEWABLE);
+        Ok(Terms { flags, login_time: self.login_time, start, end, renew_until })
+    }
+}
