@@ -107,14 +107,19 @@ impl Client {
 
     /// Returns a request to the ticket-granting service.
     pub fn ask(&mut self, body: &RequestBody, with: &Credential, now: Now) -> TicketRequest {
+        self.ask_with(body, &with.ticket, with.key, now)
+    }
+
+    /// Does the same with any ticket and key.
+    pub fn ask_with(&mut self, body: &RequestBody, ticket: &Ticket, key: Key, now: Now) -> TicketRequest {
         let body = &RequestBody { client: None, ..body.clone() };
-        let checksum = Some(with.key.checksum(usage::TGS_BODY, &body.encode()));
+        let checksum = Some(key.checksum(usage::TGS_BODY, &body.encode()));
         let authenticator = Authenticator { checksum, ..self.authenticator(now) };
-        let presented = self.present(&with.ticket, with.key, usage::TGS_AUTHENTICATOR, authenticator);
+        let presented = self.present(ticket, key, usage::TGS_AUTHENTICATOR, authenticator);
         let items = vec![Preauthentication::new(padata::TGS_REQ, &presented.request)];
         let bytes = encode_request(tag::TGS_REQ, items, body);
         let (nonce, service) = (body.nonce, body.service.clone());
-        TicketRequest { bytes, nonce, service, key: (with.key, usage::TGS_REPLY) }
+        TicketRequest { bytes, nonce, service, key: (key, usage::TGS_REPLY) }
     }
 
     /// Returns an authenticator of this client.
@@ -231,7 +236,7 @@ pub fn decode_content(plain: &[u8]) -> Option<ReplyContent> {
 }
 
 /// Returns the error in a response that is nothing else.
-fn error(response: &[u8]) -> Refusal {
+pub fn error(response: &[u8]) -> Refusal {
     let Some(ErrorMessage { code, text, details, .. }) = ErrorMessage::decode(response) else {
         return forged();
     };

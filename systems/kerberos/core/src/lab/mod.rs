@@ -1,0 +1,14 @@
+//! The exhibits, and the small realm that they share with tests.
+
+mod attacker;
+pub mod fuzzing;
+mod lockout;
+pub mod realm;
+
+use exhibit::{Entry, exhibit};
+
+/// Returns the entries of this crate.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<attacker::Party>(), exhibit::<lockout::Node>()] }
+}
