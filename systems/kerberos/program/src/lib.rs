@@ -1,1 +1,29 @@
-//! A key distribution centre for Kerberos 5, replicated by consensus.
+//! The program `synod-kerberos`: it carries out what the crate `kerberos` decides.
+//!
+//! | module | content |
+//! |---|---|
+//! | `node` | the database as a system of the platform, and its ports for UDP and TCP |
+//! | `secrets` | the master key's file, random bytes and the clock |
+//! | `remote` | a client over the network |
+//! | `cli` | the commands of administrators, and `load` |
+
+mod cli;
+mod node;
+mod remote;
+mod secrets;
+
+use std::process::ExitCode;
+
+use commands::lab::built_in::STORIES;
+
+pub use node::simulation;
+
+/// Runs the program with the arguments of this process.
+pub fn main() -> ExitCode {
+    STORIES.register(&[
+        ("kerberos/tickets", include_str!("../../stories/tickets.story")),
+        ("kerberos/stolen-ticket", include_str!("../../stories/stolen-ticket.story")),
+        ("kerberos/late-replay", include_str!("../../stories/late-replay.story")),
+    ]);
+    commands::system::main_with::<node::Kerberos, cli::Command>()
+}

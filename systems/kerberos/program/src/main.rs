@@ -1,3 +1,9 @@
-//! A key distribution centre for Kerberos 5, replicated by consensus.
+//! The program `synod-kerberos`.
 
-fn main() {}
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+fn main() -> std::process::ExitCode {
+    commands::version::set_commit(git_commit::hash!());
+    synod_kerberos::main()
+}

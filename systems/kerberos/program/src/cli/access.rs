@@ -1,0 +1,140 @@
+//! How a command finds a node, and proves that an administrator runs it.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use commands::failure::Failure;
+use commands::file;
+use commands::program::runtime;
+use kerberos::admin::{Request, Response};
+use kerberos::code;
+use kerberos::keytab::{self, Entry};
+use kerberos::principal::ROOT;
+use node::Address;
+use tokio::runtime::Runtime;
+use tokio::time::timeout;
+
+use crate::node::MASTER_KEY_VARIABLE;
+use crate::remote::{Error, Link, Session};
+use crate::secrets::{announced, read_master_key};
+
+/// The time after which a node counts as hung: twice that in which it fails a request by itself.
+const TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The flags of every command of an administrator.
+#[derive(Args)]
+#[command(next_help_heading = "The node, and an administrator's credential")]
+pub struct Access {
+    /// The client address of any node
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8800", value_parser = address)]
+    endpoint: Address,
+    #[command(flatten)]
+    credentials: Credentials,
+}
+
+/// The file that proves an administrator. The user who has run `up` needs none.
+#[derive(Args)]
+pub struct Credentials {
+    /// The cluster's master key. The user who has run `up` needs no credential
+    #[arg(long, value_name = "FILE", env = MASTER_KEY_VARIABLE)]
+    pub master_key_file: Option<PathBuf>,
+    /// A keytab whose first principal was added with --admin. It is used instead of a master key
+    #[arg(long, value_name = "FILE")]
+    pub keytab: Option<PathBuf>,
+}
+
+/// An administrator who has logged in.
+pub struct Admin {
+    runtime: Runtime,
+    session: Session,
+}
+
+impl Access {
+    pub fn connect(&self) -> Result<Admin, Failure> {
+        let (runtime, endpoint) = (runtime()?, &self.endpoint);
+        let log_in = async {
+            let link = Link::stream(endpoint.to_string()).await.map_err(|error| {
+                format!("cannot reach {endpoint}: {error}. Name a running node with --endpoint")
+            });
+            self.credentials.log_in(link?).await
+        };
+        let session = runtime.block_on(async { timeout(TIMEOUT, log_in).await });
+        let session = session.unwrap_or_else(|_| Err(format!("{endpoint} does not answer")));
+        Ok(Admin { runtime, session: session.map_err(Failure::new)? })
+    }
+}
+
+impl Credentials {
+    /// Logs in at the administrators' service.
+    pub async fn log_in(&self, mut link: Link) -> Result<Session, String> {
+        let node = link.node().map_err(|error| error.to_string())?;
+        let realm = link.realm().await.map_err(|error| format!("{node}: {error}"))?;
+        let (name, keys) = match (&self.keytab, &self.master_key_file) {
+            (Some(file), _) => read_first_key(file).map(|entry| (entry.name, vec![entry.key]))?,
+            (None, Some(file)) => (ROOT.into(), vec![read_master_key(file)?.root_key()]),
+            (None, None) => {
+                let own = announced(node.port()).into_iter().filter(|_| node.ip().is_loopback());
+                (ROOT.into(), own.map(|master| master.root_key()).collect())
+            }
+        };
+        for key in keys {
+            let mut session = Session::new(link, &realm, &name, key);
+            match session.admin_ticket().await {
+                Ok(_) => return Ok(session),
+                Err(Error::Protocol(it)) if it.code == code::PREAUTH_FAILED => link = session.link,
+                Err(error) => return Err(format!("{name} cannot log in at {node}: {error}")),
+            }
+        }
+        Err(format!(
+            "{node} needs the credential of one of its administrators: name its master key with \
+             --master-key-file or {MASTER_KEY_VARIABLE}, or a current keytab with --keytab"
+        ))
+    }
+}
+
+impl Admin {
+    pub fn realm(&self) -> &str {
+        &self.session.client.realm
+    }
+
+    /// Returns a name without its realm, which must be this one.
+    pub fn local_name(&self, name: &str) -> Result<String, Failure> {
+        match name.rsplit_once('@') {
+            Some((_, realm)) if realm != self.realm() => Err(Failure::new(format!(
+                "this cluster has the realm {}, and not {realm}",
+                self.realm()
+            ))),
+            split => Ok(split.map_or(name, |(name, _)| name).into()),
+        }
+    }
+
+    pub fn call(&mut self, request: &Request) -> Result<Response, Failure> {
+        let called = async { timeout(TIMEOUT, self.session.administer(request)).await };
+        let doubt = |why| Failure::new(format!("{why}. A change may still take effect"));
+        match self.runtime.block_on(called) {
+            Ok(Ok(response)) => Ok(response),
+            Ok(Err(error @ Error::Link(_))) => Err(doubt(error.to_string())),
+            Ok(Err(error)) => Err(Failure::new(error.to_string())),
+            Err(_) => Err(doubt("the node does not answer".into())),
+        }
+    }
+}
+
+/// Returns the newest key of the first principal in a keytab.
+pub fn read_first_key(path: &Path) -> Result<Entry, String> {
+    let fail = |why: &str| file::fail(path, why).to_string();
+    let bytes = std::fs::read(path).map_err(|error| fail(&error.to_string()))?;
+    let (entries, _) = keytab::decode(&bytes).ok_or_else(|| fail("it is no keytab"))?;
+    let of_first = entries.iter().filter(|entry| entry.name == entries[0].name);
+    of_first.rev().max_by_key(|entry| entry.version).cloned().ok_or_else(|| fail("it has no key"))
+}
+
+pub fn address(text: &str) -> Result<Address, String> {
+    text.parse().map_err(|_| format!("{text} is not HOST:PORT"))
+}
+
+/// Returns the failure for a response of another kind than the request has.
+pub fn unexpected() -> Failure {
+    Failure::new("the node's response does not fit the request: use the same version as the node")
+}

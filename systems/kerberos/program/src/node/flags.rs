@@ -1,0 +1,107 @@
+//! The flags that all nodes of a realm have alike.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::sync::OnceLock;
+
+use clap::{Args, value_parser};
+use kerberos::MasterKey;
+use kerberos::database::Lockout;
+use kerberos::kdc::Policy;
+
+use crate::secrets::read_master_key;
+
+/// The variable that names the master key's file for the commands of administrators.
+pub const MASTER_KEY_VARIABLE: &str = "SYNOD_KERBEROS_MASTER_KEY_FILE";
+
+/// The maximum length of a realm in bytes: that of a domain.
+const MAX_REALM: usize = 253;
+
+/// The system, with its flags.
+#[derive(Args)]
+pub struct Kerberos {
+    /// The name of the realm. It cannot change after the first start
+    #[arg(long, default_value = "SYNOD.TEST", value_parser = realm)]
+    pub realm: String,
+    /// A file with the secret that encrypts all keys. `up` creates one, and `serve` needs it
+    #[arg(long, value_name = "FILE")]
+    pub master_key_file: Option<PathBuf>,
+    /// The longest life of a ticket
+    #[arg(long, value_name = "SECONDS", default_value_t = Policy::USUAL.max_life,
+        value_parser = value_parser!(u32).range(1..))]
+    max_life: u32,
+    /// How long a ticket can be renewed. With 0, none can
+    #[arg(long, value_name = "SECONDS", default_value_t = Policy::USUAL.max_renewable_life)]
+    max_renewable_life: u32,
+    /// How many wrong passwords in a row lock a principal. With 0, none does
+    #[arg(long, value_name = "COUNT", default_value_t = Policy::USUAL.lockout.failures)]
+    max_failures: u8,
+    /// How long a wrong password counts, and how long a lock lasts
+    #[arg(long, value_name = "SECONDS", default_value_t = Policy::USUAL.lockout.seconds,
+        value_parser = value_parser!(u32).range(1..))]
+    lockout: u32,
+    /// The largest response over UDP. A larger one tells the client to use TCP
+    #[arg(long, value_name = "BYTES", default_value_t = Policy::USUAL.max_datagram,
+        value_parser = value_parser!(u16).range(..=65_507))]
+    max_datagram: u16,
+    #[arg(skip)]
+    master: OnceLock<MasterKey>,
+}
+
+/// What a running node needs of the flags.
+#[derive(Clone)]
+pub struct Settings {
+    pub realm: String,
+    pub master: MasterKey,
+    pub policy: Policy,
+    /// The value of `--bind`.
+    pub interface: Option<IpAddr>,
+}
+
+impl Kerberos {
+    /// Reads the master key. Only `up` and `chaos` make their own.
+    pub fn load(&self) -> Result<(), String> {
+        match &self.master_key_file {
+            Some(file) => _ = self.master.set(read_master_key(file)?),
+            None if arguments().next().is_some_and(|command| command == "serve") => {
+                return Err("a node needs --master-key-file, with the same secret as all others: \
+                            make one with openssl rand -hex 32"
+                    .into());
+            }
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the settings of a node, after [`load`](Self::load).
+    pub fn settings(&self) -> Settings {
+        let Kerberos { max_life, max_renewable_life, max_datagram, .. } = *self;
+        let lockout = Lockout { failures: self.max_failures, seconds: self.lockout };
+        // The platform opens only TCP, and does not tell a system its interface.
+        let words = Vec::from_iter(arguments().flat_map(|argument| {
+            match argument.strip_prefix("--bind=") {
+                Some(value) => vec!["--bind".into(), value.into()],
+                None => vec![argument],
+            }
+        }));
+        let interface = words.windows(2).find(|pair| pair[0] == "--bind");
+        Settings {
+            realm: self.realm.clone(),
+            master: self.master.get().expect("A node starts only with a master key.").clone(),
+            policy: Policy { max_life, max_renewable_life, lockout, max_datagram },
+            interface: interface.and_then(|pair| pair[1].parse().ok()),
+        }
+    }
+}
+
+fn arguments() -> impl Iterator<Item = String> {
+    std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned())
+}
+
+fn realm(text: &str) -> Result<String, String> {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
+    match (1..=MAX_REALM).contains(&text.len()) && text.bytes().all(is_plain) {
+        true => Ok(text.into()),
+        false => Err(format!("a realm has 1 to {MAX_REALM} letters, digits, dots and hyphens")),
+    }
+}
