@@ -78,8 +78,8 @@ impl Acceptor {
         if self.mutant == Some(Mutant::NoTimestamp) {
             authenticator.time = Time(self.now);
         }
-        let is_client =
-            authenticator.client.parts == ticket.client.parts && authenticator.realm == ticket.realm;
+        let is_client = authenticator.client.parts == ticket.client.parts
+            && authenticator.realm == ticket.realm;
         let is_client = is_client || self.mutant == Some(Mutant::TrustsName);
         require(is_client, code::BADMATCH, "the ticket is that of another client")?;
         require((authenticator.time.0 - self.now).abs() <= MAX_SKEW, code::SKEW, SKEW)?;

@@ -94,7 +94,8 @@ impl Client {
 
     /// Returns a login that proves this key.
     pub fn log_in(&mut self, body: &RequestBody, key: Key, now: Now) -> TicketRequest {
-        let time = Timestamp { time: Time(now.seconds), microseconds: Some(now.microseconds.into()) };
+        let time =
+            Timestamp { time: Time(now.seconds), microseconds: Some(now.microseconds.into()) };
         let proof = key.encrypt(usage::TIMESTAMP, &time.encode(), &mut self.entropy);
         let items = vec![
             Preauthentication::new(padata::ENC_TIMESTAMP, &proof),
@@ -111,7 +112,13 @@ impl Client {
     }
 
     /// Does the same with any ticket and key.
-    pub fn ask_with(&mut self, body: &RequestBody, ticket: &Ticket, key: Key, now: Now) -> TicketRequest {
+    pub fn ask_with(
+        &mut self,
+        body: &RequestBody,
+        ticket: &Ticket,
+        key: Key,
+        now: Now,
+    ) -> TicketRequest {
         let body = &RequestBody { client: None, ..body.clone() };
         let checksum = Some(key.checksum(usage::TGS_BODY, &body.encode()));
         let authenticator = Authenticator { checksum, ..self.authenticator(now) };
@@ -153,7 +160,8 @@ impl Client {
             sequence: Some(sequence),
             ..self.authenticator(now)
         };
-        let presentation = self.present(&with.ticket, with.key, usage::AUTHENTICATOR, authenticator);
+        let presentation =
+            self.present(&with.ticket, with.key, usage::AUTHENTICATOR, authenticator);
         let sender = Ipv4Addr::UNSPECIFIED.into();
         let second = envelope::seal(&subkey, payload, sequence, sender, &mut self.entropy);
         let bytes = envelope::join(version, &presentation.request.encode(), &second).into();
@@ -172,11 +180,16 @@ impl TicketRequest {
         let content = key.decrypt(usage, &reply.content).and_then(|plain| decode_content(&plain));
         let content = content.ok_or_else(forged)?;
         if mutant != Some(Mutant::TrustsReply) {
-            let is_service = self.service.as_ref().is_some_and(|it| it.parts == content.service.parts);
-            let sum = Preauthentication::find(content.preauthentication.as_deref(), padata::REQ_ENC_PA_REP);
+            let is_service =
+                self.service.as_ref().is_some_and(|it| it.parts == content.service.parts);
+            let sum = Preauthentication::find(
+                content.preauthentication.as_deref(),
+                padata::REQ_ENC_PA_REP,
+            );
             let is_checked = usage == usage::AS_REPLY && content.flags.has(flag::ENC_PA_REP);
             let is_intact = !is_checked
-                || sum.is_some_and(|it| *it == key.checksum(usage::AS_REQUEST, &self.bytes).encode());
+                || sum
+                    .is_some_and(|it| *it == key.checksum(usage::AS_REQUEST, &self.bytes).encode());
             let holds = content.nonce == self.nonce && is_service && is_intact;
             require(holds, code::MODIFIED, "the response answers another request")?;
         }
@@ -209,7 +222,8 @@ impl Call {
         if first.is_empty() {
             return Err(error(second));
         }
-        let payload = envelope::open(&self.subkey, self.presentation.finish(first)?.sequence, second)?;
+        let payload =
+            envelope::open(&self.subkey, self.presentation.finish(first)?.sequence, second)?;
         match payload[..] {
             [0, result, ..] => Ok((result, payload.slice(2..))),
             _ => Err(forged()),

@@ -130,7 +130,7 @@ fn set_length(out: &mut Vec<u8>, begin: usize) {
 pub(crate) fn take<'a>(tag: u8, input: &mut &'a [u8]) -> Option<&'a [u8]> {
     let &[found, first] = input.split_off(..2)? else { return None };
     let length = match usize::from(first) {
-        short @ ..0x80 => short,
+        short @ ..=0x7f => short,
         long @ 0x81..=0x84 => {
             let digits = input.split_off(..long - 0x80)?;
             digits.iter().fold(0, |length, &digit| length << 8 | usize::from(digit))
@@ -278,7 +278,9 @@ impl Der for Time {
         let day = days - days_before(year, month) + 1;
         let pairs = [year / 100, year, month, day, second / 3600, second / 60 % 60, second % 60];
         out.extend_from_slice(&[GENERALIZED_TIME, 15]);
-        out.extend(pairs.iter().flat_map(|pair| [pair / 10, *pair].map(|it| b'0' + (it % 10) as u8)));
+        out.extend(
+            pairs.iter().flat_map(|pair| [pair / 10, *pair].map(|it| b'0' + (it % 10) as u8)),
+        );
         out.push(b'Z');
     }
 

@@ -28,7 +28,9 @@ impl Entry {
         let counted = |bytes: &[u8]| [&(bytes.len() as u16).to_be_bytes(), bytes].concat();
         let name = Name::new(&self.name);
         let mut entry = (name.parts.len() as u16).to_be_bytes().to_vec();
-        entry.extend([&self.realm].into_iter().chain(&name.parts).flat_map(|it| counted(it.as_bytes())));
+        entry.extend(
+            [&self.realm].into_iter().chain(&name.parts).flat_map(|it| counted(it.as_bytes())),
+        );
         entry.extend([name.kind as u32, time].map(u32::to_be_bytes).as_flattened());
         entry.extend([self.version as u8, 0, self.key.kind() as u8]);
         entry.extend(counted(self.key.bytes()));

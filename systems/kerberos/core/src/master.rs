@@ -65,7 +65,12 @@ impl MasterKey {
     }
 
     /// Encrypts a page of a backup.
-    pub fn seal_page(&self, realm: &str, page: &[(String, Principal)], with: &mut Entropy) -> Bytes {
+    pub fn seal_page(
+        &self,
+        realm: &str,
+        page: &[(String, Principal)],
+        with: &mut Entropy,
+    ) -> Bytes {
         seal(&self.backups, &(realm, page), with)
     }
 

@@ -25,5 +25,6 @@ pub fn main() -> ExitCode {
         ("kerberos/stolen-ticket", include_str!("../../stories/stolen-ticket.story")),
         ("kerberos/late-replay", include_str!("../../stories/late-replay.story")),
     ]);
-    commands::system::main_with::<node::Kerberos, cli::Command>()
+    cli::list_principals()
+        .unwrap_or_else(commands::system::main_with::<node::Kerberos, cli::Command>)
 }

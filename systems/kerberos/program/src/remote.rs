@@ -144,9 +144,8 @@ impl Session {
         let ticket = self.admin_ticket().await?;
         let call = self.client.call(ADMINISTER, kerberos::pack(request).into(), &ticket, now());
         match call.finish(&self.link.exchange(&call.bytes).await?)? {
-            (result::SUCCESS, payload) => {
-                postcard::from_bytes(&payload).map_err(|_| Refusal::malformed("the response").into())
-            }
+            (result::SUCCESS, payload) => postcard::from_bytes(&payload)
+                .map_err(|_| Refusal::malformed("the response").into()),
             (_, text) => Err(Error::Denied(String::from_utf8_lossy(&text).into())),
         }
     }

@@ -170,7 +170,8 @@ impl Key {
 
     /// Returns the plaintext, unless another key or use has made it, or somebody has changed it.
     pub fn decrypt(&self, usage: u32, encrypted: &Encrypted) -> Option<Vec<u8>> {
-        (encrypted.kind == self.kind as i64).then(|| self.cipher(usage).decrypt(&encrypted.cipher))?
+        (encrypted.kind == self.kind as i64)
+            .then(|| self.cipher(usage).decrypt(&encrypted.cipher))?
     }
 
     /// Returns the keyed checksum of some bytes.
@@ -220,7 +221,8 @@ impl Cipher {
         let (cipher, tag) = encrypted.split_at(length);
         let mut text = cipher.to_vec();
         primitives::decrypt(self.encryption.bytes(), &mut text);
-        let covered: [&[u8]; 2] = if kind.has_sha2() { [&[0; BLOCK], cipher] } else { [&[], &text] };
+        let covered: [&[u8]; 2] =
+            if kind.has_sha2() { [&[0; BLOCK], cipher] } else { [&[], &text] };
         is_same(&self.integrity.mac(&covered)[..tag.len()], tag).then(|| {
             text.drain(..BLOCK);
             text

@@ -211,7 +211,9 @@ impl Database {
             }
             Change::Add(name, principal) => self.store(&name, &principal),
             Change::Restore(page) => page.iter().for_each(|(name, it)| self.store(name, it)),
-            Change::Keys { name, keys, has_password } => self.set_keys(&name, keys, has_password)?,
+            Change::Keys { name, keys, has_password } => {
+                self.set_keys(&name, keys, has_password)?
+            }
             Change::Remove(name) => {
                 let position = Position { name: name.as_bytes(), revision: 0 };
                 self.principals.remove(position).then_some(()).ok_or(Outcome::Unknown)?;
@@ -236,7 +238,9 @@ impl Database {
 
     fn load_unlocked(&self, client: &Identity, now: i64) -> Result<Principal, Outcome> {
         match self.load(&client.name) {
-            Some(it) if (it.id, it.version) != (client.id, client.version) => Err(Outcome::Outdated),
+            Some(it) if (it.id, it.version) != (client.id, client.version) => {
+                Err(Outcome::Outdated)
+            }
             Some(it) if it.is_locked(now) => Err(Outcome::Locked),
             other => other.ok_or(Outcome::Outdated),
         }
@@ -247,7 +251,8 @@ impl Database {
     }
 
     fn store(&mut self, name: &str, principal: &Principal) {
-        self.count += u64::from(put(&mut self.principals, name.as_bytes(), &crate::pack(principal)));
+        self.count +=
+            u64::from(put(&mut self.principals, name.as_bytes(), &crate::pack(principal)));
     }
 }
 

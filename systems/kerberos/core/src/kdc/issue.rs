@@ -106,7 +106,9 @@ impl Issue<'_> {
 /// Returns the first type in a request that the service knows too, since it has such a key.
 pub fn session_kind(body: &RequestBody, service_keys: &[Key]) -> Result<KeyKind, Refusal> {
     let mut wanted = body.key_kinds.iter().filter_map(|&number| KeyKind::from_number(number));
-    wanted.find(|&kind| service_keys.iter().any(|key| key.kind() == kind)).ok_or_else(no_common_kind)
+    wanted
+        .find(|&kind| service_keys.iter().any(|key| key.kind() == kind))
+        .ok_or_else(no_common_kind)
 }
 
 pub fn no_common_kind() -> Refusal {

@@ -89,13 +89,15 @@ impl Login {
         }
         require(!service.rights.is_login_only, code::MUST_USE_USER2USER, LOGIN_ONLY)?;
         self.terms(kdc, now)?;
-        let (keys, service_keys) = (kdc.keys(&name, client)?, kdc.keys(&self.service.text(), service)?);
+        let (keys, service_keys) =
+            (kdc.keys(&name, client)?, kdc.keys(&self.service.text(), service)?);
         let key_of = |&kind: &i64| keys.iter().find(|key| key.kind() as i64 == kind).copied();
         let first = self.body.key_kinds.iter().find_map(key_of).ok_or_else(no_common_kind)?;
         let session_kind = session_kind(&self.body, &service_keys)?;
         let identity = Identity::of(&name, client);
         let service_key = (service_keys[0], Some(service.version));
-        let right = |key| Verdict::Right { client: identity.clone(), key, service_key, session_kind };
+        let right =
+            |key| Verdict::Right { client: identity.clone(), key, service_key, session_kind };
         if kdc.mutant == Some(Mutant::NoPreauthentication) {
             return self.respond(kdc, request, right(first), now);
         }
@@ -169,7 +171,8 @@ impl Login {
     /// Returns an error that tells the client how to prove its password.
     fn challenge(&self, kdc: &Kdc, code: i64, text: &str, keys: &[Key]) -> Refusal {
         let place = |kind: KeyKind| self.body.key_kinds.iter().position(|&it| it == kind as i64);
-        let mut kinds = Vec::from_iter(keys.iter().map(Key::kind).filter(|&it| place(it).is_some()));
+        let mut kinds =
+            Vec::from_iter(keys.iter().map(Key::kind).filter(|&it| place(it).is_some()));
         kinds.sort_by_key(|&kind| place(kind));
         let timestamp = Preauthentication { kind: padata::ENC_TIMESTAMP, value: Bytes::new() };
         let methods = Vec::from([self.recipes(kdc, kinds), timestamp]);

@@ -104,7 +104,10 @@ impl Session {
             SET_PASSWORD => PasswordChange::decode(&payload).map(|change| {
                 let name = change.name.map_or(client.name.clone(), |name| name.text());
                 let foreign = change.realm.filter(|realm| *realm != kdc.realm);
-                Task::Password(foreign.iter().fold(name, |name, it| name + "@" + it), change.password)
+                Task::Password(
+                    foreign.iter().fold(name, |name, it| name + "@" + it),
+                    change.password,
+                )
             }),
             _ => postcard::from_bytes(&payload).ok().map(Task::Admin),
         };
@@ -117,7 +120,9 @@ impl Session {
         let task = self.task.as_ref().map_err(Clone::clone)?;
         let entropy = &mut kdc.sessions.child(&[&request.digest, b"change"]);
         match (input, task) {
-            (Input::Reply(Reply::Outcome(Outcome::Done, _)), _) => Ok(Progress::Done(Response::Done)),
+            (Input::Reply(Reply::Outcome(Outcome::Done, _)), _) => {
+                Ok(Progress::Done(Response::Done))
+            }
             (Input::Reply(Reply::Outcome(outcome, _)), _) => Err(denial(outcome, task.subject())),
             (Input::Reply(Reply::Page(page)), Task::Admin(admin::Request::Backup(_))) => {
                 let last = page.last().map(|(name, _)| name.clone()).unwrap_or_default();
@@ -158,11 +163,14 @@ impl Session {
         subject: Result<Principal, Denial>,
         entropy: &mut Entropy,
     ) -> Result<Progress, Denial> {
-        use admin::Request::{Add, Backup, Describe, Export, List, Remove, Restore, SetKeys, Unlock};
+        use admin::Request::{
+            Add, Backup, Describe, Export, List, Remove, Restore, SetKeys, Unlock,
+        };
         let change = match request.clone() {
             Add(name, new, rights) => {
                 principal::check_name(&name).map_err(refused)?;
-                let (id, keys) = (u64::from_be_bytes(entropy.bytes()), seal(kdc, &name, &new, entropy)?);
+                let (id, keys) =
+                    (u64::from_be_bytes(entropy.bytes()), seal(kdc, &name, &new, entropy)?);
                 Change::Add(name, Principal::new(id, keys, new.has_password, rights))
             }
             SetKeys(name, new) if name == ROOT || is_built_in(&name) && new.has_password => {

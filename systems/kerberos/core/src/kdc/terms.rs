@@ -6,8 +6,8 @@ use super::Policy;
 use crate::database::MAX_SKEW;
 use crate::messages::flag::{
     ANONYMOUS, CNAME_IN_ADDL_TKT, ENC_PA_REP, ENC_TKT_IN_SKEY, FORWARDABLE, FORWARDED, INITIAL,
-    INVALID, MAY_POSTDATE, POSTDATED, PRE_AUTHENT, PROXIABLE, PROXY, RENEW, RENEWABLE, RENEWABLE_OK,
-    TRANSITED_POLICY_CHECKED, VALIDATE,
+    INVALID, MAY_POSTDATE, POSTDATED, PRE_AUTHENT, PROXIABLE, PROXY, RENEW, RENEWABLE,
+    RENEWABLE_OK, TRANSITED_POLICY_CHECKED, VALIDATE,
 };
 use crate::messages::{Flags, RequestBody, TicketContent, Time};
 use crate::refusal::{Refusal, code, require};
@@ -109,9 +109,9 @@ impl Terms {
             false => options.has(RENEWABLE_OK).then(|| wish(body.until)),
         };
         let limit = self.renew_until.filter(|_| held.has(RENEWABLE));
-        let renew_until = wish.zip(limit).map(|(wish, limit)| {
-            wish.min(limit).min(start + i64::from(policy.max_renewable_life))
-        });
+        let renew_until = wish
+            .zip(limit)
+            .map(|(wish, limit)| wish.min(limit).min(start + i64::from(policy.max_renewable_life)));
         let least = if options.has(RENEWABLE) { start } else { end };
         let renew_until = renew_until.filter(|&last| last > least);
         flags |= renew_until.map_or(0, |_| RENEWABLE);

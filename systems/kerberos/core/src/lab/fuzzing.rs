@@ -35,9 +35,10 @@ pub fn decode(input: &[u8]) {
     let _ = (TicketContent::decode(input), Authenticator::decode(input));
     let _ = (ErrorMessage::decode(input), client::decode_content(input));
     let mut bob = realm::client("bob");
-    let mut requests = Vec::from([(SET_PASSWORD, passwords), (ADMINISTER, admin)].map(|it| {
-        bob.call(it.0, Bytes::copy_from_slice(input), it.1, after(0)).bytes
-    }));
+    let mut requests = Vec::from(
+        [(SET_PASSWORD, passwords), (ADMINISTER, admin)]
+            .map(|it| bob.call(it.0, Bytes::copy_from_slice(input), it.1, after(0)).bytes),
+    );
     if let Some(body) = RequestBody::decode(input) {
         let again = RequestBody::decode(&body.encode()).expect("An encoding is valid.");
         assert_eq!(again.encode(), body.encode());

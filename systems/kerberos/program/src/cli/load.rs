@@ -33,7 +33,12 @@ pub struct Load {
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
     /// The nodes of the KDC
-    #[arg(long, value_name = "IP:PORT,...", value_delimiter = ',', default_value = "127.0.0.1:8800")]
+    #[arg(
+        long,
+        value_name = "IP:PORT,...",
+        value_delimiter = ',',
+        default_value = "127.0.0.1:8800"
+    )]
     endpoints: Vec<SocketAddr>,
     #[command(flatten)]
     flags: BenchFlags,
@@ -54,7 +59,8 @@ impl Load {
         let name = Vec::from_iter(self.endpoints.iter().map(ToString::to_string)).join(",");
         let service = self.service.unwrap_or(client.name.clone());
         let targets = [Centre { name, nodes: self.endpoints, client, service }];
-        let measured = runtime()?.block_on(bench::run(&self.flags, &self.operations, &targets, &[]));
+        let measured =
+            runtime()?.block_on(bench::run(&self.flags, &self.operations, &targets, &[]));
         self.flags.write_chart(&measured.map_err(Failure::new)?)
     }
 }

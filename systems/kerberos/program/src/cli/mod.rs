@@ -5,8 +5,11 @@ mod backups;
 mod load;
 mod principals;
 
-use clap::Subcommand;
+use std::process::ExitCode;
+
+use clap::{Parser, Subcommand};
 use commands::failure::Failure;
+use commands::program::{asks_for_json, finish, introduce, parse};
 use commands::system::OwnCommand;
 
 pub use access::Credentials;
@@ -30,7 +33,7 @@ pub enum Command {
     Restore(backups::Restore),
     /// Measure the logins and tickets of any KDC over UDP
     Load(load::Load),
-    /// List the principals
+    /// List the principals. `list` does the same, unless the name of a protocol follows
     #[command(name = "principals")]
     List(principals::List),
 }
@@ -49,4 +52,25 @@ impl OwnCommand for Command {
             Command::List(list) => list.run(),
         }
     }
+}
+
+#[derive(Parser)]
+#[command(name = "synod-kerberos")]
+enum Listing {
+    /// List the principals. With the name of a protocol or --markdown, describe the lab's instead
+    List(principals::List),
+}
+
+/// Runs `list` for principals, if the arguments ask for that. The lab has a command of this name.
+pub fn list_principals() -> Option<ExitCode> {
+    let arguments = Vec::from_iter(std::env::args_os());
+    let is_for_lab = arguments.windows(2).any(|pair| {
+        let follows_switch = pair[0] == "list" || pair[0] == "--json";
+        pair[1] == "--markdown" || follows_switch && !pair[1].as_encoded_bytes().starts_with(b"-")
+    });
+    (arguments.get(1)? == "list" && !is_for_lab).then(|| {
+        introduce::<Listing>();
+        let Listing::List(list) = parse(arguments);
+        finish(list.run(), asks_for_json())
+    })
 }

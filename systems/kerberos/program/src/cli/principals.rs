@@ -166,7 +166,9 @@ impl Keytab {
         let path = &self.file;
         let mut bytes = match std::fs::read(path) {
             Ok(bytes) if !bytes.is_empty() => bytes,
-            Err(error) if error.kind() != ErrorKind::NotFound => return Err(file::fail(path, error)),
+            Err(error) if error.kind() != ErrorKind::NotFound => {
+                return Err(file::fail(path, error));
+            }
             _ => keytab::EMPTY.into(),
         };
         let decoded = keytab::decode(&bytes);
@@ -183,7 +185,8 @@ impl Keytab {
         // Programs use the highest version, so the keys of a removed principal would hide the new.
         let hides = |it: &Entry| it.name == name && it.realm == realm && it.version >= version;
         if old.iter().any(|it| hides(it) && !new.contains(it)) {
-            let why = format!("it has the keys of an earlier {name}: delete it, or name a new file");
+            let why =
+                format!("it has the keys of an earlier {name}: delete it, or name a new file");
             return Err(file::fail(path, why));
         }
         for entry in new.iter().filter(|entry| !old.contains(entry)) {

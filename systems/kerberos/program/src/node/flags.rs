@@ -78,12 +78,13 @@ impl Kerberos {
         let Kerberos { max_life, max_renewable_life, max_datagram, .. } = *self;
         let lockout = Lockout { failures: self.max_failures, seconds: self.lockout };
         // The platform opens only TCP, and does not tell a system its interface.
-        let words = Vec::from_iter(arguments().flat_map(|argument| {
-            match argument.strip_prefix("--bind=") {
-                Some(value) => vec!["--bind".into(), value.into()],
-                None => vec![argument],
-            }
-        }));
+        let words =
+            Vec::from_iter(arguments().flat_map(
+                |argument| match argument.strip_prefix("--bind=") {
+                    Some(value) => vec!["--bind".into(), value.into()],
+                    None => vec![argument],
+                },
+            ));
         let interface = words.windows(2).find(|pair| pair[0] == "--bind");
         Settings {
             realm: self.realm.clone(),

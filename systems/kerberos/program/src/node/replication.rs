@@ -107,7 +107,8 @@ impl Centre {
     }
 
     async fn has_started(&self) -> bool {
-        self.is_founded.initialized() || timeout(START_TIMEOUT, self.is_founded.wait()).await.is_ok()
+        self.is_founded.initialized()
+            || timeout(START_TIMEOUT, self.is_founded.wait()).await.is_ok()
     }
 
     async fn derive(&self, derivation: Derivation) -> Input {
@@ -136,8 +137,10 @@ async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings) {
     } else if known.name != own.name {
         give_up(format!("this cluster has the realm {0}: start it with --realm {0}", known.name));
     } else if known.key_check != own.key_check {
-        give_up("the keys of this cluster are encrypted with another master key: give all nodes \
-                 the same --master-key-file");
+        give_up(
+            "the keys of this cluster are encrypted with another master key: give all nodes \
+                 the same --master-key-file",
+        );
     }
     _ = centre.is_founded.set(());
 }

@@ -54,7 +54,8 @@ impl Application for Replicas {
     /// Draws from few proofs at a time, so that many are retransmissions or replays.
     fn operation(count: u64, random: &mut Random) -> Call {
         let (name, keys) = (String::from("alice"), Bytes::from(vec![count as u8]));
-        let (now, mut small) = (1000 + count as u32 % 4096 * PACE, |below| random.below(below) as u8);
+        let (now, mut small) =
+            (1000 + count as u32 % 4096 * PACE, |below| random.below(below) as u8);
         let time = now - now % (8 * PACE);
         let proof = Proof { time, id: [small(8); 8], request: [small(2); 12], now };
         let client = Identity { name: name.clone(), id: 1, version: 1 + u32::from(small(2)) };

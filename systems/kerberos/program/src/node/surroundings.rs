@@ -48,7 +48,8 @@ pub fn create(flags: &Kerberos, data: &Path, port: Option<u16>) -> Result<Surrou
                 folder.display()
             ));
         }
-        let cluster: Option<Value> = serde_json::from_str(&file::read(&data.join("cluster.json"))?).ok();
+        let cluster: Option<Value> =
+            serde_json::from_str(&file::read(&data.join("cluster.json"))?).ok();
         let nodes = cluster.and_then(|cluster| cluster["nodes"].as_u64()).unwrap_or(1) as u16;
         let text = configuration(&flags.realm, (0..nodes).map(|it| port + PORTS_PER_NODE * it));
         let path = absolute(data).map_err(|error| file::fail(data, error))?.join("krb5.conf");

@@ -54,7 +54,8 @@ impl Client for Workload {
         let named = || std::env::var_os(MASTER_KEY_VARIABLE).map(PathBuf::from);
         let master_key_file = OWN_MASTER_KEY.get().cloned().or_else(named);
         let credentials = Credentials { master_key_file, keytab: None };
-        let mut session = credentials.log_in(Link::stream(node).await?).await.map_err(io::Error::other)?;
+        let mut session =
+            credentials.log_in(Link::stream(node).await?).await.map_err(io::Error::other)?;
         let tickets = session.log_in(&ticket_service(&session.client.realm)).await;
         Ok(Workload(session, tickets.map_err(|error| io::Error::other(error.to_string()))?))
     }

@@ -47,9 +47,12 @@ impl Monitor<Request, Indication> for Authentication {
                 return Ok(());
             }
             // The body of a login is not protected: only Alice can notice that it was changed.
-            Indication::Issued { client, service, is_login } if client == "alice" => match is_login {
+            Indication::Issued { client, service, is_login } if client == "alice" => match is_login
+            {
                 true if !self.has_logged_in => "The KDC lets Alice log in, and she has not tried.",
-                false if service != "bob" => "The KDC grants a ticket that Alice has not asked for.",
+                false if service != "bob" => {
+                    "The KDC grants a ticket that Alice has not asked for."
+                }
                 _ => return Ok(()),
             },
             Indication::Accepts { client, number, minute } if client == "alice" => {
@@ -101,7 +104,9 @@ fn secrecy(parties: &[&Party]) -> Result<(), String> {
     if mallory.keys.len() == 1 {
         return Ok(());
     }
-    let Reply::Page(all) = centre.database.query(&Query::List(String::new())) else { return Ok(()) };
+    let Reply::Page(all) = centre.database.query(&Query::List(String::new())) else {
+        return Ok(());
+    };
     let master = realm::master();
     for (name, principal) in all.iter().filter(|(name, _)| name != "mallory") {
         if master.open(name, &principal.keys).iter().flatten().any(|it| mallory.keys.contains(it)) {
@@ -166,8 +171,12 @@ impl Exhibit for Party {
     /// Lets Mallory wait rarely, because Alice then has to catch up with the time.
     fn request(_: &Lab<Self>, node: NodeId, _: u64, random: &mut Random) -> Option<Request> {
         let attack = Request::ALL[1 + random.below(Request::ALL.len() as u64 - 1) as usize];
-        let attack = if attack == Request::Wait && random.chance(2, 3) { Request::Replay } else { attack };
-        [(ALICE, Request::Connect), (MALLORY, attack)].into_iter().find(|it| it.0 == node).map(|it| it.1)
+        let attack =
+            if attack == Request::Wait && random.chance(2, 3) { Request::Replay } else { attack };
+        [(ALICE, Request::Connect), (MALLORY, attack)]
+            .into_iter()
+            .find(|it| it.0 == node)
+            .map(|it| it.1)
     }
 
     fn within(lab: &Lab<Self>, parties: &[&Self]) -> bool {

@@ -82,7 +82,10 @@ impl Mallory {
             Request::Impersonate => {
                 let body = forger.body(TICKETS);
                 let proofs = self.keys.iter().map(|&key| forger.log_in(&body, key, now).bytes);
-                pick([encode_request(tag::AS_REQ, Vec::new(), &body)].into_iter().chain(proofs), out)
+                pick(
+                    [encode_request(tag::AS_REQ, Vec::new(), &body)].into_iter().chain(proofs),
+                    out,
+                )
             }
             Request::Login => {
                 let body = forger.body("bob");

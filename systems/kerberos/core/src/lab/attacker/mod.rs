@@ -74,7 +74,7 @@ impl Process for Party {
                 match decode_reply(&response) {
                     Some(reply) => {
                         let (client, service) = (reply.client.text(), reply.ticket.service.text());
-                        let is_login = reply.kind == tag::AS_REP.into();
+                        let is_login = reply.kind == i64::from(tag::AS_REP);
                         out.indicate(Indication::Issued { client, service, is_login });
                         send(response, minute, out);
                     }
@@ -153,7 +153,8 @@ fn accept(
         return Err("the authenticator has been used".into());
     }
     recent.remember(&proof, Outcome::Done);
-    let (client, number) = (accepted.authenticator.client.text(), accepted.authenticator.microseconds);
+    let (client, number) =
+        (accepted.authenticator.client.text(), accepted.authenticator.microseconds);
     out.indicate(Indication::Accepts { client, number, minute });
     send(accepted.reply(None, &mut realm::entropy("bob").child(&[bytes])).encode(), minute, out);
     Ok(())

@@ -121,8 +121,18 @@ impl Exhibit for Node {
         ],
         steps: &[
             shortest!(mutant = "stale-copy", nodes = 3, steps = 1),
-            shortest!(mutant = "responds-early", nodes = 3, settings = "guesses=3 change=false", steps = 1),
-            shortest!(mutant = "counts-retransmissions", nodes = 3, settings = "retransmission=true", steps = 1),
+            shortest!(
+                mutant = "responds-early",
+                nodes = 3,
+                settings = "guesses=3 change=false",
+                steps = 1
+            ),
+            shortest!(
+                mutant = "counts-retransmissions",
+                nodes = 3,
+                settings = "retransmission=true",
+                steps = 1
+            ),
         ],
         runs: &[("*", 600)],
         sizes: &[3],
@@ -164,7 +174,11 @@ impl Exhibit for Node {
         }
         let attempt = count / 2 + random.below(3);
         let password = [Password::Old, Password::New].get((attempt as usize + 2) % 5);
-        Some(Request::Login { id: count + 1, attempt, password: *password.unwrap_or(&Password::Guess) })
+        Some(Request::Login {
+            id: count + 1,
+            attempt,
+            password: *password.unwrap_or(&Password::Guess),
+        })
     }
 
     fn bounds(_: &Lab<Self>) -> Bounds {

@@ -46,7 +46,11 @@ named! {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Request {
     /// Two logins with the same attempt have the same bytes: one is a retransmission.
-    Login { id: u64, attempt: u64, password: Password },
+    Login {
+        id: u64,
+        attempt: u64,
+        password: Password,
+    },
     SetPassword,
     Unlock,
 }
@@ -91,7 +95,8 @@ impl Process for Node {
             (Node::Front(front), Request::Login { id, attempt, password }) => {
                 let mut alice = realm::client("alice");
                 alice.entropy = alice.entropy.child(&[&attempt.to_be_bytes()]);
-                let (body, key) = (alice.body(TICKETS), ["alice", "new", "guess"][password as usize]);
+                let (body, key) =
+                    (alice.body(TICKETS), ["alice", "new", "guess"][password as usize]);
                 let login = alice.log_in(&body, realm::key(key), after(0));
                 let (exchange, step) = front.kdc.begin(login.bytes.clone(), arrival(0));
                 front.open.insert(id, (exchange, login));

@@ -1,0 +1,11 @@
+//! Tests of the core. They form one program, which is linked once.
+
+mod database;
+mod formats;
+mod logins;
+mod management;
+mod support;
+mod tickets;
+mod vectors;
+
+pinned::tests!(kerberos::lab::entries());

@@ -1,0 +1,92 @@
+//! What holds across nodes, and across their deaths.
+
+use std::fs;
+use std::net::UdpSocket;
+use std::time::Duration;
+
+use kerberos::client::{encode_request, error};
+use kerberos::code;
+use kerberos::envelope::CHANGE_PASSWORD;
+use kerberos::messages::{Der, KdcRequest, tag};
+use kerberos::principal::PASSWORD_SERVICE;
+use testkit::{Cluster, wait_for};
+
+use crate::support::{PROGRAM, QUICK, Site, TICKETS, client, key, login, now};
+
+#[test]
+fn passwords_locks_and_replays_hold_on_every_node_and_survive_kills() {
+    let mut site = Site(Cluster::new(PROGRAM, 3));
+    let (old, new) = (key("alice", "old"), key("alice", "new"));
+    site.run(0, &format!("add alice --password old {QUICK}")).unwrap();
+    let first = login("alice", old, PASSWORD_SERVICE);
+    let response = site.send(1, &first.bytes);
+    assert_eq!(site.send(2, &first.bytes), response, "a retransmission");
+    let items = KdcRequest::decode_as(tag::AS_REQ, &first.bytes).unwrap().preauthentication;
+    let replay = encode_request(tag::AS_REQ, items.unwrap(), &client("alice").body(TICKETS));
+    assert_eq!(error(&site.send(0, &replay)).code, code::REPEAT);
+
+    let ticket = first.finish(&response, None).unwrap();
+    let change = client("alice").call(CHANGE_PASSWORD, "new".into(), &ticket, now());
+    assert_eq!(change.finish(&site.send(2, &change.bytes)).unwrap().0, 0);
+    for node in 0..3 {
+        assert_eq!(site.log_in(node, "alice", old).err(), Some(code::PREAUTH_FAILED));
+        assert!(site.log_in(node, "alice", new).is_ok());
+    }
+
+    let leader = site.0.leader_after(0);
+    site.0.kill(leader.node);
+    let others = [1, 2].map(|it| (leader.node + it) % 3);
+    for guess in 0..5 {
+        assert!(site.log_in(others[guess % 2], "alice", old).is_err());
+    }
+    site.0.kill_all();
+    site.0.start().unwrap();
+    assert_eq!(site.log_in(leader.node, "alice", new).err(), Some(code::CLIENT_REVOKED));
+    site.run(1, "unlock alice").unwrap();
+    assert!(site.log_in(leader.node, "alice", new).is_ok());
+
+    for file in fs::read_dir(site.0.node_data(0)).unwrap() {
+        let bytes = fs::read(file.unwrap().path()).unwrap_or_default();
+        let used = bytes.chunks(4096).take(64).flatten().copied().collect::<Vec<u8>>();
+        assert!(!used.windows(16).any(|it| it == old.bytes() || it == new.bytes()));
+    }
+}
+
+#[test]
+fn a_node_answers_datagrams_and_refuses_what_is_too_long() {
+    let site = Site(Cluster::new(PROGRAM, 1));
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+    socket.connect(site.0.endpoint(0)).unwrap();
+    socket.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
+    let request = encode_request(tag::AS_REQ, Vec::new(), &client("nobody").body(TICKETS));
+    let code = wait_for("a datagram", || {
+        let mut buffer = [0; 2048];
+        socket.send(b"garbage").and_then(|_| socket.send(&request)).ok()?;
+        let length = socket.recv(&mut buffer).ok()?;
+        Some(error(&buffer[..length]).code).filter(|&code| code != code::SVC_UNAVAILABLE)
+    });
+    assert_eq!(code, code::C_PRINCIPAL_UNKNOWN);
+    assert_eq!(error(&site.send(0, &[0x6a; 24 * 1024 + 1])).code, code::FIELD_TOOLONG);
+}
+
+#[test]
+fn a_node_does_not_serve_with_another_master_key_or_realm() {
+    let mut site = Site(Cluster::new(PROGRAM, 1));
+    site.run(0, "list").unwrap();
+    site.0.stop();
+    let (right, wrong) = (site.0.data().join("master.key"), site.folder().join("other.key"));
+    fs::write(&wrong, "0123456789abcdef".repeat(4)).unwrap();
+    let flag = |file: &std::path::Path| format!("--master-key-file={}", file.display());
+    for (flags, text) in [
+        (vec![], "needs --master-key-file"),
+        (vec![flag(&wrong)], "another master key"),
+        (vec![flag(&right), "--realm=OTHER".into()], "start it with --realm SYNOD.TEST"),
+    ] {
+        let arguments = [site.0.serve_arguments(0), flags].concat();
+        let exit = testkit::Running::spawn(PROGRAM, &arguments).wait_for_exit();
+        // Another test may have taken the port since the stop.
+        assert!(exit.stderr.contains(text) || exit.stderr.contains("is in use"), "{exit}");
+    }
+    fs::remove_file(right).unwrap();
+    assert!(site.0.start().unwrap_err().stderr.contains("put it back"));
+}

@@ -1,0 +1,8 @@
+//! Tests with real processes. They form one program, which is linked once.
+
+mod cluster;
+mod commands;
+mod stored;
+mod support;
+
+pinned::tests!(&[synod_kerberos::simulation::entry()]);

@@ -1,0 +1,61 @@
+//! What is kept in files: the samples of a log and of a backup, and the stories.
+
+use std::fs;
+
+use kerberos::code;
+use testkit::Cluster;
+
+use crate::support::{PROGRAM, Site, key, run, source};
+
+/// Starts a node with the files of the sample whose names pass a test.
+fn start(is_wanted: fn(&str) -> bool) -> Site {
+    Site(Cluster::prepared(PROGRAM, 1, &[], |data| {
+        for file in fs::read_dir(source("tests/samples/v1")).unwrap().map(Result::unwrap) {
+            let name = file.file_name().into_string().unwrap();
+            let is_of_node = name.starts_with('0');
+            let folder = if is_of_node { data.join("n0") } else { data.into() };
+            if is_wanted(&name) {
+                fs::create_dir_all(&folder).unwrap();
+                fs::copy(file.path(), folder.join(name)).unwrap();
+            }
+        }
+    }))
+}
+
+fn assert_has_the_sample(site: &Site) {
+    assert!(site.log_in(0, "alice", key("alice", "second")).is_ok());
+    assert_eq!(
+        site.log_in(0, "bob", key("alice", "second")).err(),
+        Some(code::C_PRINCIPAL_UNKNOWN)
+    );
+    assert!(site.run(0, "keytab host/www keys").unwrap().contains("version 1"));
+}
+
+#[test]
+fn a_node_serves_the_kept_log() {
+    assert_has_the_sample(&start(|_| true));
+}
+
+#[test]
+fn a_new_cluster_restores_the_kept_backup_and_its_own() {
+    let site = start(|name| name == "master.key" || name == "backup");
+    site.run(0, "restore data/backup").unwrap();
+    assert!(site.run(0, "backup own").unwrap().contains("6 principals"));
+    site.run(0, "remove alice").unwrap();
+    assert!(site.run(0, "restore own").unwrap_err().contains("--overwrite"));
+    site.run(0, "restore own --overwrite").unwrap();
+    assert_has_the_sample(&site);
+}
+
+#[test]
+fn the_stories_have_their_recorded_effects() {
+    for (name, end) in [
+        ("tickets", "trusts bob"),
+        ("stolen-ticket", "Bob takes Mallory for Alice"),
+        ("late-replay", "Bob accepts one request twice"),
+    ] {
+        run(&source(""), &format!("story kerberos/{name}")).unwrap();
+        let story = fs::read_to_string(source(&format!("../stories/{name}.story"))).unwrap();
+        assert!(story.contains(end), "{name}");
+    }
+}
