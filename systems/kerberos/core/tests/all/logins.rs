@@ -28,7 +28,8 @@ fn the_first_answer_asks_for_preauthentication_and_has_the_salt() {
 #[test]
 fn a_request_that_cannot_be_obeyed_gets_its_own_error() {
     let mut site = Site::new();
-    let cases: [(fn(&mut RequestBody), i64); 9] = [
+    type Change = fn(&mut RequestBody);
+    let cases: [(Change, i64); 9] = [
         (|body| body.key_kinds = vec![1, 3, 16, 23], code::ETYPE_NOSUPP),
         (|body| body.client = Some(Name::new("nobody")), code::C_PRINCIPAL_UNKNOWN),
         (|body| body.service = Some(Name::new("nothing")), code::S_PRINCIPAL_UNKNOWN),

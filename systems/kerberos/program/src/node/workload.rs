@@ -43,7 +43,7 @@ impl Client for Workload {
     const MODEL: ModelName = ModelName::Kv;
     const WRITES: &[&str] = &["put"];
     const READS: &[&str] = &["get"];
-    const UNCHECKED: &[&str] = &["login"];
+    const UNCHECKED: &[&str] = &["login", "add"];
 
     fn draw(operation: &'static str, number: u64, random: &mut Random) -> Call {
         let value = (operation == "put").then(|| number.to_string());
@@ -66,6 +66,13 @@ impl Client for Workload {
         let name = format!("synod-bench/{run:08x}-{}", call.key.as_deref().unwrap_or_default());
         match (call.operation, call.value.as_str()) {
             ("login", _) => _ = session.log_in(&ticket_service(&session.client.realm)).await?,
+            ("add", _) => {
+                let keys = KeyKind::ALL.map(|kind| session.client.entropy.key(kind)).into();
+                let name =
+                    format!("{name}-{:x}", u64::from_be_bytes(session.client.entropy.bytes()));
+                let new = NewKeys { keys, has_password: false };
+                session.administer(&Request::Add(name, new, Rights::default())).await?;
+            }
             (_, Some(value)) => put(session, name, value).await?,
             (_, None) => {
                 let ticket = match session.ask(&name, tickets).await {

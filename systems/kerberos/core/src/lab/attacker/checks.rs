@@ -131,14 +131,15 @@ impl Exhibit for Party {
     };
     const GROWING: &'static [&'static str] = &["moves"];
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 4, settings = "moves=1", states = 1)],
+        states: &[state_space!(nodes = 4, settings = "moves=1", states = 7_490)],
         steps: &[
-            shortest!(mutant = "no-authenticator", nodes = 4, settings = "moves=1", steps = 1),
-            shortest!(mutant = "no-replay-cache", nodes = 4, settings = "moves=1", steps = 1),
-            shortest!(mutant = "trusts-name", nodes = 4, steps = 1),
-            shortest!(mutant = "no-preauthentication", nodes = 4, steps = 1),
-            shortest!(mutant = "no-checksum", nodes = 4, settings = "moves=1", steps = 1),
-            shortest!(mutant = "trusts-reply", nodes = 4, settings = "moves=1", steps = 1),
+            shortest!(mutant = "no-authenticator", nodes = 4, settings = "moves=1", steps = 10),
+            shortest!(mutant = "no-timestamp", nodes = 4, steps = 14),
+            shortest!(mutant = "no-replay-cache", nodes = 4, settings = "moves=1", steps = 13),
+            shortest!(mutant = "trusts-name", nodes = 4, steps = 5),
+            shortest!(mutant = "no-preauthentication", nodes = 4, steps = 2),
+            shortest!(mutant = "no-checksum", nodes = 4, settings = "moves=1", steps = 8),
+            shortest!(mutant = "trusts-reply", nodes = 4, settings = "moves=1", steps = 6),
         ],
         runs: &[("*", 600)],
         sizes: &[4],

@@ -116,22 +116,22 @@ impl Exhibit for Node {
     const GROWING: &'static [&'static str] = &["guesses", "retransmission"];
     const PINNED: Pinned = Pinned {
         states: &[
-            state_space!(nodes = 3, states = 1),
-            state_space!(nodes = 3, settings = "guesses=3 change=false", states = 1),
+            state_space!(nodes = 3, states = 5_320),
+            state_space!(nodes = 3, settings = "guesses=3 change=false", states = 406),
         ],
         steps: &[
-            shortest!(mutant = "stale-copy", nodes = 3, steps = 1),
+            shortest!(mutant = "stale-copy", nodes = 3, steps = 9),
             shortest!(
                 mutant = "responds-early",
                 nodes = 3,
                 settings = "guesses=3 change=false",
-                steps = 1
+                steps = 9
             ),
             shortest!(
                 mutant = "counts-retransmissions",
                 nodes = 3,
                 settings = "retransmission=true",
-                steps = 1
+                steps = 11
             ),
         ],
         runs: &[("*", 600)],
