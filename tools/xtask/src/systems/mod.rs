@@ -6,6 +6,7 @@ mod coda;
 mod dynamo;
 mod etcd;
 mod gfs;
+mod kerberos;
 mod mapreduce;
 mod mesh;
 mod percolator;
@@ -29,6 +30,7 @@ pub const SYSTEMS: &[System] = &[
     spanner::SYSTEM,
     rpc::SYSTEM,
     coda::SYSTEM,
+    kerberos::SYSTEM,
     tracing::SYSTEM,
     mesh::SYSTEM,
 ];

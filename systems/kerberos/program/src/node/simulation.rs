@@ -45,7 +45,7 @@ impl Application for Replicas {
     };
     // The tests of `replica` reach all marks of the members, in many more runs.
     const PINNED: Pinned =
-        Pinned { runs: &[("*", 100)], sizes: &[4], sound: 3, marks_from: 5, ..Pinned::USUAL };
+        Pinned { runs: &[("*", 0)], sizes: &[4], sound: 3, marks_from: 5, ..Pinned::USUAL };
 
     fn order(seat: NodeId, founders: NodeSet) -> Self::Order {
         OverRaft::<Database>::order(seat, founders, None)

@@ -134,7 +134,7 @@ impl Exhibit for Party {
         states: &[state_space!(nodes = 4, settings = "moves=1", states = 7_490)],
         steps: &[
             shortest!(mutant = "no-authenticator", nodes = 4, settings = "moves=1", steps = 10),
-            shortest!(mutant = "no-timestamp", nodes = 4, steps = 14),
+            shortest!(mutant = "no-timestamp", nodes = 4, settings = "moves=1", steps = 12),
             shortest!(mutant = "no-replay-cache", nodes = 4, settings = "moves=1", steps = 13),
             shortest!(mutant = "trusts-name", nodes = 4, steps = 5),
             shortest!(mutant = "no-preauthentication", nodes = 4, steps = 2),

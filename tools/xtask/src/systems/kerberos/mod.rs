@@ -1,0 +1,23 @@
+//! The key distribution centre for clients of Kerberos 5.
+
+mod bench;
+mod checks;
+mod differential;
+mod realm;
+
+use crate::system::System;
+
+/// The chores of Kerberos.
+pub const SYSTEM: System = System {
+    name: "kerberos",
+    package: "synod-kerberos",
+    tested_program: "synod-kerberos",
+    generators: &[],
+    conformance: checks::CHECKS,
+    suite: Some(differential::run),
+    peer_name: "mit",
+    peer: || realm::mit_server("krb5kdc"),
+    benchmarks: &[bench::RATES, bench::PRINCIPALS],
+    promises: &[],
+    train: bench::train,
+};
