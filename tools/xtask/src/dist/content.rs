@@ -46,6 +46,7 @@ const DOCUMENTS: &[&str] = &[
     "systems/rpc/stories/",
     "systems/rpc/example/",
     "systems/coda/stories/",
+    "systems/kerberos/stories/",
 ];
 
 /// Programs that are built, and what is packed with them.
