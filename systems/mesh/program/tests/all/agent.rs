@@ -85,7 +85,7 @@ fn instances_follow_their_checks_and_outlive_their_agent() {
     assert_eq!(a.put("check/pass/service:y%2F1", Value::Null), 200);
     drop(service);
     b.expect("passing", &["y/1"]);
-    assert_eq!(b.put("force-leave/a", Value::Null), 400, "it is alive");
+    assert_eq!(b.put("force-leave/b", Value::Null), 400, "it is alive");
 
     drop(a);
     b.expect("passing", &[]);
