@@ -5,9 +5,9 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 
-use super::site::{PROJECT, Site};
+use super::site::{PROJECT, Site, provide_gfs};
 use crate::measure::{Benchmark, Round, Samples};
-use crate::process::Run;
+use crate::process::{Run, command};
 
 pub const BUILD: Benchmark = Benchmark {
     name: "build",
@@ -35,10 +35,8 @@ const WORK: [(&str, &str); 5] = [
 
 /// Runs a short load.
 pub fn train(program: &Path, profiles: &Path) -> Result<()> {
-    let mut site = Site::start(program)?;
-    let mut chaos = site.command("chaos --seed 1");
-    site.stop_servers()?;
-    chaos.env("LLVM_PROFILE_FILE", profiles).run()
+    provide_gfs(program)?;
+    command(program, "chaos --seed 1").env("LLVM_PROFILE_FILE", profiles).run()
 }
 
 fn build(round: &Round, samples: &mut Samples) -> Result<()> {

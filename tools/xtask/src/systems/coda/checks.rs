@@ -22,9 +22,12 @@ pub const CHECKS: &[Check] = &[
     },
 ];
 
-/// Git without the settings of this machine.
+/// Git without the settings of this machine, and without work in the background.
 const GIT: &str = "export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
-    git() { command git -c user.name=test -c user.email=test@example.invalid \"$@\"; }";
+    git() {
+        command git -c user.name=test -c user.email=test@example.invalid \
+            -c maintenance.auto=0 \"$@\"
+    }";
 
 /// The number of turns of each mount in `kills`.
 const TURNS: u64 = 8;
@@ -38,16 +41,16 @@ fn offline(program: &Path) -> Result<()> {
     site.sync("b a")?;
     site.shell("coda hoard a")?;
     site.stop_servers()?;
-    let work =
-        "cd a; sed -i s/h1/h7/ src/f2.c; make -s; git commit -qam second; git gc -q; ./program";
+    let work = "cd a; sed -i /return/s/h1/h7/ src/f2.c; make -s
+        git commit -qam second; git gc -q; ./program";
     ensure!(site.shell(&format!("{GIT}\n{work}"))? == "9", "the offline build is wrong");
     site.start_servers()?;
     site.sync("a b")?;
-    let look =
-        "cd b; git fsck --strict; git diff --exit-code; make -q; git log --format=%s; ./program";
+    let look = "diff -r a b; cd b; git fsck --strict; git diff --exit-code; make -q
+        git log --format=%s; ./program";
     let seen = site.shell(&format!("{GIT}\n{look}"))?;
     ensure!(seen == "second\nfirst\n9", "the second client sees: {seen}");
-    let status = site.shell("diff -r a b; coda status b --json")?;
+    let status = site.shell("coda status b --json")?;
     ensure!(status.contains("\"conflict_count\":0"), "there are conflicts: {status}");
     Ok(())
 }

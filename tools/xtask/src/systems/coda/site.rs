@@ -41,13 +41,19 @@ pub struct Site {
     pub folder: TempDir,
 }
 
+/// Builds GFS if the program would not find it.
+pub fn provide_gfs(program: &Path) -> Result<()> {
+    if !program.with_file_name("synod-gfs").exists() && find_program("synod-gfs").is_err() {
+        release_program("synod-gfs")?;
+    }
+    Ok(())
+}
+
 impl Site {
-    /// Runs `up`. It builds GFS if `up` would not find it.
+    /// Runs `up`.
     pub fn start(program: &Path) -> Result<Site> {
         debian("fusermount3", "fuse3")?;
-        if !program.with_file_name("synod-gfs").exists() && find_program("synod-gfs").is_err() {
-            release_program("synod-gfs")?;
-        }
+        provide_gfs(program)?;
         let (folder, port) = (tempfile::tempdir()?, free_ports(30)?);
         fs::set_permissions(&folder, Permissions::from_mode(0o755))?;
         let mut site = Site {
