@@ -32,9 +32,9 @@ pub const USUAL_SERVERS: &str = "127.0.0.1:2432,127.0.0.1:2442,127.0.0.1:2452";
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The time after which a server counts as hung. It fails a request by itself after 7 s, and a
-/// request to GFS after 30 s.
+/// write to GFS after 30 s. A program waits for a download, so that has the shorter time.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(40);
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The number of pieces in flight. Each small one mostly waits for the disks of GFS.
 pub const TRANSFERS: usize = 8;
@@ -182,9 +182,9 @@ impl Remote {
     }
 
     fn send_to(&self, index: usize, request: &Request) -> io::Result<Response> {
-        let is_transfer = matches!(request, Request::Upload(..) | Request::Download(..));
+        let is_upload = matches!(request, Request::Upload(..));
         let exchange = |mut connection: Connection| {
-            connection.set_timeout(if is_transfer { TRANSFER_TIMEOUT } else { CALL_TIMEOUT })?;
+            connection.set_timeout(if is_upload { UPLOAD_TIMEOUT } else { CALL_TIMEOUT })?;
             connection.send(request)?;
             let response = connection.receive::<Result<Response, String>>()?;
             let mut idle = lock(&self.idle);
