@@ -189,7 +189,7 @@ impl Display for Status {
             0 => write!(f, "conflicts  0"),
             count => write!(
                 f,
-                "conflicts  {count}: `synod-coda repair DIR/PATH --keep mine|theirs|both` resolves one"
+                "conflicts  {count}: `synod-coda repair DIR/PATH --keep SIDE` resolves one"
             ),
         }
     }
