@@ -34,6 +34,9 @@ const MIN_CACHE_BYTES: u64 = 1 << 20;
 const START_TIMEOUT: Duration = Duration::from_secs(3);
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The time for which a new cache tries servers that fail. They may just be starting.
+const FIRST_PATIENCE: Duration = Duration::from_secs(5);
+
 /// The arguments of `mount`.
 #[derive(clap::Args)]
 pub struct MountCommand {
@@ -84,19 +87,17 @@ impl MountCommand {
         end_at_panic();
         let client = Arc::new(Client::new(venus, remote));
         threads::start(&client);
-        let is_new = client.with(|venus| venus.version() == 0);
-        if let Err(why) =
-            within(&client, if is_new { Duration::MAX } else { START_TIMEOUT }, Client::catch_up)
-            && is_new
-        {
-            return Err(Failure::new(format!(
-                "a new cache needs the servers: {why}\nStart them, or check --servers"
-            )));
+        match client.with(|venus| venus.version()) {
+            0 => client.catch_up(FIRST_PATIENCE).map_err(|why| {
+                let remedy = "Start them, or check --servers and --token-file";
+                Failure::new(format!("a new cache needs the servers: {why}\n{remedy}"))
+            })?,
+            _ => within(&client, START_TIMEOUT, Client::catch_up),
         }
         control::listen(client.clone()).map_err(|error| file::fail(&cache, error))?;
         self.serve(&client, &folder)?;
         client.sync_disk().map_err(|error| file::fail(&cache, error))?;
-        _ = within(&client, STOP_TIMEOUT, Client::send_log);
+        within(&client, STOP_TIMEOUT, Client::send_log);
         match client.with(|venus| venus.usage().changes) {
             0 => print_or_continue("unmounted. The servers have every change"),
             count => print_or_continue(format_args!(
@@ -157,10 +158,10 @@ fn within(
     client: &Arc<Client>,
     timeout: Duration,
     wait: fn(&Client, Duration) -> Result<(), String>,
-) -> Result<(), String> {
+) {
     let (client, (sender, result)) = (client.clone(), mpsc::channel());
     thread::spawn(move || sender.send(wait(&client, Duration::ZERO)));
-    result.recv_timeout(timeout).unwrap_or_else(|_| Err("they do not answer".into()))
+    _ = result.recv_timeout(timeout);
 }
 
 /// Returns the real path of an empty folder. It takes away a mount whose process was killed.

@@ -68,8 +68,9 @@ fn work_goes_on_without_servers_and_survives_a_kill() {
     assert_eq!(site.shell("cat a/src/*"), "one\nthree");
     site.fails("cat a/other", "Network is down");
     site.fails("coda sync a --patience 0", "cannot sync with the servers");
-    let status = site.status("a");
-    assert_eq!((&status["state"], &status["misses"]), (&json!("offline"), &json!(["other"])));
+    let status =
+        wait_for("the outage", || Some(site.status("a")).filter(|it| it["state"] == "offline"));
+    assert_eq!(status["misses"], json!(["other"]));
     let inode = site.shell(
         "echo new > a/src/new; echo more >> a/src/kept; echo t > a/t; rm a/t; stat -c %i a/src/new",
     );
