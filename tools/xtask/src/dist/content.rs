@@ -38,6 +38,7 @@ const DOCUMENTS: &[&str] = &[
     "systems/dynamo/stories/",
     "systems/bayou/stories/",
     "systems/spanner/stories/",
+    "systems/tracing/stories/",
     "systems/mapreduce/stories/",
     "systems/mapreduce/examples/",
     "systems/mesh/stories/",
