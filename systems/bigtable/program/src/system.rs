@@ -9,6 +9,7 @@ use bigtable::{Description, Node, Settings};
 use commands::failure::Failure;
 use commands::system::{Replication, Surroundings, System};
 use exhibit::Entry;
+use gfs_beside::faults;
 use model::Random;
 use node::admin::Page;
 use node::peers::Question;
@@ -22,8 +23,7 @@ use crate::flags::{Bigtable, Loaded};
 use crate::front::{self, Front};
 use crate::jobs::{Jobs, identity};
 use crate::operator::answers::Contact;
-use crate::surroundings::{self, faults};
-use crate::{backup, console};
+use crate::{backup, console, surroundings};
 
 /// Tablet servers, which share their state through GFS and the lock service.
 pub struct OverGfs(Loaded);

@@ -1,6 +1,7 @@
 //! What the programs that stand on GFS share: the flags with which they reach it, and the way in
-//! which `up` starts it beside their own nodes.
+//! which `up` and `chaos` start it beside their own nodes.
 
+pub mod faults;
 mod flags;
 mod start;
 

@@ -78,6 +78,16 @@ impl Client {
         self.upload(request, &[])
     }
 
+    /// Sends a request to one node, once, and returns the body of its response as it arrives.
+    pub fn call_node(
+        &self,
+        node: &str,
+        request: &Request,
+        body: &[u8],
+    ) -> Result<impl Read + use<>, Error> {
+        self.send(node, request, body).map(Body::into_reader)
+    }
+
     /// Returns all chunkservers, dead ones included.
     pub fn servers(&self) -> Result<Vec<Server>, Error> {
         let servers: Vec<Server> =

@@ -104,6 +104,16 @@ impl Client {
         self.call(&Request::new(Method::PUT, from, "CLONE").with("destination", to)).map(drop)
     }
 
+    /// Gives a file the further path `to`, whose parent must exist.
+    pub fn link(&self, path: &str, to: &str) -> Result<(), Error> {
+        self.call(&Request::new(Method::PUT, path, "LINK").with("destination", to)).map(drop)
+    }
+
+    /// Creates a symbolic link or a special file, in the form of [`FileStatus::special`].
+    pub fn make_special(&self, path: &str, special: &str) -> Result<(), Error> {
+        self.call(&Request::new(Method::PUT, path, "MKNOD").with("special", special)).map(drop)
+    }
+
     /// Allows or forbids read-only snapshots of a directory. Only the superuser may.
     pub fn allow_snapshots(&self, directory: &str, allows: bool) -> Result<(), Error> {
         let operation = if allows { "ALLOWSNAPSHOT" } else { "DISALLOWSNAPSHOT" };

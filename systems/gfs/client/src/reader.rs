@@ -28,7 +28,7 @@ impl Client {
     /// has now.
     pub fn open(&self, path: &str, range: impl RangeBounds<u64>) -> Result<Reader, Error> {
         let status = self.status(path)?;
-        if status.is_directory() {
+        if status.is_directory() || status.special.is_some() {
             return Err(Error::not_found(format!("Path is not a file: {path}")));
         }
         let start = match range.start_bound() {

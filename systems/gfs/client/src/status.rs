@@ -39,6 +39,17 @@ pub struct FileStatus {
     /// The size of a full chunk in bytes. It is 0 for a directory.
     #[serde(rename(deserialize = "blockSize"))]
     pub chunk_size: u64,
+    /// What it is, if it is neither a regular file nor a directory: `symlink:TARGET`, `fifo`,
+    /// `socket`, `block:MAJOR:MINOR` or `character:MAJOR:MINOR`. Its kind is then a file, which has
+    /// no bytes and cannot be opened.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub special: Option<String>,
+    /// The number of its other names. They all have the same `file_id`.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub other_names: u32,
+    /// The set-ID bits of its mode: 4 for the user, plus 2 for the group.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub set_id: u32,
 }
 
 impl FileStatus {
@@ -52,7 +63,8 @@ impl FileStatus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum FileType {
-    /// A file.
+    /// A file, a symbolic link or a special file.
+    #[serde(alias = "SYMLINK")]
     File,
     /// A directory.
     Directory,
@@ -138,6 +150,10 @@ pub struct Summary {
 pub struct Acl {
     /// Entries such as `user:reports:r-x` and `default:group::r--`.
     pub entries: Vec<String>,
+}
+
+fn is_zero(number: &u32) -> bool {
+    *number == 0
 }
 
 fn octal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u16, D::Error> {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use crate::acl::{READ, STICKY, WRITE};
 use crate::command::{AclChange, Caller};
 use crate::contents::{Contents, Layout};
-use crate::inode::{Inode, Kind};
+use crate::inode::{Inode, Kind, SET_ID};
 use crate::limits::{MAX_NAME, MAX_XATTR_SIZE, MAX_XATTRS};
 use crate::refusal::{Result, refusal, refuse};
 use crate::reply::Reply;
@@ -18,7 +18,14 @@ use crate::store::{Namespace, Table};
 impl Namespace {
     pub(crate) fn set_permission(&mut self, at: &Resolved, mode: u16) -> Result<Reply> {
         let mut inode = at.owned()?.clone();
-        inode.acl.mode = mode & 0o1777;
+        if mode & SET_ID != 0 {
+            if !at.caller.is_superuser {
+                refuse!(AccessControl, "Only the superuser may set the set-ID bits by a path.");
+            }
+            self.upgrade();
+            inode = self.inode(inode.id);
+        }
+        (inode.acl.mode, inode.unix.set_id) = (mode & 0o1777, mode & SET_ID);
         self.save(&inode);
         Ok(Reply::Done)
     }
@@ -45,6 +52,7 @@ impl Namespace {
         }
         inode.owner = owner.unwrap_or(inode.owner);
         inode.group = group.unwrap_or(inode.group);
+        inode.clear_set_id();
         self.save(&inode);
         Ok(Reply::Done)
     }
@@ -59,8 +67,12 @@ impl Namespace {
         let Some(mut inode) = at.last().cloned() else {
             refuse!(FileNotFound, "File/Directory {} does not exist.", at.path());
         };
-        inode.modified = modified.unwrap_or(inode.modified);
-        inode.accessed = accessed.unwrap_or(inode.accessed);
+        if let Some(time) = modified {
+            (inode.modified, inode.unix.modified) = (time, 0);
+        }
+        if let Some(time) = accessed {
+            (inode.accessed, inode.unix.accessed) = (time, 0);
+        }
         self.save(&inode);
         Ok(Reply::Done)
     }

@@ -31,6 +31,8 @@ pub fn limit(change: &Change) -> u64 {
     match change {
         Change::MakeDirectories(_)
         | Change::Create { .. }
+        | Change::MakeSpecial(_)
+        | Change::LinkTo(_)
         | Change::Rename(..)
         | Change::Undelete { .. }
         | Change::SetOwner(..)

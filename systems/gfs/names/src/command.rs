@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::acl::Entry;
 use crate::contents::Layout;
+use crate::special::Special;
 
 /// A user whom a node has authenticated.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -86,7 +87,7 @@ pub enum Change {
     Truncate(u64),
     /// Copies a file or a tree to a new path, copy on write (GFS §3.4).
     CloneTo(String),
-    /// Sets the mode.
+    /// Sets the mode, with the set-ID bits.
     SetPermission(u16),
     /// Sets the owner and the group, as far as they are given.
     SetOwner(Option<String>, Option<String>),
@@ -119,6 +120,12 @@ pub enum Change {
     RenameSnapshot(String, String),
     /// Deletes a snapshot.
     DeleteSnapshot(String),
+    /// Brings the namespace to format 2, unless it has that. The two changes below do it, too.
+    Upgrade,
+    /// Creates a symbolic link or a special file.
+    MakeSpecial(Special),
+    /// Gives a file this further path.
+    LinkTo(String),
 }
 
 /// The options of a rename to an exact path.
@@ -232,11 +239,13 @@ impl Display for Command {
         let path = &self.path;
         let verb = match &self.change {
             Change::Sweep => return f.write_str("sweep"),
+            Change::Upgrade => return f.write_str("upgrade"),
+            Change::LinkTo(to) => return write!(f, "link {path} to {to}"),
             Change::Rename(to, _) => return write!(f, "rename {path} to {to}"),
             Change::CloneTo(to) => return write!(f, "clone {path} to {to}"),
             Change::Truncate(length) => return write!(f, "truncate {path} to {length}"),
             Change::MakeDirectories(_) => "mkdirs",
-            Change::Create { .. } => "create",
+            Change::Create { .. } | Change::MakeSpecial(_) => "create",
             Change::Delete { .. } => "delete",
             Change::Undelete { .. } => "undelete",
             Change::Purge => "purge",

@@ -21,6 +21,9 @@ pub trait Lengths {
 
     /// Returns whether a stream is open at the end of a file.
     fn has_writer(&self, file: FileId) -> bool;
+
+    /// Returns a number that tells this file system from others, whose files have the same numbers.
+    fn volume(&self) -> u64;
 }
 
 /// The bytes of all files, as a command changes them.
@@ -30,6 +33,9 @@ pub trait Contents: Lengths {
 
     /// Cuts a file to a smaller length.
     fn truncate(&mut self, file: FileId, length: u64);
+
+    /// Adds zeros to a file, up to a greater length. Returns `false` if they exceed a limit.
+    fn extend(&mut self, file: FileId, layout: Layout, length: u64) -> bool;
 
     /// Frees the bytes of a file for good.
     fn remove(&mut self, file: FileId);

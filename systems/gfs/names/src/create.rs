@@ -8,7 +8,7 @@ use crate::acl::{READ, STICKY, WRITE};
 use crate::command::Mode;
 use crate::contents::{Contents, FileId, Layout, Lengths};
 use crate::deleted::Clock;
-use crate::inode::{Directory, Inode, Kind};
+use crate::inode::{Directory, Inode, Kind, Unix};
 use crate::limits::{MAX_CHILDREN, MAX_COPIED, MAX_SOURCES};
 use crate::path;
 use crate::refusal::{Result, refuse};
@@ -129,8 +129,9 @@ impl Namespace {
         }
         for (name, file) in &files {
             contents.share(file.id, target.id);
-            self.detach(name, file, now);
-            self.free(file, contents);
+            let detached = self.detach(name, file, now);
+            self.save(&detached);
+            self.free(&detached, contents);
         }
         self.touch(target.id, now);
         Ok(Reply::Done)
@@ -182,7 +183,7 @@ impl Namespace {
         parent
     }
 
-    fn add(
+    pub(crate) fn add(
         &mut self,
         at: &Resolved,
         parent: &Inode,
@@ -203,6 +204,8 @@ impl Namespace {
             accessed: if is_directory { 0 } else { now },
             xattrs: 0,
             kind,
+            unix: Unix::since(now),
+            link: None,
         };
         self.attach(parent.id, name, inode.clone(), now);
         inode
@@ -210,8 +213,9 @@ impl Namespace {
 
     /// Records that the bytes of a file have changed.
     pub fn touch(&mut self, file: FileId, time_of_day: u64) {
-        if let Some(inode) = self.find(file).filter(|inode| inode.origin.is_none()) {
-            self.save(&Inode { modified: time_of_day, ..inode });
+        if let Some(mut inode) = self.load(file).filter(|inode| inode.origin.is_none()) {
+            inode.note_modification(time_of_day);
+            self.save(&inode);
         }
     }
 }

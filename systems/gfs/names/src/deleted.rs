@@ -57,7 +57,7 @@ impl Namespace {
         self.check_no_snapshots(inode)?;
         if purges {
             self.unlink(at, inode, clock.now);
-            self.discard(inode.id, contents);
+            self.discard(inode.entry(), contents);
         } else {
             self.keep(at, inode, clock);
         }
@@ -93,7 +93,7 @@ impl Namespace {
         self.totals.deletions += 1;
         let id = self.totals.deletions;
         let deletion = Deletion {
-            top: inode.id,
+            top: inode.entry(),
             path: at.path(),
             user: at.caller.user.clone(),
             time_of_day: clock.now,
@@ -195,8 +195,11 @@ impl Namespace {
         self.collect(top, &mut { BATCH }, contents);
     }
 
-    /// Frees an inode without entries.
+    /// Frees an inode without entries, unless it has another link.
     pub(crate) fn free(&mut self, inode: &Inode, contents: &mut impl Contents) {
+        if self.remove_link(inode) > 0 {
+            return;
+        }
         if inode.xattrs > 0 {
             let names = self.named::<Bytes>(Table::Xattrs, inode.id, "");
             for key in Vec::from_iter(names.map(|(name, _)| Table::Xattrs.key(inode.id, name))) {
@@ -219,8 +222,8 @@ impl Namespace {
         while let Some(&id) = stack.last().filter(|_| *steps > 0) {
             *steps -= 1;
             let first = self.named::<FileId>(Table::Children, id, "").next();
-            if let Some((key, child)) = first.map(|it| (Table::Children.key(id, it.0), it.1)) {
-                self.remove(&key);
+            if let Some((name, child)) = first.map(|(name, child)| (String::from(name), child)) {
+                self.remove_entry(id, &name, child);
                 self.save(&Inode { parent: NO_PARENT, ..self.inode(child) });
                 self.put(&Table::Garbage.key(child, ""), &());
                 stack.push(child);
@@ -232,7 +235,7 @@ impl Namespace {
         }
     }
 
-    fn unlink(&mut self, at: &Resolved, inode: &Inode, now: u64) {
+    pub(crate) fn unlink(&mut self, at: &Resolved, inode: &Inode, now: u64) {
         for (directory, _) in self.snapshottable_in(inode) {
             self.remove(&Table::Snapshottable.key(directory, ""));
         }

@@ -102,7 +102,7 @@ impl Namespace {
             above.truncate(visit.depth);
             let (inode, parent) = (visit.inode, above.last().copied());
             places.insert(
-                inode.identity(),
+                inode.entry_identity(),
                 Place { inode: inode.id, parent, name: visit.name.into() },
             );
             above.push(inode.identity());

@@ -3,6 +3,8 @@
 //! [`Namespace`] is the part of the master's state that knows names. It follows the rules of HDFS,
 //! down to the order of the checks, because clients tell cases apart by the exception. The bytes of
 //! files belong to [`Contents`]. A command that is refused changes nothing.
+//!
+//! [`inodes`] is a second interface to the same files, by number and with the rules of Unix.
 #![no_std]
 extern crate alloc;
 
@@ -15,7 +17,9 @@ mod create;
 mod deleted;
 mod difference;
 mod inode;
+pub mod inodes;
 pub mod limits;
+mod links;
 mod machine;
 pub mod path;
 mod permission;
@@ -25,11 +29,14 @@ mod rename;
 mod reply;
 mod resolve;
 mod snapshots;
+mod special;
 mod store;
+mod upgrade;
 
 pub use command::{AclChange, Caller, Change, Command, Mode, Query, Read, RenameOptions};
 pub use contents::{Contents, FileId, Layout, Lengths};
 pub use machine::Part;
 pub use refusal::{Exception, Refusal};
 pub use reply::{Deleted, Difference, Reply, Snapshot, Snapshottable, Status, Summary};
+pub use special::Special;
 pub use store::{FORMAT, Namespace};

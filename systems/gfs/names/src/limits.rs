@@ -12,6 +12,21 @@ pub const MAX_NAME: usize = 255;
 /// The maximum number of entries of a directory.
 pub const MAX_CHILDREN: u32 = 1 << 20;
 
+/// The maximum number of names of a file, with those that are kept after deletion. A call may look
+/// at each of them.
+pub const MAX_LINKS: u32 = 4096;
+
+/// The maximum length of the target of a symbolic link in bytes, as in Linux.
+pub const MAX_TARGET: usize = 4095;
+
+/// The time for which the result of a request is kept, in milliseconds. Linux repeats a call after
+/// a minute, so this covers several attempts.
+pub const RESULT_RETENTION: u64 = 5 * 60 * 1000;
+
+/// The maximum number of results that are kept: 32 MiB at 128 bytes each. At 5,000 changes a
+/// second they cover 52 seconds.
+pub const MAX_RESULTS: u32 = 1 << 18;
+
 /// The size of a namespace in bytes of memory at which it stops growing, with its snapshots and
 /// what is kept after deletion. At 130 bytes each, that is 33 million files.
 pub const MAX_SIZE: u64 = 4 << 30;

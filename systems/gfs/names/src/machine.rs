@@ -6,7 +6,7 @@ use core::fmt::{self, Display};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use storage::tree::{NewEntry, RunWriter, Tree};
+use storage::tree::{NewEntry, RunWriter};
 
 use crate::acl::{READ, WRITE};
 use crate::attributes::check_xattr_name;
@@ -18,7 +18,8 @@ use crate::inode::{Inode, ROOT};
 use crate::refusal::{Result, refuse};
 use crate::reply::Reply;
 use crate::resolve::Purpose;
-use crate::store::{Namespace, Totals, position};
+use crate::special::Special;
+use crate::store::{Namespace, Table, Totals, position};
 
 /// The size at which a part is full, in bytes.
 const PART_SIZE: usize = 256 << 10;
@@ -27,7 +28,7 @@ const PART_SIZE: usize = 256 << 10;
 const COMMAND_WEIGHT: usize = 192;
 
 /// The number of entries up to which a walk or a listing takes less than a millisecond.
-const FEW: u32 = 256;
+pub(crate) const FEW: u32 = 256;
 
 /// Consecutive entries of a namespace.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -42,8 +43,13 @@ impl Namespace {
     /// Executes a command at a time of the log in milliseconds.
     pub fn apply(&mut self, command: Command, time: u64, contents: &mut impl Contents) -> Reply {
         let limit = capacity::limit(&command.change);
-        self.within(limit, |names| names.execute(command, time, contents))
-            .unwrap_or_else(Reply::Refused)
+        let (now, changed) = (command.now, self.inode_with_new_attributes(&command));
+        let result = self.within(limit, |names| names.execute(command, time, contents));
+        if let Some(mut inode) = changed.filter(|_| result.is_ok()).map(|id| self.inode(id)) {
+            inode.note_change(now);
+            self.save(&inode);
+        }
+        result.unwrap_or_else(Reply::Refused)
     }
 
     /// Executes a query.
@@ -74,19 +80,21 @@ impl Namespace {
     /// Adds a part to a namespace that has received all parts before it.
     pub fn add_part(&mut self, part: Part) {
         if let Some(totals) = part.totals {
-            *self = Namespace { totals, tree: Tree::default() };
+            *self = Namespace::empty(totals);
         }
         let mut run = RunWriter::default();
         for [name, value] in &part.entries {
             run.push(NewEntry { name, revision: 0, attributes: &[], value });
         }
         self.tree.extend(run.finish());
+        self.is_upgraded = self.get::<u64>(&Table::Format.key(0, "")).is_some();
     }
 
     /// Returns whether a command may take more than about a millisecond.
     pub fn is_long(&self, command: &Command) -> bool {
         match &command.change {
             Change::Sweep | Change::Purge | Change::DeleteSnapshot(_) => true,
+            Change::Upgrade | Change::MakeSpecial(_) | Change::LinkTo(_) => !self.is_upgraded,
             Change::Undelete { id, .. } => id.is_none(),
             Change::Concat(sources) => sources.len() > FEW as usize / 8,
             Change::Rename(_, Some(options)) if options.is_to_trash => self.is_large(&command.path),
@@ -114,6 +122,7 @@ impl Namespace {
         let change = match &command.change {
             Change::Rename(it, _) | Change::CloneTo(it) | Change::RemoveXattr(it) => it.len(),
             Change::CreateSnapshot(name) | Change::DeleteSnapshot(name) => name.len(),
+            Change::LinkTo(path) | Change::MakeSpecial(Special::Symlink(path)) => path.len(),
             Change::RenameSnapshot(old, new) => old.len() + new.len(),
             Change::Undelete { destination, .. } => text(destination),
             Change::SetOwner(owner, group) => text(owner) + text(group),
@@ -141,13 +150,13 @@ impl Namespace {
     /// Returns the layout of a file whose bytes may change: it is neither deleted nor in a
     /// read-only snapshot.
     pub fn layout(&self, file: FileId) -> Option<Layout> {
-        let mut ancestry = self.ancestry(file);
-        ancestry.next()?.layout().filter(|_| ancestry.any(|above| above.id == ROOT))
+        let inode = self.load(file)?;
+        inode.layout().filter(|_| inode.origin.is_none() && self.is_within(&inode, ROOT))
     }
 
     /// Returns whether a file exists, if only in a snapshot or after its deletion.
     pub fn is_readable(&self, file: FileId) -> bool {
-        self.find(file).is_some_and(|inode| !inode.is_directory())
+        self.load(file).is_some_and(|inode| inode.layout().is_some())
     }
 
     fn execute(
@@ -159,7 +168,9 @@ impl Namespace {
         let Command { caller, now, path, change } = command;
         let clock = Clock { now, log };
         let purpose = match change {
-            Change::MakeDirectories(_) | Change::Create { .. } => Purpose::Create,
+            Change::MakeDirectories(_) | Change::Create { .. } | Change::MakeSpecial(_) => {
+                Purpose::Create
+            }
             Change::CloneTo(_) => Purpose::Read,
             _ => Purpose::Write,
         };
@@ -210,6 +221,12 @@ impl Namespace {
             Change::CreateSnapshot(name) => self.create_snapshot(&at?, &name, now, contents),
             Change::RenameSnapshot(old, new) => self.rename_snapshot(&at?, &old, &new),
             Change::DeleteSnapshot(name) => self.delete_snapshot(&at?, &name, contents),
+            Change::Upgrade => {
+                self.upgrade();
+                Ok(Reply::Done)
+            }
+            Change::MakeSpecial(special) => self.make_special(&at?, special, now),
+            Change::LinkTo(to) => self.link_to(&at?, &to, now),
         }
     }
 
@@ -242,6 +259,25 @@ impl Namespace {
             Read::Snapshottable => Ok(self.list_snapshottable(caller, contents)),
             Read::Difference(old, new) => self.compare(&at()?, [old, new], contents),
             Read::Deleted(after) => self.list_deleted(caller, path, *after, contents),
+        }
+    }
+
+    /// Returns the inode whose time of change a command moves, without a change of its bytes or
+    /// its entries.
+    fn inode_with_new_attributes(&self, command: &Command) -> Option<FileId> {
+        match command.change {
+            Change::SetPermission(_)
+            | Change::SetOwner(..)
+            | Change::SetTimes(..)
+            | Change::Acl(_)
+            | Change::CreateSnapshot(_)
+            | Change::RenameSnapshot(..)
+            | Change::DeleteSnapshot(_)
+                if self.is_upgraded =>
+            {
+                self.peek(&command.path).map(|inode| inode.id)
+            }
+            _ => None,
         }
     }
 

@@ -72,6 +72,6 @@ pub(crate) fn check_new_name(directory: &[&str], name: &str) -> Result<()> {
     Ok(())
 }
 
-fn is_name(name: &str) -> bool {
+pub(crate) fn is_name(name: &str) -> bool {
     !matches!(name, "" | "." | "..") && !name.contains(['/', ':', '\0'])
 }

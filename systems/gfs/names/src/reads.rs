@@ -1,5 +1,6 @@
 //! Statuses, listings and summaries.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use crate::acl::{EXECUTE, READ, WRITE};
@@ -27,6 +28,9 @@ impl Namespace {
             children: inode.children(),
             has_acl: !inode.acl.entries.is_empty(),
             is_snapshottable: inode.is_directory() && self.snapshot_count(inode.id).is_some(),
+            special: inode.special().cloned(),
+            other_names: self.name_count(&inode).saturating_sub(1),
+            set_id: inode.unix.set_id,
             owner: inode.owner,
             group: inode.group,
         }
@@ -103,16 +107,20 @@ impl Namespace {
         let Some(top) = at.last().filter(|_| at.name() != SNAPSHOTS) else {
             refuse!(FileNotFound, "File does not exist: {}", at.path());
         };
-        let mut summary = Summary::default();
+        let (mut summary, mut shared) = (Summary::default(), BTreeSet::new());
         self.walk(top, &at.path(), &mut |visit| {
-            let Some(layout) = visit.inode.layout() else {
+            if visit.inode.is_directory() {
                 summary.directories += 1;
                 return at.caller.check(READ | EXECUTE, visit.inode, visit.path);
-            };
+            }
+            if visit.inode.unix.is_shared && !shared.insert(visit.inode.id) {
+                return Ok(());
+            }
+            let replication = visit.inode.layout().map_or(0, |layout| layout.replication);
             let length = contents.length(visit.inode.id);
             summary.files += 1;
             summary.length = summary.length.saturating_add(length);
-            let space = length.saturating_mul(layout.replication.into());
+            let space = length.saturating_mul(replication.into());
             summary.space = summary.space.saturating_add(space);
             Ok(())
         })?;

@@ -100,7 +100,7 @@ impl Namespace {
         Ok(Reply::Done)
     }
 
-    fn check_move(&self, source: &Inode, to: &Resolved) -> Result<()> {
+    pub(crate) fn check_move(&self, source: &Inode, to: &Resolved) -> Result<()> {
         if to.parent().is_some_and(|parent| parent.id == source.parent) {
             return path::check_new_name(&to.names[..to.names.len() - 1], to.name());
         }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::acl::Entry;
 use crate::contents::{FileId, Layout};
 use crate::refusal::Refusal;
+use crate::special::Special;
 
 /// The reply to a command or a query.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -63,7 +64,7 @@ pub struct Status {
     pub accessed: u64,
     /// The length in bytes.
     pub length: u64,
-    /// The layout of a file. A directory has none.
+    /// The layout of a regular file.
     pub layout: Option<Layout>,
     /// The number of entries of a directory.
     pub children: u32,
@@ -71,6 +72,12 @@ pub struct Status {
     pub has_acl: bool,
     /// Whether the directory allows snapshots.
     pub is_snapshottable: bool,
+    /// What it is, if it is neither a regular file nor a directory.
+    pub special: Option<Special>,
+    /// The number of its other names.
+    pub other_names: u32,
+    /// The set-user-ID and set-group-ID bits, at their places in a mode.
+    pub set_id: u16,
 }
 
 /// The size of a tree, without its snapshots and deleted files.
@@ -130,6 +137,13 @@ pub struct Deleted {
     pub time: u64,
     /// Its status.
     pub status: Status,
+}
+
+impl Status {
+    /// Returns whether it is a directory.
+    pub fn is_directory(&self) -> bool {
+        self.layout.is_none() && self.special.is_none()
+    }
 }
 
 impl Reply {

@@ -111,6 +111,11 @@ impl Resolved<'_> {
             Some(it) if it.is_directory() => {
                 refuse!(FileNotFound, "Path is not a file: {}", self.path())
             }
+            Some(it) if it.special().is_some() => refuse!(
+                FileNotFound,
+                "Path is not a file: {} is a symbolic link or a special file of NFS",
+                self.path()
+            ),
             Some(file) => Ok(file),
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! Both copy the inodes of a tree at once, and share its chunks.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -9,16 +10,20 @@ use crate::acl::{EXECUTE, READ};
 use crate::capacity;
 use crate::command::Caller;
 use crate::contents::{Contents, FileId, Lengths};
-use crate::inode::{Inode, Kind, NO_PARENT, ROOT};
+use crate::inode::{Inode, Kind, Link, NO_PARENT, ROOT};
 use crate::limits::{MAX_COPIED, MAX_COPIED_SIZE, MAX_SIZE, MAX_SNAPSHOTS, MAX_SNAPSHOTTABLE};
 use crate::path::{self, SNAPSHOTS};
 use crate::refusal::{Result, refuse};
 use crate::reply::{Reply, Snapshot, Snapshottable};
 use crate::resolve::{Purpose, Resolved};
+use crate::special::Special;
 use crate::store::{Namespace, Table, Visit};
 
 /// The approximate size of an inode and of its entry in a directory without their texts, in bytes.
 const INODE_SIZE: usize = 80;
+
+/// The approximate size that format 2 adds to them.
+const LISTING_SIZE: usize = 32;
 
 impl Namespace {
     pub(crate) fn allow_snapshots(&mut self, at: &Resolved) -> Result<Reply> {
@@ -146,6 +151,7 @@ impl Namespace {
         let adopt = |copy: &mut Inode, _: &Inode| {
             copy.origin = None;
             if !caller.is_superuser {
+                copy.unix.set_id = 0;
                 copy.owner.clone_from(&caller.user);
                 copy.group.clone_from(&to.inodes[to.ancestor()].group);
             }
@@ -234,7 +240,9 @@ impl Namespace {
         let acl: usize = inode.acl.entries.iter().map(|entry| 4 + entry.name.len()).sum();
         let xattrs = (inode.xattrs > 0).then(|| self.scan(Table::Xattrs.key(inode.id, ""), &[]));
         let xattrs: usize = xattrs.into_iter().flatten().map(|entry| entry.size()).sum();
-        (INODE_SIZE + names + owners + acl + xattrs) as u64
+        let target = inode.special().and_then(Special::target).map_or(0, str::len);
+        let listing = if self.is_upgraded { LISTING_SIZE + name.len() } else { 0 };
+        (INODE_SIZE + names + owners + acl + xattrs + target + listing) as u64
     }
 
     /// Visits a tree, if it has few enough inodes. The caller must be able to list all
@@ -264,6 +272,7 @@ impl Namespace {
     }
 
     /// Copies a tree, and returns the new top, which has no parent. All its heights are exact.
+    /// Names in the tree that share a file share its copy.
     fn copy(
         &mut self,
         caller: &Caller,
@@ -272,16 +281,21 @@ impl Namespace {
         contents: &mut impl Contents,
     ) -> Inode {
         let before = self.clone();
-        let mut above: Vec<Inode> = Vec::new();
+        let (mut above, mut shared) = (Vec::<Inode>::new(), BTreeMap::new());
         let walked = before.walk(top, "", &mut |visit| {
             self.save_copies(&mut above, visit.depth);
             let original = visit.inode;
-            let (id, parent) =
-                (self.allocate(original.is_directory()), above.last().map(|it| it.id));
+            let (known, parent) = (shared.get(&original.id).copied(), above.last().map(|it| it.id));
+            let id = known.unwrap_or_else(|| self.allocate(original.is_directory()));
             let xattrs = before.xattrs(caller, original);
             let mut copy = Inode { id, parent: parent.unwrap_or(NO_PARENT), ..original.clone() };
             copy.xattrs = xattrs.len() as u8;
             adjust(&mut copy, original);
+            if original.unix.is_shared {
+                shared.insert(original.id, id);
+                let id = if known.is_some() { self.next_number() } else { id };
+                copy.link = Some(Link { id, origin: copy.origin.map(|_| original.entry()) });
+            }
             if let Kind::Directory(directory) = &mut copy.kind {
                 directory.height = 0;
             }
@@ -289,9 +303,9 @@ impl Namespace {
                 self.put(&Table::Xattrs.key(id, name), value);
             }
             if let Some(parent) = parent {
-                self.put(&Table::Children.key(parent, visit.name), &id);
+                self.put_entry(parent, visit.name, copy.entry());
             }
-            if !original.is_directory() {
+            if original.layout().is_some() && known.is_none() {
                 contents.share(original.id, id);
             }
             above.push(copy);

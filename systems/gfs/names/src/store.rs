@@ -9,12 +9,13 @@ use storage::tree::{Entry, NewEntry, Position, Tree};
 
 use crate::acl::Acl;
 use crate::contents::FileId;
-use crate::inode::{Directory, Inode, Kind, NO_PARENT, ROOT};
+use crate::inode::{Directory, Inode, Kind, NO_PARENT, ROOT, Unix};
 use crate::path;
 use crate::refusal::Result;
 
 /// The version of what logs and checkpoints store: the commands, and the entries of the tree.
-pub const FORMAT: u64 = 1;
+/// A namespace has format 1 until [`Change::Upgrade`](crate::Change::Upgrade).
+pub const FORMAT: u64 = 2;
 
 /// The maximum size of a block of the tree in bytes. A write may copy one.
 const BLOCK_SIZE: usize = 4096;
@@ -22,12 +23,14 @@ const BLOCK_SIZE: usize = 4096;
 /// The names and attributes of all files. A clone takes constant time.
 ///
 /// Invariants: an inode has a parent that lists and counts it, or it is the root, the top of a
-/// snapshot, a deletion, or garbage. No inode is more than `MAX_DEPTH` levels below its top, or
-/// twice that in a staging folder of the superuser.
+/// snapshot, a deletion, or garbage. For a shared file that holds of each of its links. No inode is
+/// more than `MAX_DEPTH` levels below its top, or twice that in a staging folder of the superuser.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Namespace {
     pub(crate) totals: Totals,
     pub(crate) tree: Tree<BLOCK_SIZE>,
+    /// Whether the tree has a row in [`Table::Format`].
+    pub(crate) is_upgraded: bool,
 }
 
 /// The numbers that describe a whole namespace.
@@ -46,6 +49,8 @@ pub(crate) struct Totals {
 /// The first byte of a key. A number follows, and in some tables a name.
 #[derive(Clone, Copy)]
 pub(crate) enum Table {
+    /// From 0 to the format, if that is above 1. The tables from 9 on need format 2.
+    Format = 0,
     /// From a directory and a name to the number of the entry.
     Children = 1,
     /// From a number to its inode.
@@ -62,6 +67,20 @@ pub(crate) enum Table {
     DeletedPaths = 7,
     /// From the top of a tree that is being freed to its number.
     Garbage = 8,
+    /// From a directory and the number of an entry to its name.
+    Listing = 9,
+    /// From the number of a link to its file and its parent.
+    Links = 10,
+    /// From a shared file and the number of a link to that number.
+    LinksOfFile = 11,
+    /// From a shared file to the counts of its links.
+    LinkCounts = 12,
+    /// From 0 and the id of a request to its result.
+    Results = 13,
+    /// From a time of the log and the id of a request to that id.
+    ResultTimes = 14,
+    /// From 0 to the number of results.
+    ResultCount = 15,
 }
 
 /// An inode that a walk has reached.
@@ -80,6 +99,11 @@ impl Table {
     pub fn key(self, number: u64, name: &str) -> Vec<u8> {
         let digits = &number.to_be_bytes()[number.leading_zeros() as usize / 8..];
         [&[self as u8, digits.len() as u8], digits, name.as_bytes()].concat()
+    }
+
+    /// Returns a key with two numbers, which sorts by both.
+    pub fn pair(self, first: u64, second: u64) -> Vec<u8> {
+        [&self.key(first, ""), &self.key(second, "")[1..]].concat()
     }
 }
 
@@ -100,7 +124,7 @@ pub(crate) fn decode<T: DeserializeOwned>(value: &[u8]) -> T {
 
 impl Default for Namespace {
     fn default() -> Namespace {
-        let mut namespace = Namespace { totals: Totals::default(), tree: Tree::default() };
+        let mut namespace = Namespace::empty(Totals::default());
         let root = Inode {
             id: namespace.allocate(true),
             parent: NO_PARENT,
@@ -112,6 +136,8 @@ impl Default for Namespace {
             accessed: 0,
             xattrs: 0,
             kind: Kind::Directory(Directory::default()),
+            unix: Unix::default(),
+            link: None,
         };
         namespace.save(&root);
         namespace
@@ -119,6 +145,10 @@ impl Default for Namespace {
 }
 
 impl Namespace {
+    pub(crate) fn empty(totals: Totals) -> Namespace {
+        Namespace { totals, tree: Tree::default(), is_upgraded: false }
+    }
+
     pub(crate) fn get<T: DeserializeOwned>(&self, key: &[u8]) -> Option<T> {
         self.tree.get(position(key)).map(|entry| decode(entry.value))
     }
@@ -158,8 +188,21 @@ impl Namespace {
         entries.map(|entry| (split_key(entry.name).1, decode(entry.value)))
     }
 
+    /// Returns the inode with a number, or the file of the link with that number.
     pub(crate) fn find(&self, id: FileId) -> Option<Inode> {
-        self.get(&Table::Inodes.key(id, "")).map(|inode| Inode { id, ..inode })
+        match self.load(id) {
+            Some(inode) if !inode.unix.is_shared => Some(inode),
+            shared => self.follow_link(id).or(shared),
+        }
+    }
+
+    /// Returns an inode as it is stored. A shared file has no parent there.
+    pub(crate) fn load(&self, id: FileId) -> Option<Inode> {
+        let value = self.tree.get(position(&Table::Inodes.key(id, "")))?.value;
+        let (inode, rest): (Inode, _) =
+            postcard::take_from_bytes(value).expect("the tree holds what was encoded");
+        let unix = if rest.is_empty() { Unix::since(inode.modified) } else { decode(rest) };
+        Some(Inode { id, unix, ..inode })
     }
 
     /// Returns an inode to which the namespace itself refers.
@@ -168,15 +211,43 @@ impl Namespace {
     }
 
     pub(crate) fn save(&mut self, inode: &Inode) {
-        self.put(&Table::Inodes.key(inode.id, ""), inode);
+        let key = Table::Inodes.key(inode.id, "");
+        if inode.unix.is_shared {
+            self.save_link(inode);
+            self.put(&key, &(Inode { parent: NO_PARENT, ..inode.clone() }, inode.unix));
+        } else if self.is_upgraded && inode.unix != Unix::since(inode.modified) {
+            self.put(&key, &(inode, inode.unix));
+        } else {
+            self.put(&key, inode);
+        }
+    }
+
+    /// Lists the number of an inode or a link in a directory.
+    pub(crate) fn put_entry(&mut self, directory: FileId, name: &str, entry: FileId) {
+        self.put(&Table::Children.key(directory, name), &entry);
+        if self.is_upgraded {
+            self.put(&Table::Listing.pair(directory, entry), &name);
+        }
+    }
+
+    pub(crate) fn remove_entry(&mut self, directory: FileId, name: &str, entry: FileId) {
+        self.remove(&Table::Children.key(directory, name));
+        if self.is_upgraded {
+            self.remove(&Table::Listing.pair(directory, entry));
+        }
     }
 
     /// Counts a new inode, and returns its number.
     pub(crate) fn allocate(&mut self, is_directory: bool) -> FileId {
         let totals = &mut self.totals;
         *if is_directory { &mut totals.directories } else { &mut totals.files } += 1;
-        totals.created += 1;
-        ROOT + totals.created - 1
+        self.next_number()
+    }
+
+    /// Returns a number that no inode or link has had.
+    pub(crate) fn next_number(&mut self) -> FileId {
+        self.totals.created += 1;
+        ROOT + self.totals.created - 1
     }
 
     /// Returns an inode and its ancestors, from the inode up.
@@ -193,9 +264,10 @@ impl Namespace {
             directory.name = name.into();
         }
         self.save(&inode);
-        self.put(&Table::Children.key(parent, name), &inode.id);
+        self.put_entry(parent, name, inode.entry());
         let (mut above, mut height) = (self.inode(parent), inode.height().saturating_add(1));
-        above.modified = now;
+        above.note_modification(now);
+        above.unix.subdirectories += u32::from(inode.is_directory());
         while let Kind::Directory(directory) = &mut above.kind {
             directory.children += u32::from(above.id == parent);
             let has_grown = directory.height < height;
@@ -210,14 +282,18 @@ impl Namespace {
 
     /// Removes an inode from its directory. The caller attaches, keeps or frees it.
     pub(crate) fn detach(&mut self, name: &str, inode: &Inode, now: u64) -> Inode {
-        self.remove(&Table::Children.key(inode.parent, name));
+        self.remove_entry(inode.parent, name, inode.entry());
         let mut parent = self.inode(inode.parent);
         if let Kind::Directory(directory) = &mut parent.kind {
             directory.children -= 1;
         }
-        parent.modified = now;
+        parent.note_modification(now);
+        // Format 1 does not store the count.
+        parent.unix.subdirectories -= u32::from(self.is_upgraded && inode.is_directory());
         self.save(&parent);
-        Inode { parent: NO_PARENT, ..inode.clone() }
+        let mut detached = Inode { parent: NO_PARENT, ..inode.clone() };
+        detached.note_change(now);
+        detached
     }
 
     /// Visits a tree in the order of its names, each directory before its entries.

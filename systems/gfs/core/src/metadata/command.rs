@@ -1,9 +1,10 @@
 //! The commands and queries of the master's state, and their replies. Commands are stored in logs.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use gfs_names::FileId;
+use gfs_names::{FileId, inodes};
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -35,6 +36,8 @@ pub enum Command {
     Extend { file: FileId, stream: StreamId, length: u64, closes: bool, time_of_day: u64 },
     /// Ends a stream at the length that it has noted last.
     Abandon { file: FileId, stream: StreamId },
+    /// Changes a file by its number.
+    Inodes(Box<inodes::Command>),
 }
 
 /// A mutation that all replicas have.
@@ -60,6 +63,8 @@ pub enum Query {
     Places { file: FileId, start: u64, end: u64 },
     /// Asks for the chunkservers that are being drained.
     Draining,
+    /// Reads a file by its number.
+    Inodes(Box<inodes::Query>),
 }
 
 /// The reply to a command or a query.
@@ -86,6 +91,8 @@ pub enum Applied {
     Draining(Vec<NodeId>),
     /// The command or query is refused.
     Failed(Failure),
+    /// The reply about a file by its number.
+    Inodes(Box<inodes::Reply>),
 }
 
 /// A chunk that can take a mutation.
@@ -114,6 +121,7 @@ impl Display for Command {
             Command::Commit(Commit { chunk, end, .. }) => write!(f, "commit c{chunk} to {end}"),
             Command::Extend { file, length, .. } => write!(f, "extend f{file} to {length}"),
             Command::Abandon { file, .. } => write!(f, "abandon f{file}"),
+            Command::Inodes(command) => write!(f, "{} f{}", command.change, command.file),
         }
     }
 }
@@ -124,6 +132,7 @@ impl Display for Query {
             Query::Names(query) => query.fmt(f),
             Query::Places { file, start, .. } => write!(f, "chunk of f{file} at {start}"),
             Query::Draining => f.write_str("draining"),
+            Query::Inodes(query) => write!(f, "{} f{}", query.read, query.file),
         }
     }
 }
@@ -140,6 +149,7 @@ impl Display for Applied {
             Applied::Places(places) => write!(f, "{} chunks", places.len()),
             Applied::Draining(servers) => write!(f, "{} draining", servers.len()),
             Applied::Failed(failure) => failure.fmt(f),
+            Applied::Inodes(reply) => reply.fmt(f),
         }
     }
 }

@@ -2,12 +2,16 @@
 
 use alloc::vec::Vec;
 
-use gfs_names::{Contents, FileId, Lengths};
+use gfs_names::{Contents, FileId, Layout, Lengths};
 
 use super::MAX_SHARED;
 use super::table::{Chunk, Extent, Growth, Table};
 use crate::chunk::{ChunkId, Version};
 use crate::message::Owner;
+
+/// The number of chunks that one command may add to a file that it extends: 4 TiB with the usual
+/// size. All nodes wait for it.
+const MAX_EXTENSION: u64 = 1 << 16;
 
 /// The table during a command of the namespace.
 pub(super) struct Editor<'a> {
@@ -53,6 +57,17 @@ impl Contents for Editor<'_> {
         self.table.cut(file, length.min(self.table.length(file)));
     }
 
+    fn extend(&mut self, file: FileId, layout: Layout, length: u64) -> bool {
+        let table = &mut *self.table;
+        table.stream(file).into_iter().for_each(|idle| table.cut(file, idle.length));
+        let is_reached = table.reach(file, layout, length - 1, Growth::Mutations, MAX_EXTENSION);
+        let Some((start, last)) = is_reached.ok().and(table.last_extent(file)) else {
+            return false;
+        };
+        table.set_extent(file, start, Some(Extent { length: length - start, ..last }));
+        true
+    }
+
     fn remove(&mut self, file: FileId) {
         self.table.cut(file, 0);
     }
@@ -77,6 +92,10 @@ impl Lengths for Editor<'_> {
 
     fn has_writer(&self, file: FileId) -> bool {
         self.table.has_writer(file)
+    }
+
+    fn volume(&self) -> u64 {
+        self.table.volume()
     }
 }
 

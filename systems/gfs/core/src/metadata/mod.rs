@@ -5,6 +5,7 @@ mod contents;
 mod mutations;
 mod table;
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
@@ -20,7 +21,7 @@ pub use command::{Applied, Command, Commit, Query, Slot};
 pub(crate) use table::{Chunk, Table};
 
 /// The version of the commands in the log and of the parts in checkpoints.
-pub const FORMAT: u64 = 1;
+pub const FORMAT: u64 = 2;
 
 /// The number of chunks in the reply to one query.
 pub const PLACES_AT_ONCE: usize = 1024;
@@ -72,7 +73,7 @@ impl Metadata {
             command.change,
             Change::CloneTo(_) | Change::Concat(_) | Change::CreateSnapshot(_)
         );
-        let before = shares.then(|| self.check_room().map(|()| self.clone())).transpose()?;
+        let before = shares.then(|| self.table.check_room().map(|()| self.clone())).transpose()?;
         let mut contents = contents::Editor::new(&mut self.table);
         let reply = self.names.apply(command, time, &mut contents);
         let (is_too_large, revoked) = (contents.shared > MAX_SHARED, contents.revoked);
@@ -84,14 +85,12 @@ impl Metadata {
             "a snapshot or a concat takes at most {MAX_SHARED} chunks: choose a smaller part"
         )))
     }
+}
 
+impl Table {
     fn check_room(&self) -> Result<(), Failure> {
         let why = "the master has as many chunks as it can hold: purge deleted files and snapshots";
-        if self.table.size() < MAX_TABLE_BYTES {
-            Ok(())
-        } else {
-            Err(Failure::TooLarge(why.into()))
-        }
+        if self.size() < MAX_TABLE_BYTES { Ok(()) } else { Err(Failure::TooLarge(why.into())) }
     }
 }
 
@@ -130,6 +129,10 @@ impl Machine for Metadata {
                 self.abandon(file, stream);
                 Ok(Applied::Done)
             }
+            Command::Inodes(command) => {
+                let contents = &mut contents::Editor::new(&mut self.table);
+                Ok(Applied::Inodes(Box::new(self.names.change_inode(&command, time, contents))))
+            }
         };
         result.unwrap_or_else(Applied::Failed)
     }
@@ -147,6 +150,9 @@ impl Machine for Metadata {
                 Applied::Places(places.take(PLACES_AT_ONCE).collect())
             }
             Query::Draining => Applied::Draining(self.table.draining().collect()),
+            Query::Inodes(ref query) => {
+                Applied::Inodes(Box::new(self.names.read_inode(query, &self.table)))
+            }
         }
     }
 
@@ -173,7 +179,11 @@ impl Machine for Metadata {
     }
 
     fn is_long_read(&self, query: &Query) -> bool {
-        matches!(query, Query::Names(query) if self.names.is_long_read(query))
+        match query {
+            Query::Names(query) => self.names.is_long_read(query),
+            Query::Inodes(query) => query.is_long(),
+            _ => false,
+        }
     }
 
     fn due(&self) -> Option<(u64, Command)> {
@@ -183,6 +193,7 @@ impl Machine for Metadata {
     fn weight(command: &Command) -> usize {
         match command {
             Command::Names(command) => Namespace::weight(command),
+            Command::Inodes(command) => command.weight(),
             _ => COMMAND_WEIGHT,
         }
     }

@@ -6,7 +6,7 @@ use gfs_names::{FileId, Layout, Lengths};
 
 use super::Metadata;
 use super::command::{Applied, Commit, Slot};
-use super::table::{Extent, Growth, Stream};
+use super::table::{Extent, Growth, Stream, Table};
 use crate::chunk::ChunkId;
 use crate::message::Owner;
 use crate::task::{Failure, StreamId, Target};
@@ -34,7 +34,8 @@ impl Metadata {
             Target::At(_) => {
                 offset - start < room && self.table.is_owned(extent.chunk, Owner { file, start })
             }
-            Target::Record => extent.growth == growth,
+            // A primary puts a record after the bytes that it has, and it has no added zeros.
+            Target::Record => extent.growth == growth && extent.written == extent.length,
             Target::Stream(..) => extent.growth == growth && offset - start < room,
         };
         is_usable.then_some(Slot { chunk: extent.chunk, start, room, chunk_size })
@@ -61,22 +62,25 @@ impl Metadata {
         match target {
             Target::Stream(stream, offset) => {
                 let (layout, _) = self.renew(file, stream)?;
-                self.reach(file, layout, offset, Growth::Streams)?;
+                self.table.reach(file, layout, offset, Growth::Streams, MAX_NEW_CHUNKS)?;
             }
             Target::At(offset) => {
                 let layout = self.take(file)?;
-                self.reach(file, layout, offset, Growth::Mutations)?;
+                self.table.reach(file, layout, offset, Growth::Mutations, MAX_NEW_CHUNKS)?;
                 self.unshare(file, layout, offset);
             }
             Target::Record => {
                 let layout = self.take(file)?;
+                if self.table.last_extent(file).is_some_and(|(_, it)| it.written < it.length) {
+                    self.table.cut(file, self.table.length(file));
+                }
                 let offset = match self.table.last_extent(file) {
                     Some((start, last)) if last.growth != Growth::Sealed => {
                         start + if full == Some(last.chunk) { layout.chunk_size } else { 0 }
                     }
                     _ => self.table.length(file),
                 };
-                self.reach(file, layout, offset, Growth::Mutations)?;
+                self.table.reach(file, layout, offset, Growth::Mutations, MAX_NEW_CHUNKS)?;
             }
         }
         Ok(self.slot(file, target).map_or(Applied::Changed, Applied::Prepared))
@@ -148,41 +152,6 @@ impl Metadata {
         Ok((layout, stream))
     }
 
-    /// Pads the last chunk of a file and adds chunks, until one has room for this offset.
-    fn reach(
-        &mut self,
-        file: FileId,
-        Layout { replication, chunk_size }: Layout,
-        offset: u64,
-        growth: Growth,
-    ) -> Result<(), Failure> {
-        let last = self.table.last_extent(file);
-        let open = last.filter(|(_, extent)| extent.growth != Growth::Sealed);
-        let sealed_end = last.map_or(0, |(start, extent)| start + extent.length);
-        let mut end = open.map_or(sealed_end, |(start, _)| start + chunk_size);
-        let reach = MAX_NEW_CHUNKS.saturating_mul(chunk_size).max(MIN_REACH);
-        let limit = end.saturating_add(reach).min(1 << 62);
-        if offset >= limit {
-            return Err(Failure::TooLarge(format!(
-                "a write must begin within {reach} bytes after the last chunk of its file"
-            )));
-        }
-        if end <= offset {
-            self.check_room()?;
-        }
-        if let Some((start, extent)) = open {
-            let length = if offset < end { extent.length } else { chunk_size };
-            self.table.set_extent(file, start, Some(Extent { length, growth, ..extent }));
-        }
-        while end <= offset {
-            let chunk = self.table.allocate(replication, None);
-            let length = if offset - end < chunk_size { 0 } else { chunk_size };
-            self.table.set_extent(file, end, Some(Extent { chunk, length, written: 0, growth }));
-            end += chunk_size;
-        }
-        Ok(())
-    }
-
     /// Gives a file its own copy of the chunk with this offset, if it shares that chunk.
     fn unshare(&mut self, file: FileId, layout: Layout, offset: u64) {
         let Some((start, extent)) = self.table.extent(file, offset) else { return };
@@ -196,5 +165,43 @@ impl Metadata {
     fn grow(&mut self, file: FileId, start: u64, extent: Extent, end: u64) {
         let (length, written) = (extent.length.max(end), extent.written.max(end));
         self.table.set_extent(file, start, Some(Extent { length, written, ..extent }));
+    }
+}
+
+impl Table {
+    /// Pads the last chunk of a file and adds chunks, until one has room for this offset.
+    pub(super) fn reach(
+        &mut self,
+        file: FileId,
+        Layout { replication, chunk_size }: Layout,
+        offset: u64,
+        growth: Growth,
+        max_chunks: u64,
+    ) -> Result<(), Failure> {
+        let last = self.last_extent(file);
+        let open = last.filter(|(_, extent)| extent.growth != Growth::Sealed);
+        let sealed_end = last.map_or(0, |(start, extent)| start + extent.length);
+        let mut end = open.map_or(sealed_end, |(start, _)| start + chunk_size);
+        let reach = max_chunks.saturating_mul(chunk_size).max(MIN_REACH);
+        let limit = end.saturating_add(reach).min(1 << 62);
+        if offset >= limit {
+            return Err(Failure::TooLarge(format!(
+                "a write must begin within {reach} bytes after the last chunk of its file"
+            )));
+        }
+        if end <= offset {
+            self.check_room()?;
+        }
+        if let Some((start, extent)) = open {
+            let length = if offset < end { extent.length } else { chunk_size };
+            self.set_extent(file, start, Some(Extent { length, growth, ..extent }));
+        }
+        while end <= offset {
+            let chunk = self.allocate(replication, None);
+            let length = if offset - end < chunk_size { 0 } else { chunk_size };
+            self.set_extent(file, end, Some(Extent { chunk, length, written: 0, growth }));
+            end += chunk_size;
+        }
+        Ok(())
     }
 }

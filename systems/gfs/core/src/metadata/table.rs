@@ -263,6 +263,10 @@ impl Lengths for Table {
     fn has_writer(&self, file: FileId) -> bool {
         self.stream(file).is_some_and(|it| self.totals.time < it.used.saturating_add(it.idle))
     }
+
+    fn volume(&self) -> u64 {
+        self.totals.base
+    }
 }
 
 fn key(kind: u8, id: u64) -> [u8; 9] {

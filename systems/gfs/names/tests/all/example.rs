@@ -10,6 +10,8 @@ use gfs_names::{
 pub const LAYOUT: Layout = Layout { replication: 3, chunk_size: 16 };
 pub const DELETE: Change = Change::Delete { is_recursive: true, purges: false };
 
+pub const VOLUME: u64 = 7;
+
 /// The name of the superuser.
 pub const ROOT: &str = "";
 
@@ -96,7 +98,7 @@ pub fn mkdirs() -> Change {
     Change::MakeDirectories(Mode::exactly(0o777))
 }
 
-fn caller(user: &str) -> Caller {
+pub fn caller(user: &str) -> Caller {
     Caller { user: user.into(), groups: Vec::new(), is_superuser: user == ROOT }
 }
 
@@ -107,7 +109,14 @@ impl Contents for Texts {
     }
 
     fn truncate(&mut self, file: FileId, length: u64) {
-        self.0.get_mut(&file).unwrap().truncate(length as usize);
+        self.0.entry(file).or_default().truncate(length as usize);
+    }
+
+    fn extend(&mut self, file: FileId, _: Layout, length: u64) -> bool {
+        let zeros = (length - self.length(file)) as usize;
+        (zeros <= 100)
+            .then(|| self.0.entry(file).or_default().push_str(&"0".repeat(zeros)))
+            .is_some()
     }
 
     fn remove(&mut self, file: FileId) {
@@ -120,6 +129,10 @@ impl Contents for Texts {
 impl Lengths for Texts {
     fn length(&self, file: FileId) -> u64 {
         self.0.get(&file).map_or(0, |text| text.len() as u64)
+    }
+
+    fn volume(&self) -> u64 {
+        VOLUME
     }
 
     fn has_writer(&self, file: FileId) -> bool {

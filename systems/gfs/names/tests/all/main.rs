@@ -4,5 +4,6 @@
 mod copies;
 mod deletions;
 mod example;
+mod inodes;
 mod limits;
 mod properties;

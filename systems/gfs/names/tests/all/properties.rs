@@ -7,12 +7,12 @@ use model::Random;
 
 use crate::example::{DELETE, Example, ROOT, create, mkdirs};
 
-fn path(random: &mut Random) -> String {
+pub fn path(random: &mut Random) -> String {
     let names = ["/a", "/a", "/a", "/b", "/b", "/c", "/.snapshot/s"];
     (0..=random.below(3)).map(|_| names[random.below(7) as usize]).collect()
 }
 
-fn change(random: &mut Random) -> Change {
+pub fn change(random: &mut Random) -> Change {
     let overwrites = Some(RenameOptions { overwrites: true, is_to_trash: false });
     let (name, value) = ("user.a".into(), "v".into());
     match random.below(18) {
@@ -34,7 +34,7 @@ fn change(random: &mut Random) -> Change {
     }
 }
 
-fn copy_in_parts(names: &Namespace) -> (Namespace, usize) {
+pub fn copy_in_parts(names: &Namespace) -> (Namespace, usize) {
     let (mut copy, mut place, mut count) = (Namespace::default(), Some(Bytes::new()), 0);
     while let Some(from) = place {
         let part;
@@ -46,7 +46,7 @@ fn copy_in_parts(names: &Namespace) -> (Namespace, usize) {
 }
 
 /// Deletes all that a client can see, and waits until it has expired.
-fn clear(example: &mut Example) {
+pub fn clear(example: &mut Example) {
     let Reply::Snapshottable(all) = example.read(ROOT, "/", Read::Snapshottable) else { panic!() };
     for directory in all.iter().filter(|it| it.snapshots > 0) {
         let path = gfs_names::path::child(&directory.parent, &directory.status.name);

@@ -4,7 +4,7 @@ use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::os::fd::AsFd;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use commands::print::print_line;
@@ -90,9 +90,17 @@ impl Get {
     }
 
     fn copy(&self, client: &Client, target: &Path, range: Range<u64>) -> io::Result<()> {
-        let mut entries = Vec::new();
+        let (mut entries, mut links) = (Vec::new(), Vec::new());
         walk_whole(client, &self.source, |below, status| {
-            entries.push((below.to_string(), status.clone()));
+            let link = status.special.as_ref().map(|special| special.strip_prefix("symlink:"));
+            match link {
+                None => entries.push((below.to_string(), status.clone())),
+                Some(Some(to)) => links.push((below.to_string(), to.to_string())),
+                Some(None) => {
+                    let path = join(&self.source, below);
+                    return refuse(format!("{path} is a special file, which `get` cannot copy"));
+                }
+            }
             Ok(true)
         })?;
         let (folders, files): (Vec<_>, _) = entries.into_iter().partition(|it| it.1.is_directory());
@@ -116,6 +124,8 @@ impl Get {
             progress.copy(&mut reader, &mut file).and_then(|()| file.sync_all())
         })
         .map_err(at(target))?;
+        // Links come last, so that no file is written through one.
+        links.iter().try_for_each(|(below, to)| symlink(to, local(below))).map_err(at(target))?;
         folders.iter().try_for_each(|(below, _)| File::open(local(below))?.sync_all())?;
         staging.publish(target, self.force && folders.is_empty())?;
         let (files, bytes) = (count(files.len() as u64, "file"), size(progress.bytes()));

@@ -4,6 +4,7 @@ use std::io;
 
 use commands::print::{is_output_closed, print_line};
 use gfs_client::{Client, FileStatus, FileType};
+use gfs_names::Special;
 use gfs_names::path::child;
 use serde_json::json;
 use table::{Column, Table};
@@ -60,7 +61,7 @@ impl Ls {
     }
 
     fn print(&self, client: &Client, path: &str, status: &FileStatus) -> io::Result<()> {
-        let is_file = !status.is_directory();
+        let is_file = !status.is_directory() && status.special.is_none();
         let chunks = (self.chunks && is_file).then(|| client.chunks(path, 0..status.length));
         let chunks = chunks.transpose()?;
         if self.json {
@@ -71,9 +72,14 @@ impl Ls {
             print_line(line);
         } else {
             let of_file = |text: String| if is_file { text } else { "-".into() };
+            let mut mode = permissions(status.is_directory(), status.permission, status.has_acl);
+            let mut path = path.to_string();
+            if let Some(special) = status.special.as_ref().and_then(|it| it.parse().ok()) {
+                mode.replace_range(..1, letter(&special));
+                path.extend(special.target().into_iter().flat_map(|target| [" -> ", target]));
+            }
             print_line(one_line(&format!(
-                "{:11} {:>2} {:8} {:10} {:>10} {} {path}",
-                permissions(!is_file, status.permission, status.has_acl),
+                "{mode:11} {:>2} {:8} {:10} {:>10} {} {path}",
                 of_file(status.replication.to_string()),
                 status.owner,
                 status.group,
@@ -120,6 +126,17 @@ impl Ls {
             print_line(table.to_string().trim_end());
         }
         Ok(())
+    }
+}
+
+/// Returns the letter with which `ls -l` marks a special file.
+fn letter(special: &Special) -> &'static str {
+    match special {
+        Special::Symlink(_) => "l",
+        Special::Fifo => "p",
+        Special::Socket => "s",
+        Special::Block(..) => "b",
+        Special::Character(..) => "c",
     }
 }
 

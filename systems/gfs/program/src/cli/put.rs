@@ -124,7 +124,8 @@ impl Inventory {
                     bytes += metadata.len();
                     inventory.files.push((path, below));
                 } else {
-                    let advice = "GFS has only files and folders. Move it away, or pack the folder";
+                    let advice =
+                        "`put` copies only files and folders. Move it away, or pack the folder";
                     return refuse(format!("{} is a link or a device. {advice}", path.display()));
                 }
             }

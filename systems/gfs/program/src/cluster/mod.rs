@@ -1,6 +1,7 @@
 //! The cluster as the port for clients uses it, and the threads that work for the node's process.
 
 mod disk;
+mod inodes;
 mod links;
 mod reader;
 mod uncached;
@@ -65,6 +66,7 @@ struct Shared {
     last_ticket: AtomicU64,
     writes: Arc<Semaphore>,
     reads: Arc<Semaphore>,
+    queues: Mutex<inodes::Queues>,
 }
 
 impl FileSystem {
@@ -83,7 +85,8 @@ impl FileSystem {
         let (writes, reads) =
             (Semaphore::new(WRITE_BUDGET).into(), Semaphore::new(READ_BUDGET).into());
         let (me, last_ticket) = (config.me, AtomicU64::new(0));
-        FileSystem(Arc::new(Shared { node, me, links, tasks, last_ticket, writes, reads }))
+        let queues = Mutex::default();
+        FileSystem(Arc::new(Shared { node, me, links, tasks, last_ticket, writes, reads, queues }))
     }
 
     /// Takes a connection on which another node sends bytes, and returns any other question.

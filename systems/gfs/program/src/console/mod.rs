@@ -52,6 +52,9 @@ impl View {
     async fn content(&self) -> Result<String, String> {
         let servers = self.files.servers().await.map_err(|why| why.to_string())?;
         let status = self.status(Read::Status).await?;
+        if let Some(special) = &status.special {
+            return Ok(format!("<h2>Special file</h2><p>{}</p>", escape(&special.to_string())));
+        }
         let Some(layout) = status.layout else {
             return Ok(self.folder(&status).await? + &picture::racks(&servers, &[], 1));
         };
@@ -91,6 +94,7 @@ impl View {
         for it in &entries {
             let (name, length, replicas) = match it.layout {
                 Some(layout) => (it.name.clone(), size(it.length), layout.replication.to_string()),
+                None if it.special.is_some() => (it.name.clone(), String::new(), String::new()),
                 None => (format!("{}/", it.name), String::new(), String::new()),
             };
             _ = write!(
@@ -98,7 +102,7 @@ impl View {
                 "<tr><td class='name'>{}<td class='number'>{length}<td class='number'>{replicas}\
                  <td><code>{}</code><td>{}<td>{}<td>{}",
                 link(&child(&self.path, &it.name), "", &name),
-                permissions(it.layout.is_none(), it.mode, it.has_acl),
+                permissions(it.is_directory(), it.mode, it.has_acl),
                 escape(name_of(&it.owner)),
                 escape(&it.group),
                 minute(it.modified),

@@ -66,6 +66,10 @@ impl Contents for Empty {
 
     fn truncate(&mut self, _: FileId, _: u64) {}
 
+    fn extend(&mut self, _: FileId, _: Layout, _: u64) -> bool {
+        true
+    }
+
     fn remove(&mut self, _: FileId) {}
 
     fn set_replication(&mut self, _: FileId, _: u8) {}
@@ -78,5 +82,9 @@ impl Lengths for Empty {
 
     fn has_writer(&self, _: FileId) -> bool {
         false
+    }
+
+    fn volume(&self) -> u64 {
+        1
     }
 }

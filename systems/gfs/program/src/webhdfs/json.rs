@@ -3,7 +3,7 @@
 use gfs_names::acl::{Entry, STICKY};
 use gfs_names::limits::MAX_SNAPSHOTS;
 use gfs_names::path::{self, SNAPSHOTS};
-use gfs_names::{Deleted, Difference, Snapshot, Snapshottable, Status, Summary};
+use gfs_names::{Deleted, Difference, Snapshot, Snapshottable, Special, Status, Summary};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -20,13 +20,21 @@ pub struct FileStatus<'a> {
     group: &'a str,
     length: u64,
     modification_time: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    other_names: Option<u32>,
     owner: &'a str,
     path_suffix: &'a str,
     permission: String,
     replication: u8,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    set_id: Option<u16>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     snapshot_enabled: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    special: Option<String>,
     storage_policy: u8,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    symlink: Option<&'a str>,
     r#type: &'static str,
 }
 
@@ -60,12 +68,16 @@ impl<'a> Format<'a> {
             group: &status.group,
             length: status.length,
             modification_time: status.modified,
+            other_names: Some(status.other_names).filter(|count| *count > 0),
             owner: self.owner(status),
             path_suffix: &status.name,
             permission: format!("{:o}", status.mode),
             replication: status.layout.map_or(0, |layout| layout.replication),
+            set_id: Some(status.set_id >> 9).filter(|bits| *bits > 0),
             snapshot_enabled: status.is_snapshottable,
+            special: status.special.as_ref().map(Special::to_string),
             storage_policy: 0,
+            symlink: status.special.as_ref().and_then(Special::target),
             r#type: kind(status),
         }
     }
@@ -114,7 +126,7 @@ impl<'a> Format<'a> {
             "block_replication": 0,
             "blocksize": 0,
             "group": status.group,
-            "isdir": status.layout.is_none(),
+            "isdir": status.is_directory(),
             "length": status.length,
             "modification_time": status.modified,
             "owner": self.owner(status),
@@ -186,5 +198,9 @@ pub fn deleted(all: &[Deleted]) -> Value {
 }
 
 fn kind(status: &Status) -> &'static str {
-    if status.layout.is_some() { "FILE" } else { "DIRECTORY" }
+    match status.special {
+        Some(Special::Symlink(_)) => "SYMLINK",
+        _ if status.is_directory() => "DIRECTORY",
+        _ => "FILE",
+    }
 }

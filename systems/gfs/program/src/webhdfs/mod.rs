@@ -1,7 +1,7 @@
 //! WebHDFS, the protocol of HDFS over HTTP. All connections of a node share one thread.
 //!
 //! [`connection`] receives a request, [`request`] parses it, and [`access`] finds its user. Then
-//! [`names`], [`transfer`] or [`chunks`] executes it on the cluster.
+//! [`names`], [`transfer`], [`chunks`] or [`inodes`] executes it on the cluster.
 
 mod access;
 mod call;
@@ -10,6 +10,7 @@ mod chunks;
 mod connection;
 mod error;
 pub mod fuzzing;
+mod inodes;
 mod json;
 mod names;
 mod parameters;

@@ -109,7 +109,7 @@ pub async fn trash_roots(call: &Call, of_all_users: bool, format: Format<'_>) ->
         let homes;
         (homes, after) =
             unless_missing(batch(&at("/user".into()), name).await)?.unwrap_or_default();
-        users.extend(homes.into_iter().filter(|it| it.layout.is_none()).map(|it| it.name));
+        users.extend(homes.into_iter().filter(Status::is_directory).map(|it| it.name));
     }
     let mut roots = Vec::new();
     for path in users.iter().map(|user| trash_root(user)) {

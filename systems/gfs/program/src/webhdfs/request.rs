@@ -1,6 +1,7 @@
 //! From the method and the URL of a request to its operation.
 
-use gfs_names::{AclChange, Change, FileId, Layout, Mode, Read, RenameOptions};
+use data_encoding::BASE64URL_NOPAD;
+use gfs_names::{AclChange, Change, FileId, Layout, Mode, Read, RenameOptions, inodes};
 use hyper::Method;
 use model::NodeId;
 use time::OffsetDateTime;
@@ -21,7 +22,7 @@ const MAX_CHUNK_SIZE: u64 = 2 << 30;
 
 /// The operations of HDFS that GFS lacks, each with the reason.
 const UNSUPPORTED: [(&str, &str); 6] = [
-    ("CREATESYMLINK", "GFS has no symbolic links"),
+    ("CREATESYMLINK", "GFS follows no symbolic links. MKNOD makes one for clients of NFS"),
     ("SETQUOTA SETQUOTABYSTORAGETYPE", "GFS has no quotas"),
     (
         "GETSTORAGEPOLICY GETALLSTORAGEPOLICY SETSTORAGEPOLICY UNSETSTORAGEPOLICY \
@@ -82,6 +83,8 @@ pub enum Operation {
     Capacity,
     Servers,
     Drain(NodeId, bool),
+    /// The request of a gateway of NFS.
+    Inodes(Box<inodes::Request>),
 }
 
 #[derive(PartialEq, Eq, Debug)]
@@ -151,6 +154,7 @@ impl Request {
             Some(transfer) => Some(Operation::Transfer(transfer, step(&mut given)?)),
             None if method == Method::GET => get(&name, &mut given)?,
             None if method == Method::PUT => put(&name, &mut given)?,
+            None if method == Method::POST && name == "INODES" => Some(by_number(&mut given)?),
             None => post_or_delete(method, &name, &mut given)?.map(Operation::Change),
         };
         let operation = operation.ok_or_else(|| unknown(method, &name))?;
@@ -293,12 +297,21 @@ fn put(name: &str, given: &mut Parameters) -> Result<Option<Operation>> {
             Change::Rename(destination(given)?, options)
         }
         "CLONE" => Change::CloneTo(destination(given)?),
+        "LINK" => Change::LinkTo(destination(given)?),
+        "MKNOD" => Change::MakeSpecial(required("special", given.parsed("special", str::parse)?)?),
         "UNDELETE" => Change::Undelete {
             id: given.number("id", 0..=MAX_LONG)?,
             destination: given.path("destination")?,
         },
         "SETREPLICATION" => Change::SetReplication(required("replication", replication(given)?)?),
-        "SETPERMISSION" => Change::SetPermission(given.mode("permission")?.unwrap_or(0o755)),
+        "SETPERMISSION" => {
+            let set_id = given.parsed("setid", |text| {
+                let bits = text.parse().ok().filter(|bits| [0, 2, 4, 6].contains(bits));
+                bits.ok_or_else(|| "Give 0, 2, 4 or 6.".into())
+            })?;
+            let set_id: u16 = set_id.unwrap_or(0);
+            Change::SetPermission(given.mode("permission")?.unwrap_or(0o755) | set_id << 9)
+        }
         "SETOWNER" => match (given.text("owner")?, given.text("group")?) {
             (None, None) => return Err(Error::argument("Both owner and group are empty.")),
             (owner, group) => Change::SetOwner(owner, group),
@@ -345,6 +358,16 @@ fn post_or_delete(method: &Method, name: &str, given: &mut Parameters) -> Result
         ("DELETE", "DELETESNAPSHOT") => Change::DeleteSnapshot(text(given, "snapshotname")?),
         _ => return Ok(None),
     }))
+}
+
+fn by_number(given: &mut Parameters) -> Result<Operation> {
+    required("format", given.number("format", gfs_names::FORMAT..=gfs_names::FORMAT)?)?;
+    let request = given.parsed("request", |text| {
+        let bytes = BASE64URL_NOPAD.decode(text.as_bytes()).ok();
+        let request = bytes.and_then(|bytes| postcard::from_bytes(&bytes).ok());
+        request.ok_or_else(|| "It is not the request of a gateway of NFS.".into())
+    })?;
+    Ok(Operation::Inodes(Box::new(required("request", request)?)))
 }
 
 fn text(given: &mut Parameters, name: &str) -> Result<String> {

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use gfs_names::{Layout, Read};
+use gfs_names::{Layout, Read, Special};
 use hyper::StatusCode;
 use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, HOST, HeaderMap, HeaderValue, LOCATION, ORIGIN};
@@ -18,7 +18,7 @@ use super::json::Format;
 use super::parameters::{MAX_LONG, decode};
 use super::request::{Operation, Request, Step, Transfer};
 use super::response::{self, Response};
-use super::{chunks, names, token, transfer};
+use super::{chunks, inodes, names, token, transfer};
 use crate::cluster::FileSystem;
 
 /// What all requests of a connection share.
@@ -70,8 +70,13 @@ impl Port<'_> {
             Operation::Servers => return chunks::servers(&call).await,
             Operation::Drain(node, drains) => return chunks::drain(&call, node, drains).await,
             Operation::LinkTarget => {
-                call.status(Read::Status).await?;
-                return Err(Error::io(format!("Path {} is not a symbolic link", call.path)));
+                let special = call.status(Read::Status).await?.special;
+                let target = special.as_ref().and_then(Special::target);
+                let missing = || Error::io(format!("Path {} is not a symbolic link", call.path));
+                json!({ "Path": target.ok_or_else(missing)? })
+            }
+            Operation::Inodes(request) => {
+                return Box::pin(inodes::execute(&call, *request, access.layout(), body)).await;
             }
             Operation::ErasureCode => call.status(Read::Status).await.map(|_| Value::Null)?,
             Operation::HomeDirectory => json!({ "Path": names::home_directory(user) }),

@@ -172,7 +172,7 @@ async fn checksum(call: &Call) -> Result<Response> {
 }
 
 /// Returns the next bytes of a body.
-async fn next(body: &mut Incoming) -> Result<Option<Bytes>> {
+pub async fn next(body: &mut Incoming) -> Result<Option<Bytes>> {
     match timeout(STALL_TIMEOUT, body.frame()).await {
         Ok(None) => Ok(None),
         Ok(Some(Ok(frame))) => Ok(frame.into_data().ok()),

@@ -10,9 +10,12 @@ use std::io::{self, ErrorKind, Read, Write};
 use serde::{Deserialize, Serialize};
 
 /// The version of this format.
-pub const FORMAT: u64 = 1;
+pub const FORMAT: u64 = 2;
 
-const FIRST_LINE: &[u8] = b"Synod gfs backup 1\n";
+const FIRST_LINE: &[u8] = b"Synod gfs backup 2\n";
+
+/// The first line of format 1, which has neither links nor special files.
+const OLD_FIRST_LINE: &[u8] = b"Synod gfs backup 1\n";
 
 /// The largest frame. The largest entry has 32 attributes of 16 KiB, which take 1 MiB as digits.
 const MAX_FRAME_BYTES: usize = 4 << 20;
@@ -31,9 +34,18 @@ pub struct Entry {
     pub attributes: Vec<(String, String)>,
     pub modified: u64,
     pub accessed: u64,
-    /// The replication and the chunk size of a file. A folder has none.
+    /// The replication and the chunk size of a regular file.
     pub layout: Option<(u8, u64)>,
     pub length: u64,
+    /// What it is, if it is a symbolic link or a special file.
+    #[serde(default)]
+    pub special: Option<String>,
+    /// The path of an earlier entry that is the same file. Nothing else of this entry counts then.
+    #[serde(default)]
+    pub same_as: Option<String>,
+    /// The set-ID bits: 4 for the user, plus 2 for the group.
+    #[serde(default)]
+    pub set_id: u32,
 }
 
 /// Writes a backup. After each entry, `write` takes exactly its content.
@@ -97,7 +109,7 @@ impl<R: Read> Loader<R> {
     pub fn new(mut file: R) -> io::Result<Loader<R>> {
         let mut line = Vec::new();
         (&mut file).take(FIRST_LINE.len() as u64).read_to_end(&mut line)?;
-        if line != FIRST_LINE {
+        if line != FIRST_LINE && line != OLD_FIRST_LINE {
             return Err(io::Error::other("it is no backup of GFS, or one of a later version"));
         }
         let (tree, frame) = Default::default();
@@ -119,9 +131,11 @@ impl<R: Read> Loader<R> {
             return if is_whole { Ok(None) } else { Err(damaged()) };
         }
         let entry: Entry = serde_json::from_slice(&frame).map_err(|_| damaged())?;
+        let is_below_top =
+            |path: &String| gfs_names::path::split(path).is_ok_and(|it| !it.is_empty());
         let is_in_place = match std::mem::replace(&mut self.has_top, true) {
-            true => gfs_names::path::split(&entry.path).is_ok_and(|names| !names.is_empty()),
-            false => entry.path.is_empty(),
+            true => entry.same_as.iter().chain([&entry.path]).all(is_below_top),
+            false => entry.path.is_empty() && entry.same_as.is_none(),
         };
         self.remaining = entry.length;
         if is_in_place { Ok(Some(entry)) } else { Err(damaged()) }

@@ -29,7 +29,7 @@ pub struct Restore {
     /// The path of the restored tree. Without it, the path that was saved
     #[arg(long, value_parser = remote_path)]
     path: Option<String>,
-    /// Make everything yours. Only the superuser can restore the owners and groups
+    /// Make everything yours, without set-ID bits. Only the superuser can restore owners
     #[arg(long)]
     no_owners: bool,
 }
@@ -99,12 +99,18 @@ impl Restore {
             upload(client, content, &path, options, progress)?;
             self.set_attributes(client, &path, entry)
         };
-        let mut folders = Vec::new();
+        let (mut folders, mut links) = (Vec::new(), Vec::new());
         // Folders and large files are created in the order of the backup, small files in parallel.
         let mut next_small = || {
             while let Some(entry) = backup.next_entry()? {
-                if entry.layout.is_none() {
-                    client.mkdirs(&format!("{top}{}", entry.path))?;
+                let path = format!("{top}{}", entry.path);
+                if let Some(first) = &entry.same_as {
+                    links.push((format!("{top}{first}"), path));
+                } else if let Some(special) = &entry.special {
+                    client.make_special(&path, special)?;
+                    self.set_attributes(client, &path, &entry)?;
+                } else if entry.layout.is_none() {
+                    client.mkdirs(&path)?;
                     folders.push(entry);
                 } else if entry.length > SMALL_FILE_BYTES {
                     create(&entry, &mut backup)?;
@@ -119,6 +125,7 @@ impl Restore {
         in_parallel(small_files, |it| {
             it.and_then(|(entry, bytes)| create(&entry, &mut &bytes[..]))
         })?;
+        in_parallel(links.iter(), |(first, path)| Ok(client.link(first, path)?))?;
         Ok(folders)
     }
 
@@ -135,6 +142,12 @@ impl Restore {
         client.set_permission(path, entry.permission)?;
         if !self.no_owners {
             client.set_owner(path, &entry.owner, &entry.group)?;
+            // A new owner clears these bits, so they come last.
+            if entry.set_id != 0 {
+                let request = Request::new(Method::PUT, path, "SETPERMISSION");
+                let mode = format!("{:o}", entry.permission);
+                client.call(&request.with("permission", mode).with("setid", entry.set_id))?;
+            }
         }
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! `backup`: writes a tree to a file.
 
+use std::collections::HashMap;
 use std::io::{self, BufWriter};
 use std::path::PathBuf;
 
@@ -22,8 +23,8 @@ const MAX_TARGET: usize = 60 << 10;
 #[command(after_help = "\
 The cluster goes on meanwhile. The backup reads a temporary snapshot, which only the superuser can
 take, so all files are from one moment. Other users can save a read-only snapshot. A backup has the
-owners, permissions, ACLs, extended attributes, times and layouts. It leaves out snapshots,
-deleted files, and names that begin with .synod-partial-.
+owners, permissions, ACLs, extended attributes, times, layouts, links and special files. It leaves
+out snapshots, deleted files, and names that begin with .synod-partial-.
 
   synod gfs backup monday.backup
   synod gfs backup logs.backup --path /logs/.snapshot/monday
@@ -49,7 +50,7 @@ impl Backup {
         let progress = Progress::new(Some(client.summary(top)?.length));
         let file = node::private::create(&local.path).map_err(at(&self.file))?;
         let (mut saver, mut files) = (Saver::new(BufWriter::new(file), &self.origin())?, 0);
-        let mut too_long = 0;
+        let (mut too_long, mut first_paths) = (0, HashMap::new());
         walk_whole(client, top, |below, status| {
             let path = join(top, below);
             let leave_out = |why: &str| {
@@ -67,8 +68,15 @@ impl Backup {
                 too_long += 1;
                 return leave_out("its path is too long");
             }
+            if status.other_names > 0 {
+                let first = first_paths.entry(status.file_id).or_insert_with(|| below.to_string());
+                if first != below {
+                    let (path, same_as) = (below.into(), Some(first.clone()));
+                    return saver.add(&Entry { path, same_as, ..Entry::default() }).map(|()| true);
+                }
+            }
             saver.add(&describe(client, &path, below, status)?)?;
-            if status.is_directory() {
+            if status.is_directory() || status.special.is_some() {
                 return progress.advance(0).map(|()| true);
             }
             files += 1;
@@ -140,7 +148,10 @@ fn describe(client: &Client, path: &str, below: &str, status: &FileStatus) -> io
         attributes: attributes.map(|it| (text(&it["name"]), text(&it["value"]))).collect(),
         modified: status.modification_time,
         accessed: status.access_time,
-        layout: (!status.is_directory()).then_some((status.replication, status.chunk_size)),
+        layout: (status.replication > 0).then_some((status.replication, status.chunk_size)),
         length: status.length,
+        special: status.special.clone(),
+        same_as: None,
+        set_id: status.set_id,
     })
 }

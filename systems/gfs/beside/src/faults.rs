@@ -1,19 +1,16 @@
-//! The GFS and the lock service of `chaos`, whose nodes are killed and paused too.
+//! The services that a system stands on in `chaos`, whose nodes are killed and paused too.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Duration;
 
 use children::{NodeOutput, NodeProcesses, Output, free_ports};
 use commands::cluster::up::{Cluster, UpFlags};
-use commands::failure::Failure;
 use commands::print::print_notice;
-use commands::system::Surroundings;
-use gfs_beside::NODES;
 use model::{NodeId, Random};
 use node::request_queue::lock;
 
-use super::Service;
+use crate::start::NODES;
 
 /// The chances at each of the two calls a second: one in this many. Each service has a fault about
 /// every 6 s, which lasts about 2 s. One fault in five kills all its nodes.
@@ -26,7 +23,7 @@ static RUNNING: Mutex<Vec<Nodes>> = Mutex::new(Vec::new());
 
 /// The processes of one service.
 struct Nodes {
-    service: &'static Service,
+    title: &'static str,
     program: PathBuf,
     /// The arguments of each node.
     arguments: Vec<Vec<String>>,
@@ -34,23 +31,29 @@ struct Nodes {
     is_disturbed: bool,
 }
 
-/// Stops the services when it is dropped.
-struct Guard;
+/// The services of `chaos`. They stop when it is dropped.
+pub struct Services;
 
-/// Starts the nodes of services on free ports. The tablet servers wait for them.
-pub(super) fn start(
-    services: Vec<(&'static Service, PathBuf)>,
-    data: &Path,
-) -> Result<Surroundings, Failure> {
-    let (guard, mut flags) = (Guard, vec!["--tiny".to_string()]);
-    for (service, program) in services {
-        let (base_port, data) = (free_ports(NODES), data.join(service.flag));
+impl Services {
+    /// Starts the nodes of a program on free ports with these flags, and returns the first port. It
+    /// does not wait for them. `title` names the service in the descriptions of faults.
+    ///
+    /// # Errors
+    /// Returns why a node cannot be started.
+    pub fn start(
+        &self,
+        title: &'static str,
+        program: PathBuf,
+        data: PathBuf,
+        flags: &[&str],
+    ) -> Result<u16, String> {
+        let base_port = free_ports(NODES);
         let up = UpFlags { nodes: NODES, data, base_port, json: true, with_parent: true };
-        let node_flags = ["--json", "--with-parent"].iter().chain(service.node_flags);
+        let node_flags = ["--json", "--with-parent"].iter().chain(flags);
         let cluster = Cluster {
             has_leader: true,
             quorum: None,
-            title: service.title.into(),
+            title: title.into(),
             number: base_port.into(),
             node_flags: node_flags.map(ToString::to_string).collect(),
             ignored_variables: Vec::new(),
@@ -58,12 +61,11 @@ pub(super) fn start(
         };
         let arguments = (0..NODES).map(|node| up.serve_arguments(node, &cluster)).collect();
         let processes = NodeProcesses::new(NODES.into());
-        let mut nodes = Nodes { service, program, arguments, processes, is_disturbed: false };
-        nodes.heal().map_err(|why| service.fail(&why))?;
+        let mut nodes = Nodes { title, program, arguments, processes, is_disturbed: false };
+        nodes.heal()?;
         lock(&RUNNING).push(nodes);
-        flags.push(service.argument(base_port));
+        Ok(base_port)
     }
-    Ok(Surroundings { flags, guard: Some(Box::new(guard)) })
 }
 
 /// Begins or ends a fault of one service, and describes it.
@@ -71,7 +73,7 @@ pub fn disturb(random: &mut Random) -> Option<String> {
     let mut running = lock(&RUNNING);
     let chosen = random.below(running.len().max(1) as u64) as usize;
     let nodes = running.get_mut(chosen)?;
-    let title = nodes.service.title;
+    let title = nodes.title;
     if !random.chance(1, if nodes.is_disturbed { END_ODDS } else { BEGIN_ODDS }) {
         return None;
     }
@@ -102,7 +104,7 @@ impl Nodes {
     fn heal(&mut self) -> Result<(), String> {
         while let Some(NodeOutput { node, output, .. }) = self.processes.receive(Duration::ZERO) {
             if let Output::Exited(exit) = output {
-                print_notice(format!("{node} of {} has exited: {exit}", self.service.title));
+                print_notice(format!("{node} of {} has exited: {exit}", self.title));
             }
         }
         self.is_disturbed = false;
@@ -116,7 +118,7 @@ impl Nodes {
     }
 }
 
-impl Drop for Guard {
+impl Drop for Services {
     fn drop(&mut self) {
         lock(&RUNNING).clear();
     }

@@ -1,7 +1,5 @@
 //! The GFS and the lock service that `up` and `chaos` start beside their tablet servers.
 
-pub mod faults;
-
 use std::path::{Path, PathBuf};
 use std::thread;
 
@@ -9,6 +7,7 @@ use children::PORTS_PER_NODE;
 use commands::failure::Failure;
 use commands::installed;
 use commands::system::Surroundings;
+use gfs_beside::faults::Services;
 use gfs_beside::{NODES, addresses};
 
 use crate::flags::Bigtable;
@@ -56,7 +55,7 @@ pub fn create(flags: &Bigtable, data: &Path, port: Option<u16>) -> Result<Surrou
         }
         missing.push((service, service.program()?));
     }
-    let Some(port) = port else { return faults::start(missing, data) };
+    let Some(port) = port else { return start_with_faults(missing, data) };
     if port.checked_add(PORTS_PER_NODE * NODES).is_none() {
         return Err(Failure::new("GFS and the lock service need 30 ports from --base-port on"));
     }
@@ -72,6 +71,20 @@ pub fn create(flags: &Bigtable, data: &Path, port: Option<u16>) -> Result<Surrou
     let processes = processes.into_iter().collect::<Result<Vec<_>, _>>()?;
     let flags = missing.iter().map(|(service, _)| service.argument(port + service.offset));
     Ok(Surroundings { flags: flags.collect(), guard: Some(Box::new(processes)) })
+}
+
+/// Starts the services of `chaos`. The tablet servers wait for them.
+fn start_with_faults(
+    missing: Vec<(&Service, PathBuf)>,
+    data: &Path,
+) -> Result<Surroundings, Failure> {
+    let (services, mut flags) = (Services, vec!["--tiny".to_string()]);
+    for (service, program) in missing {
+        let port =
+            services.start(service.title, program, data.join(service.flag), service.node_flags);
+        flags.push(service.argument(port.map_err(|why| service.fail(&why))?));
+    }
+    Ok(Surroundings { flags, guard: Some(Box::new(services)) })
 }
 
 impl Service {

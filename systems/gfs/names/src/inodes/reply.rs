@@ -1,0 +1,188 @@
+//! The replies to requests by number.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use model::named;
+use serde::{Deserialize, Serialize};
+
+use crate::contents::FileId;
+use crate::refusal::{Exception, Refusal};
+use crate::special::Special;
+
+/// The reply to a request.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Reply {
+    /// The result.
+    pub result: Result<Outcome, Error>,
+    /// The attributes of the file of the request.
+    pub own: Versions,
+    /// Those of the file that was found or created, or of the directory of a new name.
+    pub other: Versions,
+}
+
+/// The attributes of a file around a request, as far as they are known.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Versions {
+    /// Those just before the request. No other change lies between the two.
+    pub before: Option<Attributes>,
+    /// Those after it.
+    pub after: Option<Attributes>,
+}
+
+/// The result of a request that has succeeded.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Outcome {
+    /// There is no more to say. A write is durable.
+    Done,
+    /// This file is new.
+    Created(FileId),
+    /// This file has the name.
+    Found(FileId),
+    /// The directory is in the file system with this number.
+    Mounted(u64),
+    /// Entries of a directory, and whether they are the last.
+    Listing(Vec<Entry>, bool),
+    /// The size of the file system.
+    Space(Space),
+    /// The write may begin. It is not durable yet.
+    Accepted,
+    /// The write may begin after [`Change::Prepare`](super::Change::Prepare).
+    NeedsPreparation,
+    /// The mount must be repeated after [`Change::Upgrade`](crate::Change::Upgrade).
+    NeedsUpgrade,
+}
+
+named! {
+    /// The reason why a request has failed.
+    pub enum Error {
+        /// The file is deleted, outside the export, or of another file system.
+        Stale,
+        /// No entry has the name.
+        NotFound,
+        /// An entry has the name.
+        Exists,
+        /// The operation needs a directory.
+        NotDirectory,
+        /// The operation does not take a directory.
+        IsDirectory,
+        /// The directory has entries or snapshots.
+        NotEmpty,
+        /// The mode or the ACL forbids it.
+        Denied,
+        /// Only the owner or the superuser may do it.
+        NotOwner,
+        /// The file is in a snapshot.
+        ReadOnly,
+        /// An argument does not fit the file.
+        Invalid,
+        /// A name or a path is too long.
+        NameTooLong,
+        /// The file has as many names as it can have.
+        TooManyLinks,
+        /// The disks, the namespace or the directory are full.
+        NoSpace,
+        /// The length or the hole exceeds a limit.
+        TooLarge,
+        /// The file has another time of change than the request expects.
+        Changed,
+        /// A stream writes the file.
+        Busy,
+        /// No replica has the bytes.
+        Missing,
+    }
+}
+
+/// The attributes of a file. Times are nanoseconds since 1970.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)]
+pub struct Attributes {
+    pub file: FileId,
+    pub kind: Type,
+    pub mode: u16,
+    pub links: u32,
+    /// The empty name stands for the superuser.
+    pub owner: String,
+    pub group: String,
+    pub length: u64,
+    pub accessed: u64,
+    pub modified: u64,
+    /// No two states of a file have the same time of change.
+    pub changed: u64,
+    /// What the caller may do: the sum of `READ`, `WRITE` and `EXECUTE`.
+    pub permissions: u8,
+}
+
+/// The kinds of files.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)]
+pub enum Type {
+    File,
+    Directory,
+    Special(Special),
+}
+
+/// An entry of a directory.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Entry {
+    /// Its place in the listing. Other entries come and go without changing it.
+    pub cookie: u64,
+    /// Its name.
+    pub name: String,
+    /// Its attributes.
+    pub attributes: Attributes,
+}
+
+/// The size of a file system.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Space {
+    /// The bytes of files that the disks can hold with the usual number of replicas.
+    pub bytes: u64,
+    /// Those that are free.
+    pub free_bytes: u64,
+    /// The approximate number of files that the namespace can hold.
+    pub files: u64,
+    /// Those that are free.
+    pub free_files: u64,
+}
+
+impl Versions {
+    pub(super) fn after(after: Option<Attributes>) -> Versions {
+        Versions { before: None, after }
+    }
+}
+
+impl From<Error> for Reply {
+    fn from(error: Error) -> Reply {
+        Reply { result: Err(error), own: Versions::default(), other: Versions::default() }
+    }
+}
+
+/// Translates the refusals of the checks that requests by path and by number share.
+impl From<Refusal> for Error {
+    fn from(refusal: Refusal) -> Error {
+        match refusal.exception {
+            Exception::AccessControl | Exception::Snapshot => Error::Denied,
+            Exception::FileAlreadyExists => Error::Exists,
+            Exception::Io | Exception::PathComponentTooLong => Error::NameTooLong,
+            Exception::MaxDirectoryItemsExceeded => Error::NoSpace,
+            Exception::SnapshotAccessControl => Error::ReadOnly,
+            _ => Error::Invalid,
+        }
+    }
+}
+
+impl Display for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.result {
+            Err(error) => error.fmt(f),
+            Ok(Outcome::Done | Outcome::Mounted(_) | Outcome::Space(_)) => f.write_str("done"),
+            Ok(Outcome::Created(file)) => write!(f, "created f{file}"),
+            Ok(Outcome::Found(file)) => write!(f, "found f{file}"),
+            Ok(Outcome::Listing(entries, _)) => write!(f, "{} entries", entries.len()),
+            Ok(Outcome::Accepted) => f.write_str("accepted"),
+            Ok(Outcome::NeedsPreparation | Outcome::NeedsUpgrade) => f.write_str("not ready"),
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! Hard links.
+//!
+//! Each name of a shared file is a link with a number and a parent of its own. Renames, deletions
+//! and snapshots treat a link as they treat any inode. The file is freed with its last link.
+
+use serde::{Deserialize, Serialize};
+
+use crate::acl::{READ, WRITE};
+use crate::command::Caller;
+use crate::contents::FileId;
+use crate::inode::{Inode, Link, NO_PARENT};
+use crate::limits::MAX_LINKS;
+use crate::refusal::{Result, refusal, refuse};
+use crate::reply::Reply;
+use crate::resolve::{Purpose, Resolved};
+use crate::store::{Namespace, Table, decode};
+
+#[derive(Serialize, Deserialize)]
+struct StoredLink {
+    file: FileId,
+    parent: FileId,
+    origin: Option<FileId>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Counts {
+    all: u32,
+    /// The links that a directory lists, even if that directory is deleted.
+    listed: u32,
+}
+
+impl Caller {
+    /// Returns whether the caller may give a file another name. The rule is that of Linux: a link
+    /// must not preserve a file that the caller could not replace.
+    fn may_link(&self, file: &Inode) -> bool {
+        self.owns(file)
+            || (file.layout().is_some() && file.unix.set_id == 0 && self.may(READ | WRITE, file))
+    }
+}
+
+impl Namespace {
+    pub(crate) fn link_to(&mut self, from: &Resolved, to: &str, now: u64) -> Result<Reply> {
+        let (file, path) = (from.existing()?, from.path());
+        if file.is_directory() {
+            refuse!(IllegalArgument, "{path} is a directory, and a directory has one name.");
+        }
+        if !from.caller.may_link(file) {
+            refuse!(AccessControl, "Permission denied: a link to {path} needs READ_WRITE.");
+        }
+        if !self.has_room_for_link(file) {
+            refuse!(Io, "A file has at most {MAX_LINKS} names, with those that were deleted.");
+        }
+        let to = self.resolve(from.caller, to, Purpose::Create)?;
+        let parent = self.check_new_entry(&to)?;
+        self.upgrade();
+        self.add_link(file.clone(), parent.id, to.name(), now);
+        Ok(Reply::Done)
+    }
+
+    /// Checks that the caller may add a path to a directory that exists, and returns that.
+    pub(crate) fn check_new_entry<'a>(&self, at: &'a Resolved) -> Result<&'a Inode> {
+        at.check_addition()?;
+        if at.last().is_some() {
+            refuse!(FileAlreadyExists, "{} already exists.", at.path());
+        }
+        self.check_room(at, 0)?;
+        at.parent().ok_or_else(|| refusal!(FileNotFound, "The parent of {} is missing.", at.path()))
+    }
+
+    pub(crate) fn has_room_for_link(&self, file: &Inode) -> bool {
+        self.link_counts(file.id).all < MAX_LINKS
+    }
+
+    pub(crate) fn add_link(&mut self, mut file: Inode, parent: FileId, name: &str, now: u64) {
+        if !file.unix.is_shared {
+            (file.unix.is_shared, file.link) = (true, Some(Link { id: file.id, origin: None }));
+            self.save(&file);
+        }
+        file.link = Some(Link { id: self.next_number(), origin: None });
+        file.note_change(now);
+        self.attach(parent, name, file, now);
+    }
+
+    /// Returns the file of a link, with the parent of that link.
+    pub(crate) fn follow_link(&self, id: FileId) -> Option<Inode> {
+        let StoredLink { file, parent, origin } = self.get(&Table::Links.key(id, ""))?;
+        Some(Inode { parent, link: Some(Link { id, origin }), ..self.load(file)? })
+    }
+
+    /// Stores the link through which a file was reached.
+    pub(crate) fn save_link(&mut self, file: &Inode) {
+        let Some(Link { id, origin }) = file.link else { return };
+        let (key, mut counts) = (Table::Links.key(id, ""), self.link_counts(file.id));
+        match self.get::<StoredLink>(&key) {
+            Some(old) if old.parent == file.parent => return,
+            Some(old) => counts.listed -= u32::from(old.parent != NO_PARENT),
+            None => {
+                counts.all += 1;
+                self.put(&Table::LinksOfFile.pair(file.id, id), &id);
+            }
+        }
+        counts.listed += u32::from(file.parent != NO_PARENT);
+        self.put(&key, &StoredLink { file: file.id, parent: file.parent, origin });
+        self.put(&Table::LinkCounts.key(file.id, ""), &counts);
+    }
+
+    /// Removes the link through which a file was reached, which no directory lists any more.
+    /// Returns the number of its other links.
+    pub(crate) fn remove_link(&mut self, file: &Inode) -> u32 {
+        let Some(link) = file.link else { return 0 };
+        let (key, mut counts) = (Table::LinkCounts.key(file.id, ""), self.link_counts(file.id));
+        self.remove(&Table::Links.key(link.id, ""));
+        self.remove(&Table::LinksOfFile.pair(file.id, link.id));
+        counts.all -= 1;
+        if counts.all == 0 {
+            self.remove(&key);
+        } else {
+            self.put(&key, &counts);
+        }
+        counts.all
+    }
+
+    /// Returns the number of names of an inode.
+    pub(crate) fn name_count(&self, inode: &Inode) -> u32 {
+        if inode.unix.is_shared { self.link_counts(inode.id).listed } else { 1 }
+    }
+
+    /// Returns whether a path through the directory `top` leads to an inode, if only through a
+    /// snapshot.
+    pub(crate) fn is_within(&self, inode: &Inode, top: FileId) -> bool {
+        let reaches = |from: &Inode| {
+            let mut above = core::iter::successors(self.above(from), |it| self.above(it));
+            from.id == top || above.any(|it| it.id == top)
+        };
+        if !inode.unix.is_shared {
+            return reaches(inode);
+        }
+        let mut links = self.scan(Table::LinksOfFile.key(inode.id, ""), &[]);
+        links.any(|row| reaches(&self.inode(decode(row.value))))
+    }
+
+    /// Returns the parent of an inode, or for the top of a snapshot the directory that has it.
+    fn above(&self, inode: &Inode) -> Option<Inode> {
+        if inode.parent != NO_PARENT {
+            return Some(self.inode(inode.parent));
+        }
+        let original = inode.origin.filter(|_| inode.is_directory())?;
+        let is_garbage = self.get::<()>(&Table::Garbage.key(inode.id, "")).is_some();
+        self.find(original).filter(|_| !is_garbage)
+    }
+
+    fn link_counts(&self, file: FileId) -> Counts {
+        self.get(&Table::LinkCounts.key(file, "")).unwrap_or_default()
+    }
+}
