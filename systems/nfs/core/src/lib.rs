@@ -1,2 +1,43 @@
-//! A gateway from NFSv3 to GFS, as a deterministic process.
-#![no_std]
+//! A gateway from NFSv3 (Sandberg et al. 1985; RFC 1813) to GFS.
+//!
+//! A [`Gateway`] turns each call into a request of [`gfs_names::inodes`], and its reply into the
+//! result. **It keeps nothing that a client needs**, so a client repeats its call at any gateway:
+//!
+//! 1. A handle holds the number of a file, which no rename and no restart changes.
+//! 2. GFS records the result of each change under an id that the call alone determines.
+//! 3. An unstable write is answered once a node of GFS has its bytes in memory. COMMIT waits until
+//!    they are durable. If they may be lost, the *write verifier* changes, and the client sends
+//!    them again. Every start of every gateway has another verifier.
+#![cfg_attr(not(feature = "lab"), no_std)]
+extern crate alloc;
+
+pub mod exports;
+mod gateway;
+mod handle;
+pub mod ids;
+#[cfg(feature = "lab")]
+pub mod lab;
+mod listing;
+mod mount;
+mod mutant;
+pub mod names;
+mod read_ahead;
+mod requests;
+mod results;
+mod settings;
+
+/// The types of `nfs3.x`.
+pub mod wire {
+    include!(concat!(env!("OUT_DIR"), "/nfs3_types.rs"));
+
+    impl Default for NewAttributes {
+        fn default() -> NewAttributes {
+            let (accessed, modified) = (NewTime::Unchanged, NewTime::Unchanged);
+            NewAttributes { mode: None, uid: None, gid: None, size: None, accessed, modified }
+        }
+    }
+}
+
+pub use gateway::{Call, Counts, Effect, Gateway, Rejection, Response};
+pub use mutant::Mutant;
+pub use settings::{MAX_TRANSFER, Settings, User};

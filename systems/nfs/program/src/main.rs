@@ -1,3 +1,10 @@
-//! Exports GFS as NFSv3.
+//! The program `synod-nfs`.
 
-fn main() {}
+/// It keeps the memory of a piece for the next one, which glibc would return to the kernel.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+fn main() -> std::process::ExitCode {
+    commands::version::set_commit(git_commit::hash!());
+    synod_nfs::main()
+}

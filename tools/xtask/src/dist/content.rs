@@ -46,6 +46,7 @@ const DOCUMENTS: &[&str] = &[
     "systems/percolator/examples/",
     "systems/rpc/stories/",
     "systems/rpc/example/",
+    "systems/nfs/stories/",
     "systems/coda/stories/",
     "systems/kerberos/stories/",
 ];

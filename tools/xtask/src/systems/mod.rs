@@ -9,6 +9,7 @@ mod gfs;
 mod kerberos;
 mod mapreduce;
 mod mesh;
+mod nfs;
 mod percolator;
 mod rpc;
 mod spanner;
@@ -25,6 +26,7 @@ pub const SYSTEMS: &[System] = &[
     bayou::SYSTEM,
     gfs::SYSTEM,
     mapreduce::SYSTEM,
+    nfs::SYSTEM,
     bigtable::SYSTEM,
     percolator::SYSTEM,
     spanner::SYSTEM,

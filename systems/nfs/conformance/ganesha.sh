@@ -1,0 +1,26 @@
+#!/bin/sh
+# Runs nfs-ganesha on the folder $1/export, with the ports 3049 for NFS and 3050 for MOUNT. It and
+# rpcbind listen on all interfaces, so this script must have namespaces of its own:
+#   unshare --mount --pid --fork --kill-child sh ganesha.sh FOLDER
+set -eu
+if [ $$ != 1 ] || ip -oneline address | grep -qv ' lo '; then
+    echo "run this script under unshare, in a network that has only loopback" >&2
+    exit 1
+fi
+mount -t tmpfs none /run
+mkdir -p /run/rpcbind "$1/export" "$1/recovery"
+cat >"$1/ganesha.conf" <<EOF
+NFS_CORE_PARAM {
+    Protocols = 3; NFS_Port = 3049; MNT_Port = 3050;
+    Enable_UDP = false; Enable_NLM = false; Enable_RQUOTA = false;
+}
+NFSV4 { Graceless = true; RecoveryRoot = "$1/recovery"; DomainName = "localdomain"; }
+NFS_KRB5 { Active_krb5 = false; }
+EXPORT {
+    Export_Id = 1; Path = "$1/export"; Protocols = 3; Transports = TCP;
+    Access_Type = RW; Squash = None; SecType = sys; Attr_Expiration_Time = 0;
+    FSAL { Name = VFS; }
+}
+EOF
+rpcbind
+"${2:-ganesha.nfsd}" -F -f "$1/ganesha.conf" -L "$1/ganesha.log" -p /run/ganesha.pid

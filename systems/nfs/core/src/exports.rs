@@ -1,0 +1,211 @@
+//! The exports, in the syntax of `/etc/exports`: `/data 10.0.0.0/8(rw) 192.168.1.7(ro)`.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::net::{IpAddr, SocketAddr};
+
+use gfs_names::path::{self, SNAPSHOTS};
+
+use crate::ids::NOBODY;
+use crate::names;
+
+/// The export of a gateway that is given none.
+pub const USUAL: &str = "/ 127.0.0.0/8(rw,no_root_squash,insecure) ::1(rw,no_root_squash,insecure)";
+
+/// The number of exports, and of the clients of one. Each call looks at all of them.
+const MAX_ENTRIES: usize = 1024;
+
+/// The length of a path in MOUNT, in bytes.
+const MAX_PATH: usize = 1024;
+
+/// The first port that any user of a client may send from.
+const FIRST_USER_PORT: u16 = 1024;
+
+const OPTIONS: &str = "ro, rw, root_squash, no_root_squash, all_squash, no_all_squash, anonuid=N, \
+    anongid=N, secure, insecure, trash, no_trash, sync, subtree_check and sec=sys";
+
+/// The directories that clients may mount.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Exports(Vec<Export>);
+
+/// A directory of GFS, and its clients.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Export {
+    /// Its path in GFS.
+    pub path: String,
+    /// The number that its handles carry. It depends only on the path.
+    pub(crate) key: u32,
+    /// Its clients.
+    pub rules: Vec<Rule>,
+}
+
+/// Some clients, and what they may do.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Rule {
+    /// The clients as they were written.
+    pub clients: String,
+    /// An address of IPv6, and the number of its bits that a client must share.
+    network: (u128, u32),
+    /// The options.
+    pub options: Options,
+}
+
+/// The options of a rule. The defaults are those of Linux.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Options {
+    /// Whether clients may change files.
+    pub is_writable: bool,
+    /// Whether root becomes the anonymous user.
+    pub squashes_root: bool,
+    /// Whether every user does.
+    pub squashes_all: bool,
+    /// The number of the anonymous user.
+    pub anonymous_uid: u32,
+    /// The number of that user's group.
+    pub anonymous_gid: u32,
+    /// Whether calls must come from a port that only root can bind.
+    pub needs_root_port: bool,
+    /// Whether GFS keeps removed files for three days.
+    pub keeps_removed: bool,
+}
+
+impl Default for Exports {
+    fn default() -> Exports {
+        Exports::parse(USUAL).expect("The usual export is valid.")
+    }
+}
+
+impl Exports {
+    /// Parses an export on each line. `#` begins a comment, and quotes protect a path with spaces.
+    ///
+    /// # Errors
+    /// Quotes the first line that is wrong, and says why.
+    pub fn parse(text: &str) -> Result<Exports, String> {
+        let mut all: Vec<Export> = Vec::new();
+        for line in text.lines().map(str::trim).filter(|it| !it.is_empty() && !it.starts_with('#'))
+        {
+            let export =
+                Export::parse(line).map_err(|why| format!("the export `{line}`: {why}"))?;
+            if let Some(Export { path, .. }) = all.iter().find(|it| it.key == export.key) {
+                return Err(match *path == export.path {
+                    true => format!("{path} is exported twice: list all its clients on one line"),
+                    false => format!("{path} and {} have the same hash: rename one", export.path),
+                });
+            }
+            if all.len() == MAX_ENTRIES {
+                return Err(format!("a gateway has at most {MAX_ENTRIES} exports"));
+            }
+            all.push(export);
+        }
+        if all.is_empty() { Err("there is no export".into()) } else { Ok(Exports(all)) }
+    }
+
+    /// Returns the exports in the order of their lines.
+    pub fn all(&self) -> &[Export] {
+        &self.0
+    }
+}
+
+impl Export {
+    /// Returns the options of a client. The rule with the smallest network counts.
+    ///
+    /// # Errors
+    /// Says why the client may not use the export.
+    pub fn options(&self, client: SocketAddr) -> Result<&Options, &'static str> {
+        let shared = |(network, _): (u128, u32)| (network ^ bits(client.ip())).leading_zeros();
+        let matching = self.rules.iter().rev().filter(|it| shared(it.network) >= it.network.1);
+        match matching.max_by_key(|rule| rule.network.1) {
+            None => Err("the export does not list its address"),
+            Some(rule) if rule.options.needs_root_port && client.port() >= FIRST_USER_PORT => {
+                Err("its port is above 1023, and the export lacks the option insecure")
+            }
+            Some(rule) => Ok(&rule.options),
+        }
+    }
+
+    fn parse(line: &str) -> Result<Export, String> {
+        let split = match line.strip_prefix('"') {
+            Some(quoted) => quoted.split_once('"'),
+            None => line.split_once(char::is_whitespace),
+        };
+        let (path, clients) = split.unwrap_or((line, ""));
+        let encoded = names::encode(path.as_bytes());
+        let names = path::split(&encoded).map_err(|refusal| refusal.message)?;
+        if path.len() > MAX_PATH || names.last() == Some(&SNAPSHOTS) {
+            return Err(format!("name a directory or one snapshot, in at most {MAX_PATH} bytes"));
+        }
+        let words = clients.split_whitespace().take_while(|word| !word.starts_with('#'));
+        let rules = words.map(Rule::parse).collect::<Result<Vec<_>, _>>()?;
+        if !(1..=MAX_ENTRIES).contains(&rules.len()) {
+            return Err(format!("list 1 to {MAX_ENTRIES} clients, such as 10.0.0.0/8(rw)"));
+        }
+        let path = path::join(&names);
+        // This is FNV-1a. Clients keep handles, so it never changes.
+        let mix = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+        Ok(Export { key: path.bytes().fold(0x811c_9dc5, mix), path, rules })
+    }
+}
+
+impl Rule {
+    fn parse(word: &str) -> Result<Rule, String> {
+        let (clients, list) = match word.split_once('(') {
+            Some((clients, rest)) => (clients, rest.strip_suffix(')').ok_or("a ) is missing")?),
+            None => (word, ""),
+        };
+        let network = network(clients).ok_or_else(|| {
+            format!("{clients:?} is no client: write an address, ADDRESS/BITS or *, before the (")
+        })?;
+        let mut options = Options {
+            is_writable: false,
+            squashes_root: true,
+            squashes_all: false,
+            anonymous_uid: NOBODY,
+            anonymous_gid: NOBODY,
+            needs_root_port: true,
+            keeps_removed: true,
+        };
+        list.split_terminator(',').try_for_each(|option| options.set(option))?;
+        Ok(Rule { clients: clients.into(), network, options })
+    }
+}
+
+impl Options {
+    fn set(&mut self, option: &str) -> Result<(), String> {
+        let number = |text: &str| text.parse().map_err(|_| format!("{option} needs a number"));
+        match option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value))) {
+            ("ro" | "rw", None) => self.is_writable = option == "rw",
+            ("root_squash" | "no_root_squash", None) => {
+                self.squashes_root = option == "root_squash"
+            }
+            ("all_squash" | "no_all_squash", None) => self.squashes_all = option == "all_squash",
+            ("secure" | "insecure", None) => self.needs_root_port = option == "secure",
+            ("trash" | "no_trash", None) => self.keeps_removed = option == "trash",
+            ("anonuid", Some(value)) => self.anonymous_uid = number(value)?,
+            ("anongid", Some(value)) => self.anonymous_gid = number(value)?,
+            // These always hold.
+            ("sync" | "subtree_check", None) | ("sec", Some("sys")) => {}
+            _ => return Err(format!("leave {option} out. The options are {OPTIONS}")),
+        }
+        Ok(())
+    }
+}
+
+/// Returns an address as one of IPv6.
+pub(crate) fn bits(address: IpAddr) -> u128 {
+    match address {
+        IpAddr::V4(address) => address.to_ipv6_mapped().into(),
+        IpAddr::V6(address) => address.into(),
+    }
+}
+
+fn network(text: &str) -> Option<(u128, u32)> {
+    if text == "*" {
+        return Some((0, 0));
+    }
+    let (address, prefix) = text.split_once('/').map_or((text, None), |it| (it.0, Some(it.1)));
+    let address: IpAddr = address.parse().ok()?;
+    let width = if address.is_ipv4() { 32 } else { 128 };
+    let prefix: u32 = prefix.map_or(Some(width), |prefix| prefix.parse().ok())?;
+    (prefix <= width).then(|| (bits(address), 128 - width + prefix))
+}

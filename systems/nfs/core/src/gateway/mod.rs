@@ -1,0 +1,357 @@
+//! The gateway: the calls in progress, and their requests to GFS.
+
+mod interface;
+mod reads;
+mod writes;
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::hash::{Hash, Hasher};
+
+use bytes::Bytes;
+use gfs_names::FileId;
+use gfs_names::inodes::{
+    self, Change, Creation, Operation, Outcome, Reply, Request, RequestId, Turns, Versions,
+};
+use xdr::{Decoder, Encoded};
+
+use crate::exports::bits;
+use crate::handle::Handle;
+use crate::mount;
+use crate::mutant::Mutant;
+use crate::read_ahead::{Block, ReadAhead};
+use crate::requests::{self, Origin, Plan};
+use crate::results::{Results, encode, status};
+use crate::settings::Settings;
+use crate::wire::{MOUNT_PROGRAM, MountV3Call, Mounts, NfsV3Call, Status};
+pub use interface::{Call, Counts, Effect, Rejection, Response};
+
+/// The bit of a digest that marks the second request of a call.
+const SECOND_STEP: u64 = 1 << 63;
+
+/// A gateway. Its driver passes it calls and responses, and then takes its effects.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Gateway {
+    settings: Arc<Settings>,
+    /// A number that no other start of any gateway has.
+    boot: u64,
+    mutant: Option<Mutant>,
+    last_number: u64,
+    /// The requests without a last response, by ticket.
+    pending: BTreeMap<u64, Pending>,
+    turns: Turns,
+    /// The file and the end of each write that is answered and not durable, by ticket.
+    unstable: BTreeMap<u64, (FileId, u64)>,
+    /// The writes that GFS has accepted while too many were unstable.
+    accepted: VecDeque<(u64, Reply)>,
+    /// The number of writes that were answered and have then failed.
+    losses: u64,
+    /// The errors of such writes, until a COMMIT reports them.
+    errors: BTreeMap<FileId, Status>,
+    read_ahead: ReadAhead,
+    effects: Vec<Effect>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+enum Pending {
+    /// A mount: the number of the call, and the key of the export.
+    Mount(u64, u32),
+    Task(Box<Task>),
+    /// A block that is read ahead.
+    Block,
+}
+
+/// A call of NFS in progress.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Task {
+    number: u64,
+    call: Arguments,
+    plan: Plan,
+    /// The writes that were unstable when it began. Its result shows the lengths that they give.
+    unstable: Vec<(FileId, u64)>,
+    /// The reply to its first request, if it needs more than that.
+    first: Option<Reply>,
+    /// The block that may have the bytes of a read.
+    block: Option<Block>,
+}
+
+/// A procedure with its arguments.
+#[derive(Clone, PartialEq, Debug)]
+struct Arguments(NfsV3Call);
+
+impl Eq for Arguments {}
+
+/// Hashes what the plan of the same call lacks.
+impl Hash for Arguments {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        core::mem::discriminant(&self.0).hash(state);
+        if let NfsV3Call::Write(arguments) = &self.0 {
+            arguments.hash(state);
+        }
+    }
+}
+
+impl Gateway {
+    /// Creates a gateway. `boot` must be random, because it becomes the write verifier.
+    pub fn new(settings: Arc<Settings>, boot: u64, mutant: Option<Mutant>) -> Gateway {
+        let (pending, turns, unstable, accepted, errors, read_ahead, effects) = Default::default();
+        let (last_number, losses) = (0, 0);
+        Gateway {
+            settings,
+            boot,
+            mutant,
+            last_number,
+            pending,
+            turns,
+            unstable,
+            accepted,
+            losses,
+            errors,
+            read_ahead,
+            effects,
+        }
+    }
+
+    /// Begins a call, and returns the number under which it is answered.
+    pub fn call(&mut self, call: &Call) -> u64 {
+        let (number, input) = (self.next_number(), &mut Decoder::new(call.arguments.clone()));
+        let begun = match call.program {
+            MOUNT_PROGRAM => MountV3Call::decode(call.procedure, input)
+                .map(|it| it.map(|arguments| self.begin_mount(number, call, arguments))),
+            _ => NfsV3Call::decode(call.procedure, input)
+                .map(|it| it.map(|arguments| self.begin(number, call, arguments))),
+        };
+        match begun {
+            None => self.effects.push(Effect::Answer(number, Err(Rejection::NoProcedure))),
+            Some(Err(_)) => self.effects.push(Effect::Answer(number, Err(Rejection::Garbage))),
+            Some(Ok(())) => {}
+        }
+        number
+    }
+
+    /// Takes a response of GFS. It ignores one for a ticket that has had its last.
+    pub fn respond(&mut self, ticket: u64, response: Response) {
+        if let Response::Reply(reply, _) = &response
+            && reply.result == Ok(Outcome::Accepted)
+        {
+            return self.accept(ticket, reply);
+        }
+        match (self.pending.remove(&ticket), response) {
+            (None, _) => {}
+            (Some(Pending::Block), response) => self.take_block(ticket, response),
+            (Some(Pending::Mount(number, export)), response) => {
+                let found = match response {
+                    Response::Reply(reply, _) => {
+                        let file = reply.other.after.map_or(0, |directory| directory.file);
+                        reply.result.map(|outcome| (outcome, file)).map_err(status)
+                    }
+                    _ => Err(Status::ServerFault),
+                };
+                self.answer(number, encode(&mount::result(export, found, self.salt())));
+            }
+            (Some(Pending::Task(task)), response) => {
+                let file = task.plan.request.file;
+                if self.unstable.remove(&ticket).is_some() {
+                    self.settle(file, &response);
+                } else {
+                    self.advance(*task, response);
+                }
+                self.accepted.retain(|(other, _)| *other != ticket);
+                self.answer_accepted();
+                self.turns.leave(file, ticket).into_iter().for_each(|next| self.send(next));
+            }
+        }
+    }
+
+    /// Returns the effects since the last call of this function.
+    pub fn take_effects(&mut self) -> Vec<Effect> {
+        core::mem::take(&mut self.effects)
+    }
+
+    /// Returns what the gateway holds.
+    pub fn counts(&self) -> Counts {
+        Counts {
+            requests: self.pending.len(),
+            unstable_writes: self.unstable.len(),
+            lost_writes: self.losses,
+            read_ahead_bytes: self.read_ahead.bytes(),
+        }
+    }
+
+    fn begin_mount(&mut self, number: u64, call: &Call, arguments: MountV3Call) {
+        let result = match arguments {
+            MountV3Call::Null | MountV3Call::Umnt(_) | MountV3Call::Umntall => Encoded::default(),
+            // No gateway knows who has mounted what.
+            MountV3Call::Dump => encode(&Mounts { all: Vec::new() }),
+            MountV3Call::Export => encode(&mount::list(&self.settings.exports)),
+            MountV3Call::Mnt(path) => {
+                match mount::request(&self.settings.exports, call.client, &path) {
+                    Ok((export, request)) => {
+                        self.pending.insert(number, Pending::Mount(number, export));
+                        return self.effects.push(Effect::Send(number, request, Bytes::new()));
+                    }
+                    Err(why) => {
+                        self.effects.push(Effect::Warn(why));
+                        encode(&mount::result(0, Err(Status::Denied), 0))
+                    }
+                }
+            }
+        };
+        self.answer(number, result);
+    }
+
+    fn begin(&mut self, number: u64, call: &Call, arguments: NfsV3Call) {
+        let id = self.request_id(number, call);
+        let origin = Origin { client: call.client, user: call.user.as_ref(), id };
+        match requests::plan(&self.settings, &origin, &arguments) {
+            Ok(mut plan) => {
+                plan.request.scope.volume ^= self.salt();
+                let block = self.find_block(&plan.request);
+                let (call, unstable) =
+                    (Arguments(arguments), self.unstable.values().copied().collect());
+                self.submit(Task { number, call, plan, unstable, first: None, block });
+            }
+            Err(status) => {
+                let result = Results { result: Err(status), ..self.results() }.encode(&arguments);
+                self.answer(number, result);
+            }
+        }
+    }
+
+    /// Returns the id under which GFS records the result. It lacks the client's port, which changes
+    /// with the connection.
+    fn request_id(&self, number: u64, call: &Call) -> RequestId {
+        let uid = call.user.as_ref().map_or(u32::MAX, |user| user.uid) & 0xff_ffff;
+        let digest = u64::from(call.procedure) << 56 | u64::from(uid) << 32;
+        let (client, digest) = (bits(call.client.ip()), digest | u64::from(call.checksum));
+        let id = RequestId { client, number: call.xid, digest };
+        match self.mutant {
+            Some(Mutant::NoReplyCache) => RequestId { digest: self.boot ^ number, ..id },
+            Some(Mutant::LocalReplyCache) => RequestId { digest: digest ^ self.boot, ..id },
+            Some(Mutant::XidOnly) => RequestId { number: call.xid, ..RequestId::default() },
+            _ => id,
+        }
+    }
+
+    /// Sends the request of a task, once the writes that it must not overtake have ended. A node of
+    /// GFS keeps the same order, but a write moves to another node if its node fails.
+    fn submit(&mut self, task: Task) {
+        let (ticket, Request { file, operation, .. }) = (self.next_number(), &task.plan.request);
+        let overtakes = self.mutant == Some(Mutant::EarlyCommit);
+        let may_begin = overtakes || self.turns.enter(*file, ticket, operation.access());
+        self.pending.insert(ticket, Pending::Task(task.into()));
+        if may_begin {
+            self.send(ticket);
+        }
+    }
+
+    fn send(&mut self, ticket: u64) {
+        let Some(Pending::Task(task)) = self.pending.get(&ticket) else { return };
+        let mut request = task.plan.request.clone();
+        let data = match (&task.call.0, &request.operation) {
+            (NfsV3Call::Write(it), Operation::Write(.., count)) => it.data.slice(..*count as usize),
+            _ => Bytes::new(),
+        };
+        if task.block.is_some() {
+            request.operation = Operation::Query(inodes::Read::MayRead);
+        }
+        self.effects.push(Effect::Send(ticket, request, data));
+    }
+
+    /// Continues a task with the last response to its request.
+    fn advance(&mut self, mut task: Task, response: Response) {
+        let operation = &task.plan.request.operation;
+        let is_change = matches!(operation, Operation::Change(..) | Operation::Write(..));
+        let (reply, data) = match response {
+            Response::Reply(reply, data) => (*reply, data),
+            // An error makes a client use a new number, but another gateway may have run this one.
+            Response::Failed if is_change => {
+                return self.effects.push(Effect::Answer(task.number, Err(Rejection::Unknown)));
+            }
+            Response::Failed => {
+                return self.finish(&task, inodes::Error::Busy.into(), Bytes::new());
+            }
+        };
+        if let Operation::Read(..) = operation {
+            return self.advance_read(task, reply, data);
+        }
+        if let Some(resize) = resizing(&task.plan.request, &reply) {
+            (task.plan.request, task.first) = (resize, Some(reply));
+            return self.submit(task);
+        }
+        let reply = match task.first.take() {
+            Some(created) => {
+                task.unstable.clear();
+                let result = reply.result.and(created.result);
+                Reply { result, own: created.own, other: reply.own }
+            }
+            None => reply,
+        };
+        self.finish(&task, reply, data);
+    }
+
+    fn finish(&mut self, task: &Task, Reply { result, own, other }: Reply, data: Bytes) {
+        let Plan { handle, is_writable, .. } = task.plan;
+        let mut result = result.map_err(status);
+        if let NfsV3Call::Commit(_) = task.call.0 {
+            result = self.errors.remove(&handle.file).map_or(result, Err);
+        }
+        // A call has waited for the writes of its own file, unless it is a write itself.
+        let is_write = matches!(task.call.0, NfsV3Call::Write(_));
+        let others = task.unstable.iter().filter(|(file, _)| is_write || *file != handle.file);
+        let unstable = &Vec::from_iter(others.copied());
+        let results =
+            Results { handle, is_writable, result, own, other, data, unstable, ..self.results() };
+        self.answer(task.number, results.encode(&task.call.0));
+    }
+
+    /// Returns the parts of a result that do not depend on the call.
+    fn results(&self) -> Results<'_> {
+        let boot = if self.mutant == Some(Mutant::ConstantVerifier) { 0 } else { self.boot };
+        Results {
+            settings: &self.settings,
+            handle: Handle::default(),
+            is_writable: false,
+            result: Ok(Outcome::Done),
+            own: Versions::default(),
+            other: Versions::default(),
+            data: Bytes::new(),
+            verifier: boot.wrapping_add(self.losses).to_be_bytes(),
+            unstable: &[],
+        }
+    }
+
+    fn answer(&mut self, number: u64, result: Encoded) {
+        self.effects.push(Effect::Answer(number, Ok(result)));
+    }
+
+    /// Returns what a handle's volume differs by from the real one: 0, except in a mutant.
+    fn salt(&self) -> u64 {
+        if self.mutant == Some(Mutant::VolatileHandles) { self.boot >> 32 } else { 0 }
+    }
+
+    fn next_number(&mut self) -> u64 {
+        self.last_number += 1;
+        self.last_number
+    }
+}
+
+/// Returns the request that gives the file of a CREATE its length. It is a request of its own,
+/// because it must wait for the writes of that file, which the first one has only found.
+fn resizing(request: &Request, reply: &Reply) -> Option<Request> {
+    let Operation::Change(id, Change::Create(_, Creation::AnyFile | Creation::NewFile, settings)) =
+        &request.operation
+    else {
+        return None;
+    };
+    let file = match (reply.result.as_ref().ok()?, settings.length?) {
+        (Outcome::Found(file), _) | (Outcome::Created(file), 1..) => *file,
+        _ => return None,
+    };
+    let id = RequestId { digest: id.digest ^ SECOND_STEP, ..*id };
+    let length = inodes::Settings { length: settings.length, ..inodes::Settings::default() };
+    let operation = Operation::Change(id, Change::Set(length, None));
+    Some(Request { scope: request.scope.clone(), file, operation })
+}

@@ -1,0 +1,187 @@
+//! The roles, the requests and the bounds of the lab's commands.
+
+use checker::{Bounds, Flushing};
+use exhibit::{
+    Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, shortest, state_space,
+};
+use model::{Event, Mark, NodeId, Protocol, Random};
+use simulator::timed::SECONDS;
+use simulator::{Scale, SystemModel};
+
+use super::client::Client;
+use super::interface::{Action, Message, Request, Timer};
+use super::monitor::CloseToOpen;
+use super::storage::Storage;
+use super::{CELL, FILES, GFS, Node, Role};
+use crate::{Mutant, Settings};
+
+/// Returns the exhibits of NFS.
+#[inline(never)] // Otherwise every caller compiles them again.
+pub fn entries() -> &'static [Entry] {
+    const { &[exhibit::<Node>()] }
+}
+
+parameters! {
+    /// The files and the guarantee, and the requests of an exploration.
+    pub struct Usage {
+        /// The number of cells of a file.
+        cells: u8 = 1 => [3, 8, 8],
+        /// The number of writes that a gateway answers before they are durable.
+        unstable: usize = 32 => [1, 2],
+        /// Whether a read of a file that is still open must be current too.
+        linearizable: bool = false,
+        /// The number of saves of the first client.
+        saves: u8 = 1,
+        /// The number of loads of the last client.
+        loads: u8 = 1,
+        /// The number of its reads of a file that is still open.
+        rereads: u8 = 0,
+        /// The number of directories that the first client makes.
+        mkdirs: u8 = 0,
+    }
+}
+
+impl Protocol for Node {
+    type Mutant = Mutant;
+
+    const MARKS: &'static [Mark<Self>] = &[
+        Mark {
+            name: "a write is answered before it is durable",
+            seen: |_, node| match &node.role {
+                Role::Gateway(host) => host.gateway.counts().unstable_writes > 0,
+                _ => false,
+            },
+        },
+        Mark {
+            name: "a client repeats a call",
+            seen: |event, node| {
+                matches!((event, &node.role), (Event::Timer(Timer::Retry), Role::Client(_)))
+            },
+        },
+        Mark {
+            name: "a gateway that has restarted takes a call",
+            seen: |event, node| {
+                matches!(event, Event::Message(_, Message::Call(..))) && node.journal.len() > 1
+            },
+        },
+    ];
+}
+
+impl Exhibit for Node {
+    type Family = Standalone<CloseToOpen>;
+    type Parameters = Usage;
+
+    const CARD: Card = Card {
+        name: "nfs",
+        what: "the served gateways and the namespace of GFS, between clients that cache files",
+        file: "systems/nfs/core/src/lib.rs",
+        source: "Sandberg et al. 1985; RFC 1813",
+        nodes: 5,
+        sizes: (3, 9),
+        ..Card::USUAL
+    };
+    const GROWING: &'static [&'static str] = &["saves", "loads", "mkdirs"];
+    const PINNED: Pinned = Pinned {
+        states: &[state_space!(nodes = 3, states = 9_685, depth = 29)],
+        steps: &[shortest!(
+            mutant = "no-reply-cache",
+            nodes = 3,
+            settings = "saves=0 loads=0 mkdirs=1",
+            steps = 12
+        )],
+        runs: &[("*", 400)],
+        sizes: &[3, 5],
+        sound: 12,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, me: NodeId) -> Self {
+        let (cells, unstable, mutant) = (lab.own.cells, lab.own.unstable, lab.mutant);
+        let role = match client(lab, me) {
+            _ if me == GFS => Role::Storage(Storage::new(cells, mutant).into()),
+            None => {
+                let settings =
+                    Settings { max_unstable: unstable, block: 2 * CELL, ..Settings::default() };
+                Role::Stopped(settings.into(), mutant)
+            }
+            Some(index) => {
+                let mut client = Client::default();
+                (client.mutant, client.cells, client.gateways) = (mutant, cells, gateways(lab));
+                client.gateway = index % client.gateways;
+                Role::Client(client.into())
+            }
+        };
+        Node { me, role, journal: Vec::new() }
+    }
+
+    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.cells == 0 { Err("cells takes a number above 0".into()) } else { Ok(()) }
+    }
+
+    fn monitor(lab: &Lab<Self>) -> CloseToOpen {
+        let mut monitor = CloseToOpen::default();
+        monitor.is_linearizable = lab.own.linearizable;
+        monitor
+    }
+
+    /// All nodes recover in the end, because `G` stands for a replicated service.
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel { core: lab.nodes, ..SystemModel::consensus(lab.nodes) }
+    }
+
+    fn requests(lab: &Lab<Self>, node: NodeId) -> Vec<Request> {
+        let (is_first, is_last) = (client(lab, node) == Some(0), node.index() == lab.nodes - 1);
+        let kinds = [
+            (lab.own.saves, Action::Save(0), is_first),
+            (lab.own.loads, Action::Load { file: 0, first: 0, count: lab.own.cells }, is_last),
+            (lab.own.rereads, Action::Reread(0), is_last),
+            (lab.own.mkdirs, Action::MakeDirectory, is_first),
+        ];
+        let all = kinds.into_iter().flat_map(|it| std::iter::repeat_n((it.1, it.2), it.0.into()));
+        (1..)
+            .zip(all)
+            .filter(|(_, it)| it.1)
+            .map(|(id, (action, _))| Request { id, action })
+            .collect()
+    }
+
+    fn request(lab: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+        let own = u8::try_from(client(lab, node)?).ok().filter(|index| *index < FILES);
+        let (file, first) =
+            (random.below(FILES.into()) as u8, random.below(lab.own.cells.into()) as u8);
+        let action = match (random.below(12), own) {
+            (0..4, Some(own)) => Action::Save(own),
+            (4, Some(own)) => Action::Rename(own),
+            (5, _) => Action::Reread(file),
+            (6, _) => Action::Cycle,
+            _ => Action::Load { file, first, count: (lab.own.cells - first).min(3) },
+        };
+        // A cell that nobody has written holds 0.
+        Some(Request { id: count + 1, action })
+    }
+
+    fn bounds(_: &Lab<Self>) -> Bounds {
+        Bounds { crashes: 1, timeouts: Some(1), flushing: Flushing::Eager, ..Bounds::default() }
+    }
+
+    fn node_name(lab: &Lab<Self>, node: NodeId) -> Option<String> {
+        Some(match client(lab, node) {
+            _ if node == GFS => "G".into(),
+            None => format!("N{}", node.0),
+            Some(index) => format!("C{}", index + 1),
+        })
+    }
+
+    fn scale() -> Scale {
+        Scale { faults: 20 * SECONDS, settle: 20 * SECONDS, operations: 600, ..Scale::default() }
+    }
+}
+
+fn gateways(lab: &Lab<Node>) -> u16 {
+    (lab.nodes as u16 - 1) / 2
+}
+
+/// Returns the number of a client, from 0.
+fn client(lab: &Lab<Node>, node: NodeId) -> Option<u16> {
+    node.0.checked_sub(1 + gateways(lab))
+}

@@ -1,0 +1,62 @@
+//! The settings of a gateway, and the user whom a call acts for.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use gfs_names::Caller;
+
+use crate::exports::{Exports, Options};
+use crate::ids::Ids;
+
+/// The most bytes of one READ or WRITE: a piece of GFS, and the most that Linux sends.
+pub const MAX_TRANSFER: u32 = 1 << 20;
+
+/// The settings of a gateway. All gateways of a cluster need the same exports, users and groups.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Settings {
+    /// The directories that clients may mount.
+    pub exports: Exports,
+    /// The names that users have in GFS.
+    pub users: Ids,
+    /// The names that groups have in GFS.
+    pub groups: Ids,
+    /// A user who passes all checks besides root, because GFS has this superuser.
+    pub superuser: Option<String>,
+    /// The number of writes that are answered and not durable. A stream of GFS has as many.
+    pub max_unstable: usize,
+    /// The size of a block that is read ahead, in bytes.
+    pub block: u32,
+}
+
+/// The user that a call names. No gateway can check this.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct User {
+    /// The number of the user.
+    pub uid: u32,
+    /// The number of the user's own group.
+    pub gid: u32,
+    /// The numbers of further groups.
+    pub gids: Vec<u32>,
+}
+
+impl Default for Settings {
+    fn default() -> Settings {
+        let (exports, users, groups, superuser) = Default::default();
+        Settings { exports, users, groups, superuser, max_unstable: 32, block: MAX_TRANSFER }
+    }
+}
+
+impl Settings {
+    /// Returns the user of GFS for whom a call acts under the options of an export.
+    pub(crate) fn caller(&self, user: Option<&User>, options: &Options) -> Caller {
+        let anonymous =
+            User { uid: options.anonymous_uid, gid: options.anonymous_gid, gids: [].into() };
+        let User { uid, gid, gids } = user.filter(|_| !options.squashes_all).unwrap_or(&anonymous);
+        let squash = |id, other| if id == 0 && options.squashes_root { other } else { id };
+        let (uid, all) = (squash(*uid, anonymous.uid), [gid].into_iter().chain(gids));
+        let groups = all.map(|gid| self.groups.name(squash(*gid, anonymous.gid))).collect();
+        let user = self.users.name(uid);
+        let is_admin = !options.squashes_root && self.superuser.as_ref() == Some(&user);
+        Caller { user, groups, is_superuser: uid == 0 || is_admin }
+    }
+}

@@ -1,0 +1,123 @@
+//! Who may reach what, and as whom.
+
+use gfs_names::{Change, Command, Mode, Special};
+use nfs::exports::Exports;
+use nfs::ids::{Ids, NOBODY};
+use nfs::lab::Loopback;
+use nfs::wire::*;
+use nfs::{Settings, User};
+
+use crate::support::{call, create, look_up, mount, place, read, span};
+
+fn exporting(lines: &str) -> Loopback {
+    let users = Ids::parse("root:x:0:0\nann:x:1000:1000:Ann:/home/ann:/bin/sh").unwrap();
+    let exports = Exports::parse(lines).unwrap();
+    let mut it = Loopback::new(Settings { exports, users, ..Settings::default() });
+    for path in ["/data/inner", "/database", "/secret"] {
+        it.volume.apply(Command::new(path, Change::MakeDirectories(Mode::exactly(0o777))));
+    }
+    it
+}
+
+#[test]
+fn a_handle_has_the_bytes_that_clients_have_kept() {
+    let expected = b"\0\0\0\x01\x2a\x0c\x97\x5e\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\x40\x01";
+    assert_eq!(mount(&mut Loopback::new(Settings::default()), "/").unwrap(), &expected[..]);
+}
+
+#[test]
+fn every_call_is_checked_against_the_smallest_network_of_its_client() {
+    let mut it = exporting("/data 10.0.0.0/8(rw) 10.1.0.0/16 fd00::/8(rw,insecure) # a comment");
+    assert_eq!(mount(&mut it, "/data"), Err(Status::Denied));
+    it.client = "10.0.0.1:700".parse().unwrap();
+    let data = mount(&mut it, "/data").unwrap();
+    let cases = [
+        ("10.2.0.1:700", Ok(())),
+        ("[::ffff:10.2.0.1]:1023", Ok(())),
+        ("[fd12::1]:5000", Ok(())),
+        ("10.1.0.1:700", Err(Status::ReadOnly)),
+        ("10.2.0.1:1024", Err(Status::Denied)),
+        ("11.0.0.1:700", Err(Status::Denied)),
+    ];
+    for (client, expected) in cases {
+        it.client = client.parse().unwrap();
+        assert_eq!(create(&mut it, place(&data, client)).map(drop), expected, "{client}");
+    }
+}
+
+#[test]
+fn no_path_link_or_made_up_handle_leaves_an_export() {
+    let mut it = exporting("/data *(rw)\n/secret 10.0.0.1(rw)");
+    for (path, target) in
+        [("/data/up", "../secret"), ("/data/down", "inner"), ("/data/loop", "loop")]
+    {
+        it.volume.apply(Command::new(path, Change::MakeSpecial(Special::Symlink(target.into()))));
+    }
+    let data = mount(&mut it, "/data/").unwrap();
+    assert_eq!(
+        mount(&mut it, "/data/down").unwrap(),
+        look_up(&mut it, place(&data, "inner")).unwrap().0
+    );
+    assert_eq!(look_up(&mut it, place(&data, "..")).unwrap().0, data);
+    for path in ["/", "/database", "/secret", "/data/../secret", "/data/up", "/data/loop"] {
+        assert!(mount(&mut it, path).is_err(), "{path}");
+    }
+    let own = it.client;
+    it.client = "10.0.0.1:700".parse().unwrap();
+    let secret = mount(&mut it, "/secret").unwrap();
+    let file = create(&mut it, place(&secret, "f")).unwrap();
+    let link = LinkArguments { file: file.clone(), place: place(&data, "f") };
+    assert_eq!(call::<LinkResult>(&mut it, NFSPROC3_LINK, &link).status, Status::CrossDevice);
+    it.client = own;
+    let [moved, foreign] =
+        [[&data[..8], &file[8..]], [&data[..15], &[9; 9]]].map(|it| it.concat().into());
+    let cases = [(file, Status::Denied), (moved, Status::Stale), (foreign, Status::Stale)];
+    for (handle, expected) in cases.into_iter().chain([(data.slice(1..), Status::BadHandle)]) {
+        assert_eq!(read(&mut it, span(&handle, 0, 1)), Err(expected));
+    }
+}
+
+#[test]
+fn users_are_squashed_as_the_options_say() {
+    let user = |uid| Some(User { uid, gid: uid, gids: Vec::new() });
+    let cases = [
+        ("rw", user(0), NOBODY),
+        ("rw", user(1000), 1000),
+        ("rw", user(4711), 4711),
+        ("rw,no_root_squash", user(0), 0),
+        ("rw,no_root_squash", None, NOBODY),
+        ("rw,all_squash,anonuid=7,anongid=7", user(1000), 7),
+    ];
+    for (options, user, expected) in cases {
+        let mut it = exporting(&format!("/ *({options})"));
+        let [root, data] = ["/", "/data"].map(|path| mount(&mut it, path).unwrap());
+        it.user = user;
+        assert_eq!(create(&mut it, place(&root, "f")).is_ok(), expected == 0, "{options}");
+        create(&mut it, place(&data, "f")).unwrap();
+        let Attributes { uid, gid, .. } = look_up(&mut it, place(&data, "f")).unwrap().1;
+        assert_eq!((uid, gid), (expected, expected), "{options}");
+    }
+}
+
+#[test]
+fn a_line_that_cannot_be_obeyed_is_refused_with_the_reason() {
+    let cases = [
+        ("", "no export"),
+        ("/data", "list 1 to"),
+        ("data *", "begins with a slash"),
+        ("/data 10.0.0.1 (rw)", "before the ("),
+        ("/data example.org(rw)", "write an address"),
+        ("/data 10.0.0.0/33", "write an address"),
+        ("/data *(rw", "a ) is missing"),
+        ("/data *(async)", "leave async out"),
+        ("/data *(sec=krb5)", "leave sec=krb5 out"),
+        ("/data *(anonuid=-1)", "needs a number"),
+        ("/data/.snapshot *", "one snapshot"),
+        ("/data *\n\"/data/\" ::1", "exported twice"),
+    ];
+    for (line, reason) in cases {
+        assert!(Exports::parse(line).unwrap_err().contains(reason), "{line}");
+    }
+    assert!(Ids::parse("root:x:0\nann:x").unwrap_err().contains("line 2"));
+    assert!(Ids::parse("5:x:6").unwrap_err().contains("rename"));
+}

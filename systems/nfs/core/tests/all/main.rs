@@ -1,0 +1,9 @@
+//! The gateway in front of a GFS in memory. `cargo xtask conformance nfs` compares the results of
+//! its procedures with nfs-ganesha's, so these tests are about what that comparison cannot see.
+
+mod exports;
+mod names;
+mod support;
+mod transfers;
+
+pinned::tests!(nfs::lab::entries());

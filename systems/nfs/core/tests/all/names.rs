@@ -1,0 +1,90 @@
+//! Listings, names that GFS cannot take as they are, and damaged calls.
+
+use std::collections::BTreeSet;
+
+use model::Random;
+use nfs::Settings;
+use nfs::lab::{Loopback, fuzz};
+use nfs::wire::*;
+
+use crate::support::{call, create, encode, look_up, mount, place};
+
+#[test]
+fn a_listing_fits_its_limit_and_has_every_entry_while_the_directory_changes() {
+    let mut it = Loopback::new(Settings::default());
+    let root = mount(&mut it, "/").unwrap();
+    let mut expected =
+        BTreeSet::from_iter((0..300).map(|number| "n".repeat(number % 40) + &number.to_string()));
+    let files =
+        Vec::from_iter(expected.iter().map(|name| create(&mut it, place(&root, name)).unwrap()));
+    expected.extend([".", ".."].map(String::from));
+    let elsewhere =
+        MkdirArguments { place: place(&root, "links"), attributes: NewAttributes::default() };
+    call::<CreateResult>(&mut it, NFSPROC3_MKDIR, &elsewhere);
+    let links = look_up(&mut it, elsewhere.place).unwrap().0;
+    expected.insert("links".into());
+    let (mut cookie, mut is_end) = (0, false);
+    let list = |it: &mut Loopback, cookie, max_bytes| {
+        let position = Position { directory: root.clone(), cookie, verifier: [0; 8] };
+        let arguments = ReaddirplusArguments { position, max_name_bytes: 200, max_bytes };
+        call::<ReaddirplusResult>(it, NFSPROC3_READDIRPLUS, &arguments)
+    };
+    assert!(matches!(list(&mut it, 0, 200), ReaddirplusResult::Default(Status::TooSmall, _)));
+    while !is_end {
+        let ReaddirplusResult::Ok(listing) = list(&mut it, cookie, 1000) else { panic!() };
+        assert!(encode(&listing).len() <= 1000);
+        for entry in &listing.entries {
+            assert!(expected.remove(&entry.name.to_string()), "{} comes twice", entry.name);
+            if let Some(file) = entry.handle.as_deref().filter(|file| files.contains(file)) {
+                let link = LinkArguments { file: file.clone(), place: place(&links, &*entry.name) };
+                assert_eq!(call::<LinkResult>(&mut it, NFSPROC3_LINK, &link).status, Status::Ok);
+            }
+        }
+        let last = listing.entries.last().unwrap();
+        call::<ChangeResult>(&mut it, NFSPROC3_REMOVE, &place(&root, &*last.name));
+        (cookie, is_end) = (last.cookie, listing.is_end);
+    }
+    assert_eq!(expected, BTreeSet::new());
+}
+
+#[test]
+fn any_name_is_listed_as_it_was_given() {
+    let mut it = Loopback::new(Settings::default());
+    let root = mount(&mut it, "/").unwrap();
+    let names: [&[u8]; 4] =
+        [b"1:2,S", b"caf\xe9", "1\u{f03a}2,S".as_bytes(), "é\u{f02f}".as_bytes()];
+    names.iter().for_each(|name| _ = create(&mut it, place(&root, name)).unwrap());
+    let position = Position { directory: root.clone(), cookie: 2, verifier: [0; 8] };
+    let result = call(&mut it, NFSPROC3_READDIR, &ReaddirArguments { position, max_bytes: 4096 });
+    let ReaddirResult::Ok(listing) = result else { panic!() };
+    assert_eq!(Vec::from_iter(listing.entries.iter().map(|entry| &*entry.name)), names);
+    for name in ["", "a/b", "a\0", ".snapshot"] {
+        assert!(create(&mut it, place(&root, name)).is_err(), "{name:?}");
+    }
+}
+
+#[test]
+fn random_calls_and_texts_never_panic() {
+    let words: [&[u8]; 9] = [
+        &[0; 4],
+        &[0; 4],
+        &[0; 4],
+        &[0; 4],
+        &[0, 0, 0, 1],
+        &[0, 0, 0, 2],
+        b"\0\0\0\x01a\0\0\0",
+        &[255; 8],
+        b"\xef\x80\xba:",
+    ];
+    let pieces =
+        ["/a", " ", "*", "(", "rw", ")", ",", "\n", "\"", "::1", "/", "8", ":", "anonuid=", "#"];
+    for seed in 0..60 {
+        let (mut random, mut input) = (Random::new(seed), Vec::new());
+        for _ in 0..60 {
+            input.extend([254, random.below(23) as u8, random.below(3) as u8]);
+            (0..12).for_each(|_| input.extend(words[random.below(9) as usize]));
+        }
+        fuzz(&input);
+        fuzz(String::from_iter((0..9).map(|_| pieces[random.below(15) as usize])).as_bytes());
+    }
+}

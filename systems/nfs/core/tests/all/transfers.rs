@@ -1,0 +1,107 @@
+//! Unstable writes, and reading ahead.
+
+use gfs_names::inodes::{Error, Operation};
+use nfs::lab::Loopback;
+use nfs::wire::*;
+use nfs::{Rejection, Response, Settings};
+
+use crate::support::{call, create, encode, look_up, mount, place, read, span, unstable};
+
+/// Returns a gateway, the root, and a file in it.
+fn with_file(settings: Settings) -> (Loopback, FileHandle, FileHandle) {
+    let mut it = Loopback::new(settings);
+    let root = mount(&mut it, "/").unwrap();
+    let file = create(&mut it, place(&root, "f")).unwrap();
+    (it, root, file)
+}
+
+/// Lets GFS accept a write, and returns its request, which is not executed yet.
+fn accept(
+    it: &mut Loopback,
+    write: &WriteArguments,
+) -> (u64, gfs_names::inodes::Request, bytes::Bytes) {
+    it.begin(NFS_PROGRAM, NFSPROC3_WRITE, encode(write));
+    let (ticket, request, data) = it.requests.pop_front().unwrap();
+    let (accepted, _) = it.volume.check(&request);
+    it.respond(ticket, Response::Reply(accepted.into(), bytes::Bytes::new()));
+    (ticket, request, data)
+}
+
+fn written(it: &mut Loopback) -> Written {
+    let Ok(WriteResult::Ok(written)) = xdr::decode(it.answers.pop_front().unwrap().unwrap()) else {
+        panic!("The write has failed.")
+    };
+    written
+}
+
+#[test]
+fn later_calls_see_an_unstable_write_and_a_truncating_create_follows_it() {
+    let (mut it, root, file) = with_file(Settings::default());
+    let held = accept(&mut it, &unstable(&file, 0, "abc"));
+    assert_eq!(written(&mut it).stability, Stability::Unstable);
+    assert_eq!(look_up(&mut it, place(&root, "f")).unwrap().1.size, 3);
+    let how = How::Unchecked(NewAttributes { size: Some(0.into()), ..NewAttributes::default() });
+    it.begin(NFS_PROGRAM, NFSPROC3_WRITE, encode(&unstable(&file, 2, "x")));
+    it.begin(NFS_PROGRAM, NFSPROC3_COMMIT, encode(&span(&file, 0, 0)));
+    it.begin(
+        NFS_PROGRAM,
+        NFSPROC3_CREATE,
+        encode(&CreateArguments { place: place(&root, "f"), how }),
+    );
+    it.settle();
+    assert!(it.answers.is_empty());
+    it.requests.push_back(held);
+    it.settle();
+    assert_eq!(std::mem::take(&mut it.answers).len(), 3);
+    assert_eq!(read(&mut it, span(&file, 0, 9)).unwrap(), "");
+}
+
+#[test]
+fn a_write_waits_for_its_answer_while_too_many_are_unstable() {
+    let (mut it, _, file) = with_file(Settings { max_unstable: 1, ..Settings::default() });
+    let first = accept(&mut it, &unstable(&file, 0, "a"));
+    accept(&mut it, &unstable(&file, 1, "b"));
+    assert_eq!(it.answers.len(), 1);
+    it.requests.push_back(first);
+    it.settle();
+    assert_eq!((it.answers.len(), it.gateway.counts().unstable_writes), (2, 1));
+}
+
+#[test]
+fn a_lost_write_fails_the_next_commit_and_changes_the_verifier() {
+    let (mut it, _, file) = with_file(Settings::default());
+    let (ticket, ..) = accept(&mut it, &unstable(&file, 0, "abc"));
+    let old = written(&mut it).verifier;
+    it.respond(ticket, Response::Reply(Box::new(Error::NoSpace.into()), bytes::Bytes::new()));
+    let mut commit = || call::<CommitResult>(&mut it, NFSPROC3_COMMIT, &span(&file, 0, 0));
+    assert!(matches!(commit(), CommitResult::Default(Status::NoSpace, _)));
+    assert!(matches!(commit(), CommitResult::Ok(committed) if committed.verifier != old));
+}
+
+#[test]
+fn a_change_without_a_reply_gets_no_status_but_a_read_may_be_tried_later() {
+    let (mut it, root, _) = with_file(Settings::default());
+    for procedure in [NFSPROC3_REMOVE, NFSPROC3_LOOKUP] {
+        it.begin(NFS_PROGRAM, procedure, encode(&place(&root, "f")));
+        let (ticket, ..) = it.requests.pop_front().unwrap();
+        it.respond(ticket, Response::Failed);
+    }
+    let statuses = it.answers.iter().map(|it| it.clone().map(|bytes| xdr::decode(bytes).unwrap()));
+    assert_eq!(Vec::from_iter(statuses), [Err(Rejection::Unknown), Ok(Status::TryLater)]);
+}
+
+#[test]
+fn a_sequential_reader_gets_blocks_that_were_read_ahead_until_the_file_changes() {
+    let (mut it, _, file) = with_file(Settings { block: 4, ..Settings::default() });
+    call::<WriteResult>(&mut it, NFSPROC3_WRITE, &unstable(&file, 0, "aabbccddeeffgghhi"));
+    [0, 2].into_iter().for_each(|offset| _ = read(&mut it, span(&file, offset, 2)).unwrap());
+    assert!(it.gateway.counts().read_ahead_bytes > 0);
+    it.begin(NFS_PROGRAM, NFSPROC3_READ, encode(&span(&file, 4, 2)));
+    assert!(matches!(it.requests[0].1.operation, Operation::Query(_)));
+    it.settle();
+    let content = xdr::decode(it.answers.pop_front().unwrap().unwrap());
+    assert!(matches!(content, Ok(ReadResult::Ok(content)) if content.data == "cc"));
+    call::<WriteResult>(&mut it, NFSPROC3_WRITE, &unstable(&file, 6, "DD"));
+    let rest = (6..20).step_by(2).map(|offset| read(&mut it, span(&file, offset, 2)).unwrap());
+    assert_eq!(Vec::from_iter(rest).concat(), b"DDeeffgghhi");
+}

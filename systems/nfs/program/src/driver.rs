@@ -1,0 +1,168 @@
+//! Passes calls to the gateway, and carries out its effects.
+
+use std::collections::HashMap;
+use std::io;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex, Weak};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use gfs_names::inodes::Request;
+use nfs::wire::{MOUNT_PROGRAM, MOUNT_V3, NFS_PROGRAM, NFS_V3};
+use nfs::{Call, Counts, Effect, Gateway, MAX_TRANSFER, Rejection, Settings, User};
+use node::request_queue::lock;
+use rpc_runtime::{Caller, Credential, Refusal};
+use tokio::net::TcpStream;
+use tokio::sync::{Notify, Semaphore, oneshot};
+use xdr::Encoded;
+
+use crate::link::Link;
+use crate::presence::{Activity, Health};
+
+/// The programs of a gateway, with their versions.
+pub const PROGRAMS: [(u32, u32); 2] = [(NFS_PROGRAM, NFS_V3), (MOUNT_PROGRAM, MOUNT_V3)];
+
+/// The bytes of a call: twice the largest write, so that a larger one becomes a short write.
+const MAX_CALL: usize = 2 * MAX_TRANSFER as usize + 4096;
+
+/// The number of requests at GFS. Each has a thread and a connection, and a node of GFS takes 800.
+const MAX_REQUESTS: usize = 128;
+
+/// The time between two probes of GFS, and between two warnings that clients cause.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// A running gateway.
+pub struct Driver {
+    state: Mutex<State>,
+    link: Link,
+    threads: Arc<Semaphore>,
+    runtime: tokio::runtime::Handle,
+    activity: &'static Activity,
+}
+
+struct State {
+    gateway: Gateway,
+    /// The calls that wait for their answers, by number.
+    waiting: HashMap<u64, oneshot::Sender<Result<Encoded, Rejection>>>,
+    last_warning: Option<Instant>,
+}
+
+impl Driver {
+    /// Starts a gateway on the current runtime, and a thread that watches GFS.
+    pub fn start(settings: Arc<Settings>, link: Link, activity: &'static Activity) -> Arc<Driver> {
+        let boot = getrandom::u64().expect("The operating system has random numbers.");
+        let gateway = Gateway::new(settings, boot, None);
+        let state = Mutex::new(State { gateway, waiting: HashMap::new(), last_warning: None });
+        let (threads, runtime) =
+            (Semaphore::new(MAX_REQUESTS).into(), tokio::runtime::Handle::current());
+        let driver = Arc::new(Driver { state, link, threads, runtime, activity });
+        let watched = Arc::downgrade(&driver);
+        _ = activity.driver.set(watched.clone());
+        std::thread::spawn(move || watch(&watched));
+        driver
+    }
+
+    pub fn counts(&self) -> Counts {
+        lock(&self.state).gateway.counts()
+    }
+
+    /// Serves one connection, until its client leaves or must repeat a call.
+    pub async fn serve(self: &Arc<Self>, stream: TcpStream) -> io::Result<()> {
+        let hang_up = Notify::new();
+        let dispatch = async |caller: &Caller, arguments| match self.call(caller, arguments).await {
+            Ok(Ok(result)) => Ok(result),
+            Ok(Err(Rejection::NoProcedure)) => Err(Refusal::ProcedureUnavailable),
+            Ok(Err(Rejection::Garbage)) => Err(Refusal::GarbageArguments),
+            Ok(Err(Rejection::Unknown)) | Err(_) => {
+                hang_up.notify_one();
+                std::future::pending().await
+            }
+        };
+        let serving = rpc_runtime::tasks::serve_within(MAX_CALL, stream, &PROGRAMS, dispatch);
+        tokio::select! {
+            served = serving => served,
+            () = hang_up.notified() => Ok(()),
+        }
+    }
+
+    fn call(
+        self: &Arc<Self>,
+        caller: &Caller,
+        arguments: Bytes,
+    ) -> oneshot::Receiver<Result<Encoded, Rejection>> {
+        let Caller { address: client, xid, program, procedure, .. } = *caller;
+        let user = match &caller.credential {
+            Credential::Sys(it) => Some(User { uid: it.uid, gid: it.gid, gids: it.gids.clone() }),
+            Credential::None => None,
+        };
+        let (checksum, (sender, answer)) = (crc32c::crc32c(&arguments), oneshot::channel());
+        let call = Call { client, xid, program, procedure, user, arguments, checksum };
+        self.activity.calls.fetch_add(1, Relaxed);
+        self.step(|state| _ = state.waiting.insert(state.gateway.call(&call), sender));
+        answer
+    }
+
+    /// Passes an input to the gateway, and carries out the effects.
+    fn step(self: &Arc<Self>, input: impl FnOnce(&mut State)) {
+        let state = &mut *lock(&self.state);
+        input(state);
+        for effect in state.gateway.take_effects() {
+            match effect {
+                Effect::Send(ticket, request, data) => self.send(ticket, request, data),
+                Effect::Answer(number, answer) => {
+                    // The client may have left.
+                    _ = state.waiting.remove(&number).map(|sender| sender.send(answer));
+                }
+                Effect::Warn(_) if state.last_warning.is_some_and(|it| it.elapsed() < INTERVAL) => {
+                }
+                Effect::Warn(text) => {
+                    state.last_warning = Some(Instant::now());
+                    tracing::warn!(event = "client", "{text}");
+                }
+            }
+        }
+    }
+
+    fn send(self: &Arc<Self>, ticket: u64, request: Request, data: Bytes) {
+        let (driver, runtime) = (self.clone(), self.runtime.clone());
+        let execute = move |permit| {
+            let respond = |response| driver.step(|state| state.gateway.respond(ticket, response));
+            driver.link.execute(&request, &data, respond);
+            drop(permit);
+        };
+        match self.threads.clone().try_acquire_owned() {
+            Ok(permit) => drop(runtime.spawn_blocking(move || execute(permit))),
+            Err(_) => {
+                let waiting = self.threads.clone().acquire_owned();
+                self.runtime.spawn(async move {
+                    drop(
+                        waiting.await.map(|permit| runtime.spawn_blocking(move || execute(permit))),
+                    );
+                });
+            }
+        }
+    }
+}
+
+/// Probes GFS for `/health` while the gateway runs, and logs each change.
+fn watch(driver: &Weak<Driver>) {
+    while let Some(driver) = driver.upgrade() {
+        let probed = driver.link.probe();
+        let health = match &probed {
+            Ok(()) => Health::Serving,
+            Err(gfs_client::Error::Refused { .. } | gfs_client::Error::Invalid(_)) => {
+                Health::Refused
+            }
+            Err(_) => Health::Unreachable,
+        };
+        let has_changed = std::mem::replace(&mut *lock(&driver.activity.health), health) != health;
+        match (probed, health.problem()) {
+            (Err(why), Some(problem)) if has_changed => {
+                tracing::warn!(event = "gfs", "{problem}: {why}")
+            }
+            _ => {}
+        }
+        drop(driver);
+        std::thread::park_timeout(INTERVAL);
+    }
+}

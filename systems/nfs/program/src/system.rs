@@ -1,0 +1,126 @@
+//! NFS as a system of the platform.
+
+use std::io;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use commands::failure::Failure;
+use commands::system::{Replication, Surroundings, System};
+use exhibit::Entry;
+use gfs_beside::faults;
+use model::Random;
+use node::{Config, Handle, Protocol};
+use replica::Member;
+use replica::joiner::{Inquiry, Listing, MemberCall, Place, Response};
+use tokio::net::TcpStream;
+
+use crate::client::Connection;
+use crate::driver::Driver;
+use crate::flags::{Loaded, Nfs};
+use crate::link::Link;
+use crate::presence::{ACTIVITY, Presence};
+use crate::{portmap, surroundings};
+
+const NO_MEMBERSHIP: &str = "gateways share nothing but GFS, so none joins or leaves: start one \
+    with `serve --gfs` and without --join, and stop it when it is not needed";
+
+/// Gateways, which share their state through GFS.
+pub struct OverGfs(Loaded);
+
+impl System for Nfs {
+    const NAME: &str = "nfs";
+    const ABOUT: &str = "Gateways that export GFS to clients of NFS version 3";
+    const NUMBER: u8 = 10;
+    const PORT: u16 = 2049;
+    const FORMATS: &[(&str, u64)] = &[("namespace format", gfs_names::FORMAT)];
+
+    type Replication = OverGfs;
+    type Client = Connection;
+
+    fn prepare(&self) -> Result<(), Failure> {
+        self.load()?;
+        // The platform prepares all commands alike, but only `up` and `chaos` can start a GFS.
+        if self.loaded().gfs.is_none() && std::env::args().nth(1).is_some_and(|it| it == "serve") {
+            return Err(Failure::new("a gateway needs the addresses of GFS: name them with --gfs"));
+        }
+        Ok(())
+    }
+
+    fn surround(&self, data: &Path, base_port: Option<u16>) -> Result<Surroundings, Failure> {
+        surroundings::create(self, data, base_port)
+    }
+
+    fn disturb(_: &[PathBuf], random: &mut Random) -> Option<String> {
+        faults::disturb(random)
+    }
+
+    fn heal(_: &[PathBuf]) {
+        faults::heal();
+    }
+
+    fn replication(&self) -> OverGfs {
+        OverGfs(self.loaded().clone())
+    }
+
+    async fn serve(&self, stream: TcpStream, driver: &Arc<Driver>) -> io::Result<()> {
+        driver.serve(stream).await
+    }
+
+    /// A reply of RPC needs a call, and a client of NFS connects again by itself.
+    fn refusal(_: &str) -> Vec<u8> {
+        Vec::new()
+    }
+
+    fn hints(&self, node: SocketAddr) -> Vec<String> {
+        surroundings::hints(self, node)
+    }
+
+    fn exhibit() -> Entry {
+        nfs::lab::entries()[0]
+    }
+}
+
+impl Replication for OverGfs {
+    const PROTOCOL: Protocol = Protocol::Own;
+    const NEEDS_LEADER: bool = false;
+
+    type Process = Presence;
+    type State = Arc<Driver>;
+
+    fn process(&self, place: &Place, own: &Member, _: &Config) -> Presence {
+        let mut members = place.members.clone();
+        members.insert(place.node, own.clone());
+        Presence { me: place.node, members: members.into_iter().collect() }
+    }
+
+    fn state(&self, _: Handle<Presence>, own: &Member, _: &Config) -> Arc<Driver> {
+        if self.0.uses_portmap {
+            let address =
+                own.clients.concat().to_socket_addrs().ok().and_then(|mut all| all.next());
+            match address {
+                Some(address) => _ = std::thread::spawn(move || portmap::announce(address)),
+                None => tracing::warn!("--portmap has no effect: this gateway's name is unknown"),
+            }
+        }
+        let gfs = self.0.gfs.clone().expect("`serve` has refused to start without it.");
+        Driver::start(self.0.settings.clone(), Link::new(gfs), &ACTIVITY)
+    }
+
+    async fn answer(question: &[u8], config: &Config, node: &Handle<Presence>) -> Vec<u8> {
+        let cluster = config.cluster;
+        let response = match serde_json::from_slice(question) {
+            Ok(Inquiry::Identity) => Response::Identity { cluster, node: config.me, applied: 0 },
+            Ok(Inquiry::Call { call: MemberCall::List, .. }) => {
+                let members = node.report().await.unwrap_or_default().members.into_iter();
+                let members =
+                    members.map(|served::Member { number, name, peers, clients, .. }| {
+                        (number, Member { name, peers, clients, is_learner: false })
+                    });
+                Response::Members(Listing { cluster, members: members.collect(), changed: None })
+            }
+            _ => Response::Failed(NO_MEMBERSHIP.into()),
+        };
+        serde_json::to_vec(&response).expect("A response is valid JSON.")
+    }
+}

@@ -1,0 +1,6 @@
+//! Gateways and GFS as real processes.
+
+mod failures;
+mod sharing;
+mod stories;
+mod support;

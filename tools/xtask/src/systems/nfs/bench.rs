@@ -1,0 +1,98 @@
+//! Large files beside GFS's own commands and beside nfs-ganesha, and small calls.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use anyhow::{Context, Result};
+use serde_json::Value;
+
+use super::servers::{Server, noise};
+use crate::measure::{Benchmark, Round, Samples};
+use crate::process::{Run, command};
+
+/// The size of the file without `--mib`.
+const USUAL_MIB: u64 = 1024;
+
+pub const ALL: &[Benchmark] = &[
+    Benchmark {
+        name: "streams",
+        about: "nfs-cp and nfs-cat of a file of --mib, and `put` and `get` of the same GFS",
+        has_peer: true,
+        round: streams,
+    },
+    Benchmark {
+        name: "calls",
+        about: "small calls of 1 and 64 clients, at one gateway and at three",
+        has_peer: false,
+        round: calls,
+    },
+];
+
+/// Runs a short load.
+pub fn train(program: &Path, profiles: &Path) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let mut chaos = command(program, "chaos --seed 1");
+    chaos.env("TMPDIR", folder.path()).env("LLVM_PROFILE_FILE", profiles).run()
+}
+
+fn streams(round: &Round, samples: &mut Samples) -> Result<()> {
+    let (mib, mut source) = (round.size.mib.unwrap_or(USUAL_MIB), tempfile::NamedTempFile::new()?);
+    let piece = noise(1 << 20);
+    (0..mib).try_for_each(|_| source.write_all(&piece))?;
+    File::sync_all(source.as_file())?;
+    let source = source.path().display();
+    let rate = |mut command: Command| {
+        let began = Instant::now();
+        command.stdout(Stdio::null()).run().map(|()| mib as f64 / began.elapsed().as_secs_f64())
+    };
+    for it in &round.contenders {
+        let server = match it.is_peer {
+            true => Server::of_ganesha(&it.program)?,
+            false => Server::of_synod(&it.program, None)?,
+        };
+        let url = server.url("file");
+        let steps = [
+            ("write", "nfs-cp", format!("{source} {url}"), format!("put {source} /direct")),
+            ("read", "nfs-cat", url, "get /direct -".into()),
+        ];
+        for (point, client, words, direct) in steps {
+            let over_nfs = rate(server.libnfs(client, &words)?)?;
+            samples.add(it.name, point, "MiB/s", over_nfs);
+            if !it.is_peer {
+                let direct = rate(server.gfs(&it.program, &direct)?)?;
+                samples.add(it.name, point, "MiB/s of GFS's command", direct);
+                samples.add(it.name, point, "% of that", 100.0 * over_nfs / direct);
+            }
+        }
+    }
+    Ok(())
+}
+
+fn calls(round: &Round, samples: &mut Samples) -> Result<()> {
+    for it in &round.contenders {
+        let server = Server::of_synod(&it.program, None)?;
+        for operation in ["getattr", "mkdir", "read", "write"] {
+            for (clients, gateways) in [(1, 1), (64, 1), (64, 3)] {
+                let point = format!("{operation}, {clients} clients, {gateways} gateways");
+                if !round.size.includes(&point) {
+                    continue;
+                }
+                let address = |node: u16| format!("127.0.0.1:{}", server.ports[0] + 10 * node);
+                let endpoints = Vec::from_iter((0..gateways).map(address)).join(",");
+                let seconds = round.size.seconds;
+                let words =
+                    format!("bench {operation} --json --clients {clients} --seconds {seconds}");
+                let text =
+                    command(round.generator, &words).args(["--endpoints", &endpoints]).read()?;
+                let report: Value = serde_json::from_str(&text)?;
+                let rate =
+                    report["requests_per_second"].as_f64().context("the report has no rate")?;
+                samples.add(it.name, &point, "calls/s", rate);
+            }
+        }
+    }
+    Ok(())
+}
