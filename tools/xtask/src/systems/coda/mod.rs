@@ -15,7 +15,7 @@ pub const SYSTEM: System = System {
     generators: &[],
     conformance: checks::CHECKS,
     suite: Some(suite::run),
-    peer_name: "local disk",
+    peer_name: "local",
     // The peer has no server. The same shell runs the same commands in a plain folder.
     peer: || crate::workspace::find_program("sh"),
     benchmarks: &[bench::BUILD, bench::TRANSFER],
