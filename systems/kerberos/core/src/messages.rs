@@ -30,7 +30,12 @@ sequences! {
     struct KeyRecipe { 0 kind: i64, 1 salt: Option<String>, }
 
     /// `Ticket`. Only its service can read its content.
-    struct Ticket = 1 { 0 version: Constant<5>, 1 realm: String, 2 service: Name, 3 content: Encrypted, }
+    struct Ticket = 1 {
+        0 version: Constant<5>,
+        1 realm: String,
+        2 service: Name,
+        3 content: Encrypted,
+    }
 
     /// `EncTicketPart`.
     struct TicketContent = 3 {

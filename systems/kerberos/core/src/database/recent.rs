@@ -2,8 +2,8 @@
 //!
 //! A proof in the same request again is a retransmission, and gets the first outcome. In another
 //! request it is a replay (RFC 4120, 3.1.2). Old proofs are forgotten, and the time of the last
-//! forgotten one is a floor below which none is accepted. So neither a slow clock nor a late command
-//! brings one back.
+//! forgotten one is a floor below which none is accepted. So neither a slow clock nor a late
+//! command brings one back.
 
 use model::Named;
 use serde::{Deserialize, Serialize};

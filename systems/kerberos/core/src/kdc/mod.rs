@@ -283,7 +283,7 @@ impl Kdc {
 /// The sentence for a request above [`MAX_REQUEST`].
 pub const TOO_LONG: &str = "a request has at most 24 KiB";
 
-/// Returns an encoded `KRB-ERROR`. It carries the server's time, by which a client corrects its own.
+/// Returns an encoded `KRB-ERROR`. It has the server's time, by which a client corrects its own.
 pub fn error_message(realm: &str, why: Refusal, now: Now, body: Option<&RequestBody>) -> Vec<u8> {
     let client = body.and_then(|body| body.client.clone());
     let service = body.and_then(|body| body.service.clone());

@@ -219,7 +219,8 @@ impl List {
             }
             let kinds = Vec::from_iter(it.kinds.iter().map(|kind| kind.name()));
             print_json(&json!({
-                "name": name, "version": it.version, "keys": keys, "enctypes": kinds, "notes": notes,
+                "name": name, "version": it.version, "keys": keys, "enctypes": kinds,
+                "notes": notes,
             }))?;
             check_output()
         })?;

@@ -18,8 +18,8 @@ use super::replication::Centre;
 use crate::remote::frame;
 use crate::secrets::now;
 
-/// The number of datagrams in progress. Further ones wait in the kernel, which drops the excess, and
-/// their clients send them again. With the largest requests, they take about 100 MiB.
+/// The number of datagrams in progress. Further ones wait in the kernel, which drops the excess,
+/// and their clients send them again. With the largest requests, they take about 100 MiB.
 const MAX_DATAGRAMS: usize = 1024;
 
 /// The bytes that the kernel is asked to keep for the socket: a few thousand requests.

@@ -38,7 +38,7 @@ impl Application for Replicas {
 
     const CARD: Card = Card {
         name: "kerberos-members",
-        what: "the database of a KDC, while an operator adds, removes, wipes and replaces its nodes",
+        what: "a KDC's database, while an operator adds, removes, wipes and replaces its nodes",
         file: "systems/kerberos/core/src/database/mod.rs",
         source: "RFC 4120; Schneider 1990",
         ..Card::USUAL

@@ -1,7 +1,7 @@
 //! The attacker of Dolev and Yao. She is the network, and she breaks no cipher.
 //!
-//! She records every message, and decrypts every part of it with every key that she knows, for every
-//! use. What she finds in a plaintext she knows too.
+//! She records every message, and decrypts every part of it with every key that she knows, for
+//! every use. What she finds in a plaintext she knows too.
 
 use std::collections::BTreeSet;
 
