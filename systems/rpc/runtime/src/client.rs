@@ -83,9 +83,9 @@ impl Client {
         Client { timeout: timeout.min(MAX_TIMEOUT), ..self }
     }
 
-    /// Returns `length` bytes for the arguments, all of which `fill` must write. Under LRPC they lie
-    /// in the shared memory, so a call copies them only once, on the server's side. That memory holds
-    /// one buffer at a time; any other is on the heap.
+    /// Returns `length` bytes for the arguments, all of which `fill` must write. Under LRPC they
+    /// lie in the shared memory, so a call copies them only once, on the server's side. That memory
+    /// holds one buffer at a time; any other is on the heap.
     pub fn buffer(&mut self, length: usize, fill: impl FnOnce(&mut [u8])) -> Bytes {
         if self.link.is_none() && self.address.transport() == Transport::Local {
             // The call will report a failure.

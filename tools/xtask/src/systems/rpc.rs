@@ -21,7 +21,7 @@ pub const SYSTEM: System = System {
     generators: &[],
     conformance: &[Check {
         name: "libtirpc",
-        about: "rpcinfo, C programs of rpcgen in both directions, and random changes beside rpcbind",
+        about: "rpcinfo, rpcgen in both directions, and random changes beside rpcbind",
         run: conform,
     }],
     suite: None,

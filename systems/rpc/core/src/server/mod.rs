@@ -4,8 +4,8 @@
 //! reports the result to [`Server::finish`].
 //!
 //! An *orphan* is a call that runs although its caller no longer waits. Each copy gives the call a
-//! lease. It is an orphan when the lease has ended, or when its session has gone on to the next call
-//! (expiration and extermination in Nelson 1981).
+//! lease. It is an orphan when the lease has ended, or when its session has gone on to the next
+//! call (expiration and extermination in Nelson 1981).
 
 mod duplicates;
 mod sessions;
@@ -54,7 +54,7 @@ pub enum Admission<R> {
     Running,
     /// Sends this reply again.
     Repeat(R),
-    /// Drops it: its caller has gone on to a later call, or will repeat it when the server has room.
+    /// Drops it: its caller has gone on to a later call, or will repeat it when there is room.
     Drop,
     /// Refuses it, because it may have been executed and its reply is gone.
     Forgotten,

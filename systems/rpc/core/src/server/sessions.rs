@@ -12,7 +12,7 @@ use super::{Admission, Limits, State};
 use crate::Mutant;
 use crate::message::Session;
 
-/// Invariant: `by_use` has one entry for each of `sessions`, and `bytes` is the sum of their replies.
+/// Invariant: `by_use` lists each of `sessions`, and `bytes` is the size of all replies.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Sessions<R> {
     /// The latest session that was given out.
