@@ -1,7 +1,7 @@
 //! The client of `bench` and `chaos`. It uses the keys of services as registers.
 //!
 //! `put` gives a service a key that follows from the value. `get` asks for a ticket to that
-//! service, and finds the value whose key decrypts it. So a ticket in an outdated key is a stale read.
+//! service, and finds the value whose key decrypts it. A ticket in an old key is a stale read.
 
 use std::collections::BTreeMap;
 use std::io;
