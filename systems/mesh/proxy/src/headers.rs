@@ -1,7 +1,7 @@
 //! What an intermediary removes, adds and refuses (RFC 9110, 7.6; RFC 9112; RFC 9113, 8.2).
 //!
-//! Each side has its own framing. The proxy reads a message with that of one side and writes it with
-//! that of the other, so the two ends cannot disagree about where it ends.
+//! Each side has its own framing. The proxy reads a message with that of one side and writes it
+//! with that of the other, so the two ends cannot disagree about where it ends.
 
 use hyper::header::{
     CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, EXPECT, Entry, HOST, HeaderName, HeaderValue,

@@ -41,8 +41,8 @@ pub fn check_name(name: &str) -> Result<(), String> {
     }
 }
 
-/// Reads the folder of a service, and returns its name and its credentials. They admit the `allowed`
-/// services, or all if the list is empty. New connections use files that have changed.
+/// Reads the folder of a service, and returns its name and its credentials. They admit the
+/// `allowed` services, or all if the list is empty. New connections use files that have changed.
 ///
 /// # Errors
 /// A file cannot be used, or the certificate names no service.

@@ -66,8 +66,8 @@ struct Client {
 }
 
 impl Port {
-    /// Opens a port. If it has several routes, the first label of a request's host chooses one. With
-    /// `tls`, every client needs a certificate.
+    /// Opens a port. If it has several routes, the first label of a request's host chooses one.
+    /// With `tls`, every client needs a certificate.
     ///
     /// # Errors
     /// The address is in use, or is not one of this machine.

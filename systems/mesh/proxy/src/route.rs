@@ -178,7 +178,11 @@ impl Place {
         let next = upstream.conclude(self.call.as_mut()?, outcome, can_replay, now);
         if upstream.counters().trips > trips {
             let (service, address) = (&self.route.settings.service, at.address);
-            warn!(target: LOG, event = "breaker", "opens the breaker of {service} at {address}: {outcome}");
+            warn!(
+                target: LOG,
+                event = "breaker",
+                "opens the breaker of {service} at {address}: {outcome}"
+            );
         }
         next
     }

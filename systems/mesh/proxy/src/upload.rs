@@ -96,8 +96,8 @@ impl Upload {
 
     /// Gives a request the body from its beginning, and returns whether that is still possible.
     ///
-    /// With `awaits_continue`, the body waits for the instance's 100 (Continue). The first read then
-    /// sends the client its own, so a refused upload is never transmitted (RFC 9110, 10.1.1).
+    /// With `awaits_continue`, the body waits for the instance's 100 (Continue). The first read
+    /// then sends the client its own, so a refused upload is never transmitted (RFC 9110, 10.1.1).
     pub fn attach(&self, request: &mut Request<RequestBody>, awaits_continue: bool) -> bool {
         let mut state = lock(&self.state);
         state.reader += 1;

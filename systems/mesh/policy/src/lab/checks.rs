@@ -99,8 +99,8 @@ fn one_probe(front: &Front, _: Service, upstream: &Upstream<NodeId>) -> Result<(
         if leases.windows(2).any(|pair| pair[1] - pair[0] < upstream.policy.probe_lease()) {
             return Err(format!("The breaker of {address} admits two probes at once."));
         }
-        if matches!(instance.breaker.state, BreakerState::HalfOpen { until } if !leases.contains(&until))
-        {
+        let state = instance.breaker.state;
+        if matches!(state, BreakerState::HalfOpen { until } if !leases.contains(&until)) {
             return Err(format!("The breaker of {address} waits for a probe that has ended."));
         }
     }

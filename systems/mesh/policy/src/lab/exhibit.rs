@@ -29,7 +29,7 @@ parameters! {
         retries: u8 = 1 => [3],
         /// The retries that a full budget holds.
         reserve: u8 = 1 => [8],
-        /// What instances may do: 1 succeed, 2 also fail, 3 also refuse, 4 also close the connection.
+        /// What instances may do: 1 succeed, 2 also fail, 3 also refuse, 4 also disconnect.
         behaviours: u8 = 4,
     }
 }

@@ -1,8 +1,8 @@
 //! The command `proxy-chaos`: real instances and their proxies fail under load.
 //!
 //! Clients call one proxy, which calls three others by mutual TLS, each in front of an example
-//! service. One instance at a time is disturbed. No GET may fail, no POST may be executed twice, and
-//! in the end the bulkhead must be empty.
+//! service. One instance at a time is disturbed. No GET may fail, no POST may be executed twice,
+//! and in the end the bulkhead must be empty.
 
 use std::collections::HashMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -185,7 +185,8 @@ impl Cluster {
         };
         let config = format!(
             "certificates = 'caller'\nadmin = '{admin}'\n[[upstream]]\nservice = 'callee'\n\
-             listen = '{own}'\nto = {to:?}\nbreaker_pause = '200ms'\nretries = {retries}\n{timeouts}"
+             listen = '{own}'\nto = {to:?}\nbreaker_pause = '200ms'\n\
+             retries = {retries}\n{timeouts}"
         );
         child::start_proxy(&self.folder.join("caller.toml"), &config)
     }
