@@ -105,8 +105,8 @@ def comparable(attributes):
     return kept
 
 
-def draw(rng, kinds):
-    """Returns a procedure and its arguments. `kinds` has the type of each file that exists."""
+def draw(rng, kinds, choices):
+    """Returns one of `choices` and its arguments. `kinds` has the type of each file that exists."""
 
     def pick(kind=None):
         fitting = [it for it in kinds if kinds[it] == kind and rng.random() < 0.97]
@@ -115,7 +115,7 @@ def draw(rng, kinds):
     def place():
         return [pick(wire.DIRECTORY), opaque(rng.choice(NAMES))]
 
-    procedure = rng.choice(PROCEDURES[1:] + ["SETATTR", "WRITE", "READ", "CREATE", "RENAME"] * 2)
+    procedure = rng.choice(choices)
     mode = new_attributes(mode=rng.choice(MODES))
     span = [pick(wire.REGULAR), hyper(rng.choice([0, 0, 3, 100, 70_000]))]
     match procedure:
@@ -157,6 +157,7 @@ def draw(rng, kinds):
     return procedure, [pick()]
 
 
+MIX = PROCEDURES[1:] + ["SETATTR", "WRITE", "READ", "CREATE", "RENAME"] * 2
 SETTINGS = [
     ("mode", MODES),
     ("uid", [0, 5001, 5002]),
@@ -209,10 +210,15 @@ def main(port, peer_port, peer_mount_port, export, calls, seed):
     sides = [(gateways, gateways[0].mount(b"/")), ([Connection(int(peer_port))], peer_root)]
     rng, seen, differences = random.Random(int(seed)), collections.Counter(), collections.Counter()
     kinds = {}
-    for count in range(int(calls)):
+    for count in range(2 * int(calls)):
+        # After the wanted number of calls, prefer the procedures that have not succeeded yet.
+        missing = [it for it in PROCEDURES[1:] if not seen[it, 0]]
+        if count >= int(calls) and not missing:
+            break
+        choices = MIX if count < int(calls) else [*missing, "CREATE", "MKDIR", "SYMLINK"]
         if not kinds or count % 500 == 0:
             servers, kinds = [start(*side) for side in sides], {0: wire.DIRECTORY}
-        (procedure, parts), user = draw(rng, kinds), rng.choice(USERS)
+        (procedure, parts), user = draw(rng, kinds, choices), rng.choice(USERS)
         if needs_root(servers[0], procedure, parts):
             user = (0, 0)
         ours, theirs = (server.call(procedure, parts, user) for server in servers)
@@ -234,9 +240,9 @@ def main(port, peer_port, peer_mount_port, export, calls, seed):
                 it: kinds[it] for it in kinds if servers[0].call("GETATTR", [it], (0, 0))[0] == 0
             }
     failures = sum(count for (_, status), count in seen.items() if status)
-    print(f"{calls} calls, {failures} with errors, {len(seen)} pairs of procedure and status")
+    print(f"{count} calls, {failures} with errors, {len(seen)} pairs of procedure and status")
     assert not differences, f"the results differ: {dict(differences)}"
-    assert all(seen[it, 0] for it in PROCEDURES[1:]), "a procedure has never succeeded"
+    assert not missing, f"these procedures have never succeeded: {missing}"
 
 
 if __name__ == "__main__":
