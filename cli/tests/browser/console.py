@@ -80,7 +80,8 @@ def check_console(browser, options):
         browser.open(f"http://127.0.0.1:{PORT}/")
         wait_for(browser, "document.querySelectorAll('#members tr').length", 4)
         wait_for(browser, "document.querySelector('#keys .value')?.textContent", "<b>hello</b>")
-        wait_for(browser, "document.querySelectorAll('.bar').length > 0", True)
+        wait_for(browser, "document.querySelectorAll('.waterfall .track i').length > 0", True)
+        wait_for(browser, "document.querySelectorAll('#charts time').length", 9)
         wait_for(browser, "document.querySelectorAll('#contacts tr').length", 3)
         wait_for(browser, "document.querySelector('#leases .value')?.textContent", "leased")
         wait_for(browser, "document.querySelector('#watchers .value')?.textContent", "greeting")
@@ -96,6 +97,7 @@ def check_console(browser, options):
         os.kill(third, signal.SIGKILL)
         silent = "document.querySelector('#health').textContent.includes('n2 did not respond')"
         wait_for(browser, silent, True)
+        wait_for(browser, "document.querySelector('#members .dead').cells[1].textContent", "dead")
         watcher.close()
         browser.open("about:blank")
 

@@ -1,5 +1,6 @@
 //! What a node needs to run as a service, whatever it serves.
 
+pub mod export;
 pub mod flag_file;
 pub mod log;
 pub mod membership;

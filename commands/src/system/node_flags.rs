@@ -8,6 +8,7 @@ use node::Timing;
 
 use super::peer_tls::PeerTls;
 use crate::failure::Failure;
+use crate::service::export::ExportFlags;
 
 /// The settings of a node, with those of its system `S`.
 #[derive(Args)]
@@ -29,6 +30,8 @@ pub struct NodeFlags<S: Args> {
     election_timeout: Option<u64>,
     #[command(flatten)]
     pub tls: PeerTls,
+    #[command(flatten)]
+    pub export: ExportFlags,
 }
 
 impl<S: Args> NodeFlags<S> {

@@ -26,7 +26,7 @@ use crate::service::log::{Log, LogFlags};
 use crate::service::membership::{parse_cluster, start_again};
 use crate::service::stop::watch_for_stop;
 use crate::service::systemd::Systemd;
-use crate::service::{memory, preflight};
+use crate::service::{export, memory, preflight};
 
 /// The time for which a node that joins asks its contacts again: a few elections.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -124,6 +124,7 @@ impl<S: System> Serve<S> {
         let mut config = self.config(&place, &own)?;
         (config.tls, config.timing) = (tls.clone(), timing);
         let me = place.node;
+        let exporter = export::start(self.flags.export.settings(S::NAME, me))?;
         let log = Log::start(me, &self.log, outputs);
         memory::use_small_pages();
         let warnings =
@@ -147,6 +148,7 @@ impl<S: System> Serve<S> {
             Err(error) if joins_again => tracing::warn!("{error}. This node joins again"),
             _ => {}
         }
+        drop(exporter);
         log.finish();
         match served {
             // A service manager must not start a removed node again.

@@ -35,6 +35,7 @@ impl<S: System> Up<S> {
         self.node.system.prepare()?;
         flags.check_ports_are_free()?;
         let number = cluster_file::open(&flags.data, flags.nodes, None)?;
+        self.node.export.pass_down();
         let surroundings = self.node.system.surround(&flags.data, Some(flags.base_port))?;
         let cluster = Cluster {
             title: format!("Synod {}", S::NAME),

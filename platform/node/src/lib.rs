@@ -40,6 +40,7 @@ mod status;
 mod timing;
 pub mod tls;
 mod trace;
+mod traces;
 pub mod traffic;
 mod url;
 

@@ -5,14 +5,16 @@
 //! requests. So every request gets a response, even if the event loop hangs or has failed.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 use std::{error, fmt, io};
 
+use spans::Context;
 use tokio::sync::{Notify, SetOnce, oneshot};
 
 use crate::long_commands::{LongCommands, Observation};
+use crate::traces::TracedCall;
 
 /// The number of requests that may wait for a response. A client library opens about a hundred
 /// streams on a connection, so this serves more than a hundred busy connections. At 50,000 requests
@@ -42,7 +44,10 @@ pub const MIN_BUSY: usize = 4;
 pub const MAX_BATCH_DELAY: Duration = Duration::from_millis(1);
 
 /// The number that a notice has among the responses. Requests are numbered from 1.
-pub(crate) const NOTICE: u64 = 0;
+const NOTICE: u64 = 0;
+
+/// The number of a notice that has a context.
+const TRACED_NOTICE: u64 = u64::MAX;
 
 /// The reason why a request failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -89,6 +94,11 @@ pub struct RequestQueue<O, R> {
     waker: mio::Waker,
     pending: Mutex<Pending<R>>,
     listener: Mutex<Option<Listener<R>>>,
+    /// The contexts of the notices that have one, in their order.
+    contexts: Mutex<VecDeque<Context>>,
+    is_shared_work: OnceLock<fn(&R) -> bool>,
+    /// Whether a call outside any trace may begin one.
+    may_sample: AtomicBool,
     /// No client waits for requests with lower numbers.
     first_pending: AtomicU64,
     stopping: SetOnce<()>,
@@ -103,6 +113,8 @@ pub struct RequestQueue<O, R> {
 /// The requests that the event loop has not taken yet.
 struct Queued<O> {
     requests: Vec<(u64, O)>,
+    /// Those of them that are recorded.
+    traced: Vec<(u64, Arc<TracedCall>)>,
     /// When the first of them was submitted.
     since: Instant,
     /// The number of requests at which the event loop is woken, or `None` if it is awake.
@@ -137,6 +149,7 @@ impl<O, R> RequestQueue<O, R> {
         RequestQueue {
             queued: Mutex::new(Queued {
                 requests: Vec::new(),
+                traced: Vec::new(),
                 since: Instant::now(),
                 wake_at: None,
             }),
@@ -146,6 +159,9 @@ impl<O, R> RequestQueue<O, R> {
             waker,
             pending: Mutex::new(Pending { requests, first: 1, count: 0, bytes: 0, checks }),
             listener: Mutex::new(None),
+            contexts: Mutex::default(),
+            is_shared_work: OnceLock::new(),
+            may_sample: AtomicBool::new(true),
             first_pending: AtomicU64::new(1),
             stopping: SetOnce::new(),
             failed: AtomicU64::new(0),
@@ -164,6 +180,28 @@ impl<O, R> RequestQueue<O, R> {
     /// responses. Without a listener, notices are dropped.
     pub fn listen(&self, listener: impl FnMut(R) + Send + 'static) {
         *lock(&self.listener) = Some(Box::new(listener));
+    }
+
+    /// Stops sampling calls, because the front end begins a [`spans::Span`] for each request.
+    pub fn leave_sampling_to_front(&self) {
+        self.may_sample.store(false, Ordering::Relaxed);
+    }
+
+    /// Names the notices that work for all calls that wait, such as the write of a group commit. A
+    /// listener runs in the context of a call for which its notice works.
+    pub fn trace_shared_work(&self, is_shared: fn(&R) -> bool) {
+        _ = self.is_shared_work.set(is_shared);
+    }
+
+    pub(crate) fn is_shared_work(&self, notice: &R) -> bool {
+        self.is_shared_work.get().is_some_and(|is_shared| is_shared(notice))
+    }
+
+    /// Returns the number of the next notice among the responses.
+    pub(crate) fn number_notice(&self, context: Option<Context>) -> u64 {
+        let Some(context) = context else { return NOTICE };
+        lock(&self.contexts).push_back(context);
+        TRACED_NOTICE
     }
 
     /// Submits an operation, and calls `respond` with its response, exactly once. `bytes` is the
@@ -188,6 +226,25 @@ impl<O, R> RequestQueue<O, R> {
         deadline: Option<Instant>,
         respond: impl FnOnce(Result<R, RequestError>) + Send + 'static,
     ) {
+        let Some((span, call)) = TracedCall::begin(self.may_sample.load(Ordering::Relaxed)) else {
+            return self.enqueue(operation, bytes, deadline, Box::new(respond), None);
+        };
+        let traced = Some(call.clone());
+        let respond = move |response: Result<R, RequestError>| {
+            call.end(span, response.as_ref().err().copied());
+            respond(response);
+        };
+        self.enqueue(operation, bytes, deadline, Box::new(respond), traced);
+    }
+
+    fn enqueue(
+        &self,
+        operation: O,
+        bytes: usize,
+        deadline: Option<Instant>,
+        respond: Respond<R>,
+        traced: Option<Arc<TracedCall>>,
+    ) {
         if self.is_stopping() {
             return respond(Err(RequestError::Stopping));
         }
@@ -196,11 +253,14 @@ impl<O, R> RequestQueue<O, R> {
             drop(pending);
             return respond(Err(RequestError::Overloaded));
         }
-        let number = pending.push(PendingRequest { respond: Box::new(respond), bytes, deadline });
+        let number = pending.push(PendingRequest { respond, bytes, deadline });
         let must_wake = {
             // The other lock is still held, so the numbers in the queue ascend.
             let mut queued = lock(&self.queued);
             queued.requests.push((number, operation));
+            if let Some(call) = traced {
+                queued.traced.push((number, call));
+            }
             if queued.requests.len() == 1 {
                 queued.since = Instant::now();
             }
@@ -285,8 +345,18 @@ impl<O, R> RequestQueue<O, R> {
     /// Moves all queued requests into `requests`, which must be empty. Returns when the first of
     /// them was submitted. The event loop calls this.
     pub fn take_requests(&self, requests: &mut Vec<(u64, O)>) -> Instant {
+        self.take_with_traces(requests, &mut VecDeque::new())
+    }
+
+    /// Does the same, and adds the recorded ones among them to `traced`.
+    pub(crate) fn take_with_traces(
+        &self,
+        requests: &mut Vec<(u64, O)>,
+        traced: &mut VecDeque<(u64, Arc<TracedCall>)>,
+    ) -> Instant {
         let mut queued = lock(&self.queued);
         std::mem::swap(&mut queued.requests, requests);
+        traced.extend(queued.traced.drain(..));
         queued.wake_at = None;
         queued.since
     }
@@ -370,9 +440,10 @@ impl<O, R> RequestQueue<O, R> {
 
     /// Responds to a client, unless its request has failed already.
     fn deliver(&self, number: u64, response: Result<R, RequestError>) {
-        if number == NOTICE {
+        if number == NOTICE || number == TRACED_NOTICE {
+            let context = (number != NOTICE).then(|| lock(&self.contexts).pop_front()).flatten();
             if let (Some(listener), Ok(notice)) = (&mut *lock(&self.listener), response) {
-                listener(notice);
+                spans::inside(context, || listener(notice));
             }
             return;
         }

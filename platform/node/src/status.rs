@@ -13,6 +13,7 @@ use crate::contacts::Contacts;
 use crate::histogram::Histogram;
 use crate::request_queue::lock;
 use crate::trace::Trace;
+use crate::traces::Periodic;
 use crate::traffic::Traffic;
 
 /// The node's status, which can be read without asking the event loop. Each value is correct by
@@ -44,6 +45,8 @@ pub struct Status {
     pub contacts: Contacts,
     /// The bytes sent to and received from each peer.
     pub traffic: Traffic,
+    /// The messages that timers have caused.
+    pub(crate) periodic: Periodic,
     /// The stages of the last measured requests.
     traces: Recent<Trace>,
     /// The last changes of the leader.

@@ -74,6 +74,14 @@ impl Span {
         self.record.iter_mut().for_each(|record| record.error = Some(clip(&why.to_string())));
     }
 
+    /// Notes the status of a response of HTTP. Only an error of the server is a failure.
+    pub fn answer(&mut self, status: u16) {
+        self.set("http.response.status_code", i64::from(status));
+        if status >= 500 {
+            self.fail(format_args!("the status is {status}"));
+        }
+    }
+
     /// Runs a function with this span as the current context.
     pub fn run<T>(&self, run: impl FnOnce() -> T) -> T {
         inside(self.context, run)

@@ -9,6 +9,7 @@
 
 mod cluster;
 mod event;
+mod http;
 mod installation;
 mod running;
 
@@ -17,6 +18,7 @@ use std::time::{Duration, Instant};
 pub use children::{Exit, PORTS_PER_NODE, free_ports, kill};
 pub use cluster::{Cluster, Leader};
 pub use event::{Event, Source};
+pub use http::request_json;
 pub use installation::Installation;
 pub use running::Running;
 

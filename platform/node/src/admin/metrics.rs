@@ -51,6 +51,8 @@ impl<P: Served + Send> Collector for Metrics<P> {
             ("requests", "The requests that this node has accepted.", queue.submitted()),
             ("requests_failed", "The requests that got no response in time.", queue.failed()),
             ("leader_changes", "The leaders that this node has seen.", status.leader_changes()),
+            ("spans_sent", "The spans that a collector has accepted.", spans::counts().sent),
+            ("spans_dropped", "The sampled spans that were lost.", spans::counts().dropped),
         ] {
             write(&mut encoder, name, help, &ConstCounter::new(value))?;
         }

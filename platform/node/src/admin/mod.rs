@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `/` | the console |
 //! | `/status` | a [`Snapshot`] as JSON, with the last hour |
+//! | `/activity` | the last traces, and the messages of timers |
 //! | `/metrics` | the same numbers for Prometheus |
 //! | `/livez` | 200 while the event loop responds, else 503 |
 //! | `/readyz`, `/health` | 200 while the node can serve clients, else 503 with the reason |
@@ -12,6 +13,7 @@
 //! only to this machine. The port has no login and no TLS, so it belongs on loopback or in a
 //! private network.
 
+mod activity;
 pub mod console;
 mod history;
 mod metrics;
@@ -34,6 +36,7 @@ use tokio::net::TcpStream;
 
 use crate::handle::Handle;
 use crate::limited_port::LimitedPort;
+pub use activity::activity;
 pub use history::{History, Totals};
 pub use page::{Page, Rendering};
 pub use snapshot::{Description, Gauge, MemberState, Snapshot, millis};
@@ -136,6 +139,11 @@ impl<P: Served + Send> Admin<P> {
                 status["history"] = json!(self.history.records());
                 response(StatusCode::OK, JSON, status.to_string())
             }
+            "/activity" => response(
+                StatusCode::OK,
+                JSON,
+                activity(self.description.me, self.node.status()).to_string(),
+            ),
             "/metrics" => {
                 let text = metrics::encode(snapshot().await, self.node.clone());
                 response(StatusCode::OK, metrics::CONTENT_TYPE, text)
@@ -151,7 +159,8 @@ impl<P: Served + Send> Admin<P> {
                 response(code(problem.is_none()), JSON, health.to_string())
             }
             _ => {
-                let paths = "The paths are /, /status, /metrics, /health, /livez and /readyz.\n";
+                let paths =
+                    "The paths are /, /status, /activity, /metrics, /health, /livez and /readyz.\n";
                 response(StatusCode::NOT_FOUND, TEXT, paths.into())
             }
         }

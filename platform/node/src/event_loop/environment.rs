@@ -15,6 +15,8 @@ use crate::encoding::encode;
 use crate::log::LogError;
 use crate::peers::Peers;
 use crate::status::Status;
+use crate::traces::name_of;
+use crate::traces::trailer::{self, Tag};
 use crate::traffic::Traffic;
 
 /// The environment of the process.
@@ -32,26 +34,47 @@ pub struct Environment<P: Served> {
     pub now: Instant,
     /// The first error of the log. It stops the node at the end of the step.
     pub log_error: Option<LogError>,
+    /// The number of frames that the process has saved.
+    pub saved: u64,
+    /// The messages of a step that may concern a trace. They leave when it has ended.
+    pub outbox: Option<Vec<(NodeId, P::Message)>>,
+    /// Whether only timers have caused the current step.
+    pub is_timed: bool,
 }
 
 impl<P: Served> Environment<P> {
     /// Writes the queued messages, and the notices that are due.
     pub fn flush_peers(&mut self) {
         for (to, notice) in self.notices.take_due(self.now) {
-            send(&mut self.peers, &self.status.traffic, to, &notice);
+            send(&mut self.peers, &self.status.traffic, to, &notice, &[]);
         }
         self.peers.flush();
+    }
+
+    /// Sends a message with what it means for traces.
+    pub fn send_tagged(&mut self, to: NodeId, message: P::Message, tags: &[Tag]) {
+        if self.is_timed {
+            self.status.periodic.note(to, name_of(&message), self.now);
+        }
+        let [earlier, message] = &self.notices.pass(to, message, self.now);
+        for (message, tags) in [(earlier, &[][..]), (message, tags)] {
+            if let Some(message) = message {
+                send(&mut self.peers, &self.status.traffic, to, message, tags);
+            }
+        }
     }
 }
 
 impl<P: Served> Driver<P> for Environment<P> {
     fn send(&mut self, to: NodeId, message: P::Message) {
-        for message in self.notices.pass(to, message, self.now).iter().flatten() {
-            send(&mut self.peers, &self.status.traffic, to, message);
+        match &mut self.outbox {
+            Some(outbox) => outbox.push((to, message)),
+            None => self.send_tagged(to, message, &[]),
         }
     }
 
     fn save(&mut self, records: &mut Vec<P::Record>) {
+        self.saved += 1;
         if let Err(error) = self.disk.append(|buffer| encode(&*records, buffer)) {
             self.log_error.get_or_insert(error);
         }
@@ -75,10 +98,13 @@ impl<P: Served> Driver<P> for Environment<P> {
     }
 }
 
-fn send(peers: &mut Peers, traffic: &Traffic, to: NodeId, message: &impl Serialize) {
+fn send(peers: &mut Peers, traffic: &Traffic, to: NodeId, message: &impl Serialize, tags: &[Tag]) {
     peers.send(to, |buffer| {
         let start = buffer.len();
         encode(message, buffer);
+        if !tags.is_empty() {
+            trailer::append(tags, buffer.len() - start, buffer);
+        }
         traffic.note_sent(to, buffer.len() - start);
     });
 }

@@ -17,6 +17,7 @@ mod observer;
 mod routes;
 mod thread;
 mod timers;
+mod watching;
 mod workers;
 
 use std::collections::VecDeque;
@@ -26,15 +27,18 @@ use std::time::{Duration, Instant};
 use mio::{Events, Poll};
 use model::{Choices, Event as Step, Host, NodeId, Out, Random};
 use served::{Connection, Exit, Input, Output, Served};
+use spans::Context;
 
 use crate::encoding::one_per_frame;
 use crate::error::Error;
 use crate::event::Event;
 use crate::log::{Log, LogError};
 use crate::recovery::encode_summary;
-use crate::request_queue::{NOTICE, RequestError, RequestQueue, Response};
+use crate::request_queue::{RequestError, RequestQueue, Response};
 use crate::status::Status;
 use crate::trace::Tracer;
+use crate::traces::trailer::{self, Tag};
+use crate::traces::{Cause, Visits};
 use batching::Batching;
 pub use checkpoints::{Checkpoints, WriteCheckpoint};
 use clock::Clock;
@@ -47,6 +51,7 @@ pub use observer::Observer;
 pub use routes::Routes;
 pub use thread::LoopThread;
 use timers::Timers;
+use watching::Inputs;
 use workers::Workers;
 
 /// The maximum number of poll events that one iteration processes. Others wait for the next one.
@@ -81,6 +86,11 @@ pub struct EventLoop<P: Served> {
     first_pending: u64,
     responses: Vec<Response<P::Reply>>,
     tracer: Tracer,
+    visits: Visits,
+    /// The kinds of input since the last flush.
+    inputs: Inputs,
+    /// The contexts of notices, each with its place among the indications.
+    contexts: VecDeque<(usize, Context)>,
     /// The time of the last report of an unreadable message.
     unreadable_at: Option<Instant>,
     stop_timeout: Duration,
@@ -117,10 +127,16 @@ impl<P: Served> EventLoop<P> {
             indications: Vec::new(),
             now: start,
             log_error: None,
+            saved: 0,
+            outbox: None,
+            is_timed: false,
         };
         status.set_connected(vec![host.me()]);
         Ok(EventLoop {
             workers: Workers::start(queue.long_commands.clone(), wake).map_err(Error::System)?,
+            visits: Visits::new(host.me(), start),
+            inputs: Inputs::default(),
+            contexts: VecDeque::new(),
             poll,
             host,
             out: Out::new(Choices::Seeded(Random::child(seed, "choices"))),
@@ -160,7 +176,7 @@ impl<P: Served> EventLoop<P> {
             for event in &poll_events {
                 self.environment.peers.process_event(event, &mut |from, bytes| {
                     self.status.traffic.received.add(from, bytes.len());
-                    messages.push((from, postcard::from_bytes(bytes).ok()));
+                    messages.push((from, trailer::split(bytes)));
                 });
             }
             self.read_clock();
@@ -170,11 +186,13 @@ impl<P: Served> EventLoop<P> {
                 self.process_message(from, message);
             }
             while let Some(timer) = self.environment.timers.take_expired(self.environment.now) {
+                (self.inputs.has_timer, self.environment.is_timed) = (true, true);
                 self.step(Step::Timer(timer));
+                self.environment.is_timed = false;
             }
             self.follow_connections();
             self.finish_work();
-            let submitted = self.queue.take_requests(&mut requests);
+            let submitted = self.queue.take_with_traces(&mut requests, &mut self.visits.queued);
             if let Some((id, call)) = requests.first() {
                 let is_update = self.observer.is_update(call);
                 self.tracer.begin(*id, is_update, submitted, self.environment.now);
@@ -210,7 +228,8 @@ impl<P: Served> EventLoop<P> {
     /// Sleeps until input is available. Returns at once if the last iteration has left any.
     fn wait(&mut self, poll_events: &mut Events) -> Result<(), Error> {
         let now = Instant::now();
-        let next_tick = self.environment.peers.tick(now);
+        let next_tick =
+            self.environment.peers.tick(now).into_iter().chain(self.visits.tick(now)).min();
         let Environment { timers, notices, peers, .. } = &self.environment;
         let batch = self.batching.next_due();
         let deadlines = [next_tick, timers.next_expiry(), notices.next_due(), batch, self.stop_at];
@@ -233,14 +252,18 @@ impl<P: Served> EventLoop<P> {
 
     /// Processes one event and the messages that the process sends to itself as a result.
     fn step(&mut self, event: Step<P>) {
+        let watch = self.visits.is_watching().then(|| self.begin_watch());
         self.host.step(event, &mut self.out, &mut self.environment);
         while self.host.step_loopback(&mut self.out, &mut self.environment) {}
+        if let Some(watch) = watch {
+            self.end_watch(watch, Cause::Input);
+        }
     }
 
     /// Passes the message of a peer to the process, if it could be decoded.
-    fn process_message(&mut self, from: NodeId, message: Option<P::Message>) {
+    fn process_message(&mut self, from: NodeId, message: Option<(P::Message, Vec<Tag>)>) {
         self.status.contacts.note(from, self.environment.now);
-        let Some(message) = message else {
+        let Some((message, tags)) = message else {
             let now = self.environment.now;
             if self.unreadable_at.is_none_or(|at| now - at >= UNREADABLE_INTERVAL) {
                 self.unreadable_at = Some(now);
@@ -250,6 +273,10 @@ impl<P: Served> EventLoop<P> {
         };
         if P::awaits_commit(&message) {
             self.environment.notices.note_forward(from, self.environment.now);
+        }
+        self.inputs.note(!tags.is_empty());
+        if !tags.is_empty() {
+            self.visits.receive(from, tags, &message, P::awaits_commit(&message));
         }
         self.step(Step::Message(from, message));
     }
@@ -291,6 +318,9 @@ impl<P: Served> EventLoop<P> {
     /// Passes calls to the process until the time slice of this iteration is over.
     fn process_requests(&mut self) {
         while let Some((id, call)) = self.unprocessed.pop_front() {
+            let is_recorded = self.visits.has_call(id)
+                && self.visits.begin_call(id, &call, self.observer.is_update(&call));
+            self.inputs.note(is_recorded);
             self.step(Step::Request(Input::Call { id, call }));
             if self.environment.now.elapsed() > REQUEST_TIME_SLICE {
                 return;
@@ -336,20 +366,28 @@ impl<P: Served> EventLoop<P> {
                 return Ok(());
             }
             self.tracer.sync();
-            self.host.synced(frames, &mut self.environment);
+            self.release_frames(frames);
         }
     }
 
     /// Calls [`Host::settle`], unless this node gathers a batch and may go on with that.
     fn settle(&mut self, must_flush: bool) {
-        let EventLoop { host, out, environment, batching, .. } = self;
+        let watch = self.visits.is_watching().then(|| self.begin_watch());
+        let EventLoop { host, out, environment, batching, inputs, .. } = self;
+        let mut cause = Cause::Input;
+        environment.is_timed = inputs.is_timed();
         while host.step_loopback(out, environment) {}
         if must_flush || !batching.must_wait(host.process().progress().committed, environment.now) {
             host.settle(out, environment);
             let progress = host.process().progress();
             batching.note_flush(progress.committed, progress.proposed);
             self.status.set_progress(progress.committed, progress.size);
+            cause = Cause::Flush { is_alone: !std::mem::take(inputs).has_unrecorded };
         }
+        if let Some(watch) = watch {
+            self.end_watch(watch, cause);
+        }
+        self.environment.is_timed = false;
     }
 
     /// Calls [`Disk::advance`]. If that begins a sync, the summary is its last frame.
@@ -387,14 +425,18 @@ impl<P: Served> EventLoop<P> {
     fn process_outputs(&mut self) {
         self.observer.observe(self.host.process());
         let mut outputs = std::mem::take(&mut self.environment.indications);
-        for output in outputs.drain(..) {
+        for (index, output) in outputs.drain(..).enumerate() {
             match output {
                 Output::Reply { id, reply } => {
                     self.tracer.finish(id).inspect(|trace| self.status.add_trace(*trace));
+                    self.visits.note_reply(id);
                     self.responses.push((id, Ok(reply)));
                 }
                 Output::Unknown { id } => self.responses.push((id, Err(RequestError::Unknown))),
-                Output::Notice(notice) => self.responses.push((NOTICE, Ok(notice))),
+                Output::Notice(notice) => {
+                    let number = self.number_notice(index, &notice);
+                    self.responses.push((number, Ok(notice)));
+                }
                 Output::Peers(peers) => self.set_peers(peers),
                 Output::Ready => {
                     self.status.set_ready();

@@ -11,6 +11,7 @@ use crate::wire::PREFIX_BYTES;
 
 pub const CONTENT: HeaderValue = HeaderValue::from_static("application/grpc");
 pub static TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
+pub static TRACEPARENT: HeaderName = HeaderName::from_static(spans::HEADER);
 /// The header with a client's `FeatureFlags`, in Base64.
 pub static FEATURES: HeaderName = HeaderName::from_static("bigtable-features");
 /// The value of the header `server`. It promises that `UNAVAILABLE` means "not executed".

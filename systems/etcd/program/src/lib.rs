@@ -14,6 +14,7 @@ mod data_folder;
 mod discovery;
 #[cfg(feature = "lab")]
 mod engines;
+mod export_flags;
 mod founders;
 mod keys;
 mod limits;

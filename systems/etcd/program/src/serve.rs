@@ -8,6 +8,7 @@ use std::thread;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args};
 use commands::failure::Failure;
+use commands::service::export;
 use commands::service::log::{Log, LogFlags};
 use commands::service::membership::parse_cluster;
 use commands::service::memory;
@@ -22,6 +23,7 @@ use server::{
 use crate::auth_flags::AuthFlags;
 use crate::bootstrap::Bootstrap;
 use crate::byzantine_flags::ByzantineFlags;
+use crate::export_flags::TracingFlags;
 use crate::limits::LimitFlags;
 use crate::named::{self, MemberUrls, Named};
 use crate::rejoin::{self, has_lost_data};
@@ -87,6 +89,8 @@ pub struct Serve {
     tls: TlsFlags,
     #[command(flatten)]
     tuning: Tuning,
+    #[command(flatten)]
+    tracing: TracingFlags,
     /// The folder of this node's log; created if it does not exist. Without it: NAME.etcd
     #[arg(long, visible_alias = "data-dir", value_name = "FOLDER")]
     data: Option<PathBuf>,
@@ -122,8 +126,14 @@ impl Serve {
         let (with_parent, log_flags, order) = (self.with_parent, self.log.clone(), self.order);
         let mut outputs = log_flags.open()?;
         let via = JoinVia { members: named::addresses(&self.rejoin), user: self.join_user.clone() };
+        let mut spans = self.tracing.settings()?;
         let config = self.config(transport.load()?, Some(&via))?;
         let (me, own) = (config.me, config.clone());
+        spans
+            .iter_mut()
+            .filter(|it| it.instance.is_empty())
+            .for_each(|it| it.instance = me.to_string());
+        let exporter = export::start(spans)?;
         if !log_flags.is_json() && config.names.len() > 1 {
             let names = config.names.iter().map(|(node, name)| format!("{node} is {name}"));
             let names = names.collect::<Vec<_>>().join(", ");
@@ -152,6 +162,7 @@ impl Serve {
         if let Some(error) = joins_again {
             tracing::warn!("{error}. This node joins again as a new member");
         }
+        drop(exporter);
         log.finish();
         if joins_again.is_some() {
             return Err(rejoin::rejoin(&own, &via));
@@ -223,6 +234,7 @@ impl Serve {
     /// Returns the transport and the options, and adds the warnings about the values of flags.
     fn settings(&self, warnings: &mut Vec<String>) -> Result<(Transport, Options), Failure> {
         self.check_order()?;
+        self.tracing.settings()?;
         let keys = self.byzantine.keys(self.order, self.node, warnings)?;
         let transport = self.transport(keys.as_ref())?;
         warnings.extend([self.tuning.warnings(), self.limits.warnings()].concat());

@@ -9,6 +9,7 @@ use clap::Args;
 use commands::cluster::supervisor;
 use commands::cluster::up::{Cluster, UpFlags};
 use commands::failure::Failure;
+use commands::service::export::ExportFlags;
 use server::{LIES, Scheme, StoreOrder};
 
 use crate::data_folder;
@@ -35,6 +36,8 @@ pub struct Up {
     /// Make n0, which leads first, lie to its peers, to see that pbft or hotstuff tolerates it
     #[arg(long, value_name = "KIND", value_parser = LIES)]
     lie: Option<String>,
+    #[command(flatten)]
+    export: ExportFlags,
 }
 
 impl Up {
@@ -59,6 +62,7 @@ impl Up {
             node_flags: [
                 Vec::from_iter(tls.into_iter().chain(order)),
                 byzantine,
+                self.export.arguments(),
                 environment.overrides,
             ]
             .concat(),

@@ -18,6 +18,7 @@ mod program;
 mod quorum;
 mod services;
 mod settings;
+mod traces;
 mod transport;
 mod watches;
 mod zab;

@@ -28,6 +28,7 @@ pub fn start(
     let own = [format!("--nodes={NODES}"), format!("--base-port={base_port}")];
     let mut arguments = Vec::from(["up", "--json", "--with-parent"].map(String::from));
     arguments.extend(own.into_iter().chain([format!("--data={}", data.display())]));
+    arguments.extend_from_slice(commands::service::export::inherited());
     let (sender, outcome) = mpsc::channel();
     let process = Process::spawn(program, &arguments, move |output| match output {
         Output::Line(line) => {

@@ -213,11 +213,17 @@ impl Client {
     fn exchange(
         &self,
         node: &str,
-        head: ureq::http::request::Builder,
+        mut head: ureq::http::request::Builder,
         body: impl AsSendBody,
     ) -> Result<Body, Error> {
+        let mut span = spans::Span::here("request to GFS", spans::Kind::Client);
+        span.set("server.address", node);
+        if let Some(context) = span.context() {
+            head = head.header(spans::HEADER, context.to_string());
+        }
         let response = head.body(body).map_err(Into::into).and_then(|it| self.0.agent.run(it));
-        let response = response.map_err(|failure| transport::explain(node, failure))?;
+        let response = response.map_err(|failure| transport::explain(node, failure));
+        let response = response.inspect_err(|error| span.fail(error))?;
         self.0.has_met_cluster.store(true, Relaxed);
         match response.status() {
             status if status.is_success() => Ok(response.into_body()),

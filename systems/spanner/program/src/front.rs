@@ -44,6 +44,7 @@ pub struct Front {
 impl Front {
     /// Returns the front of a node that has started.
     pub fn new(node: Handle<Node>, config: Config, limits: Limits) -> Front {
+        node.queue().leave_sampling_to_front();
         let ranges = Arc::new(Ranges(node));
         Front {
             database: Database::new(ranges.clone(), limits),

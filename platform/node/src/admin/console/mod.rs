@@ -6,10 +6,16 @@ pub fn page(html: &str, script: &str) -> String {
     format!("{html}<style>{style}</style><script>{shared}{script}</script>")
 }
 
+/// Returns a [`page`] whose script can also draw an [`activity`](super::activity).
+pub fn page_with_activity(html: &str, script: &str) -> String {
+    let (style, activity) = (include_str!("activity.css"), include_str!("activity.js"));
+    page(html, &format!("{activity}{script}")) + &format!("<style>{style}</style>")
+}
+
 /// Returns the console of a system that has none of its own, with a link to its further page.
 pub(super) fn own_page(further: Option<&str>) -> String {
     let link = further.map(|name| format!("<a href=\"{name}\">{name}</a>")).unwrap_or_default();
-    page(
+    page_with_activity(
         &include_str!("status.html").replace("</header>", &(link + "</header>")),
         include_str!("status.js"),
     )

@@ -30,8 +30,9 @@ const time = (micros) => {
 function chart(title, history, index, format) {
   const values = history.map((record) => record[index]);
   const highest = Math.max(...values, 1);
-  const first = Math.min(history[0]?.[0] ?? 0, Date.now() - 60_000);
-  const span = Math.max((history.at(-1)?.[0] ?? 0) - first, 1);
+  const last = history.at(-1)?.[0] ?? Date.now();
+  const first = Math.min(history[0]?.[0] ?? last, last - 60_000);
+  const span = last - first;
   const points = history.map((record) =>
     `${(100 * (record[0] - first)) / span} ${99 - (97 * record[index]) / highest}`);
   const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
@@ -43,7 +44,9 @@ function chart(title, history, index, format) {
   svg.append(path);
   const now = values.length ? format(values.at(-1)) : "none yet";
   const most = values.length ? `, at most ${format(Math.max(...values))}` : "";
-  return make("figure", {}, make("figcaption", {}, `${title}: ${now}${most}`), svg);
+  const axis = make("div", { className: "ticks" }, ...[0, span / 2, span].map((offset) =>
+    make("time", {}, new Date(first + offset).toLocaleTimeString("en-GB"))));
+  return make("figure", {}, make("figcaption", {}, `${title}: ${now}${most}`), svg, axis);
 }
 
 /** Shows the last events, the newest first. Each is a time and a text, in ascending order. */

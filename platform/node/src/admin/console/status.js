@@ -1,4 +1,4 @@
-/* global element, make, cell, heading, count, bytes, time, chart, showTimeline */
+/* global element, make, cell, heading, count, bytes, time, chart, showTimeline, showActivity */
 "use strict";
 
 const nameOf = (number) => `n${number}`;
@@ -16,24 +16,39 @@ function showHealth(state) {
   document.title = `Synod ${state.system}${problems.length ? ": problems" : ""}`;
 }
 
-/** Returns when this node has last heard from a member. */
-function contact(state, member) {
-  if (member.number === state.node) return "this node";
-  if (!member.is_connected) return "no connection";
-  return member.silence === null ? "none yet" : `${count(member.silence)} ms ago`;
+/** The milliseconds without an answer to heartbeats after which a member is suspected. */
+const SUSPICION = 3000;
+
+/** Returns whether a member is alive, suspected or dead, as far as this node can tell. */
+function verdict(state, member) {
+  if (member.number === state.node) return "alive";
+  if (!member.is_connected) return "dead";
+  const isProbed = state.activity.periodic.some(([peer, , , age]) =>
+    peer === member.number && age < member.silence - SUSPICION);
+  return isProbed ? "suspected" : "alive";
 }
 
 function showMembers(state) {
-  const rows = state.members.map((member) => make("tr", {}, cell(nameOf(member.number)),
-    cell(member.role), cell(member.clients.join(" ")),
-    cell(member.peers.join(" ")), cell(contact(state, member), "number")));
+  const rows = state.members.map((member) => {
+    const isDead = verdict(state, member) === "dead";
+    return make("tr", { className: isDead ? "dead" : "" }, cell(nameOf(member.number)),
+      cell(isDead ? "dead" : member.role), cell(member.clients.join(" ")), cell(member.peers.join(" ")));
+  });
   element("members").replaceChildren(
     make("tr", {}, heading("member"), heading("role"),
-      heading("address for clients"), heading("address for peers"),
-      heading("last message", "number")),
+      heading("address for clients"), heading("address for peers")),
     ...rows);
-  element("view").textContent =
-    `This is cluster ${state.cluster} as ${nameOf(state.node)} sees it.`
+  element("view").textContent = `This is cluster ${state.cluster} as ${nameOf(state.node)} sees it.`;
+}
+
+function showContacts(state) {
+  const rows = state.members.filter((member) => member.number !== state.node).map((member) =>
+    make("tr", { className: verdict(state, member) === "alive" ? "" : "dead" },
+      cell(nameOf(member.number)), cell(verdict(state, member)),
+      cell(member.silence === null ? "none yet" : `${count(member.silence)} ms ago`, "number")));
+  element("contacts").replaceChildren(
+    make("tr", {}, heading("member"), heading("state"), heading("last message", "number")), ...rows);
+  element("detection").textContent = "A member is dead while this node cannot connect to it."
     + (state.role === "follower" ? " Followers seldom write to each other." : "");
 }
 
@@ -64,11 +79,16 @@ const exactly = (key, value, context) =>
 
 async function refresh() {
   try {
-    const response = await fetch("status", { signal: AbortSignal.timeout(5000) });
-    const state = JSON.parse(await response.text(), exactly);
-    for (const show of [showHealth, showMembers, showCharts, showGauges, showElections]) show(state);
-    document.querySelector("main").hidden = false;
+    const get = async (path) =>
+      JSON.parse(await (await fetch(path, { signal: AbortSignal.timeout(5000) })).text(), exactly);
+    const state = { ...await get("status"), activity: await get("activity") };
+    for (const show of [showHealth, showMembers, showContacts, showCharts, showGauges, showElections]) {
+      show(state);
+    }
+    showActivity(state.activity, nameOf);
+    Object.assign(document.querySelector("main"), { hidden: false, className: "" });
   } catch {
+    document.querySelector("main").className = "stale";
     element("health").className = "error";
     element("health").textContent = "This node does not respond.";
   }

@@ -11,6 +11,7 @@ use children::PORTS_PER_NODE;
 use clap::Args;
 use commands::cluster::up::UpFlags;
 use commands::print::{print_notice, print_or_continue};
+use commands::service::export::{self, ExportFlags};
 use commands::service::stop::watch_for_stop;
 use commands::service::systemd::Systemd;
 use node::Url;
@@ -49,6 +50,8 @@ pub struct Serve {
     /// Serve only clients with a certificate that --trusted-ca-file has signed
     #[arg(long, requires_all = ["cert_file", "trusted_ca_file"])]
     client_cert_auth: bool,
+    #[command(flatten)]
+    export: ExportFlags,
 }
 
 #[derive(Args)]
@@ -62,6 +65,8 @@ pub struct Up {
     cluster: UpFlags,
     #[command(flatten)]
     chores: Chores,
+    #[command(flatten)]
+    export: ExportFlags,
 }
 
 /// What a served replica does by itself.
@@ -82,6 +87,7 @@ impl Serve {
         let folder = Arc::new(self.target.open()?);
         node::private::warning(&folder.path).into_iter().for_each(print_notice);
         let (status, stop) = (api::status(&folder)?, watch_for_stop(self.with_parent)?);
+        let _exporter = export::start(self.export.settings("bayou", &status.replica))?;
         let scheme = if access.tls.is_some() { "https" } else { "http" };
         let url = format!("{scheme}://{}", server::start(folder.clone(), self.listen, access)?);
         self.chores.start(&folder, peers)?;
@@ -135,6 +141,7 @@ impl Up {
             )));
         }
         let stop = watch_for_stop(flags.with_parent)?;
+        let _exporter = export::start(self.export.settings("bayou", "up"))?;
         let address =
             |node| SocketAddr::from((Ipv4Addr::LOCALHOST, flags.base_port + PORTS_PER_NODE * node));
         let (mut folders, mut replicas) = (Vec::new(), Vec::new());
@@ -193,7 +200,11 @@ impl Chores {
         let period = Duration::from_secs(self.sync_every.into());
         for peer in peers.into_iter().filter(|_| !period.is_zero()) {
             let folder = folder.clone();
-            repeat(period, move || peer.synchronise(&folder, BATCH_ITEMS, |_| {}).map(drop))?;
+            repeat(period, move || {
+                let mut span = spans::Span::server("anti-entropy", None);
+                let result = span.run(|| peer.synchronise(&folder, BATCH_ITEMS, |_| {}));
+                result.inspect_err(|_| span.fail("the synchronisation has failed")).map(drop)
+            })?;
         }
         let folder = folder.clone();
         repeat(TRUNCATION_PERIOD, move || {

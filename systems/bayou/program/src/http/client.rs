@@ -128,6 +128,10 @@ impl Peer {
         if let Some(token) = &self.token {
             request = request.header(AUTHORIZATION, format!("Bearer {token}"));
         }
+        let span = spans::Span::here("POST", spans::Kind::Client);
+        if let Some(context) = span.context() {
+            request = request.header(spans::HEADER, context.to_string());
+        }
         let request = request.body(body).map_err(invalid)?;
         let stream = timeout(SILENCE, self.tls.connect(&self.url, "http/1.1")).await;
         let stream = TokioIo::new(stream.map_err(invalid)??);

@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
+use std::pin::pin;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
@@ -18,6 +19,7 @@ use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use node::tls::Credentials;
+use spans::Span;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::either::Either;
@@ -78,10 +80,14 @@ impl Server {
     fn serve(&self, stream: TcpStream) -> io::Result<()> {
         stream.set_nonblocking(true)?;
         stream.set_nodelay(true)?;
-        let service = service_fn(|request| async {
-            Ok::<_, Infallible>(
-                self.respond(request).await.unwrap_or_else(|it| routes::explain(&it)),
-            )
+        let service = service_fn(|request: Request<Incoming>| async {
+            let caller = request.headers().get(spans::HEADER).map(AsRef::as_ref);
+            let mut span = Span::server(request.method().as_str(), caller);
+            span.set("url.path", request.uri().path());
+            let response = span.around(pin!(self.respond(request))).await;
+            let response = response.unwrap_or_else(|it| routes::explain(&it));
+            span.answer(response.status().as_u16());
+            Ok::<_, Infallible>(response)
         });
         let mut options = http1::Builder::new();
         options.timer(TokioTimer::new()).header_read_timeout(SILENCE).half_close(true);

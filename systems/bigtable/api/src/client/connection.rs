@@ -19,7 +19,7 @@ use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::{self, CertificateError};
 
 use super::{ClientOptions, Received, distrust, unreadable};
-use crate::grpc::{CONTENT, FEATURES, Messages, SYNOD, TIMEOUT, broken, read_status};
+use crate::grpc::{CONTENT, FEATURES, Messages, SYNOD, TIMEOUT, TRACEPARENT, broken, read_status};
 use crate::socket::{Socket, Stream};
 
 /// The time in which a server must answer a new connection, before the next server is tried.
@@ -76,6 +76,10 @@ impl Connection {
         let millis = (deadline - Instant::now()).as_millis().clamp(1, 99_999_999);
         if let Ok(value) = format!("{millis}m").try_into() {
             request.headers_mut().insert(&TIMEOUT, value);
+        }
+        let span = spans::Span::here(path.trim_start_matches('/'), spans::Kind::Client);
+        if let Some(Ok(value)) = span.context().map(|context| context.to_string().try_into()) {
+            request.headers_mut().insert(&TRACEPARENT, value);
         }
         let closed = || Error::not_executed("The connection has closed.");
         let ready = timeout_at(deadline, sender.ready()).await.ok().and_then(Result::ok);

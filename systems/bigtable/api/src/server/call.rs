@@ -2,6 +2,7 @@
 
 use std::hash::{BuildHasher, RandomState};
 use std::io::Read as _;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,13 +11,14 @@ use bytes::Bytes;
 use flate2::bufread::MultiGzDecoder;
 use h2::RecvStream;
 use http::request::Parts;
+use spans::Span;
 use tokio::time::{Instant, timeout};
 
 use super::headers;
 use super::responder::Responder;
 use super::{ARRIVAL_TIMEOUT, SMALL_PAGE_BYTES, Shared};
 use crate::budget::Claim;
-use crate::grpc::{Messages, admit, too_large};
+use crate::grpc::{Messages, TRACEPARENT, admit, too_large};
 use crate::messages::calls::{Call, decoder};
 use crate::messages::chunks::write_chunks;
 use crate::messages::responses::{Shape, mismatch};
@@ -32,16 +34,24 @@ pub async fn serve(shared: Arc<Shared>, request: http::Request<RecvStream>, mut 
     if !headers::is_grpc(&head) {
         return out.refuse_content();
     }
+    let name = head.uri.path().trim_start_matches('/');
+    let mut span = Span::server(name, head.headers.get(&TRACEPARENT).map(AsRef::as_ref));
+    if span.is_recorded() && decoder(head.uri.path()).is_err() {
+        span.rename("unknown method");
+    }
     let expired = || Error::unknown_outcome("The deadline of the call has passed.");
     let status = match headers::timeout(&head.headers) {
         Ok(Some(Duration::ZERO)) => Err(expired()),
         Ok(limit) => {
-            let executed = execute(&shared, &head, body, &mut out);
+            let executed = pin!(execute(&shared, &head, body, &mut out));
             let limit = limit.unwrap_or(Duration::MAX);
-            timeout(limit, executed).await.unwrap_or_else(|_| Err(expired()))
+            timeout(limit, span.around(executed)).await.unwrap_or_else(|_| Err(expired()))
         }
         Err(error) => Err(error),
     };
+    if let Err(error) = &status {
+        span.fail(format_args!("{:?}", error.code));
+    }
     out.finish(&status);
 }
 

@@ -19,6 +19,7 @@ use bigtable::{Call, Done, Fault, Job, JobId, Node, Reply};
 use gfs_client::Client;
 use node::Handle;
 use node::request_queue::lock;
+use spans::{Kind, Span};
 use tokio::runtime::{self, Builder};
 use tokio::sync::SetOnce;
 use tokio::time::{sleep, timeout};
@@ -33,6 +34,9 @@ use roots::Roots;
 /// The threads for appends, for reads and for whole files. Each has one request to GFS in flight,
 /// and ends after 10 s without work.
 const POOLS: [(&str, usize); 3] = [("log", 8), ("read", 32), ("file", 8)];
+
+/// The names of the spans of their jobs.
+const JOB_SPANS: [&str; 3] = ["commit log", "block", "file"];
 
 /// The silence after which a short request goes to another node of GFS. GFS itself needs 1.5 s to
 /// give up a silent chunkserver.
@@ -139,6 +143,8 @@ impl Jobs {
         let forever = move || locks.block_on(std::future::pending::<()>());
         std::thread::Builder::new().name("locks".into()).spawn(forever)?;
         let listener = jobs.clone();
+        node.queue().leave_sampling_to_front();
+        node.queue().trace_shared_work(|notice| matches!(notice, Reply::Run(_, Job::Append(..))));
         node.queue().listen(move |notice| {
             if let Reply::Run(id, job) = notice {
                 listener.run(id, job);
@@ -193,14 +199,17 @@ impl Jobs {
             Job::Read { .. } => 1,
             _ => 2,
         };
+        let context = spans::current();
+        let span = Span::below(context, JOB_SPANS[pool], Kind::Internal);
         self.0.pools[pool].spawn_blocking(move || {
             let result = match shared.database.get() {
                 // This bounds the queue: the process has begun the job again.
                 _ if issued.elapsed() > shared.file_timeout => Err(failed("GFS is too slow")),
-                Some(database) => database.files.run(job),
+                Some(database) => span.run(|| database.files.run(job)),
                 None => Err(failed(NOT_ATTACHED)),
             };
-            shared.finish(id, result);
+            drop(span);
+            spans::inside(context, || shared.finish(id, result));
         });
     }
 }

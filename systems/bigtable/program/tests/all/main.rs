@@ -1,5 +1,5 @@
-//! Tests of real processes. They need `synod-gfs` and `synod-etcd` beside the program, where a
-//! build of the workspace puts them, or on the `PATH`.
+//! Tests of real processes. They need `synod-gfs`, `synod-etcd` and `synod-tracing` beside the
+//! program, where a build of the workspace puts them, or on the `PATH`.
 
 mod access;
 mod backups;
@@ -9,3 +9,4 @@ mod services;
 mod stored;
 mod stories;
 mod support;
+mod traces;

@@ -40,7 +40,6 @@ const NO_DISCOVERY: Verdict =
 const DISCOVERY: Verdict = Ignored("it applies to a discovery service, and Synod uses none");
 const NO_V2: Verdict = Refused("Synod serves only the API v3, as etcd does since 3.6");
 const PROXY: Verdict = Ignored("it applies to the proxy of the API v2, which Synod lacks");
-const TRACING: Verdict = Ignored("it applies to distributed tracing, which Synod lacks");
 const OBSOLETE: Verdict = Ignored("etcd ignores it, too");
 const NO_LOCAL_ADDRESS: Verdict =
     Refused("the routing table chooses the address from which a node connects to its peers");
@@ -228,16 +227,28 @@ const LOGS: &[Flag] = &[
     ("listen-metrics-urls", List, Supported),
     ("metrics", Text, Ignored("Synod has one set of metrics")),
     ("enable-pprof", Boolean, Ignored("pprof profiles programs in Go; use perf")),
-    ("enable-distributed-tracing", Boolean, Refused("Synod sends no traces to a collector")),
-    ("distributed-tracing-address", Text, TRACING),
-    ("distributed-tracing-service-name", Text, TRACING),
-    ("distributed-tracing-instance-id", Text, TRACING),
-    ("distributed-tracing-sampling-rate", Integer, TRACING),
+    ("enable-distributed-tracing", Boolean, Supported),
+    ("distributed-tracing-address", Text, Supported),
+    ("distributed-tracing-service-name", Text, Supported),
+    ("distributed-tracing-instance-id", Text, Supported),
+    ("distributed-tracing-sampling-rate", Integer, Supported),
     ("experimental-enable-distributed-tracing", Boolean, Renamed("enable-distributed-tracing")),
-    ("experimental-distributed-tracing-address", Text, TRACING),
-    ("experimental-distributed-tracing-service-name", Text, TRACING),
-    ("experimental-distributed-tracing-instance-id", Text, TRACING),
-    ("experimental-distributed-tracing-sampling-rate", Integer, TRACING),
+    ("experimental-distributed-tracing-address", Text, Renamed("distributed-tracing-address")),
+    (
+        "experimental-distributed-tracing-service-name",
+        Text,
+        Renamed("distributed-tracing-service-name"),
+    ),
+    (
+        "experimental-distributed-tracing-instance-id",
+        Text,
+        Renamed("distributed-tracing-instance-id"),
+    ),
+    (
+        "experimental-distributed-tracing-sampling-rate",
+        Integer,
+        Renamed("distributed-tracing-sampling-rate"),
+    ),
 ];
 
 const DISCOVERY_SERVICES: &[Flag] = &[

@@ -10,6 +10,7 @@ use files::{Error, Files, Space};
 use gfs::disk::{Format, Job, JobId};
 use gfs::node::Call;
 use node::{Config, DiskState, Gate, Handle, private};
+use spans::{Context, Kind, Span};
 
 use super::{Process, report, uncached};
 
@@ -20,7 +21,7 @@ const THREADS: u64 = 16;
 const FORMAT: Format = Format { block: 64 << 10, checksum: crc32c::crc32c_append, mutant: None };
 
 /// The queues of the threads. All jobs of one chunk go to one thread, so they keep their order.
-pub struct Disk(Vec<mpsc::Sender<(JobId, Job)>>);
+pub struct Disk(Vec<mpsc::Sender<(JobId, Job, Option<Context>)>>);
 
 /// The folder of a node's replicas. It has the number of the cluster in its name, so a node that
 /// joins again keeps its replicas, and one that joins another cluster ignores them.
@@ -34,12 +35,15 @@ impl Disk {
     pub fn start(node: &Handle<Process>, config: &Config) -> Disk {
         let root = config.data.join(format!("chunks-{:016x}", config.cluster));
         let start = |_| {
-            let (sender, jobs) = mpsc::channel::<(JobId, Job)>();
+            let (sender, jobs) = mpsc::channel::<(JobId, Job, _)>();
             let (node, mut folder) =
                 (node.clone(), Folder { root: root.clone(), gate: config.gate.clone() });
             thread::spawn(move || {
-                for (id, job) in jobs {
-                    report(&node, &Call::Finished(id, job.run(&mut folder, FORMAT)));
+                for (id, job, context) in jobs {
+                    let span = Span::below(context, "disk", Kind::Internal);
+                    let finished = Call::Finished(id, job.run(&mut folder, FORMAT));
+                    drop(span);
+                    spans::inside(context, || report(&node, &finished));
                 }
             });
             sender
@@ -50,7 +54,7 @@ impl Disk {
     pub fn run(&self, id: JobId, job: Job) {
         let thread = job.chunk().map_or(THREADS, |chunk| chunk % THREADS);
         // A thread ends only with a panic, which has said why.
-        _ = self.0[thread as usize].send((id, job));
+        _ = self.0[thread as usize].send((id, job, spans::current()));
     }
 }
 

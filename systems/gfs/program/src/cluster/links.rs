@@ -19,6 +19,7 @@ use model::NodeId;
 use node::peers::{Channel, Question, open_channel};
 use node::{Config, Handle, Url};
 use served::Peers;
+use spans::Context;
 use tokio::sync::Semaphore;
 
 use super::{Process, lock, report};
@@ -46,7 +47,10 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(200);
 const MAX_PROBES: u32 = 50;
 
 /// The URLs of another node, with the queue of the thread that sends to it.
-type Outbound = (Vec<String>, SyncSender<Bulk>);
+type Outbound = (Vec<String>, SyncSender<Piece>);
+
+/// Bytes, with the trace that they belong to.
+type Piece = (Bulk, Option<Context>);
 
 /// The links of one node.
 pub struct Links {
@@ -88,7 +92,8 @@ impl Links {
 
     pub fn send(&self, to: NodeId, bulk: Bulk) {
         if let Some((_, queue)) = lock(&self.outbound).get(&to) {
-            _ = queue.try_send(bulk); // The client repeats an attempt without an answer.
+            // The client repeats an attempt without an answer.
+            _ = queue.try_send((bulk, spans::current()));
         }
     }
 
@@ -102,7 +107,9 @@ impl Links {
         thread::spawn(move || {
             // The other node connects again when a link breaks.
             while let Ok(frame) = read_frame(&mut channel) {
-                frame.into_iter().for_each(|bulk| report(&node, &Call::Received(from, bulk)));
+                if let Some((bulk, context)) = frame {
+                    spans::inside(context, || report(&node, &Call::Received(from, bulk)));
+                }
             }
             drop(permit);
         });
@@ -111,7 +118,7 @@ impl Links {
 }
 
 impl Link {
-    fn run(mut self, queue: &Receiver<Bulk>) {
+    fn run(mut self, queue: &Receiver<Piece>) {
         let mut probes = 0;
         loop {
             let next = match self.channel {
@@ -136,7 +143,7 @@ impl Link {
     }
 
     /// Returns whether the link has taken a frame.
-    fn write(&mut self, bulk: Option<&Bulk>) -> bool {
+    fn write(&mut self, bulk: Option<&Piece>) -> bool {
         self.channel.take_if(|channel| write_frame(channel, bulk).is_err());
         self.channel.is_some()
     }
@@ -152,11 +159,16 @@ impl Link {
     }
 }
 
-fn write_frame(channel: &mut impl Write, bulk: Option<&Bulk>) -> io::Result<()> {
-    let head = bulk.map(|bulk| postcard::to_allocvec(&(bulk.attempt, &bulk.purpose)));
+fn write_frame(channel: &mut impl Write, bulk: Option<&Piece>) -> io::Result<()> {
+    // A node that knows no traces ignores the `traceparent` at the end of the head.
+    let head = bulk.map(|(bulk, context)| {
+        let context = context.map(|it| it.to_string()).unwrap_or_default();
+        postcard::to_allocvec(&(bulk.attempt, &bulk.purpose))
+            .map(|it| [it, context.into()].concat())
+    });
     let (head, data) = (
         head.transpose().map_err(io::Error::other)?.unwrap_or_default(),
-        bulk.map(|it| &it.data[..]),
+        bulk.map(|it| &it.0.data[..]),
     );
     let data = data.unwrap_or_default();
     let checksum = crc32c::crc32c_append(crc32c::crc32c(&head), data);
@@ -166,7 +178,7 @@ fn write_frame(channel: &mut impl Write, bulk: Option<&Bulk>) -> io::Result<()> 
     channel.flush()
 }
 
-fn read_frame(channel: &mut impl Read) -> io::Result<Option<Bulk>> {
+fn read_frame(channel: &mut impl Read) -> io::Result<Option<Piece>> {
     let mut sizes = [[0; 4]; 3];
     channel.read_exact(sizes.as_flattened_mut())?;
     let [head, data, checksum] = sizes.map(u32::from_le_bytes);
@@ -182,8 +194,10 @@ fn read_frame(channel: &mut impl Read) -> io::Result<Option<Bulk>> {
     if head == 0 {
         return Ok(None);
     }
-    let (attempt, purpose) = postcard::from_bytes(&bytes[..head]).map_err(io::Error::other)?;
-    Ok(Some(Bulk { attempt, purpose, data: bytes::Bytes::from(bytes).slice(head..) }))
+    let ((attempt, purpose), rest) =
+        postcard::take_from_bytes(&bytes[..head]).map_err(io::Error::other)?;
+    let context = Context::parse(rest).map(|it| Context { is_recorded: true, ..it });
+    Ok(Some((Bulk { attempt, purpose, data: bytes::Bytes::from(bytes).slice(head..) }, context)))
 }
 
 #[cfg(test)]
@@ -196,6 +210,7 @@ mod tests {
     fn a_frame_with_any_flipped_bit_is_refused() {
         let attempt = Attempt { node: NodeId(1), boot: 7, number: 9 };
         let bulk = Bulk { attempt, purpose: Purpose::Push(vec![NodeId(2)]), data: "bytes".into() };
+        let bulk = (bulk, Some(Context { trace: 1, span: 2, is_sampled: true, is_recorded: true }));
         let mut frame = Vec::new();
         write_frame(&mut frame, Some(&bulk)).unwrap();
         assert_eq!(read_frame(&mut &frame[..]).unwrap(), Some(bulk));

@@ -75,6 +75,7 @@ impl FileSystem {
         let (disk, links) = (Disk::start(&node, config), Arc::new(Links::new(&node, config)));
         let tasks = Arc::<Mutex<Tasks>>::default();
         let (own_links, own_tasks) = (links.clone(), tasks.clone());
+        node.queue().leave_sampling_to_front();
         node.queue().listen(move |notice| match notice {
             Reply::Run(id, job) => disk.run(id, job),
             Reply::Send(to, bulk) => own_links.send(to, bulk),

@@ -2,14 +2,16 @@
 
 use std::convert::Infallible;
 use std::io::{self, IoSlice};
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use node::tls::Certificate;
+use spans::Span;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Sleep, sleep, timeout};
@@ -71,8 +73,11 @@ async fn converse(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
 ) -> io::Result<()> {
     let service = service_fn(|request| async move {
-        let response = port.respond(request).await;
-        Ok::<_, Infallible>(response.unwrap_or_else(|error| response::failure(&error)))
+        let mut span = begin_span(&request);
+        let response = span.around(pin!(port.respond(request))).await;
+        let response = response.unwrap_or_else(|error| response::failure(&error));
+        span.answer(response.status().as_u16());
+        Ok::<_, Infallible>(response)
     });
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).max_buf_size(MAX_BUFFER);
@@ -86,6 +91,16 @@ async fn converse(
     };
     _ = timeout(LINGER, linger).await;
     served.map_err(io::Error::other)
+}
+
+/// Begins the span of a request, which has the name of its operation.
+fn begin_span(request: &hyper::Request<Incoming>) -> Span {
+    let mut span = Span::server("WebHDFS", request.headers().get(spans::HEADER).map(AsRef::as_ref));
+    let query = request.uri().query().filter(|_| span.is_recorded()).unwrap_or_default();
+    let is_word = |it: &&str| it.len() <= 32 && it.bytes().all(|byte| byte.is_ascii_alphabetic());
+    let operation = query.split('&').find_map(|pair| pair.strip_prefix("op=")).filter(is_word);
+    operation.inspect(|name| span.rename(name.to_ascii_uppercase()));
+    span
 }
 
 impl<S: Unpin> Impatient<S> {

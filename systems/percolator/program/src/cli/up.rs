@@ -10,6 +10,7 @@ use commands::failure::Failure;
 use commands::installed;
 use commands::print::{print_notice, print_or_continue};
 use commands::program::runtime;
+use commands::service::export::{self, ExportFlags};
 use commands::service::stop::watch_for_stop;
 use percolator_client::{Bigtable, BigtableOptions, Client, Settings};
 use serde_json::{Value, json};
@@ -30,6 +31,8 @@ const PATIENCE: Duration = Duration::from_secs(180);
 pub struct Up {
     #[command(flatten)]
     cluster: UpFlags,
+    #[command(flatten)]
+    export: ExportFlags,
 }
 
 /// A running `synod-bigtable up`. Dropping it stops it.
@@ -46,6 +49,7 @@ impl Up {
         if !flags.json {
             print_or_continue("Starting the lock service, GFS and Bigtable.");
         }
+        self.export.pass_down();
         let mut bigtable = LocalBigtable::start(flags)?;
         let stopped = watch_for_stop(flags.with_parent)?;
         runtime()?.block_on(async {
@@ -76,6 +80,7 @@ impl LocalBigtable {
         let words = format!("up --json --with-parent --nodes={nodes} --base-port={base_port}");
         let mut arguments = Vec::from_iter(words.split(' ').map(String::from));
         arguments.push(format!("--data={}", data.display()));
+        arguments.extend_from_slice(export::inherited());
         let ((ready, is_ready), (end, mut ended)) = (mpsc::channel(), oneshot::channel());
         let mut end = Some(end);
         let listen = move |output| match output {

@@ -5,12 +5,13 @@ use std::pin::pin;
 use std::time::Duration;
 
 use spanner_sql::{Canceller, Error, Session, Status};
+use spans::Span;
 use tokio::task::coop::consume_budget;
 use tokio::time::{sleep, timeout};
 
-use super::End;
 use super::peer::Peer;
 use super::socket::Input;
+use super::{End, statement_span};
 use crate::protocol::{Bind, CancelKey, Frame, Message, Target, backend};
 
 /// The time for which a statement goes on after its client has closed the connection. A client may
@@ -26,6 +27,8 @@ struct Connection<'a> {
     peer: Peer<'a>,
     /// Whether a message of the extended protocol has failed since the last Sync.
     is_discarding: bool,
+    /// The `traceparent` of the last Parse, until an Execute takes it.
+    caller: Option<String>,
 }
 
 /// Serves the messages of a client that has logged in, one at a time. An idle connection ends with
@@ -37,7 +40,8 @@ pub(super) async fn serve(
     stopping: impl Future<Output = ()>,
 ) -> Result<Infallible, End> {
     let canceller = session.canceller();
-    let mut connection = Connection { session, canceller, peer, is_discarding: false };
+    let mut connection =
+        Connection { session, canceller, peer, is_discarding: false, caller: None };
     connection.report_parameters();
     backend::cancel_key(&mut connection.peer.output.buffer, key);
     connection.report_ready();
@@ -85,7 +89,11 @@ impl Connection<'_> {
             _ => {}
         }
         let result = match self.peer.decode(frame) {
-            Ok(message) => self.dispatch(message).await?,
+            Ok(message) => {
+                let mut span = self.begin_span(&message);
+                let result = span.around(pin!(self.dispatch(message))).await?;
+                result.inspect_err(|error| span.fail(format_args!("SQLSTATE {}", error.code)))
+            }
             Err(error) => self.refuse(error),
         };
         if let Some(end) = self.peer.end.take() {
@@ -100,6 +108,20 @@ impl Connection<'_> {
             self.report_ready();
         }
         Ok(ends_cycle || frame.tag == b'H' || result.is_err())
+    }
+
+    fn begin_span(&mut self, message: &Message<'_>) -> Span {
+        match message {
+            Message::Query(text) => statement_span::begin(text),
+            Message::Parse { text, .. } => {
+                self.caller = statement_span::traceparent(text).map(String::from);
+                Span::default()
+            }
+            Message::Execute { .. } => {
+                Span::server("Execute", self.caller.take().as_deref().map(str::as_bytes))
+            }
+            _ => Span::default(),
+        }
     }
 
     async fn dispatch(&mut self, message: Message<'_>) -> Result<Result<(), Error>, End> {

@@ -4,6 +4,7 @@ mod login;
 mod messages;
 mod peer;
 pub mod socket;
+mod statement_span;
 
 use std::io;
 use std::time::Duration;

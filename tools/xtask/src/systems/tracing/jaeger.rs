@@ -14,7 +14,7 @@ use crate::workspace::{find_program, kept_folder};
 const PACKAGE: &str = "jaeger-all-in-one=1.31.0";
 
 /// The flags of all its ports, each of which would otherwise be open on all interfaces.
-const PORTS: [&str; 9] = [
+pub const PORTS: [&str; 9] = [
     "collector.grpc-server.host-port",
     "admin.http.host-port",
     "collector.http-server.host-port",

@@ -4,6 +4,7 @@ mod bench;
 mod checks;
 mod collector;
 mod jaeger;
+mod systems;
 
 use crate::system::System;
 
@@ -14,7 +15,7 @@ pub const SYSTEM: System = System {
     tested_program: "synod-tracing",
     generators: &[],
     conformance: &[checks::PYTHON_SDK, checks::PAGE],
-    suite: None,
+    suite: Some(systems::send_to_jaeger),
     peer_name: "jaeger",
     peer: jaeger::install,
     benchmarks: &[bench::INTAKE, bench::GROWTH],

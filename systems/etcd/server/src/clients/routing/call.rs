@@ -49,7 +49,9 @@ impl Call {
         match message {
             Ok(mut message) => {
                 message.advance(MESSAGE_HEADER);
-                self.request.execute(message, |result| self.responder.respond(result));
+                spans::inside(self.responder.counted.context(), || {
+                    self.request.execute(message, |result| self.responder.respond(result));
+                });
             }
             Err(status) => self.responder.respond(Err(status)),
         }

@@ -131,7 +131,7 @@ async fn begin(
         spawn(http::serve_stream(request, response, service.clone()));
         return;
     }
-    let counted = service.handled.calls.start(path);
+    let counted = service.handled.calls.start(path, request.headers());
     let options = match CallOptions::of(&request, counted.begun()) {
         Ok(options) => options,
         Err(refusal) => {

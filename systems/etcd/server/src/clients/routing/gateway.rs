@@ -62,7 +62,7 @@ pub async fn call(
     request: Request<Body>,
     service: Arc<EtcdService>,
 ) -> Response<Body> {
-    let counted = service.handled.calls.start(&route.grpc_path());
+    let counted = service.handled.calls.start(&route.grpc_path(), request.headers());
     let (head, body) = request.into_parts();
     let begun = async {
         let deadline = deadline_of(&head.headers, counted.begun())?;
@@ -72,7 +72,8 @@ pub async fn call(
     let head = grpc_head(&route, &head.headers);
     let result = match begun.await {
         Ok((deadline, Messages::One(message))) if !route.is_streaming() => {
-            until(deadline, unary(route, head, message, &service)).await
+            let response = Box::pin(unary(route, head, message, &service));
+            until(deadline, spans::Scoped::new(counted.context(), response)).await
         }
         Ok((deadline, messages)) => {
             let responses = until(deadline, call_streaming(head, messages.into(), &service)).await;

@@ -46,7 +46,8 @@ pub async fn execute(
     let (mut head, body) = request.into_parts();
     head.headers.remove(&ENCODING); // The services get messages without compression.
     let incoming = Incoming::new(RequestBody(body));
-    let begun = Box::pin(begin(head, incoming, options, &service));
+    let begun =
+        spans::Scoped::new(counted.context(), Box::pin(begin(head, incoming, options, &service)));
     let begun = tokio::select! {
         begun = until(options.deadline, begun) => begun,
         _ = poll_fn(|context| send.poll_reset(context)) => return,

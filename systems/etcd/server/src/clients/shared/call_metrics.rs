@@ -6,12 +6,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use api::etcd::gateway::Route;
+use spans::{Context, Span};
 use tonic::Code;
-use tonic::codegen::http::HeaderMap;
+use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
 
 use node::histogram::Histogram;
 
 use crate::maps::map_of;
+
+static TRACEPARENT: HeaderName = HeaderName::from_static(spans::HEADER);
 
 /// The number of codes that a method of gRPC can return.
 const CODES: usize = 17;
@@ -37,6 +40,7 @@ pub struct CountedCall {
     begun: Instant,
     /// The result. A call that never gets one was cancelled by its client.
     code: Code,
+    span: Span,
 }
 
 impl Default for CallMetrics {
@@ -49,11 +53,16 @@ impl Default for CallMetrics {
 }
 
 impl CallMetrics {
-    /// Counts the start of a call, unless its path is unknown.
-    pub fn start(&self, path: &str) -> CountedCall {
+    /// Counts the start of a call and begins its span, unless its path is unknown.
+    pub fn start(&self, path: &str, headers: &HeaderMap) -> CountedCall {
         let method = self.0.get(path).cloned();
         method.as_ref().inspect(|method| _ = method.started.fetch_add(1, Ordering::Relaxed));
-        CountedCall { method, begun: Instant::now(), code: Code::Cancelled }
+        let begin = |_| {
+            let caller = headers.get(&TRACEPARENT).map(HeaderValue::as_bytes);
+            Span::server(path.trim_start_matches('/'), caller)
+        };
+        let span = method.as_ref().map(begin).unwrap_or_default();
+        CountedCall { method, begun: Instant::now(), code: Code::Cancelled, span }
     }
 
     /// Returns the number of handled calls of the KV service, and their total time.
@@ -80,6 +89,11 @@ impl CountedCall {
         self.begun
     }
 
+    /// Returns the context in which the call runs.
+    pub fn context(&self) -> Option<Context> {
+        self.span.context()
+    }
+
     /// Ends the call with this result.
     pub fn finish(mut self, code: Code) {
         self.code = code;
@@ -94,6 +108,10 @@ impl CountedCall {
 
 impl Drop for CountedCall {
     fn drop(&mut self) {
+        self.span.set("rpc.grpc.status_code", self.code as i64);
+        if self.code != Code::Ok {
+            self.span.fail(self.code);
+        }
         if let Some(method) = &self.method {
             method.handled[self.code as usize].fetch_add(1, Ordering::Relaxed);
             method.latencies.add(self.begun.elapsed());

@@ -34,7 +34,7 @@ const METHODS: [&str; 4] =
 
 /// Returns the page with its style and its program.
 pub fn page() -> String {
-    admin::console::page(include_str!("page.html"), include_str!("page.js"))
+    admin::console::page_with_activity(include_str!("page.html"), include_str!("page.js"))
 }
 
 /// Returns the method of the JSON API that the page calls under this path.
@@ -84,8 +84,11 @@ impl EtcdService {
         let free = disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
         let timeout = self.leader_timeout();
         let timeout = [timeout.start, timeout.end];
+        let named = directory.members().filter(|(node, _)| is_ready || *node == self.config.me);
+        let names = named.map(|(node, member)| (node.0.to_string(), member.name.clone().into()));
         json!({
-            "is_ready": is_ready,
+            "is_ready": is_ready, "names": Value::Object(names.collect()),
+            "activity": admin::activity(self.config.me, &status.node),
             "memory": memory(), "free": free, "watchers": self.watches.counts().1,
             "contacts": contacts.collect::<Vec<_>>(), "alarms": alarms.collect::<Vec<_>>(),
             "election_timeout": timeout.map(|time| time.as_millis() as u64),

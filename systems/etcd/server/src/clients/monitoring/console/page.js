@@ -1,8 +1,9 @@
 "use strict";
 
+const isDead = (member) => !member.report && !member.refusal;
+
 function showHealth(state) {
-  const silent = state.members.filter((member) => !member.report && !member.refusal)
-    .map((member) => member.name);
+  const silent = state.members.filter(isDead).map((member) => member.name);
   const refusals = state.members.filter((member) => member.refusal)
     .map((member) => `${member.name} refuses to report (${member.refusal})`);
   const alarms = state.members.flatMap((member) =>
@@ -23,7 +24,7 @@ function showHealth(state) {
 
 function showMembers(state) {
   const rows = state.members.map((member) => {
-    const role = member.is_leader ? "leader" : member.is_learner ? "learner" : "follower";
+    const role = isDead(member) ? "dead" : member.is_leader ? "leader" : member.is_learner ? "learner" : "follower";
     const name = member.name + (member.is_here ? " (this node)" : "");
     const { report } = member;
     const numbers = report
@@ -32,7 +33,7 @@ function showMembers(state) {
     // Every member has this page.
     const pages = member.clients.map((url) =>
       /^https?:/.test(url) ? make("a", { href: url }, url) : url);
-    return make("tr", {}, cell(name), cell(role), make("td", {}, ...pages),
+    return make("tr", { className: isDead(member) ? "dead" : "" }, cell(name), cell(role), make("td", {}, ...pages),
       ...numbers.map((text) => cell(text, "number")));
   });
   element("members").replaceChildren(
@@ -51,44 +52,15 @@ function showContacts(state) {
     ? `A follower that hears nothing from the leader for ${shortest} to ${longest} ms begins an election. `
       + "Followers seldom write to each other."
     : "This node has no others to hear from.";
-  const rows = state.contacts.map(([name, current, most]) => make("tr", {},
-    cell(name + (name === state.leader ? " (leader)" : "")), cell(`${count(current)} ms ago`, "number"),
-    cell(`${count(most)} ms`, "number")));
-  element("contacts").replaceChildren(...(rows.length ? [make("tr", {}, heading("member"),
-    heading("last message", "number"), heading("longest recent silence", "number"))] : []), ...rows);
-}
-
-/** Shows the stages of writes and reads as bars. */
-function showPaths(state) {
-  const isLeader = state.leader === state.node;
-  const leader = state.leader ?? "the leader";
-  const kinds = [
-    ["A write", true, isLeader
-      ? ["waits for its turn", "is sent to the others and synced to this disk",
-        "waits for a majority, and is executed"]
-      : ["waits for its turn", `goes to ${leader} and comes back, and is synced to this disk`,
-        "is known to be on a majority, and is executed"]],
-    ["A read", false, ["waits for its turn", isLeader
-      ? "waits until a majority confirms that this node leads"
-      : `waits until ${leader} confirms how new the data must be`]],
-  ];
-  const paths = kinds.map(([title, isUpdate, stages]) => {
-    const traces = state.traces.filter((trace) => trace[0] === isUpdate);
-    if (!traces.length) return make("p", { className: "note" }, `${title}: none yet.`);
-    traces.sort((one, other) => one[3] - other[3]);
-    const [, taken, synced, total] = traces[Math.floor(traces.length / 2)];
-    const ends = isUpdate ? [taken, Math.min(synced ?? taken, total), total] : [taken, total];
-    const times = ends.map((end, stage) => end - (ends[stage - 1] ?? 0));
-    const bar = make("div", { className: "bar" }, ...times.map((span, stage) => {
-      const part = make("span", { className: `stage${stage}` });
-      part.style.flexGrow = span;
-      return part;
-    }));
-    const legend = make("ul", {}, ...stages.map((text, stage) =>
-      make("li", {}, make("i", { className: `stage${stage}` }), `${text}: ${time(times[stage])}`)));
-    return make("div", { className: "path" }, `${title} took ${time(total)}.`, bar, legend);
+  const rows = state.members.filter((member) => !member.is_here).map((member) => {
+    const [, current, most] = state.contacts.find(([name]) => name === member.name) ?? [];
+    const note = isDead(member) ? " (dead)" : member.is_leader ? " (leader)" : "";
+    const times = current === undefined ? ["none yet", ""] : [`${count(current)} ms ago`, `${count(most)} ms`];
+    return make("tr", { className: isDead(member) ? "dead" : "" }, cell(member.name + note),
+      ...times.map((text) => cell(text, "number")));
   });
-  element("paths").replaceChildren(...paths);
+  element("contacts").replaceChildren(...(rows.length ? [make("tr", {}, heading("member"),
+    heading("last message", "number"), heading("longest silence", "number"))] : []), ...rows);
 }
 
 function showCharts(state) {
@@ -168,9 +140,12 @@ function showSession(state) {
 async function showState() {
   try {
     const state = await call("");
-    const parts = [showHealth, showMembers, showContacts, showPaths, showCharts, showEvents];
+    const parts = [showHealth, showMembers, showContacts, showCharts, showEvents];
     for (const show of [showSession, ...parts]) show(state);
+    showActivity(state.activity, (number) => state.names[number] ?? `n${number}`);
+    document.querySelector("main").className = "";
   } catch (error) {
+    document.querySelector("main").className = "stale";
     if (error instanceof Refusal && (!error.message || LOGIN_REASONS.has(error.message))) return;
     element("health").className = "error";
     element("health").textContent =

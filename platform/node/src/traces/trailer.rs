@@ -1,0 +1,111 @@
+//! The contexts that follow a message in its frame. A node that does not know them reads the
+//! message and ignores the rest, so the protocol between peers keeps its version.
+
+use model::NodeId;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use spans::{Context, Record, Value};
+
+use super::NODE;
+use crate::encoding::encode;
+use crate::peers::MAX_FRAME;
+
+/// The first byte of a trailer: its version.
+const VERSION: u8 = 1;
+
+/// The largest trailer in bytes: 16 responses with 100 stages of 40 bytes.
+const MAX_TRAILER: usize = 64 << 10;
+
+/// What a message means for one trace.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Tag {
+    /// The message begins an exchange, which has the ID of the sender's span.
+    Request { trace: u128, exchange: u64, is_sampled: bool, is_replication: bool, depth: u8 },
+    /// The message ends an exchange. The first stage is the sender's whole part.
+    Response { exchange: u64, is_committed: bool, stages: Vec<Stage> },
+}
+
+/// A span as the console of another node needs it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Stage {
+    id: u64,
+    parent: u64,
+    node: NodeId,
+    name: String,
+    start: u64,
+    duration: u64,
+}
+
+impl Stage {
+    pub fn new(record: &Record, node: NodeId) -> Stage {
+        let Record { context, parent, start, end, .. } = *record;
+        let (name, duration) = (record.name.clone(), end.saturating_sub(start));
+        Stage { id: context.span, parent, node, name, start, duration }
+    }
+
+    /// Moves stages to this node's clock: into the middle of their exchange (Dapper, section 2.1).
+    pub fn align(stages: &mut [Stage], exchange: &Record) {
+        let Some(&Stage { start, duration, .. }) = stages.first() else { return };
+        let begin = exchange.start + (exchange.end - exchange.start).saturating_sub(duration) / 2;
+        for stage in stages {
+            stage.start = begin.saturating_add(stage.start.saturating_sub(start));
+        }
+    }
+
+    /// Returns the stage as a span of a trace.
+    pub fn to_record(&self, trace: Context) -> Record {
+        let end = self.start.saturating_add(self.duration);
+        Record {
+            context: Context { span: self.id, ..trace },
+            parent: self.parent,
+            attributes: vec![(NODE, Value::Integer(self.node.0.into()))],
+            ..Record::below(trace, &self.name, self.start, end)
+        }
+    }
+}
+
+/// Appends tags to a message of `length` bytes, unless its frame would become too large.
+pub fn append(tags: &[Tag], length: usize, buffer: &mut Vec<u8>) {
+    let start = buffer.len();
+    encode(&(VERSION, tags), buffer);
+    if buffer.len() - start > MAX_TRAILER.min(MAX_FRAME.saturating_sub(length)) {
+        buffer.truncate(start);
+    }
+}
+
+/// Decodes the payload of a frame. A trailer that cannot be read counts as absent.
+#[inline]
+pub fn split<M: DeserializeOwned>(payload: &[u8]) -> Option<(M, Vec<Tag>)> {
+    let (message, rest) = postcard::take_from_bytes(payload).ok()?;
+    Some((message, if rest.is_empty() { Vec::new() } else { decode(rest) }))
+}
+
+fn decode(trailer: &[u8]) -> Vec<Tag> {
+    let tags = trailer.strip_prefix(&[VERSION]).filter(|_| trailer.len() <= MAX_TRAILER);
+    tags.and_then(|tags| postcard::from_bytes(tags).ok()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trailer_never_costs_its_message() {
+        let tags = vec![Tag::Response { exchange: 7, is_committed: true, stages: Vec::new() }];
+        let mut payload = Vec::new();
+        encode("message", &mut payload);
+        let length = payload.len();
+        append(&tags, MAX_FRAME, &mut payload);
+        assert_eq!(payload.len(), length);
+        append(&tags, length, &mut payload);
+        assert_eq!(split(&payload), Some((String::from("message"), tags)));
+        // This is how a node without trailers decodes a frame.
+        assert_eq!(postcard::from_bytes(&payload), Ok("message"));
+        let mut random = model::Random::child(1, "trailers");
+        for _ in 0..2000 {
+            let at = length + random.below((payload.len() - length) as u64) as usize;
+            payload[at] = random.below(4) as u8 * random.below(85) as u8;
+            assert_eq!(split::<String>(&payload).unwrap().0, "message");
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! The span of a statement, which continues the `traceparent` in a comment of sqlcommenter.
+
+use spans::Span;
+
+const KEY: &str = "traceparent='";
+
+/// The first words that name a span. Any other could be a client's data.
+const VERBS: [&str; 10] = [
+    "SELECT", "INSERT", "UPDATE", "DELETE", "BEGIN", "COMMIT", "ROLLBACK", "CREATE", "DROP", "WITH",
+];
+
+/// Begins the span of a statement with this text.
+pub fn begin(text: &str) -> Span {
+    let mut span = Span::server("SQL", traceparent(text).map(str::as_bytes));
+    if span.is_recorded() {
+        let first = text.trim_start().split(|letter: char| !letter.is_ascii_alphabetic()).next();
+        let verb = VERBS.iter().find(|verb| first.is_some_and(|it| it.eq_ignore_ascii_case(verb)));
+        verb.inspect(|verb| span.rename(verb));
+    }
+    span
+}
+
+/// Returns the value in a comment at the end or at the start of a text.
+pub fn traceparent(text: &str) -> Option<&str> {
+    let text = text.trim_matches(|letter: char| letter == ';' || letter.is_ascii_whitespace());
+    let last = text.strip_suffix("*/").and_then(|it| it.rsplit_once("/*")).map(|it| it.1);
+    let first = text.strip_prefix("/*").and_then(|it| it.split_once("*/")).map(|it| it.0);
+    last.into_iter().chain(first).find_map(|it| Some(it.split_once(KEY)?.1.split_once('\'')?.0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::traceparent;
+
+    #[test]
+    fn only_a_comment_at_either_end_has_a_context() {
+        assert_eq!(traceparent("SELECT 1 /*route='a',traceparent='b'*/;\n"), Some("b"));
+        assert_eq!(traceparent("/*traceparent='b'*/ SELECT 1 /* other */"), Some("b"));
+        assert_eq!(traceparent("SELECT 1 WHERE traceparent='b'"), None);
+        assert_eq!(traceparent("/*/"), None);
+    }
+}
