@@ -5,7 +5,7 @@ use alloc::format;
 use model::named;
 use serde::{Deserialize, Serialize};
 
-use crate::object::{Access, Link, MAX_NAME_BYTES};
+use crate::object::{Access, Link, MAX_NAME_BYTES, Object};
 use crate::version::ClientId;
 
 /// A conflict, as a flag on the object that preserves it.
@@ -57,6 +57,23 @@ impl Conflict {
             | ConflictKind::Cycle(link) => Some(link),
             _ => None,
         }
+    }
+
+    /// Returns the name of its object that it concerns, unless that is ambiguous. A file with hard
+    /// links has other names, which a repair must not touch.
+    pub fn name_in<'a>(&self, object: &'a Object) -> Option<&'a Link> {
+        match self.kind {
+            ConflictKind::Displaced(_) => object.links.iter().find(|it| self.has_copy_at(it)),
+            _ => object.links.first().filter(|_| object.links.len() == 1),
+        }
+    }
+
+    /// Returns whether it has displaced its object to this name.
+    pub(crate) fn has_copy_at(&self, name: &Link) -> bool {
+        let ConflictKind::Displaced(from) = &self.kind else { return false };
+        let digits = name.name.rsplit(|byte| *byte == b'-').next().unwrap_or_default();
+        let number = str::from_utf8(digits).ok().and_then(|it| it.parse().ok());
+        number.is_some_and(|number| beside(from, number) == *name)
     }
 
     /// Returns the side of a client, if it has made exactly one of the changes.

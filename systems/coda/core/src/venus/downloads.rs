@@ -1,7 +1,9 @@
 //! The ways in which blobs enter and leave the cache: downloads, the hoard and eviction.
 
 use alloc::collections::BTreeSet;
+use alloc::string::String;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use bytes::Bytes;
 use files::Files;
@@ -88,13 +90,30 @@ impl<F: Files> Venus<F> {
         result
     }
 
-    /// Returns the bytes of a piece of a cached blob.
+    /// Returns the bytes of a piece that the sealed transaction uploads.
+    ///
+    /// That transaction cannot change, so a damaged blob blocks it. Once the user has overwritten
+    /// or removed the file, zeros stand in. They fail the checksum, so no program reads them, and
+    /// the next transaction replaces them.
     ///
     /// # Errors
-    /// Fails if the cache lacks the blob, or has it damaged.
+    /// Fails if the blob is damaged and its file still has it.
     pub fn read_piece(&mut self, piece: Piece) -> Result<Vec<u8>, Error> {
-        self.verify(piece.blob)?;
-        self.peek(piece)
+        if self.is_intact(piece.blob)? {
+            return self.peek(piece);
+        }
+        let mut changes = self.state.sealed.iter().flat_map(|it| it.changes());
+        let id = changes.find(|it| it.new_blob() == Some(piece.blob)).and_then(|it| it.id());
+        let file = self.names().get(id.ok_or(Error::NotCached(piece.blob))?);
+        let file = file.filter(|it| it.contents.blob() == Some(piece.blob));
+        if let Some(link) = file.and_then(|mut it| it.links.pop_first()) {
+            return Err(Error::Disk(format!(
+                "the cache has damaged the only copy of /{}: overwrite or remove that file",
+                String::from_utf8_lossy(&self.names().path(&link))
+            )));
+        }
+        self.cache.remove(piece.blob.id);
+        Ok(vec![0; piece.size()])
     }
 
     /// Does the same without a look at the checksum.
@@ -124,18 +143,21 @@ impl<F: Files> Venus<F> {
 
     /// Checks a blob when it is first used after a start. A damaged one leaves the cache.
     pub(super) fn verify(&mut self, blob: Blob) -> Result<(), Error> {
-        if let Some(entry) = self.cache.entries.get_mut(&blob.id) {
-            entry.is_verified =
-                entry.is_verified || Prefix::default().verify(&self.files, &entry.cached)?;
-            if entry.is_verified {
-                return Ok(());
-            }
+        if self.is_intact(blob)? {
+            return Ok(());
         }
         if self.state.is_dirty(blob.id) {
             return Err(Error::Disk("the cache has damaged the only copy of a file".into()));
         }
         self.cache.remove(blob.id);
         Err(Error::NotCached(blob))
+    }
+
+    fn is_intact(&mut self, blob: Blob) -> Result<bool, Error> {
+        let Some(entry) = self.cache.entries.get_mut(&blob.id) else { return Ok(false) };
+        entry.is_verified =
+            entry.is_verified || Prefix::default().verify(&self.files, &entry.cached)?;
+        Ok(entry.is_verified)
     }
 
     /// Evicts the least recently used blobs until further bytes fit. It spares those that are open,

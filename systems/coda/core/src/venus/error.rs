@@ -27,6 +27,8 @@ pub enum Error {
     TooManyLinks,
     /// An argument makes no sense, such as a folder that would contain itself.
     Invalid,
+    /// A repair cannot tell which name of the object the conflict concerns.
+    Ambiguous,
     /// The file would be larger than the cache.
     TooLarge,
     /// The cache, its disk or the volume is full.
@@ -60,6 +62,7 @@ impl Display for Error {
             Error::NameTooLong => "the name is too long",
             Error::TooManyLinks => "the file has too many names",
             Error::Invalid => "the name is not valid, or a folder would contain itself",
+            Error::Ambiguous => "it has other names now: rename or remove by hand, and keep both",
             Error::TooLarge => "it is larger than the cache: mount with a larger --cache-size",
             Error::NoSpace => "the cache or its disk is full: hoard less, or raise --cache-size",
             Error::NotCached(_) => "it is not in the cache",

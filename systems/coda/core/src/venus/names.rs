@@ -6,7 +6,6 @@ use files::Files;
 
 use super::state::{Edit, Record};
 use super::{Error, Venus};
-use crate::conflict::ConflictKind;
 use crate::object::{Access, Kind, Link, MAX_NAME_BYTES, MAX_TARGET_BYTES, Object, Time};
 use crate::version::Id;
 use crate::volume::MAX_OBJECTS;
@@ -237,6 +236,7 @@ impl<F: Files> Venus<F> {
         self.change_folder(edit, link.parent, now)?;
         let object = self.change(edit, id, now)?;
         object.links.remove(link);
+        object.conflicts.retain(|it| !it.has_copy_at(link));
         if object.links.is_empty() {
             edit.objects.insert(id, None);
         }
@@ -260,7 +260,7 @@ impl<F: Files> Venus<F> {
         object.links.remove(from);
         object.links.insert(to.clone());
         // A user who gives a displaced object a name has repaired that conflict.
-        object.conflicts.retain(|it| !matches!(it.kind, ConflictKind::Displaced(_)));
+        object.conflicts.retain(|it| !it.has_copy_at(from));
         Ok(())
     }
 

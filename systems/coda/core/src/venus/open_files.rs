@@ -187,6 +187,16 @@ impl<F: Files> Venus<F> {
         Ok(true)
     }
 
+    /// Stores every open file, before an unmount.
+    ///
+    /// # Errors
+    /// Fails if one cannot be stored. It stores the others nevertheless.
+    pub fn store_all(&mut self) -> Result<(), Error> {
+        let open = Vec::from_iter(self.open.keys().copied());
+        let errors = Vec::from_iter(open.into_iter().filter_map(|id| self.store(id).err()));
+        errors.into_iter().next().map_or(Ok(()), Err)
+    }
+
     /// Removes a handle, once nothing can write through it. Pages of `mmap` can arrive after a
     /// program's `close`, so it stores again. Returns whether `stat` now shows another version.
     ///

@@ -7,7 +7,7 @@ use files::Files;
 
 use super::state::Edit;
 use super::{Error, Invalidations, Venus};
-use crate::conflict::{Conflict, ConflictKind, Side};
+use crate::conflict::{Conflict, ConflictKind, Side, beside};
 use crate::object::{Link, Time};
 use crate::version::Id;
 
@@ -18,6 +18,8 @@ pub enum Keep {
     Only(Side),
     /// Everything stays as it is, without the flag.
     Both,
+    /// Two folders that were given one name become one, with the entries of both.
+    Merged,
 }
 
 impl<F: Files> Venus<F> {
@@ -37,34 +39,93 @@ impl<F: Files> Venus<F> {
         if !object.conflicts.remove(conflict) {
             return Err(Error::NotFound);
         }
-        let link = object.links.first().cloned();
+        let link = conflict.name_in(object).cloned().ok_or(Error::Ambiguous);
         match (&conflict.kind, keep, link) {
             (ConflictKind::Access(access), Keep::Only(Side::Earlier), _) => object.access = *access,
-            (ConflictKind::Displaced(_), Keep::Only(Side::Later), Some(link))
-            | (ConflictKind::Expired, Keep::Only(Side::Earlier), Some(link)) => {
-                self.remove_tree(&mut edit, id, &link, now)?;
+            (ConflictKind::Displaced(to), Keep::Merged, link) => {
+                let into = self.lookup(to)?.ok_or(Error::NotFound)?;
+                self.merge_folders(&mut edit, (id, link?), into, conflict, now)?;
             }
-            (ConflictKind::Removed(remover), Keep::Only(side), Some(link)) if side == *remover => {
-                self.remove_tree(&mut edit, id, &link, now)?;
+            (_, Keep::Merged, _) => return Err(Error::NotFolder),
+            (ConflictKind::Displaced(_), Keep::Only(Side::Later), link)
+            | (ConflictKind::Expired, Keep::Only(Side::Earlier), link) => {
+                self.remove_tree(&mut edit, id, &link?, now)?;
             }
-            (ConflictKind::Displaced(to), Keep::Only(Side::Earlier), Some(link)) => {
+            (ConflictKind::Removed(remover), Keep::Only(side), link) if side == *remover => {
+                self.remove_tree(&mut edit, id, &link?, now)?;
+            }
+            (ConflictKind::Displaced(to), Keep::Only(Side::Earlier), link) => {
                 if let Some(other) = self.lookup(to)?.filter(|other| *other != id) {
                     self.remove_tree(&mut edit, other, to, now)?;
                 }
-                self.relink(&mut edit, id, &link, to, now)?;
+                self.relink(&mut edit, id, &link?, to, now)?;
             }
-            (ConflictKind::Moved(to), Keep::Only(Side::Earlier), Some(link))
-            | (ConflictKind::Cycle(to), Keep::Only(Side::Later), Some(link)) => {
+            (ConflictKind::Moved(to), Keep::Only(Side::Earlier), link)
+            | (ConflictKind::Cycle(to), Keep::Only(Side::Later), link) => {
                 self.lookup(to)?
                     .filter(|other| *other != id)
                     .map_or(Ok(()), |_| Err(Error::Exists))?;
-                self.relink(&mut edit, id, &link, to, now)?;
+                self.relink(&mut edit, id, &link?, to, now)?;
             }
             _ => {}
         }
         let mut changed = Invalidations::default();
         edit.objects.iter().for_each(|(id, new)| changed.add(*id, &self.names().get(*id), new));
         self.end_edit(edit).map(|()| changed)
+    }
+
+    /// Moves the entries of a displaced folder into another one, and removes it. Folders of the
+    /// same name merge in turn. Any other name that both have becomes a conflict of its own.
+    fn merge_folders(
+        &self,
+        edit: &mut Edit,
+        top: (Id, Link),
+        into: Id,
+        conflict: &Conflict,
+        now: Time,
+    ) -> Result<(), Error> {
+        let names = self.names();
+        let are_folders =
+            |ids: [Id; 2]| ids.iter().all(|id| names.get(*id).is_some_and(|it| it.is_folder()));
+        if !are_folders([top.0, into]) {
+            return Err(Error::NotFolder);
+        }
+        let (mut pending, mut emptied, mut numbers) = (Vec::from([(top, into)]), Vec::new(), 1..);
+        while let Some(((folder, link), into)) = pending.pop() {
+            self.change_folder(edit, into, now)?;
+            for (name, id) in names.entries(folder) {
+                let (from, to) = (Link::new(folder, name), Link::new(into, name));
+                let other = names.lookup(&to).filter(|other| *other != id);
+                if let Some(other) = other.filter(|other| are_folders([id, *other])) {
+                    pending.push(((id, from), other));
+                    continue;
+                }
+                let object = self.change(edit, id, now)?;
+                object.links.remove(&from);
+                // The flag of a conflict copy follows it.
+                let flags = core::mem::take(&mut object.conflicts).into_iter();
+                object.conflicts.extend(flags.map(|mut flag| {
+                    match &mut flag.kind {
+                        ConflictKind::Displaced(it) if it.parent == folder => it.parent = into,
+                        _ => {}
+                    }
+                    flag
+                }));
+                if other.is_none() {
+                    object.links.insert(to);
+                    continue;
+                }
+                let is_free = |it: &Link| {
+                    names.lookup(it).or(names.lookup(&Link::new(folder, &it.name))).is_none()
+                };
+                object.links.extend(numbers.by_ref().map(|it| beside(&to, it)).find(is_free));
+                object
+                    .conflicts
+                    .insert(Conflict { kind: ConflictKind::Displaced(to), ..*conflict });
+            }
+            emptied.push((folder, link));
+        }
+        emptied.iter().rev().try_for_each(|(id, link)| self.unlink(edit, *id, link, now))
     }
 
     /// Removes a name and everything below it. Files keep the names that they have elsewhere.

@@ -107,3 +107,19 @@ fn a_full_disk_changes_nothing() {
         ("old".into(), 2)
     );
 }
+
+#[test]
+fn a_damaged_file_blocks_the_log_only_until_it_is_overwritten_or_removed() {
+    for (script, expected) in [("write f new", "f=new g=good"), ("rm f", "g=good")] {
+        let mut servers = Servers::default();
+        let mut client = servers.client();
+        run(&mut client, "write f bad; write g good").and(client.sync()).unwrap();
+        let mut image = client.files().durable();
+        image.values_mut().find(|it| it[..] == *b"bad").unwrap()[0] ^= 1;
+        let mut client = recover(&image).unwrap();
+        let error = servers.sync(&mut client).unwrap_err().to_string();
+        assert!(error.contains("/f: overwrite or remove"), "{error}");
+        run(&mut client, script).and(servers.sync(&mut client)).unwrap();
+        assert_eq!(servers.describe(), expected);
+    }
+}

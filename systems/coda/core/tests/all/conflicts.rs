@@ -1,7 +1,7 @@
 //! The results of merges and of repairs.
 
 use coda::conflict::Side;
-use coda::venus::{Keep, OpenMode};
+use coda::venus::{Error, Keep, OpenMode};
 
 use crate::support::{Client, Servers, id, run};
 
@@ -50,6 +50,13 @@ const CASES: &[[&str; 5]] = &[
     ["rm d/g; rmdir d", "write d/g 2", "d/ d/g=2! e/ f=f", "d/ e/ f=f", "d/ d/g=2 e/ f=f"],
     ["mv d a", "mv d b", "b/! b/g=g e/ f=f", "a/ a/g=g e/ f=f", "b/ b/g=g e/ f=f"],
     ["mv d e/d", "mv e d/e", "e/! e/d/ e/d/g=g f=f", "e/ e/d/ e/d/g=g f=f", ""],
+    [
+        "ln f h",
+        "write h 2",
+        "d/ d/g=g e/ f=f! h.conflict-1=f! h=2",
+        "d/ d/g=g e/ f=f h=f",
+        "d/ d/g=g e/ f=f h=2",
+    ],
     ["chmod f 1", "chmod f 2", "d/ d/g=g e/ f=f!", "d/ d/g=g e/ f=f", ""],
     [
         "rm f; mkdir f; write f/a 1",
@@ -109,4 +116,49 @@ fn a_file_that_is_open_during_a_callback_conflicts_when_it_is_closed() {
         assert_eq!(servers.describe(), format!("d/ d/g=g e/{expected}"));
         assert_eq!(id(&later, "f"), file);
     }
+}
+
+/// Returns the servers and the later client after two changes that conflict.
+fn after_conflict(first: &str, second: &str) -> (Servers, Client) {
+    let (mut servers, mut earlier, mut later) = two_clients();
+    run(&mut earlier, first).and(run(&mut later, second)).unwrap();
+    servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+    (servers, later)
+}
+
+fn repair(client: &mut Client, path: &str, keep: Keep) -> Result<(), Error> {
+    let (id, conflict) = client.conflicts_at(path.as_bytes()).remove(0);
+    client.repair(id, &conflict, keep, 0).map(drop)
+}
+
+#[test]
+fn a_conflict_leaves_the_other_names_of_a_file_alone() {
+    for (script, expected) in [
+        ("rm h.conflict-1", "d/ d/g=g e/ f=f h=2"),
+        ("mv f a", "a=f! d/ d/g=g e/ h.conflict-1=f! h=2"),
+    ] {
+        let (mut servers, mut later) = after_conflict("ln f h", "write h 2");
+        run(&mut later, script).and(servers.sync(&mut later)).unwrap();
+        assert_eq!(servers.describe(), expected);
+    }
+    let (_, mut later) = after_conflict("ln f a; mv f x", "mv f y");
+    assert_eq!(repair(&mut later, "y", Keep::Only(Side::Earlier)), Err(Error::Ambiguous));
+    assert_eq!(repair(&mut later, "y", Keep::Both), Ok(()));
+}
+
+#[test]
+fn a_repair_merges_two_folders_and_flags_the_files_that_both_have() {
+    let (mut servers, mut later) = after_conflict(
+        "mkdir n; mkdir n/s; mkdir n/t; write n/t/a 1; write n/s/a 1; write n/s/c 1; ln f n/f",
+        "mkdir n; mkdir n/s; write n/s/b 2; write n/s/c 2; write n/s/c.conflict-1 3; ln f n/f",
+    );
+    repair(&mut later, "n", Keep::Merged).and(servers.sync(&mut later)).unwrap();
+    assert_eq!(
+        servers.describe(),
+        "d/ d/g=g e/ f=f n/ n/f=f n/s/ n/s/a=1 n/s/b=2 n/s/c.conflict-1=3 n/s/c.conflict-2=1! \
+         n/s/c=2 n/t/ n/t/a=1"
+    );
+    assert_eq!(repair(&mut later, "n/s/c", Keep::Merged), Err(Error::NotFolder));
+    repair(&mut later, "n/s/c", Keep::Only(Side::Earlier)).and(servers.sync(&mut later)).unwrap();
+    assert!(servers.describe().contains("n/s/c.conflict-1=3 n/s/c=1 "));
 }

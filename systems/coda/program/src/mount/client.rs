@@ -138,6 +138,13 @@ impl Client {
         self.wait_for(patience, |it| it.venus.is_clean() || it.venus.transactions().0 >= needed)
     }
 
+    /// Does the same while the servers work. If they fail, the log simply waits.
+    pub fn try_send_log(&self) {
+        if self.lock().outage.is_none() {
+            _ = self.send_log(CALL_PATIENCE);
+        }
+    }
+
     /// Waits until programs see every change that the servers have now.
     pub fn catch_up(&self, patience: Duration) -> Result<(), String> {
         let version = self.pull(patience)?;
@@ -192,9 +199,7 @@ impl Client {
     ) -> Result<T, Error> {
         match self.with(&call) {
             Err(Error::NoSpace) => {
-                if self.lock().outage.is_none() {
-                    _ = self.send_log(CALL_PATIENCE);
-                }
+                self.try_send_log();
                 self.sync_disk().and_then(|()| self.with(&call))
             }
             result => result,

@@ -52,6 +52,8 @@ pub enum Choice {
     Later,
     /// Everything as it is now, for example after a merge by hand
     Both,
+    /// The entries of both, where two folders were given one name
+    Merged,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -158,6 +160,7 @@ fn repair(client: &Client, path: &[u8], choice: Choice) -> Result<String, String
         for (id, conflict) in &conflicts {
             let keep = match (choice, conflict.side_of(own)) {
                 (Choice::Both, _) => Keep::Both,
+                (Choice::Merged, _) => Keep::Merged,
                 (Choice::Earlier, _) | (Choice::Theirs, Some(Side::Later)) => {
                     Keep::Only(Side::Earlier)
                 }

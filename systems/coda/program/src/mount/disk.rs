@@ -5,12 +5,19 @@ use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
+use commands::print::print_or_continue;
 use files::{Error, Files, Space};
 use node::private;
 
 /// The only folder in a cache.
 const CONTENTS: &str = "contents";
+
+/// The time for which a mount waits for the process of the last one. That sends its log after the
+/// unmount, and syncs the disk.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
+const LOCK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The folder of a cache. Its clones share the lock that keeps other processes out.
 #[derive(Clone)]
@@ -28,15 +35,10 @@ impl Disk {
             return Err(io::Error::other("it has other files: name an empty folder with --cache"));
         }
         let lock = private::options().create(true).write(true).open(root.join("lock"))?;
-        lock.try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => {
-                io::Error::other("another mount uses it: name another --cache")
-            }
-            TryLockError::Error(error) => error,
-        })?;
-        fs::set_permissions(root, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
-        private::create_dir_all(root.join(CONTENTS))?;
         let root = root.canonicalize()?;
+        acquire(&lock, &root)?;
+        fs::set_permissions(&root, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
+        private::create_dir_all(root.join(CONTENTS))?;
         root.ancestors().take(2).try_for_each(|folder| File::open(folder)?.sync_all())?;
         Ok(Disk { root, _lock: lock.into() })
     }
@@ -114,6 +116,28 @@ impl Files for Disk {
     fn space(&self) -> Result<Space, Error> {
         let disk = rustix::fs::statvfs(&self.root).map_err(|error| translate(error.into()))?;
         Ok(Space { capacity: disk.f_blocks * disk.f_frsize, free: disk.f_bavail * disk.f_frsize })
+    }
+}
+
+/// Locks a cache. It waits for a process that holds the lock without a mount.
+fn acquire(lock: &File, root: &Path) -> io::Result<()> {
+    let mut began = None;
+    loop {
+        match lock.try_lock() {
+            Ok(()) => return Ok(()),
+            Err(TryLockError::Error(error)) => return Err(error),
+            Err(TryLockError::WouldBlock) => {}
+        }
+        if super::table::mounts().iter().any(|it| it.cache == root)
+            || began.is_some_and(|it: Instant| it.elapsed() > LOCK_TIMEOUT)
+        {
+            return Err(io::Error::other("another mount uses it: name another --cache"));
+        }
+        began.get_or_insert_with(|| {
+            print_or_continue("waiting for the last process of this cache to end");
+            Instant::now()
+        });
+        std::thread::park_timeout(LOCK_INTERVAL);
     }
 }
 

@@ -42,9 +42,18 @@ const EXECUTES: i32 = 0x20;
 /// The entries of an open folder, as they were when its listing began.
 type Listing = Vec<(Id, FileType, Bytes)>;
 
+/// The place that writes have reached when `close` returns.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum OnClose {
+    Journal,
+    Disk,
+    /// The disk, and the servers unless the client is offline. `fsync` waits for them, too.
+    Servers,
+}
+
 pub struct Mount {
     client: Arc<Client>,
-    syncs_on_close: bool,
+    on_close: OnClose,
     listings: Mutex<BTreeMap<u64, Listing>>,
     /// The files that are being executed, once for each handle.
     running: Arc<Mutex<Vec<Id>>>,
@@ -54,9 +63,9 @@ pub struct Mount {
 }
 
 impl Mount {
-    pub fn new(client: Arc<Client>, syncs_on_close: bool) -> Mount {
+    pub fn new(client: Arc<Client>, on_close: OnClose) -> Mount {
         let (listings, running, removed) = Default::default();
-        Mount { client, syncs_on_close, listings, running, removed }
+        Mount { client, on_close, listings, running, removed }
     }
 
     /// Makes a call that may lack contents or room, and passes its result on.
@@ -89,18 +98,34 @@ impl Mount {
     }
 
     fn remove(&self, link: &Link, is_folder: bool) -> Result<(), Error> {
+        self.unname(link, |venus| venus.remove(link, is_folder, now()))
+    }
+
+    /// Makes a call that may remove the object with a name, and keeps its attributes if it does.
+    fn unname(
+        &self,
+        link: &Link,
+        call: impl FnOnce(&mut Venus<Disk>) -> Result<(), Error>,
+    ) -> Result<(), Error> {
         let last = self.client.with(|venus| {
-            let last = stat(venus, venus.lookup(link)?.ok_or(Error::NotFound)?)?;
-            venus.remove(link, is_folder, now()).map(|()| last)
+            let last = venus.lookup(link)?.map(|id| stat(venus, id)).transpose()?;
+            call(venus).map(|()| last.filter(|it| venus.names().get(Id(it.ino.0)).is_none()))
         })?;
-        if is_folder || last.nlink == 1 {
+        if let Some(last) = last {
             lock(&self.removed).insert(last.ino.0, FileAttr { nlink: 0, ..last });
         }
         Ok(())
     }
 
     fn sync(&self, reply: ReplyEmpty) {
-        self.aside(|client| confirm(reply, client.sync_disk()));
+        let writes_through = self.on_close == OnClose::Servers;
+        self.aside(move |client| {
+            let synced = client.sync_disk();
+            if writes_through && synced.is_ok() {
+                client.try_send_log();
+            }
+            confirm(reply, synced);
+        });
     }
 }
 
@@ -256,7 +281,7 @@ impl Filesystem for Mount {
             _ => return reply.error(Errno::EINVAL),
         };
         let (from, to) = (link(parent, name), link(new_parent, new_name));
-        confirm(reply, self.client.with(|venus| venus.rename(&from, &to, how, now())));
+        confirm(reply, self.unname(&to, |venus| venus.rename(&from, &to, how, now())));
     }
 
     fn link(&self, _: &Request, ino: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
@@ -381,7 +406,7 @@ impl Filesystem for Mount {
         reply: ReplyEmpty,
     ) {
         match (handle == WRITER).then(|| self.client.with(|venus| venus.store(Id(ino.0)))) {
-            Some(Ok(_)) if self.syncs_on_close => self.sync(reply),
+            Some(Ok(_)) if self.on_close != OnClose::Journal => self.sync(reply),
             stored => confirm(reply, stored.transpose().map(drop)),
         }
     }

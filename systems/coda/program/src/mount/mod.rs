@@ -21,10 +21,12 @@ use commands::file;
 use commands::print::{print_notice, print_or_continue};
 use commands::service::stop::watch_for_stop;
 use fuser::{Config, MountOption, Session, SessionACL};
+use rustix::io::Errno;
 
 use crate::remote::ServerFlags;
 use client::Client;
 use disk::Disk;
+use filesystem::OnClose;
 
 /// The smallest cache.
 const MIN_CACHE_BYTES: u64 = 1 << 20;
@@ -56,6 +58,9 @@ pub struct MountCommand {
     /// Make every close wait for the disk, as fsync does
     #[arg(long)]
     sync_on_close: bool,
+    /// Make close and fsync wait for the disk, and for the servers while they can be reached
+    #[arg(long)]
+    write_through: bool,
     /// Unmount at the end of standard input
     #[arg(long, hide = true)]
     with_parent: bool,
@@ -69,7 +74,9 @@ impl MountCommand {
         let remote = self.servers.remote()?;
         let folder = prepare(&self.folder).map_err(|error| file::fail(&self.folder, error))?;
         let cache = self.cache.clone().unwrap_or_else(|| folder.with_added_extension("cache"));
-        if absolute(&cache).is_ok_and(|it| it.starts_with(&folder)) {
+        // The process would wait for itself. A symbolic link may hide that.
+        let real = |path: PathBuf| path.ancestors().find_map(|it| it.canonicalize().ok());
+        if absolute(&cache).ok().and_then(real).is_some_and(|it| it.starts_with(&folder)) {
             return Err(file::fail(
                 &cache,
                 "the cache must be outside the mount: name another --cache",
@@ -96,7 +103,8 @@ impl MountCommand {
         }
         control::listen(client.clone()).map_err(|error| file::fail(&cache, error))?;
         self.serve(&client, &folder)?;
-        client.sync_disk().map_err(|error| file::fail(&cache, error))?;
+        let stored = client.with(Venus::store_all);
+        client.sync_disk().and(stored).map_err(|error| file::fail(&cache, error))?;
         within(&client, STOP_TIMEOUT, Client::send_log);
         match client.with(|venus| venus.usage().changes) {
             0 => print_or_continue("unmounted. The servers have every change"),
@@ -120,7 +128,12 @@ impl MountCommand {
             MountOption::NoDev,
         ];
         let stop = watch_for_stop(self.with_parent)?;
-        let mount = filesystem::Mount::new(client.clone(), self.sync_on_close);
+        let on_close = match (self.write_through, self.sync_on_close) {
+            (true, _) => OnClose::Servers,
+            (false, true) => OnClose::Disk,
+            (false, false) => OnClose::Journal,
+        };
+        let mount = filesystem::Mount::new(client.clone(), on_close);
         let session = Session::new(mount, folder, &config).map_err(|error| {
             file::fail(
                 folder,
@@ -172,7 +185,9 @@ fn prepare(folder: &Path) -> io::Result<PathBuf> {
         .zip(folder.file_name())
         .and_then(|(above, name)| Some(above.canonicalize().ok()?.join(name)));
     if let Some(old) = table::mounts().into_iter().find(|it| Some(&it.folder) == real.as_ref()) {
-        let is_dead = rustix::fs::statvfs(&old.folder).err() == Some(rustix::io::Errno::NOTCONN);
+        // A request that is in flight while the process ends gets the second error.
+        let error = rustix::fs::statvfs(&old.folder).err();
+        let is_dead = matches!(error, Some(Errno::NOTCONN | Errno::CONNABORTED));
         if !is_dead || !table::detach(&old.folder) {
             return Err(io::Error::other("it is mounted already"));
         }

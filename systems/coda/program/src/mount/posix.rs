@@ -113,7 +113,7 @@ pub fn errno(failed: impl Into<Failed>) -> Errno {
         Error::NotEmpty => Errno::ENOTEMPTY,
         Error::NameTooLong => Errno::ENAMETOOLONG,
         Error::TooManyLinks => Errno::EMLINK,
-        Error::Invalid => Errno::EINVAL,
+        Error::Invalid | Error::Ambiguous => Errno::EINVAL,
         Error::TooLarge => Errno::EFBIG,
         Error::NoSpace => Errno::ENOSPC,
         Error::NotCached(_) | Error::Refused(_) => Errno::ENETDOWN,

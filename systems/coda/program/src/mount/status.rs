@@ -92,17 +92,26 @@ impl Status {
 
 fn list(names: &Namespace, object: &Object, conflict: &Conflict, own: ClientId) -> ListedConflict {
     let path = |link: &Link| text(&names.path(link));
+    let is_folder =
+        |link| names.lookup(link).and_then(|id| names.get(id)).is_some_and(|it| it.is_folder());
     let name = |client: ClientId| match client {
         ClientId(0) => "another client".into(),
         client if client == own => "this client".into(),
         ClientId(number) => format!("client {number}"),
     };
     let (here, earlier, later) = (
-        object.links.first().map_or(".".into(), path),
+        conflict.name_in(object).or(object.links.first()).map_or(".".into(), path),
         name(conflict.earlier),
         name(conflict.later),
     );
     let (kind, description) = match &conflict.kind {
+        ConflictKind::Displaced(link) if is_folder(link) && object.is_folder() => (
+            "written-twice",
+            format!(
+                "{earlier} and later {later} made this folder. The earlier one is {here}, \
+                 and --keep merged joins them"
+            ),
+        ),
         ConflictKind::Displaced(_) => (
             "written-twice",
             format!("{earlier} and later {later} wrote it. The earlier version is {here}"),

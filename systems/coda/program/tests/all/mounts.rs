@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_json::json;
-use testkit::wait_for;
+use testkit::{Running, wait_for};
 
 use crate::support::{Site, has_fuse};
 
@@ -38,7 +38,8 @@ fn a_second_client_gets_callbacks_and_every_kind_of_change() {
          seq 700000 > large; cp -p large a/large; truncate -s 2 a/d/hard
          echo .... > a/mapped; {MAPS}
          exec 3<>a/gone; rm a/gone; echo kept >&3; grep -q kept /dev/fd/3
-         mkfifo a/p; exec 4<>a/p; rm a/p; test -p /dev/fd/4"
+         mkfifo a/p; exec 4<>a/p; rm a/p; test -p /dev/fd/4
+         mkfifo a/p a/q; exec 5<>a/p; mv a/q a/p; test -p /dev/fd/5; rm a/p"
     ));
     site.sync("a b");
     let list = |name| site.shell(&format!("cd {name}; find . -printf '%p %y %m %n %s %i %T@\\n'"));
@@ -103,6 +104,10 @@ fn status_lists_a_conflict_and_repair_resolves_it() {
     assert_eq!(site.shell("coda repair a/f --keep mine; cat a/f*"), "repaired\nA");
     site.sync("a b");
     assert_eq!(site.shell("cat b/f*"), "A");
+    site.shell("coda disconnect b; mkdir a/n b/n; touch a/n/x b/n/y");
+    site.sync("a b");
+    assert!(site.shell("coda status b").contains("--keep merged"));
+    assert_eq!(site.shell("coda repair b/n --keep merged; ls b/n*"), "repaired\nx\ny");
     assert_eq!(site.status("b")["conflict_count"], 0);
 }
 
@@ -126,5 +131,46 @@ fn a_small_cache_passes_more_than_it_holds_and_refuses_what_cannot_fit() {
     site.fails("coda disconnect a; for n in 6 7 8 9; do cp part a/$n; done", "No space left");
     site.fails("coda mount a", "mounted already");
     site.fails("coda mount c --cache a.cache", "another mount uses it");
+    site.fails("ln -s . here; coda mount here/c --cache here/c/cache", "outside the mount");
     site.fails("mkdir own; touch own/file; coda mount c --cache own", "it has other files");
+}
+
+#[test]
+fn an_unmount_keeps_the_writes_of_open_files_and_the_next_mount_waits_for_it() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    let mut a = site.mount("a", &[]);
+    // Another process writes, because a child of this one would close a copy of the descriptor.
+    let program = "import os, signal, sys; file = os.open(sys.argv[1], os.O_CREAT | os.O_WRONLY); \
+                   os.write(file, b'open'); print('written', flush=True); signal.pause()";
+    let path = site.path("a/f").display().to_string();
+    let mut writer = Running::spawn("python3", &["-c".into(), program.into(), path]);
+    writer.wait_for("written");
+    a.process.take().unwrap().stop();
+    let lock = fs::File::open(site.path("a.cache/lock")).unwrap();
+    lock.lock().unwrap();
+    let mut next = site.begin_mount("a", &[]);
+    next.process.as_mut().unwrap().wait_for("waiting");
+    lock.unlock().unwrap();
+    next.process.as_mut().unwrap().wait_for("mounted");
+    assert_eq!(site.shell("cat a/f"), "open");
+}
+
+#[test]
+fn with_write_through_a_close_waits_for_the_servers_unless_they_are_gone() {
+    if !has_fuse() {
+        return;
+    }
+    let mut site = Site::new(1);
+    let _mount = site.mount("a", &["--write-through"]);
+    // On a busy machine, the servers may seem gone for a moment.
+    wait_for("a close that empties the log", || {
+        let status = site.shell("head -c 5M /dev/zero > a/f; coda disconnect a; coda status a");
+        site.sync("a");
+        status.contains(" 0 changes").then_some(())
+    });
+    site.servers.kill(0);
+    assert_eq!(site.shell("echo offline > a/f; cat a/f"), "offline");
 }

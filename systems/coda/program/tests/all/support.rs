@@ -63,6 +63,12 @@ impl Site {
     }
 
     pub fn mount(&self, name: &str, flags: &[&str]) -> Mount {
+        let mut mount = self.begin_mount(name, flags);
+        mount.process.as_mut().unwrap().wait_for("mounted");
+        mount
+    }
+
+    pub fn begin_mount(&self, name: &str, flags: &[&str]) -> Mount {
         let own = [
             "mount".into(),
             self.path(name).display().to_string(),
@@ -72,10 +78,7 @@ impl Site {
         ];
         let arguments =
             Vec::from_iter(own.into_iter().chain(flags.iter().map(ToString::to_string)));
-        let mut mount =
-            Mount { process: Some(Running::spawn(PROGRAM, &arguments)), folder: self.path(name) };
-        mount.process.as_mut().unwrap().wait_for("mounted");
-        mount
+        Mount { process: Some(Running::spawn(PROGRAM, &arguments)), folder: self.path(name) }
     }
 
     /// Runs a script in the folder, where `coda` and `gfs` are the programs. Returns whether it has
