@@ -23,7 +23,7 @@ const MAX_PATH: usize = 1024;
 const FIRST_USER_PORT: u16 = 1024;
 
 const OPTIONS: &str = "ro, rw, root_squash, no_root_squash, all_squash, no_all_squash, anonuid=N, \
-    anongid=N, secure, insecure, trash, no_trash, sync, subtree_check and sec=sys";
+    anongid=N, secure, insecure, trash, no_trash, sync, subtree_check, no_subtree_check and sec=sys";
 
 /// The directories that clients may mount.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -183,6 +183,8 @@ impl Options {
             ("trash" | "no_trash", None) => self.keeps_removed = option == "trash",
             ("anonuid", Some(value)) => self.anonymous_uid = number(value)?,
             ("anongid", Some(value)) => self.anonymous_gid = number(value)?,
+            // It only allows a server to skip a check, and most files of exports have it.
+            ("no_subtree_check", None) => {}
             // These always hold.
             ("sync" | "subtree_check", None) | ("sec", Some("sys")) => {}
             _ => return Err(format!("leave {option} out. The options are {OPTIONS}")),

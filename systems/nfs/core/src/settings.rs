@@ -37,6 +37,18 @@ pub struct User {
     pub gid: u32,
     /// The numbers of further groups.
     pub gids: Vec<u32>,
+    /// The name of the client's machine. It tells apart the clients that share an address.
+    pub machine: Vec<u8>,
+}
+
+impl User {
+    /// Returns a hash of all fields by FNV-1a, so every gateway computes the same one.
+    pub(crate) fn digest(&self) -> u64 {
+        let head = [self.uid, self.gid, self.gids.len() as u32];
+        let numbers = head.iter().chain(&self.gids).flat_map(|number| number.to_be_bytes());
+        let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+        numbers.chain(self.machine.iter().copied()).fold(0xcbf2_9ce4_8422_2325, mix)
+    }
 }
 
 impl Default for Settings {
@@ -50,8 +62,9 @@ impl Settings {
     /// Returns the user of GFS for whom a call acts under the options of an export.
     pub(crate) fn caller(&self, user: Option<&User>, options: &Options) -> Caller {
         let anonymous =
-            User { uid: options.anonymous_uid, gid: options.anonymous_gid, gids: [].into() };
-        let User { uid, gid, gids } = user.filter(|_| !options.squashes_all).unwrap_or(&anonymous);
+            User { uid: options.anonymous_uid, gid: options.anonymous_gid, ..User::default() };
+        let User { uid, gid, gids, .. } =
+            user.filter(|_| !options.squashes_all).unwrap_or(&anonymous);
         let squash = |id, other| if id == 0 && options.squashes_root { other } else { id };
         let (uid, all) = (squash(*uid, anonymous.uid), [gid].into_iter().chain(gids));
         let groups = all.map(|gid| self.groups.name(squash(*gid, anonymous.gid))).collect();

@@ -12,6 +12,7 @@ use nfs::wire::{MOUNT_PROGRAM, MOUNT_V3, NFS_PROGRAM, NFS_V3};
 use nfs::{Call, Counts, Effect, Gateway, MAX_TRANSFER, Rejection, Settings, User};
 use node::request_queue::lock;
 use rpc_runtime::{Caller, Credential, Refusal};
+use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, Semaphore, oneshot};
 use xdr::Encoded;
@@ -30,6 +31,10 @@ const MAX_REQUESTS: usize = 128;
 
 /// The time between two probes of GFS, and between two warnings that clients cause.
 const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time between two probes of an idle client. A machine that has lost power never closes its
+/// connection, which would count against `--max-clients` for ever.
+const KEEPALIVE: Duration = Duration::from_secs(30);
 
 /// A running gateway.
 pub struct Driver {
@@ -68,6 +73,8 @@ impl Driver {
 
     /// Serves one connection, until its client leaves or must repeat a call.
     pub async fn serve(self: &Arc<Self>, stream: TcpStream) -> io::Result<()> {
+        let keepalive = TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE);
+        SockRef::from(&stream).set_tcp_keepalive(&keepalive)?;
         let hang_up = Notify::new();
         let dispatch = async |caller: &Caller, arguments| match self.call(caller, arguments).await {
             Ok(Ok(result)) => Ok(result),
@@ -92,7 +99,10 @@ impl Driver {
     ) -> oneshot::Receiver<Result<Encoded, Rejection>> {
         let Caller { address: client, xid, program, procedure, .. } = *caller;
         let user = match &caller.credential {
-            Credential::Sys(it) => Some(User { uid: it.uid, gid: it.gid, gids: it.gids.clone() }),
+            Credential::Sys(it) => {
+                let (gids, machine) = (it.gids.clone(), it.machine.to_vec());
+                Some(User { uid: it.uid, gid: it.gid, gids, machine })
+            }
             Credential::None => None,
         };
         let (checksum, (sender, answer)) = (crc32c::crc32c(&arguments), oneshot::channel());

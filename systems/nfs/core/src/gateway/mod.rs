@@ -24,9 +24,10 @@ use crate::mutant::Mutant;
 use crate::read_ahead::{Block, ReadAhead};
 use crate::requests::{self, Origin, Plan};
 use crate::results::{Results, encode, status};
-use crate::settings::Settings;
+use crate::settings::{Settings, User};
 use crate::wire::{MOUNT_PROGRAM, MountV3Call, Mounts, NfsV3Call, Status};
 pub use interface::{Call, Counts, Effect, Rejection, Response};
+use writes::WriteError;
 
 /// The bit of a digest that marks the second request of a call.
 const SECOND_STEP: u64 = 1 << 63;
@@ -48,8 +49,8 @@ pub struct Gateway {
     accepted: VecDeque<(u64, Reply)>,
     /// The number of writes that were answered and have then failed.
     losses: u64,
-    /// The errors of such writes, until a COMMIT reports them.
-    errors: BTreeMap<FileId, Status>,
+    /// The errors of such writes, by file and by the address of the writer.
+    errors: BTreeMap<(FileId, u128), WriteError>,
     read_ahead: ReadAhead,
     effects: Vec<Effect>,
 }
@@ -67,6 +68,7 @@ enum Pending {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Task {
     number: u64,
+    id: RequestId,
     call: Arguments,
     plan: Plan,
     /// The writes that were unstable when it began. Its result shows the lengths that they give.
@@ -154,7 +156,7 @@ impl Gateway {
             (Some(Pending::Task(task)), response) => {
                 let file = task.plan.request.file;
                 if self.unstable.remove(&ticket).is_some() {
-                    self.settle(file, &response);
+                    self.settle(file, task.id.client, &response);
                 } else {
                     self.advance(*task, response);
                 }
@@ -211,7 +213,7 @@ impl Gateway {
                 let block = self.find_block(&plan.request);
                 let (call, unstable) =
                     (Arguments(arguments), self.unstable.values().copied().collect());
-                self.submit(Task { number, call, plan, unstable, first: None, block });
+                self.submit(Task { number, id, call, plan, unstable, first: None, block });
             }
             Err(status) => {
                 let result = Results { result: Err(status), ..self.results() }.encode(&arguments);
@@ -223,10 +225,9 @@ impl Gateway {
     /// Returns the id under which GFS records the result. It lacks the client's port, which changes
     /// with the connection.
     fn request_id(&self, number: u64, call: &Call) -> RequestId {
-        let uid = call.user.as_ref().map_or(u32::MAX, |user| user.uid) & 0xff_ffff;
-        let digest = u64::from(call.procedure) << 56 | u64::from(uid) << 32;
-        let (client, digest) = (bits(call.client.ip()), digest | u64::from(call.checksum));
-        let id = RequestId { client, number: call.xid, digest };
+        let content = call.user.as_ref().map_or(0, User::digest) >> 8 ^ u64::from(call.checksum);
+        let digest = u64::from(call.procedure) << 56 | content;
+        let id = RequestId { client: bits(call.client.ip()), number: call.xid, digest };
         match self.mutant {
             Some(Mutant::NoReplyCache) => RequestId { digest: self.boot ^ number, ..id },
             Some(Mutant::LocalReplyCache) => RequestId { digest: digest ^ self.boot, ..id },
@@ -296,7 +297,7 @@ impl Gateway {
         let Plan { handle, is_writable, .. } = task.plan;
         let mut result = result.map_err(status);
         if let NfsV3Call::Commit(_) = task.call.0 {
-            result = self.errors.remove(&handle.file).map_or(result, Err);
+            result = self.report_error(handle.file, task.id).map_or(result, Err);
         }
         // A call has waited for the writes of its own file, unless it is a write itself.
         let is_write = matches!(task.call.0, NfsV3Call::Write(_));

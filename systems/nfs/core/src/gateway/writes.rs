@@ -8,14 +8,22 @@ use alloc::format;
 
 use bytes::Bytes;
 use gfs_names::FileId;
-use gfs_names::inodes::{Error, Operation, Reply};
+use gfs_names::inodes::{Error, Operation, Reply, RequestId};
 
 use super::{Effect, Gateway, Pending, Response};
 use crate::results::status;
 use crate::wire::{NfsV3Call, Stability, Status};
 
-/// The number of files whose errors wait for a COMMIT. Beyond it, only the verifier tells.
+/// The number of errors that wait for a COMMIT. Beyond it, only the verifier tells.
 const MAX_ERRORS: usize = 4096;
+
+/// The error of a write that was answered already.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct WriteError {
+    status: Status,
+    /// The COMMIT that has reported it. Its client may miss the reply, and repeat the call.
+    reporter: Option<RequestId>,
+}
 
 impl Gateway {
     /// Notes that GFS has accepted a write. A stable one is answered only when it is durable.
@@ -44,8 +52,8 @@ impl Gateway {
     }
 
     /// Takes the result of a write that is answered already. After a failure, a new verifier makes
-    /// clients send their writes again, and the next COMMIT of the file fails.
-    pub(super) fn settle(&mut self, file: FileId, response: &Response) {
+    /// clients send their writes again, and the writer's next COMMIT of the file fails.
+    pub(super) fn settle(&mut self, file: FileId, client: u128, response: &Response) {
         let error = match response {
             Response::Reply(reply, _) => match reply.result {
                 // Nobody can miss the bytes of a file that is gone.
@@ -58,11 +66,25 @@ impl Gateway {
         };
         self.losses += 1;
         if self.errors.len() == MAX_ERRORS {
+            self.errors.retain(|_, it| it.reporter.is_none());
+        }
+        if self.errors.len() == MAX_ERRORS {
             self.errors.pop_first();
         }
-        if self.errors.insert(file, error).is_none() {
+        let old = self.errors.insert((file, client), WriteError { status: error, reporter: None });
+        if old.is_none_or(|it| it.reporter.is_some()) {
             let text = format!("an unstable write of file {file} has failed with {error:?}");
             self.effects.push(Effect::Warn(text));
         }
+    }
+
+    /// Returns the error that a COMMIT must report.
+    pub(super) fn report_error(&mut self, file: FileId, commit: RequestId) -> Option<Status> {
+        let error = self.errors.get_mut(&(file, commit.client))?;
+        if *error.reporter.get_or_insert(commit) == commit {
+            return Some(error.status);
+        }
+        self.errors.remove(&(file, commit.client));
+        None
     }
 }

@@ -79,10 +79,10 @@ fn no_path_link_or_made_up_handle_leaves_an_export() {
 
 #[test]
 fn users_are_squashed_as_the_options_say() {
-    let user = |uid| Some(User { uid, gid: uid, gids: Vec::new() });
+    let user = |uid| Some(User { uid, gid: uid, ..User::default() });
     let cases = [
         ("rw", user(0), NOBODY),
-        ("rw", user(1000), 1000),
+        ("rw,sync,no_subtree_check", user(1000), 1000),
         ("rw", user(4711), 4711),
         ("rw,no_root_squash", user(0), 0),
         ("rw,no_root_squash", None, NOBODY),

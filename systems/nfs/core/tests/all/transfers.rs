@@ -3,7 +3,7 @@
 use gfs_names::inodes::{Error, Operation};
 use nfs::lab::Loopback;
 use nfs::wire::*;
-use nfs::{Rejection, Response, Settings};
+use nfs::{Rejection, Response, Settings, User};
 
 use crate::support::{call, create, encode, look_up, mount, place, read, span, unstable};
 
@@ -76,6 +76,39 @@ fn a_lost_write_fails_the_next_commit_and_changes_the_verifier() {
     let mut commit = || call::<CommitResult>(&mut it, NFSPROC3_COMMIT, &span(&file, 0, 0));
     assert!(matches!(commit(), CommitResult::Default(Status::NoSpace, _)));
     assert!(matches!(commit(), CommitResult::Ok(committed) if committed.verifier != old));
+}
+
+#[test]
+fn the_writer_learns_of_a_lost_write_despite_another_commit_and_a_lost_reply() {
+    let (mut it, _, file) = with_file(Settings::default());
+    let (ticket, ..) = accept(&mut it, &unstable(&file, 0, "abc"));
+    written(&mut it);
+    it.respond(ticket, Response::Reply(Box::new(Error::NoSpace.into()), bytes::Bytes::new()));
+    let (writer, other) = (it.client, "127.0.0.2:700".parse().unwrap());
+    let failures = [(other, 10), (writer, 10), (writer, 10), (writer, 11)].map(|(client, xid)| {
+        (it.client, it.xid) = (client, xid);
+        let result = call(&mut it, NFSPROC3_COMMIT, &span(&file, 0, 0));
+        matches!(result, CommitResult::Default(Status::NoSpace, _))
+    });
+    assert_eq!(failures, [false, true, true, false]);
+}
+
+#[test]
+fn clients_that_share_an_address_and_an_xid_do_not_share_a_result() {
+    let mut it = Loopback::new(Settings::default());
+    let (root, first) = (mount(&mut it, "/").unwrap(), User::default);
+    let users = [
+        first(),
+        User { machine: b"other".into(), ..first() },
+        User { uid: 1 << 24, ..first() },
+        User { gids: [7].into(), ..first() },
+        first(),
+    ];
+    let has_lock = users.map(|user| {
+        (it.user, it.xid) = (Some(user), 10);
+        create(&mut it, place(&root, "lock")).is_ok()
+    });
+    assert_eq!(has_lock, [true, false, false, false, true]);
 }
 
 #[test]

@@ -42,6 +42,22 @@ fn a_client_goes_on_at_another_gateway_and_after_all_have_restarted() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_gateway_probes_an_idle_client() {
+    let gfs = start_gfs();
+    let gateway = start_gateways(&gfs.endpoint(0), 1);
+    let _client = Client::new(&gateway.endpoint(0));
+    let port = format!(":{:04X}", gateway.base_port());
+    // The state 01 is "established", and the timer 02 is the keepalive.
+    wait_for("a keepalive timer", || {
+        let table = std::fs::read_to_string("/proc/net/tcp").unwrap();
+        let mut rows = table.lines().map(|line| Vec::from_iter(line.split_whitespace()));
+        rows.any(|it| it[1].ends_with(&port) && it[3] == "01" && it[5].starts_with("02"))
+            .then_some(())
+    });
+}
+
+#[test]
 fn a_gateway_says_what_it_lacks() {
     let folder = tempfile::tempdir().unwrap();
     let serve =

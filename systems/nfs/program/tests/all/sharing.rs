@@ -99,6 +99,24 @@ fn a_file_of_gfs_is_cut_extended_and_written_far_past_its_end() {
     assert_eq!(files.read_at("/file", (100 << 20) - 1..u32::MAX.into()).unwrap(), b"\0far");
 }
 
+#[test]
+fn a_sequential_reader_sees_what_another_gateway_overwrites() {
+    const MIB: u32 = 1 << 20;
+    let gfs = start_gfs();
+    let gateways = start_gateways(&gfs.endpoint(0), 2);
+    let [mut reader, mut writer] = [0, 1].map(|node| Client::new(&gateways.endpoint(node)));
+    let file = writer.create(place(&reader.root, "file"));
+    writer.write(&file, (3 * MIB).into(), b"old");
+    writer.commit(&file);
+    // The last read waits for the block that also has the next bytes.
+    for offset in (0..=3 * MIB).step_by(MIB as usize / 2).map(u64::from) {
+        reader.read(&file, offset, if offset < (3 * MIB).into() { MIB / 2 } else { 1 }).unwrap();
+    }
+    writer.write(&file, (3 * MIB).into(), b"new");
+    writer.commit(&file);
+    assert_eq!(reader.read(&file, (3 * MIB + 1).into(), 2).unwrap(), "ew");
+}
+
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
