@@ -13,6 +13,7 @@ use nfs::{Call, Counts, Effect, Gateway, MAX_TRANSFER, Rejection, Settings, User
 use node::request_queue::lock;
 use rpc_runtime::{Caller, Credential, Refusal};
 use socket2::{SockRef, TcpKeepalive};
+use spans::Span;
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, Semaphore, oneshot};
 use xdr::Encoded;
@@ -76,11 +77,11 @@ impl Driver {
         let keepalive = TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE);
         SockRef::from(&stream).set_tcp_keepalive(&keepalive)?;
         let hang_up = Notify::new();
-        let dispatch = async |caller: &Caller, arguments| match self.call(caller, arguments).await {
-            Ok(Ok(result)) => Ok(result),
-            Ok(Err(Rejection::NoProcedure)) => Err(Refusal::ProcedureUnavailable),
-            Ok(Err(Rejection::Garbage)) => Err(Refusal::GarbageArguments),
-            Ok(Err(Rejection::Unknown)) | Err(_) => {
+        let dispatch = async |caller: &Caller, arguments| match self.run(caller, arguments).await {
+            Ok(result) => Ok(result),
+            Err(Rejection::NoProcedure) => Err(Refusal::ProcedureUnavailable),
+            Err(Rejection::Garbage) => Err(Refusal::GarbageArguments),
+            Err(Rejection::Unknown) => {
                 hang_up.notify_one();
                 std::future::pending().await
             }
@@ -90,6 +91,26 @@ impl Driver {
             served = serving => served,
             () = hang_up.notified() => Ok(()),
         }
+    }
+
+    /// Runs a call in a span. RPC carries no context, so each call begins a trace.
+    async fn run(
+        self: &Arc<Self>,
+        caller: &Caller,
+        arguments: Bytes,
+    ) -> Result<Encoded, Rejection> {
+        let mut span = Span::server("MOUNT", None);
+        if span.is_recorded() && caller.program == NFS_PROGRAM {
+            span.rename(nfs::lab::procedure_name(caller.procedure));
+        }
+        let answer = span.run(|| self.call(caller, arguments)).await;
+        answer.unwrap_or(Err(Rejection::Unknown)).inspect_err(|why| {
+            span.fail(match why {
+                Rejection::NoProcedure => "the program has no such procedure",
+                Rejection::Garbage => "the arguments are malformed",
+                Rejection::Unknown => "the outcome is unknown",
+            });
+        })
     }
 
     fn call(
@@ -134,10 +155,15 @@ impl Driver {
     }
 
     fn send(self: &Arc<Self>, ticket: u64, request: Request, data: Bytes) {
-        let (driver, runtime) = (self.clone(), self.runtime.clone());
+        let (driver, runtime, context) = (self.clone(), self.runtime.clone(), spans::current());
         let execute = move |permit| {
-            let respond = |response| driver.step(|state| state.gateway.respond(ticket, response));
-            driver.link.execute(&request, &data, respond);
+            // A response may release the requests of other calls, which are not in this trace.
+            let respond = |response| {
+                spans::inside(None, || {
+                    driver.step(|state| state.gateway.respond(ticket, response))
+                });
+            };
+            spans::inside(context, || driver.link.execute(&request, &data, respond));
             drop(permit);
         };
         match self.threads.clone().try_acquire_owned() {

@@ -19,6 +19,7 @@ use crate::{Gateway, Mutant, Settings};
 use client::Client;
 pub use exhibit::entries;
 use host::Host;
+pub use interface::procedure_name;
 use interface::{Indication, Message, Record, Request, Timer};
 pub use loopback::{Loopback, fuzz};
 use storage::Storage;

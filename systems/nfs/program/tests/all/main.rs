@@ -4,3 +4,4 @@ mod failures;
 mod sharing;
 mod stories;
 mod support;
+mod traces;

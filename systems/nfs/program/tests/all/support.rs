@@ -21,8 +21,12 @@ pub struct Client {
 }
 
 pub fn gfs_program() -> PathBuf {
-    let beside = Path::new(PROGRAM).with_file_name("synod-gfs");
-    if beside.exists() { beside } else { "synod-gfs".into() }
+    installed("synod-gfs")
+}
+
+pub fn installed(name: &str) -> PathBuf {
+    let beside = Path::new(PROGRAM).with_file_name(name);
+    if beside.exists() { beside } else { name.into() }
 }
 
 pub fn start_gfs() -> Cluster {
