@@ -14,6 +14,7 @@ use coda::transaction::{PART_BYTES, TransactionId};
 use login::Login;
 use node::request_queue::lock;
 use replica::{Machine, Operation};
+use spans::Span;
 
 use super::blobs::Blobs;
 use crate::remote::in_parallel;
@@ -71,7 +72,12 @@ impl Port {
             }
         })?;
         loop {
-            let response = self.answer(connection.receive()?);
+            let request = connection.receive()?;
+            let mut span = begin_span(&request);
+            let response = span.run(|| self.answer(request));
+            if let Err(why) = &response {
+                span.fail(why);
+            }
             connection.send(&response)?;
         }
     }
@@ -149,6 +155,17 @@ impl Port {
             (self.volume)(Operation::Update(Command::Collected(last)))?;
         }
         Ok(())
+    }
+}
+
+/// Begins the span of a request, below which its calls of the volume and of GFS are.
+fn begin_span(request: &Request) -> Span {
+    match request {
+        Request::Call(_) => Span::server("Call", None),
+        // It lasts until another client writes, which is no latency.
+        Request::Watch(_) => Span::default(),
+        Request::Upload(..) => Span::server("Upload", None),
+        Request::Download(..) => Span::server("Download", None),
     }
 }
 

@@ -30,6 +30,7 @@ impl Replication for Volumes {
     }
 
     fn state(&self, node: Handle<Process>, own: &Member, config: &Config) -> Arc<Port> {
+        node.queue().leave_sampling_to_front();
         let volume = OverRaft::<Volume>::default().state(node, own, config);
         let runtime = tokio::runtime::Handle::current();
         let call: VolumeCall =

@@ -1,5 +1,6 @@
-//! Tests of real processes. They need `synod-gfs` beside the program or on the PATH. Those that
-//! mount need FUSE: without it they say so and pass, except where the variable `CI` is set.
+//! Tests of real processes. They need `synod-gfs` and `synod-tracing` beside the program or on the
+//! PATH. Those that mount need FUSE: without it they say so and pass, except where the variable
+//! `CI` is set.
 
 mod mounts;
 mod servers;
