@@ -1,4 +1,4 @@
-//! OTLP in protobuf, JSON and gRPC's frames, searches, and the blocks of a collector.
+//! OTLP in protobuf, JSON and gRPC's frames, searches, a collector's blocks, and `traceparent`.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {

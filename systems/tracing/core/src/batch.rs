@@ -8,6 +8,11 @@ use crate::index::{EXTENT_KEYS, Key};
 use crate::limits::{BLOCK_BYTES, MAX_ORIGIN_BYTES, MAX_SERVICE_BYTES, MAX_SPAN_BYTES};
 use crate::otlp::{self, Encoder, Origin, Span};
 use crate::schema::Message;
+use crate::wire::{fields, repeated};
+
+/// The warning for metrics, logs, and the names of fields from before OTLP 1.0.
+const NO_SPANS: &str = "The export has no spans, but unknown fields. Spans belong in \
+    resourceSpans[].scopeSpans[].spans[].";
 
 /// The spans of an export.
 #[derive(Clone, Debug, Default)]
@@ -18,7 +23,7 @@ pub struct Batch {
     pub accepted: u64,
     /// The number of the others.
     pub rejected: u64,
-    /// Why the first of those is invalid.
+    /// Why the first of those is invalid, or else a warning.
     pub reason: Option<&'static str>,
 }
 
@@ -53,8 +58,20 @@ impl Batch {
             }
         }
         batch.blocks.extend((open.summary.spans > 0).then(|| open.finish()));
+        if batch.accepted == 0 && has_unknown_fields(export) {
+            batch.reason.get_or_insert(NO_SPANS);
+        }
         Ok(batch)
     }
+}
+
+/// Returns whether a message that could hold spans has a field that OTLP does not define.
+fn has_unknown_fields(export: &[u8]) -> bool {
+    let has = |kind: Message, bytes| fields(bytes).any(|it| it.0 as usize > kind.fields().len());
+    let mut scopes = repeated(export, 1).flat_map(|resource| repeated(resource, 2));
+    has(Message::ExportTraceServiceRequest, export)
+        || repeated(export, 1).any(|resource| has(Message::ResourceSpans, resource))
+        || scopes.any(|scope| has(Message::ScopeSpans, scope))
 }
 
 fn find_fault(origin: &Origin, span: &Span) -> Option<&'static str> {

@@ -82,6 +82,20 @@ impl Store {
         bounds: Bounds,
         mutant: Option<Mutant>,
     ) -> Result<Store, OpenError> {
+        Store::open_with_progress(files, bounds, mutant, |_, _| {})
+    }
+
+    /// Opens a store as [`Store::open`] does. Before each segment, `report` gets the number of
+    /// segments that have been read, and that of all.
+    ///
+    /// # Errors
+    /// Fails for the same reasons.
+    pub fn open_with_progress(
+        files: &mut impl Files,
+        bounds: Bounds,
+        mutant: Option<Mutant>,
+        mut report: impl FnMut(usize, usize),
+    ) -> Result<Store, OpenError> {
         let mut numbers = Vec::from_iter(files.list()?.iter().filter_map(|name| number_of(name)));
         numbers.sort_unstable();
         if numbers.is_empty() {
@@ -90,6 +104,7 @@ impl Store {
         }
         let mut store = Store { index: Index::default(), bounds, mutant, discarded: 0 };
         for (at, &number) in numbers.iter().enumerate() {
+            report(at, numbers.len());
             let segment = store.recover(files, number, at + 1 == numbers.len())?;
             match at {
                 0 => store.index.active = segment,

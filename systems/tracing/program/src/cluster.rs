@@ -141,6 +141,15 @@ impl Peers {
 }
 
 impl Answers {
+    /// Adds the failures and the damage that an earlier question of the same read has met.
+    pub fn keep_warnings_of(&mut self, earlier: &Answers) {
+        self.failures.extend_from_slice(&earlier.failures);
+        for (name, own) in self.names.iter().zip(&mut self.answers) {
+            let other = earlier.names.iter().zip(&earlier.answers).find(|it| it.0 == name);
+            own.damaged = own.damaged.max(other.map_or(0, |it| it.1.damaged));
+        }
+    }
+
     /// Returns the reasons why the answers may be incomplete. `cut` describes their limit.
     pub fn warnings(&self, cut: &str) -> Vec<String> {
         let mut warnings = self.failures.clone();

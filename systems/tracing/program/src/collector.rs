@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use commands::failure::Failure;
 use commands::file;
 use commands::print::print_notice;
+use commands::watch::ProgressLine;
 use dapper::batch::Batch;
 use dapper::block::VERSION;
 use dapper::index::Index;
@@ -93,8 +94,12 @@ impl Collector {
         if node::log::has_log(path) {
             return Err(file::fail(path, "it has the data of another system: change --data"));
         }
-        let mut folder = Folder::new(path, gate);
-        let mut store = Store::open(&mut folder, bounds, None).map_err(|error| match error {
+        let (mut folder, mut progress) = (Folder::new(path, gate), ProgressLine::new());
+        let opened = Store::open_with_progress(&mut folder, bounds, None, |read, all| {
+            progress.show(format_args!("{}: {read} of {all} segments read", path.display()));
+        });
+        progress.clear();
+        let mut store = opened.map_err(|error| match error {
             OpenError::Files(error) => file::fail(path, describe(&error)),
             OpenError::Version(name, found) => file::fail(
                 &path.join(name),

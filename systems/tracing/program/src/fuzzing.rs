@@ -3,6 +3,7 @@
 use dapper::batch::Batch;
 use dapper::block;
 use dapper::question::Question;
+use spans::Context;
 
 use crate::api::{self, Parameters};
 use crate::http::export::{Compression, split_grpc};
@@ -17,7 +18,10 @@ pub fn decode(input: &[u8]) -> usize {
     // A peer may answer with anything.
     api::draw_exports(input);
     let blocks = block::scan(input, 1, 0).unwrap_or_default();
+    let context = Context::parse(input);
+    assert_eq!(context.and_then(|it| Context::parse(it.to_string().as_bytes())), context);
     let accepted = [
+        context.is_some(),
         Batch::of(input).is_ok(),
         from_json.unwrap_or(false),
         split_grpc(input).is_ok(),

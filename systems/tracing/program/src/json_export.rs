@@ -11,6 +11,9 @@ use dapper::schema::{Field, Message, Type};
 use dapper::wire::{Content, put_message};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
+/// The number that stands for an unknown field around the spans. It lets a batch warn of it.
+const UNKNOWN_FIELD: u32 = 1000;
+
 /// Returns a message `ExportTraceServiceRequest`, or a sentence with the place of the mistake.
 pub fn translate(json: &[u8]) -> Result<Vec<u8>, String> {
     let (mut reader, mut out) = (serde_json::Deserializer::from_slice(json), Vec::new());
@@ -62,7 +65,10 @@ impl<'de> DeserializeSeed<'de> for Writer<'_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
-        deserializer.deserialize_any(self)
+        match self.field.2 {
+            Type::Text => deserializer.deserialize_option(self),
+            _ => deserializer.deserialize_any(self),
+        }
     }
 }
 
@@ -89,6 +95,20 @@ impl<'de> Visitor<'de> for Writer<'_> {
         Ok(())
     }
 
+    fn visit_none<E: Error>(self) -> Result<(), E> {
+        Ok(())
+    }
+
+    /// Reads a text as bytes. JavaScript's SDK cuts long texts, also between two surrogates, and
+    /// a string of Rust cannot hold the half that remains.
+    fn visit_some<D: Deserializer<'de>>(self, text: D) -> Result<(), D::Error> {
+        text.deserialize_bytes(self)
+    }
+
+    fn visit_bytes<E: Error>(self, text: &[u8]) -> Result<(), E> {
+        self.put(Some(Content::Bytes(String::from_utf8_lossy(text).as_bytes())))
+    }
+
     fn visit_bool<E: Error>(self, value: bool) -> Result<(), E> {
         let content = (self.field.2 == Type::Boolean).then_some(Content::Varint(value.into()));
         self.put(content)
@@ -111,7 +131,6 @@ impl<'de> Visitor<'de> for Writer<'_> {
 
     fn visit_str<E: Error>(self, text: &str) -> Result<(), E> {
         let content = match self.field.2 {
-            Type::Text => Some(Content::Bytes(text.as_bytes())),
             Type::Id => return self.put(from_hex(text).as_deref().map(Content::Bytes)),
             Type::Bytes => return self.put(from_base64(text).as_deref().map(Content::Bytes)),
             Type::Enum(prefix, names) if text.starts_with(prefix) => {
@@ -139,7 +158,12 @@ impl<'de> Visitor<'de> for Writer<'_> {
             while let Some(field) = object.next_key_seed(Key(message))? {
                 match field {
                     Some(field) => object.next_value_seed(Writer { field, out })?,
-                    None => _ = object.next_value::<IgnoredAny>()?,
+                    None => {
+                        object.next_value::<IgnoredAny>()?;
+                        if holds_spans(message) {
+                            Content::Varint(0).put(UNKNOWN_FIELD, out);
+                        }
+                    }
                 }
             }
             Ok(())
@@ -170,6 +194,11 @@ impl Visitor<'_> for Key {
         let similar = || fields.clone().find(|field| letters(field.1).eq(letters(key)));
         Ok(exact.or_else(similar).copied())
     }
+}
+
+fn holds_spans(message: Message) -> bool {
+    use Message::{ExportTraceServiceRequest, ResourceSpans, ScopeSpans};
+    matches!(message, ExportTraceServiceRequest | ResourceSpans | ScopeSpans)
 }
 
 fn from_hex(text: &str) -> Option<Vec<u8>> {

@@ -34,6 +34,21 @@ fn the_critical_path_follows_the_quorum_and_not_the_slow_replica() {
 }
 
 #[test]
+fn starts_in_whole_milliseconds_keep_successive_calls_on_the_critical_path() {
+    let path = |zero: u64| {
+        let spans = [(1, 0, 0, 22_100), (2, 1, 0, 20_700), (3, 1, 20_000, 22_900)];
+        let bytes = export(&spans.map(|(id, parent, start, end)| {
+            span(id, parent, zero + 1_000 * start, zero + 1_000 * end)
+        }));
+        let own = critical_path::of(&Trace::assemble(&[&bytes], true, None));
+        Vec::from_iter(own.iter().map(|it| it.iter().map(|it| (it.1 - it.0) / 1_000).sum::<u64>()))
+    };
+    assert_eq!(path(5_000_000), [0, 20_000, 2_100]);
+    // With a precise clock, the overlaps are real.
+    assert_eq!(path(5_000_001), [1_400, 20_700, 0]);
+}
+
+#[test]
 fn a_server_with_another_clock_is_centred_in_its_call_with_its_children() {
     for zero in [0, 9_000] {
         let bytes = export(&[

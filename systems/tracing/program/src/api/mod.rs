@@ -23,6 +23,9 @@ pub use trace::draw_exports;
 /// The bytes of JSON after which a trace is cut: 670 for each of the most spans.
 pub const MAX_RESPONSE_BYTES: usize = 128 << 20;
 
+/// The header with a warning, for a response whose format has no place for one.
+pub const WARNING: &str = "synod-warning";
+
 const PATHS: &str = "The paths are /, /v1/traces, /api/search, /api/traces/ID, /api/services, \
     /api/map, /api/backup, /status, /metrics, /health, /livez and /readyz.";
 
@@ -32,6 +35,8 @@ pub struct Document {
     /// The content type.
     pub kind: &'static str,
     pub bytes: Vec<u8>,
+    /// The values of the header [`WARNING`].
+    pub warnings: Vec<String>,
 }
 
 /// Combines the answers of all collectors.
@@ -42,7 +47,7 @@ pub struct Reader<'a> {
 
 impl Document {
     pub fn new(kind: &'static str, bytes: impl Into<Vec<u8>>) -> Document {
-        Document { status: StatusCode::OK, kind, bytes: bytes.into() }
+        Document { status: StatusCode::OK, kind, bytes: bytes.into(), warnings: Vec::new() }
     }
 
     pub fn binary(bytes: Vec<u8>) -> Document {
@@ -103,7 +108,7 @@ impl Reader<'_> {
         let next = cursor.advance(&all.names, all.answers.iter().map(|answer| answer.next));
         let mut bytes = (next.unwrap_or_default() + "\n").into_bytes();
         all.answers.iter().for_each(|answer| bytes.extend(&answer.bytes));
-        Ok(Document::binary(bytes))
+        Ok(Document { warnings: all.warnings(""), ..Document::binary(bytes) })
     }
 }
 

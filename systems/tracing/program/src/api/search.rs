@@ -59,7 +59,7 @@ impl Reader<'_> {
         };
         let question = |name: &str| (!is_silent(name)).then(|| Question::Outlines(traces.clone()));
         let mut all = self.cluster.ask(question).await?;
-        all.failures.extend(matches.failures);
+        all.keep_warnings_of(&matches);
         let next = cursor.advance(&matches.names, positions);
         let render = move || {
             let warnings = all.warnings("Some traces have more spans than are counted here.");

@@ -37,7 +37,7 @@ impl Reader<'_> {
         let all = self.cluster.ask(|_| Some(Question::Spans(id))).await?;
         let warnings = all.warnings("A collector returns only 200,000 spans or 64 MiB of a trace.");
         let is_missing = all.answers.iter().all(|answer| answer.bytes.is_empty());
-        // OTLP has no place for a warning.
+        // A program that passes an export on would not look at a warning.
         if let Some(failure) = all.failures.first().filter(|_| is_missing || as_otlp == Some(true))
         {
             return Err(Refusal::unavailable(failure));
@@ -49,7 +49,7 @@ impl Reader<'_> {
         let render = move || {
             let exports = Vec::from_iter(all.answers.iter().map(|answer| &answer.bytes[..]));
             if as_otlp == Some(true) {
-                return Document::new(PROTOBUF, exports.concat());
+                return Document { warnings, ..Document::new(PROTOBUF, exports.concat()) };
             }
             Document::new(JSON, draw(&Trace::assemble(&exports, adjusts_clocks, None), warnings))
         };

@@ -1,6 +1,7 @@
 //! `backup` and `restore`. A backup has the blocks of all collectors, the newest first. It ends
 //! with an empty block that names its own offset, so a file that was cut off is refused.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
@@ -9,12 +10,13 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use commands::failure::Failure;
 use commands::file;
-use commands::print::print_line;
+use commands::print::{print_line, print_notice};
 use commands::watch::ProgressLine;
 use dapper::block::{Block, HEADER_BYTES, Header, Place, Stored, Summary, Unreadable};
 use serde_json::json;
 
 use super::flags::Endpoint;
+use crate::api::WARNING;
 
 /// The bytes after which `restore` sends an export.
 const EXPORT_BYTES: usize = 1 << 20;
@@ -53,9 +55,12 @@ impl Backup {
         let folder = self.file.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."));
         let mut new = tempfile::NamedTempFile::new_in(folder).map_err(fail)?;
         let (mut cursor, mut offset, mut progress) = (String::new(), 0, ProgressLine::new());
+        let mut warnings = BTreeSet::new();
         loop {
             let part = remote.get(&format!("/api/backup?next={cursor}")).await;
-            let part = part.map_err(Failure::new)?.into_body();
+            let (head, part) = part.map_err(Failure::new)?.into_parts();
+            let own = head.headers.get_all(WARNING).into_iter().flat_map(|it| it.to_str());
+            warnings.extend(own.map(String::from));
             let mut halves = part.splitn(2, |byte| *byte == b'\n');
             cursor = String::from_utf8_lossy(halves.next().unwrap_or_default()).into();
             let blocks = halves.next().unwrap_or_default();
@@ -73,6 +78,7 @@ impl Backup {
         let (_, spans) = verify(new.as_file()).map_err(|why| file::fail(&self.file, why))?;
         new.persist_noclobber(&self.file).map_err(|why| fail(why.error))?;
         File::open(folder).and_then(|folder| folder.sync_all()).map_err(fail)?;
+        warnings.into_iter().for_each(print_notice);
         report(spans, "saved", self.json);
         Ok(())
     }

@@ -17,7 +17,7 @@ use node::tls::{Credentials, TlsFiles};
 use node::{Address, Gate, LimitedPort, Url};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 use super::block_on;
 use super::flags::Keys;
@@ -227,7 +227,13 @@ impl Settings {
             let ports = addresses.into_iter().map(|address| listen(address, clients));
             let ports = ports.collect::<Result<Vec<_>, _>>()?;
             let bounds = Bounds::for_disk(self.max_disk_mib << 20);
-            let collector = Collector::open(&data, bounds, gate, failed.clone())?;
+            // A large store takes minutes to read, and a signal must not wait for that.
+            let (failed, (done, opened)) = (failed.clone(), oneshot::channel());
+            std::thread::spawn(move || _ = done.send(Collector::open(&data, bounds, gate, failed)));
+            let collector = tokio::select! {
+                _ = &mut stop => return Ok(()),
+                opened = opened => opened.expect("Recovery does not panic.")?,
+            };
             let server = Server::new(Cluster::new(collector, peers), access);
             ports.into_iter().for_each(|port| drop(tokio::spawn(server.clone().run(port))));
         }

@@ -43,7 +43,12 @@ impl Server {
             true => self.export(&request, format, &mut body).await,
             false => self.read(&request, &mut body).await.and_then(|document| {
                 let bytes = self.budget.hold(document.bytes, close)?;
-                Ok(response(document.status, document.kind, Body { bytes, trailers: None }))
+                let body = Body { bytes, trailers: None };
+                let mut response = response(document.status, document.kind, body);
+                for warning in document.warnings.into_iter().flat_map(HeaderValue::try_from) {
+                    response.headers_mut().append(api::WARNING, warning);
+                }
+                Ok(response)
             }),
         };
         let mut response = match result {

@@ -1,7 +1,7 @@
 //! Restarts, faults of the disk, backups, and the kept samples.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{FileExt, PermissionsExt};
 
 use dapper::draft::export;
 use dapper::store::file_name;
@@ -86,6 +86,24 @@ fn a_backup_has_all_collectors_and_a_damaged_one_restores_nothing() {
     fs::write(&file, bytes).unwrap();
     assert!(empty.run(&restore).0);
     assert_eq!(empty.get("/api/search").body, cluster.get("/api/search").body);
+}
+
+#[test]
+fn every_read_that_meets_new_damage_has_a_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    server.send(&[span(1, 1, 0, "lost")]);
+    server.send(&[span(1, 2, 0, "kept")]);
+    let segment = fs::File::options().write(true).open(folder.path().join(file_name(1)));
+    segment.unwrap().write_all_at(b"X", 0).unwrap();
+    let paths = ["search?service=lost", "search", "map", "traces/1", "traces/1?format=otlp"];
+    let count = |path| {
+        let response = server.get(&format!("/api/{path}"));
+        (response.head + &String::from_utf8_lossy(&response.body)).matches("damaged").count()
+    };
+    let (is_saved, output) = server.run(&format!("backup {}/backup", folder.path().display()));
+    assert_eq!((paths.map(count), output.matches("damaged").count()), ([1; 5], 1), "{output}");
+    assert!(is_saved && output.contains("Spans saved: 1"), "{output}");
 }
 
 #[test]

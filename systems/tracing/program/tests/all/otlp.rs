@@ -61,6 +61,34 @@ fn json_keeps_every_value_and_counts_an_invalid_span() {
 }
 
 #[test]
+fn a_text_that_is_cut_inside_a_character_costs_no_span() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let cut = EXPORT.replace("declined", r"\ud83d\ude00 \ud83d");
+    server.post(&[JSON], cut.as_bytes()).expect(200, "");
+    server.get("/api/traces/ab").expect(200, "\"\u{1f600} \u{fffd}");
+    // Other collectors refuse a text that is not UTF-8.
+    let stored = server.get("/api/traces/ab?format=otlp").body;
+    assert!(stored.windows(4).any(|it| it == " \u{fffd}".as_bytes()));
+    server.post(&[JSON], EXPORT.replace(r#""pay""#, "7").as_bytes()).expect(400, "for name");
+}
+
+#[test]
+fn a_body_with_only_unknown_fields_gets_a_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let obsolete = EXPORT.replace("scope_spans", "instrumentationLibrarySpans");
+    for body in [&obsolete, r#"{"resourceLogs": [{}]}"#] {
+        server.post(&[JSON], body.as_bytes()).expect(200, "has no spans");
+    }
+    server.post(&[PROTOBUF], b"\x12\x01a").expect(200, "has no spans");
+    for empty in ["{}", r#"{"resourceSpans": [{"scopeSpans": [{"spans": []}]}]}"#] {
+        assert_eq!(server.post(&[JSON], empty.as_bytes()).json(), json!({}));
+    }
+    assert_eq!(server.post(&[PROTOBUF], &[]).body, b"");
+}
+
+#[test]
 fn a_wrong_export_is_refused_with_its_reason() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::start(folder.path(), "");

@@ -13,8 +13,9 @@ fn no_change_of_a_valid_input_panics() {
     let protobuf = export(&[span(1, 1, 2, "a"), span(1, 2, 1, "b")]);
     let query = "attribute=k%3Dv&min_duration=1.5s&since=2h&limit=7&next=a.1.2.3-b.4.5.6";
     let samples = [&protobuf, EXPORT.as_bytes(), &gzip(&protobuf), query.as_bytes(), SEGMENT];
+    let traceparent = b"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     let mut random = Random::new(1);
-    for sample in samples.into_iter().chain([&b"\0\0\0\0\x02ab"[..]]) {
+    for sample in samples.into_iter().chain([&b"\0\0\0\0\x02ab"[..], traceparent]) {
         assert!(decode(sample) > 0, "{sample:?}");
         let refused = (0..400).filter(|_| {
             let mut bytes = sample.to_vec();
