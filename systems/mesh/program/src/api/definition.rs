@@ -144,6 +144,14 @@ fn http(url: String, fields: &mut Fields) -> Result<Target, String> {
              of HTTPS with TCP"
         ));
     }
+    // A probe would take an invalid port for a missing one, and check port 80.
+    let has_valid_port = |it: Uri| {
+        let authority = it.authority().map_or("", |it| it.as_str());
+        it.port_u16().is_some() || Some(authority.trim_end_matches(':')) == it.host()
+    };
+    if !url.parse().is_ok_and(has_valid_port) {
+        return Err(format!("the port of {url:?} is not a number up to 65535"));
+    }
     let method: String = fields.take("Method")?.unwrap_or("GET".into());
     method.parse::<hyper::Method>().map_err(|_| format!("{method:?} is not a method of HTTP"))?;
     let mut headers = Vec::new();

@@ -55,7 +55,7 @@ async fn query(
 ) -> Result<Vec<SocketAddr>, String> {
     // After a failure, the next agent answers at once.
     let (service, since) = (&route.settings.service, std::mem::take(index));
-    let path = format!("/v1/health/service/{service}?passing&index={since}&wait={WAIT_SECONDS}s");
+    let path = format!("/v1/health/service/{service}?index={since}&wait={WAIT_SECONDS}s");
     let request = Request::get(path).header("host", "localhost").body(());
     let response = agents.fetch(request.map_err(|error| error.to_string())?).await?;
     if !response.status().is_success() {
@@ -66,7 +66,7 @@ async fn query(
     let next = response.headers().get("x-consul-index").and_then(|it| it.to_str().ok());
     *index = next.and_then(|next| next.parse().ok()).unwrap_or_default();
     let (mut instances, mut failure) = (Vec::new(), None);
-    for entry in &entries {
+    for entry in entries.iter().filter(|entry| !is_critical(entry)) {
         match address(entry, route.settings.tls.is_some()).await {
             Some(address) => instances.push(address),
             None => failure = Some(format!("cannot find the address of {}", entry["Service"])),
@@ -78,6 +78,12 @@ async fn query(
         _ => {}
     }
     Ok(instances)
+}
+
+/// Returns whether a check of an instance has failed. `?passing` would also leave out those that
+/// warn, so an overloaded service whose checks get 429 would lose all its instances.
+fn is_critical(entry: &Value) -> bool {
+    entry["Checks"].as_array().into_iter().flatten().any(|check| check["Status"] == "critical")
 }
 
 /// Returns the address of an instance. Mutual TLS goes to the port of its proxy, if that differs

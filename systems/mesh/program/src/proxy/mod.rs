@@ -4,6 +4,7 @@ mod chaos;
 pub(crate) mod child;
 mod config;
 mod discovery;
+mod expiry;
 mod serve;
 mod service;
 

@@ -24,7 +24,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::config::{Config, RouteConfig, resolve};
-use super::discovery;
+use super::{discovery, expiry};
 
 /// The time that requests in flight get after a request to stop.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -86,6 +86,7 @@ struct Plan {
     discovered: Vec<Arc<Route>>,
     agents: Vec<SocketAddr>,
     admin: Option<SocketAddr>,
+    certificate: Option<PathBuf>,
     spans: Option<spans::Settings>,
     /// One line for each route.
     summary: Vec<String>,
@@ -156,6 +157,7 @@ impl Plan {
         let mut plan = Plan {
             agents: config.agents.iter().map(|it| resolve(it)).collect::<Result<_, _>>()?,
             admin: config.admin.as_deref().map(resolve).transpose()?,
+            certificate: config.certificates.as_ref().map(|it| folder.join(it).join("cert.pem")),
             ..Plan::default()
         };
         let allowed =
@@ -232,6 +234,9 @@ impl Plan {
     async fn serve(self, with_parent: bool) -> Result<(), Failure> {
         let stop = watch_for_stop(with_parent)?;
         self.warnings.iter().for_each(|warning| warn!(event = "warning", "{warning}"));
+        if let Some(file) = self.certificate {
+            tokio::spawn(expiry::watch(file));
+        }
         let routes = Vec::from_iter(self.listeners.values().flat_map(|it| it.routes.clone()));
         let follow = |route: &Arc<Route>| discovery::follow(route.clone(), &self.agents);
         let first_answers = Vec::from_iter(self.discovered.iter().map(follow));

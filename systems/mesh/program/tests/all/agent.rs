@@ -101,6 +101,23 @@ fn instances_follow_their_checks_and_outlive_their_agent() {
 }
 
 #[test]
+fn a_proxy_calls_an_instance_that_warns_but_not_a_critical_one() {
+    let (store, port) = (store(), free_ports(1));
+    let agent = Agent::start(&store, "a", "");
+    let check = json!({ "TTL": "1h", "Status": "warning" });
+    let web = json!({ "Name": "web", "Port": port + 1, "Check": check });
+    assert_eq!(agent.put("service/register", web), 200);
+    let words = format!(
+        "proxy --with-parent --listen=127.0.0.1:{port} --service=web --agents=127.0.0.1:{}",
+        agent.port
+    );
+    let mut proxy = Running::spawn(PROGRAM, &Vec::from_iter(words.split(' ').map(String::from)));
+    proxy.wait_for(&format!("has the instances [127.0.0.1:{}]", port + 1));
+    assert_eq!(agent.put("check/fail/service:web", Value::Null), 200);
+    proxy.wait_for("has the instances []");
+}
+
+#[test]
 fn a_blocking_query_ends_with_the_next_change_of_its_answer() {
     let store = store();
     let agent = Agent::start(&store, "a", "");
@@ -136,6 +153,7 @@ fn a_request_that_is_not_obeyed_is_refused_with_its_reason() {
         (register, &token, r#"{"Name":"a","Check":{"Args":["ls"]}}"#, 400, "Args"),
         (register, &token, r#"{"Name":"a","Check":{"TTL":10}}"#, 400, "10ms"),
         (register, &token, r#"{"Name":"a","Connect":{"SidecarService":{}}}"#, 400, "Connect"),
+        (register, &token, r#"{"Name":"a","Check":{"HTTP":"http://[::1]:80800"}}"#, 400, "65535"),
         ("PUT /v1/agent/service/deregister/a", &token, "", 404, "Unknown service"),
         ("GET /v1/agent/service/register", "", "", 405, "PUT"),
         ("GET /v1/health/service/a?filter=x", "", "", 400, "filter"),

@@ -5,6 +5,7 @@ use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
 
+use mesh_proxy::identity;
 use model::Random;
 use testkit::{Running, free_ports, wait_for};
 
@@ -96,6 +97,29 @@ fn instances_follow_an_agent_and_stay_when_it_is_gone() {
     proxy.wait_for("keeps the instances");
     assert!(get(port).contains("s2 at"));
     assert_eq!(proxy.stop().code, Some(0));
+}
+
+#[test]
+fn calls_resume_without_a_restart_once_expired_certificates_are_renewed() {
+    let (port, folder) = (free_ports(1), tempfile::tempdir().unwrap());
+    let (folder, inbound, own) = (folder.path(), port + 1, port + 2);
+    let [_, front] = ["shop", "front"].map(|name| identity::issue(folder, name, 0).unwrap());
+    wait_for("the expiry", || identity::load(&front, &[]).unwrap().1.warning());
+    let file = folder.join("shop.toml");
+    let route = format!("listen = '127.0.0.1:{inbound}'\nto = ['127.0.0.1:{own}']");
+    std::fs::write(&file, format!("certificates = 'shop'\n[inbound]\n{route}")).unwrap();
+    let _shop = start(&format!("example shop --listen 127.0.0.1:{own}"));
+    let mut callee = start(&format!("proxy --config {}", file.display()));
+    let _caller = start(&format!(
+        "proxy --listen 127.0.0.1:{port} --service shop --to 127.0.0.1:{inbound} --certificates {}",
+        front.display()
+    ));
+    callee.wait_for("14 more days: renew it");
+    for name in ["shop", "front"] {
+        assert!(!get(port).contains("200 OK"), "{name} has expired");
+        assert_eq!(run(folder, &format!("certify {name} --authority .")).0, 0);
+    }
+    wait_for("a call", || get(port).contains("200 OK").then_some(()));
 }
 
 #[test]
