@@ -62,13 +62,8 @@ impl Registry {
                 let instance = self.own(&id).map(|it| Instance { checks: [check].into(), ..it });
                 (id, instance.map_or(Ok(false), |it| self.register(it, true, out).map(|()| true)))
             }
-            Command::RemoveCheck(check) => match self.owner(&check).and_then(|it| self.own(it)) {
-                Some(mut instance) => {
-                    instance.checks.retain(|it| it.definition.id != check);
-                    let id = instance.id.clone();
-                    self.replace(&id, Some(instance), out);
-                    (id, Ok(true))
-                }
+            Command::RemoveCheck(check) => match self.remove_check(&check, out) {
+                Some(id) => (id, Ok(true)),
                 None => (missing(self), Ok(false)),
             },
             Command::Report(check, health, output) => match self.owner(&check).cloned() {
@@ -109,6 +104,14 @@ impl Registry {
         let gone = own.filter(|it| it.is_from_file && !ids.contains(&it.id));
         for id in Vec::from_iter(gone.map(|it| it.id.clone())) {
             self.deregister(&id, out);
+        }
+        // A check that moves between two instances must be free, whichever is registered first.
+        for Instance { id, checks, .. } in &files {
+            for check in checks.iter().map(|it| &it.definition.id) {
+                if self.owner(check).is_some_and(|owner| owner != id && ids.contains(owner)) {
+                    self.remove_check(check, out);
+                }
+            }
         }
         for instance in files {
             let id = instance.id.clone();
@@ -200,6 +203,15 @@ impl Registry {
             self.replace(id, None, out);
         }
         exists
+    }
+
+    /// Returns the ID of the instance that has had the check.
+    fn remove_check(&mut self, check: &str, out: &mut Out<Agent>) -> Option<String> {
+        let mut instance = self.own(self.owner(check)?)?;
+        instance.checks.retain(|it| it.definition.id != check);
+        let id = instance.id.clone();
+        self.replace(&id, Some(instance), out);
+        Some(id)
     }
 
     fn replace(&mut self, id: &str, instance: Option<Instance>, out: &mut Out<Agent>) {

@@ -19,7 +19,9 @@ use commands::failure::Failure;
 use commands::file;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, ORIGIN, X_CONTENT_TYPE_OPTIONS};
+use hyper::header::{
+    ALLOW, AUTHORIZATION, CONTENT_TYPE, HeaderValue, ORIGIN, X_CONTENT_TYPE_OPTIONS,
+};
 use hyper::http::request::Parts;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -179,11 +181,17 @@ async fn respond(
             changes::execute(running, change, parameters, &body.map_err(long)?.to_bytes()).await?;
             Ok(response(200, TEXT, String::new()))
         }
-        (_, _, Some(_)) => Err(Refusal(405, "this path takes PUT".into())),
-        (_, Some(_), _) => Err(Refusal(405, "this path takes GET".into())),
+        (_, _, Some(_)) => Ok(refuse_method("PUT")),
+        (_, Some(_), _) => Ok(refuse_method("GET, HEAD")),
         // Clients take 404 for an empty result, such as a missing key.
         _ => Err(Refusal(501, UNSUPPORTED.into())),
     }
+}
+
+fn refuse_method(allowed: &'static str) -> Response<String> {
+    let mut response = response(405, TEXT, format!("this path takes {allowed}\n"));
+    response.headers_mut().insert(ALLOW, HeaderValue::from_static(allowed));
+    response
 }
 
 const UNSUPPORTED: &str = "This path is not supported. An agent has the parts of Consul's API for \

@@ -193,6 +193,20 @@ fn a_reload_takes_all_files_or_none() {
 }
 
 #[test]
+fn a_reload_moves_checks_between_instances() {
+    let (store, folder) = (store(), tempfile::tempdir().unwrap());
+    let agent = Agent::start(&store, "a", &format!("--services={}", folder.path().display()));
+    let web = |id, (check, status)| json!({ "name": "web", "id": id, "check": { "id": check, "ttl": "1h", "status": status } });
+    let (good, bad) = (("good", "passing"), ("bad", "critical"));
+    for (x, y, passing) in [(good, bad, "x"), (bad, good, "y")] {
+        let text = json!([web("x", x), web("y", y)]).to_string();
+        std::fs::write(folder.path().join("a.json"), text).unwrap();
+        assert_eq!(agent.put("reload", Value::Null), 200);
+        agent.expect("passing", &[passing]);
+    }
+}
+
+#[test]
 fn agents_answer_without_their_store_and_fill_an_empty_one_again() {
     let mut store = store();
     let a = Agent::start(&store, "a", "");
