@@ -41,7 +41,8 @@ async fn probe(target: &Target) -> Outcome {
         Target::Http { url, method, headers, body } => (url.parse::<Uri>()?, method, headers, body),
     };
     let authority = url.authority().ok_or("the URL has no host")?;
-    let path = url.path_and_query().map_or("/", |it| it.as_str());
+    // Only `path` supplies the slash that `http://host?query` lacks.
+    let path = url.query().map_or(url.path().into(), |query| format!("{}?{query}", url.path()));
     let mut request = Request::builder().method(method.as_str()).uri(path);
     for (name, value) in headers {
         request = request.header(name, value);

@@ -118,6 +118,17 @@ fn a_proxy_calls_an_instance_that_warns_but_not_a_critical_one() {
 }
 
 #[test]
+fn a_probe_of_a_url_with_a_query_and_no_path_passes() {
+    let (store, address) = (store(), format!("127.0.0.1:{}", free_ports(1)));
+    let words = ["example", "web", "--with-parent", "--listen", &address].map(String::from);
+    let _service = Running::spawn(PROGRAM, &words);
+    let agent = Agent::start(&store, "a", "");
+    let check = json!({ "HTTP": format!("http://{address}?full=1"), "Interval": "100ms" });
+    assert_eq!(agent.put("service/register", json!({ "Name": "web", "Check": check })), 200);
+    agent.expect("passing", &["web"]);
+}
+
+#[test]
 fn a_blocking_query_ends_with_the_next_change_of_its_answer() {
     let store = store();
     let agent = Agent::start(&store, "a", "");
