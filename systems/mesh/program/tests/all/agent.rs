@@ -207,7 +207,10 @@ fn a_reload_takes_all_files_or_none() {
 fn a_reload_moves_checks_between_instances() {
     let (store, folder) = (store(), tempfile::tempdir().unwrap());
     let agent = Agent::start(&store, "a", &format!("--services={}", folder.path().display()));
-    let web = |id, (check, status)| json!({ "name": "web", "id": id, "check": { "id": check, "ttl": "1h", "status": status } });
+    let web = |id, (check, status)| {
+        let check = json!({ "id": check, "ttl": "1h", "status": status });
+        json!({ "name": "web", "id": id, "check": check })
+    };
     let (good, bad) = (("good", "passing"), ("bad", "critical"));
     for (x, y, passing) in [(good, bad, "x"), (bad, good, "y")] {
         let text = json!([web("x", x), web("y", y)]).to_string();
