@@ -6,12 +6,13 @@
 //!
 //! | module | step |
 //! |---|---|
-//! | `preprocessor`, `tokens` | files to tokens |
+//! | `preprocessor`, `tokens`, `expression` | files to tokens |
 //! | `parser`, `syntax` | tokens to definitions |
 //! | `scope`, `shape` | names to numbers and types |
 //! | `types`, `stubs`, `names` | definitions to Rust |
 
 mod error;
+mod expression;
 mod names;
 mod parser;
 mod preprocessor;

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use crate::error::{Error, Place};
+use crate::expression;
 use crate::tokens::{Token, first_word, split};
 
 /// The depth to which includes and macros may be nested. Real files need three.
@@ -65,7 +66,7 @@ impl Preprocessor<'_> {
         self.source.files.push(file.into());
         let mut place = Place { file: file.into(), line: 1 };
         let mut conditions: Vec<Condition> = Vec::new();
-        for (number, line) in logical_lines(&text, &place)? {
+        for (number, line) in logical_lines(text.trim_start_matches('\u{feff}'), &place)? {
             place.line = number;
             self.count(&place)?;
             let is_active = conditions.last().is_none_or(|it| it.is_active);
@@ -117,37 +118,22 @@ impl Preprocessor<'_> {
         Ok(true)
     }
 
-    /// Evaluates terms that `&&` and `||` join.
-    fn evaluate(&mut self, tokens: &[Token], place: &Place) -> Result<bool, Error> {
-        let mut any = false;
-        for terms in tokens.split(|it| *it == Token::Sign('|')).step_by(2) {
-            let mut all = true;
-            for term in terms.split(|it| *it == Token::Sign('&')).step_by(2) {
-                let negations = term.iter().take_while(|it| **it == Token::Sign('!')).count();
-                all &= self.term(&term[negations..], place)? == (negations % 2 == 0);
-            }
-            any |= all;
-        }
-        let is_single = |run: &[Token]| matches!(run, [Token::Sign('|' | '&')]);
-        if tokens.chunk_by(|a, b| a == b).any(is_single) {
-            return place.fail("a condition takes `&&` and `||`, but not `&` or `|`");
-        }
-        Ok(any)
-    }
-
-    fn term(&mut self, term: &[Token], place: &Place) -> Result<bool, Error> {
+    /// Evaluates a condition. As in C, a name that is no macro counts as 0.
+    fn evaluate(&mut self, mut rest: &[Token], place: &Place) -> Result<bool, Error> {
         use Token::{Number, Sign, Word};
-        if let [Word(defined), Word(name)] | [Word(defined), Sign('('), Word(name), Sign(')')] =
-            term
-            && defined == "defined"
-        {
-            return Ok(self.macros.contains_key(name));
+        let mut tokens = Vec::new();
+        while let Some(token) = rest.split_off_first() {
+            if let [Word(name), after @ ..] | [Sign('('), Word(name), Sign(')'), after @ ..] = rest
+                && matches!(token, Word(word) if word == "defined")
+            {
+                tokens.push(Number(self.macros.contains_key(name).into()));
+                rest = after;
+            } else {
+                tokens.push(token.clone());
+            }
         }
-        match self.expand(term, &mut Vec::new(), place)?[..] {
-            [Number(number)] => Ok(number != 0),
-            [Word(_)] => Ok(false),
-            _ => place.fail("a condition takes only numbers, names, `defined`, `!`, `&&` and `||`"),
-        }
+        let tokens = self.expand(&tokens, &mut Vec::new(), place)?;
+        Ok(expression::evaluate(&tokens, place, &mut |_| Ok(0))? != 0)
     }
 
     fn directive(
@@ -169,7 +155,7 @@ impl Preprocessor<'_> {
             }
             "error" => return place.fail(format!("#error{rest}")),
             // These say nothing about the interface.
-            "pragma" | "ident" | "" => {}
+            "pragma" | "ident" | "warning" | "" => {}
             _ => return place.fail(format!("#{name} is not supported")),
         }
         Ok(())

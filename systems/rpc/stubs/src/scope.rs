@@ -1,8 +1,9 @@
 //! Resolves the names of an interface. A name may be used before its definition.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::error::{Error, Place};
+use crate::expression;
 use crate::names::{Namespace, camel_case};
 use crate::shape::Shape;
 use crate::syntax::{Body, Definition, Field, Name, Type, Value};
@@ -14,6 +15,9 @@ const MAX_CHAIN: usize = 32;
 /// The number of definitions: ten times those of NFS version 4. The work on recursive types grows
 /// with its square.
 const MAX_DEFINITIONS: usize = 5_000;
+
+/// The number of tokens that the macros of C may produce for one number.
+const MAX_EXPANSION: usize = 256;
 
 /// The names that generated code uses without a path.
 const PRELUDE: &[&str] = &["Option", "Result", "Sync", "Send"];
@@ -55,7 +59,8 @@ impl Scope {
 
     /// Returns the number that a value stands for.
     pub fn number(&self, value: &Value) -> Result<i128, Error> {
-        self.follow(value, 0)
+        let mut budget = MAX_EXPANSION;
+        self.follow(value, 0, &mut budget)
     }
 
     /// Returns a number that must fit into 32 bits without a sign.
@@ -151,7 +156,7 @@ impl Scope {
         })
     }
 
-    fn follow(&self, value: &Value, depth: usize) -> Result<i128, Error> {
+    fn follow(&self, value: &Value, depth: usize, budget: &mut usize) -> Result<i128, Error> {
         let Name { text, place } = match value {
             Value::Number(number) => return Ok(*number),
             Value::Named(name) => name,
@@ -160,20 +165,45 @@ impl Scope {
             return place.fail(format!("the constant `{text}` leads to itself"));
         }
         if let Some((value, offset)) = self.numbers.get(text) {
-            return Ok(self.follow(value, depth + 1)? + offset);
+            return Ok(self.follow(value, depth + 1, budget)? + offset);
         }
-        let named = |text: &String| Value::Named(Name { text: text.clone(), place: place.clone() });
-        match (self.c_constants.get(text).map(Vec::as_slice), text.as_str()) {
-            (Some([Token::Number(number)]), _) => Ok((*number).into()),
-            (Some([Token::Word(other)]), _) => self.follow(&named(other), depth + 1),
-            (Some([Token::Word(other), Token::Sign('+'), Token::Number(more)]), _) => {
-                Ok(self.follow(&named(other), depth + 1)? + i128::from(*more))
+        match text.as_str() {
+            _ if self.c_constants.contains_key(text) => {
+                let tokens = self.expand(text, place, budget)?;
+                expression::evaluate(&tokens, place, &mut |other| {
+                    let other = Name { text: other.into(), place: place.clone() };
+                    self.follow(&Value::Named(other), depth + 1, budget)
+                })
+                .map_err(|error| match depth {
+                    0 => Error { message: format!("in `{text}`: {}", error.message), ..error },
+                    _ => error,
+                })
             }
-            (_, "FALSE") => Ok(0),
-            (_, "TRUE") => Ok(1),
-            (_, "MAXNETNAMELEN") => Ok(255),
+            "FALSE" => Ok(0),
+            "TRUE" => Ok(1),
+            "MAXNETNAMELEN" => Ok(255),
             _ => place.fail(format!("the constant `{text}` is not defined as a number")),
         }
+    }
+
+    /// Returns the tokens of a macro of C. As in C, an inner macro gets no parentheses.
+    fn expand(&self, name: &str, place: &Place, budget: &mut usize) -> Result<Vec<Token>, Error> {
+        let mut tokens = Vec::new();
+        for token in &self.c_constants[name] {
+            let Some(left) = budget.checked_sub(1) else {
+                return place.fail(format!("`{name}` expands to over {MAX_EXPANSION} tokens"));
+            };
+            *budget = left;
+            match token {
+                Token::Word(it)
+                    if self.c_constants.contains_key(it) && !self.numbers.contains_key(it) =>
+                {
+                    tokens.extend(self.expand(it, place, budget)?);
+                }
+                _ => tokens.push(token.clone()),
+            }
+        }
+        Ok(tokens)
     }
 }
 
@@ -199,10 +229,12 @@ fn add_numbers(
         }
         Body::Program(value, versions) => {
             add(name, (value.clone(), 0))?;
-            versions.iter().try_for_each(|it| add(&it.name, (it.number.clone(), 0)))?;
-            // The versions of a program repeat the names of their procedures.
-            for procedure in versions.iter().flat_map(|it| &it.procedures) {
-                numbers.entry(procedure.name.text.clone()).or_insert((procedure.number.clone(), 0));
+            // Programs may repeat the names of versions, and versions those of procedures.
+            for version in versions {
+                let procedures = version.procedures.iter().map(|it| (&it.name, &it.number));
+                for (name, number) in procedures.chain([(&version.name, &version.number)]) {
+                    numbers.entry(name.text.clone()).or_insert((number.clone(), 0));
+                }
             }
         }
         _ => {}
@@ -226,17 +258,34 @@ fn library_type(name: &str) -> Option<Shape> {
     })
 }
 
-/// Defines the C library's one struct, if a procedure uses it and the interface does not define it.
+/// Returns the types that stand in a definition.
+fn types_in(body: &Body) -> Vec<&Type> {
+    match body {
+        Body::Typedef(of) => vec![of],
+        Body::Struct(fields) => fields.iter().map(|it| &it.of).collect(),
+        Body::Union(union) => {
+            union.cases.iter().map(|it| &it.1).chain(&union.default).map(|it| &it.of).collect()
+        }
+        Body::Program(_, versions) => {
+            let procedures = versions.iter().flat_map(|version| &version.procedures);
+            procedures.flat_map(|it| it.arguments.iter().chain([&it.result])).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Defines the C library's one struct, if the interface uses it and does not define it.
 fn add_netbuf(definitions: &mut Vec<Definition>) {
-    let defined: BTreeSet<&str> = definitions.iter().map(|it| it.name.text.as_str()).collect();
-    let versions = definitions.iter().flat_map(|definition| match &definition.body {
-        Body::Program(_, versions) => &versions[..],
-        _ => &[],
-    });
-    let procedures = versions.flat_map(|version| &version.procedures);
-    let used = procedures.flat_map(|it| it.arguments.iter().chain([&it.result])).find_map(|of| {
-        let Type::Named(name) = of else { return None };
-        (name.text == "netbuf" && !defined.contains("netbuf")).then(|| name.clone())
+    if definitions.iter().any(|it| it.name.text == "netbuf") {
+        return;
+    }
+    let used = definitions.iter().flat_map(|it| types_in(&it.body)).find_map(|of| {
+        let item = match of {
+            Type::FixedArray(item, _) | Type::Array(item, _) | Type::Optional(item) => &**item,
+            plain => plain,
+        };
+        let Type::Named(name) = item else { return None };
+        (name.text == "netbuf").then(|| name.clone())
     });
     let Some(name) = used else { return };
     let field = |text: &str, of| Field { name: Name { text: text.into(), ..name.clone() }, of };

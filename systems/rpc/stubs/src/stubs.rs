@@ -153,7 +153,9 @@ fn modules(scope: &Scope) -> Result<Vec<Module<'_>>, Error> {
 
 fn methods<'a>(scope: &Scope, version: &'a Version) -> Result<Vec<Method<'a>>, Error> {
     let names = Vec::from_iter(version.procedures.iter().map(|it| it.name.text.as_str()));
-    let (mut functions, mut variants) = (Namespace::default(), Namespace::default());
+    // A call of these two would reach the traits of Rust's prelude instead.
+    let mut functions = Namespace::without(&["into", "try_into"]);
+    let mut variants = Namespace::default();
     let mut constants = Namespace::without(&["PROGRAM", "VERSION"]);
     let (mut methods, mut numbers) = (Vec::new(), BTreeSet::new());
     for (procedure, short) in version.procedures.iter().zip(without_common_prefix(&names)) {

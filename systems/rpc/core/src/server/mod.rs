@@ -21,7 +21,7 @@ use crate::message::Session;
 /// The bounds of a server's memory.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Limits {
-    /// The number of sessions. A new one evicts the one that was used least recently.
+    /// The number of sessions. A new one evicts the idle one that was used least recently.
     pub sessions: usize,
     /// The number of calls without a session whose duplicates the server recognises.
     pub plain_calls: usize,

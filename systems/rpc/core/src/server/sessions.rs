@@ -123,9 +123,21 @@ impl<R: Clone> Sessions<R> {
 
     fn evict(&mut self) {
         while (self.sessions.len() > self.limits.sessions || self.bytes > self.limits.reply_bytes)
-            && let Some((_, number)) = self.by_use.pop_first()
+            && let Some(number) = self.choose_victim().and_then(|used| self.by_use.remove(&used))
         {
             self.bytes -= self.sessions.remove(&number).map_or(0, |slot| slot.state.bytes());
         }
+    }
+
+    /// Returns the key in `by_use` of the next session to evict. It prefers an idle session,
+    /// because eviction turns a running call into an orphan. It spares the newest one unless the
+    /// replies are too large, so that a new client can always make its call.
+    fn choose_victim(&self) -> Option<u64> {
+        let spared = usize::from(self.bytes <= self.limits.reply_bytes);
+        let mut candidates = self.by_use.iter().take(self.by_use.len().saturating_sub(spared));
+        let idle = candidates.find(|(_, number)| {
+            self.sessions.get(*number).is_none_or(|slot| !matches!(slot.state, State::Running(_)))
+        });
+        idle.or(self.by_use.first_key_value()).map(|(used, _)| *used)
     }
 }

@@ -1,10 +1,13 @@
 //! A cluster of binders.
 
-use rpc_runtime::binder::wire::{Mapping, port_mapper};
-use rpc_runtime::{CallError, Cause, Client, Refusal};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use rpc::binder::to_universal;
+use rpc_runtime::binder::wire::{AddressItem, Mapping, port_mapper, rpcbind};
+use rpc_runtime::{CallError, Cause, Client, Listener, Refusal, Server, Service, Transport};
 use testkit::{Cluster, wait_for};
 
-use crate::{PROGRAM, run, serve};
+use crate::{PROGRAM, loopback, run, serve};
 
 /// Repeats a command until it succeeds, because an election fails calls.
 fn succeed(words: &str) -> String {
@@ -44,4 +47,63 @@ fn every_node_finds_a_server_also_after_all_were_killed() {
             Err(CallError::NotExecuted(Cause::Refused(Refusal::ProcedureUnavailable)))
         );
     }
+}
+
+fn listen(service: Service) -> (Server, Listener) {
+    let server = Server::new(vec![service]).unwrap();
+    let listener = server.listen_tcp(loopback()).unwrap();
+    (server, listener)
+}
+
+/// Starts a server of a program whose procedures all succeed.
+fn listen_as(program: u32) -> (Server, Listener) {
+    listen(Service::new(program, 1, |_, _| Ok(Default::default())))
+}
+
+#[test]
+fn a_server_that_leaves_does_not_unregister_its_successor() {
+    let cluster = Cluster::new(PROGRAM, 1);
+    succeed(&format!("registrations --binder {}", cluster.endpoint(0)));
+    let binder = cluster.endpoint(0).parse().unwrap();
+    let (old, new) = (listen_as(7), listen_as(7));
+    let mut client = port_mapper::Client(Client::tcp(binder));
+    let mapping = Mapping { program: 7, version: 1, protocol: 6, port: 0 };
+    old.0.register(&old.1, binder).unwrap();
+    new.0.register(&new.1, binder).unwrap();
+    for (leaving, port) in [(&old, new.1.address().port()), (&new, 0)] {
+        leaving.0.unregister(&leaving.1, binder).unwrap();
+        assert_eq!(wait_for("a port", || client.get_port(&mapping).ok()), u32::from(port));
+    }
+}
+
+#[test]
+fn a_registration_outlasts_an_election() {
+    let has_leader = AtomicBool::new(false);
+    let (_, binder) = listen(Service::new(rpcbind::PROGRAM, rpcbind::VERSION, move |_, _| {
+        let has_leader = has_leader.swap(true, Ordering::Relaxed);
+        if has_leader { rpcbind::SET.reply(&true) } else { Err(Refusal::SystemError) }
+    }));
+    let (server, listener) = listen_as(7);
+    server.register(&listener, binder.address()).unwrap();
+}
+
+#[test]
+fn a_client_passes_over_the_registration_of_a_dead_server() {
+    // Another program has taken the dead server's port.
+    let servers = [listen_as(8), listen_as(7)];
+    let list = Vec::from_iter(servers.iter().map(|(_, listener)| AddressItem {
+        address: to_universal(listener.address()).into(),
+        network: "tcp".into(),
+        semantics: 3,
+        family: "inet".into(),
+        protocol: "tcp".into(),
+    }));
+    let (_, binder) = listen(Service::new(rpcbind::PROGRAM, rpcbind::VERSION, move |caller, _| {
+        match caller.procedure == rpcbind::GET_ADDRESS.number {
+            true => rpcbind::GET_ADDRESS.reply(&list[0].address),
+            false => rpcbind::GET_ADDRESS_LIST.reply(&list),
+        }
+    }));
+    let mut client = Client::find(binder.address(), 7, 1, Transport::Tcp).unwrap();
+    client.call_encoded(7, 1, 1, &Default::default()).unwrap();
 }

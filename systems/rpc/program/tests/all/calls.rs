@@ -11,11 +11,9 @@ use synod_rpc::example::stubs::{Delayed, Sum, Term, counter};
 use testkit::{DEADLINE, Running, wait_for};
 use xdr::Bytes;
 
-const FOREVER: Delayed = Delayed { value: 1, milliseconds: u32::MAX };
+use crate::loopback;
 
-fn loopback() -> SocketAddr {
-    ([127, 0, 0, 1], 0).into()
-}
+const FOREVER: Delayed = Delayed { value: 1, milliseconds: u32::MAX };
 
 fn listen(limits: Limits) -> Listener {
     let server = Server::with_limits(vec![counter::service(Counter::default())], limits);
@@ -136,6 +134,32 @@ fn a_killed_server_leaves_a_call_unknown_and_the_next_one_not_executed() {
     wait_for("the socket to close", || std::os::unix::net::UnixStream::connect(&path).err());
     let _server = crate::serve(&format!("--local {path}"));
     assert_eq!(add(&mut client, 1), Ok(Sum::Counted(1)));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_procedure_writes_each_result_into_the_same_shared_memory() {
+    let (output, buffers) = std::sync::mpsc::channel();
+    let service = rpc_runtime::Service::new(counter::PROGRAM, 1, move |caller, arguments| {
+        let payload = counter::ECHO.arguments(arguments)?;
+        let result = caller.buffer(payload.len(), |bytes| {
+            // New memory of the heap would hold a zero.
+            output.send(bytes[0]).unwrap();
+            bytes.copy_from_slice(&payload);
+        });
+        // The shared memory is in use, so this one must not overwrite the result.
+        caller.buffer(payload.len(), |bytes| bytes.fill(0));
+        counter::ECHO.reply(&result)
+    });
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("socket");
+    let _listener = Server::new(vec![service]).unwrap().listen_local(&path).unwrap();
+    let mut client = counter::Client(Client::local(path));
+    for (byte, size) in [(1, 100_001), (2, 3), (3, 3 << 20)] {
+        let payload = Bytes::from(vec![byte; size]);
+        assert!(client.echo(&payload) == Ok(payload));
+        assert_eq!(buffers.recv(), Ok(byte - 1));
+    }
 }
 
 #[tokio::test]

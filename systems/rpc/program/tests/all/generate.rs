@@ -73,6 +73,55 @@ fn an_error_names_its_line() {
     assert!(has_succeeded && code.contains("pub mod kinds_one"), "{code}");
 }
 
+fn generate(text: &str) -> Result<String, String> {
+    let generated = rpc_stubs::generate_with(Path::new("a.x"), &|_| Ok(text.into()));
+    generated.map(|it| it.types + &it.stubs).map_err(|error| error.to_string())
+}
+
+#[test]
+fn interfaces_that_rpcgen_accepts_are_accepted() {
+    let program =
+        |name, it| format!("program {name} {{ version V {{ int INTO(void) = 1; }} = 1; }} = {it};");
+    for (text, expected) in [
+        ("\u{feff}const A = 1;", "A: u32 = 1;"),
+        ("#warning old\nconst A = 1;", "A: u32 = 1;"),
+        ("struct a { netbuf b; };", "pub struct Netbuf"),
+        ("typedef netbuf a<>;", "pub struct Netbuf"),
+        ("const B = 4;\n%#define C (B * 8 + (1 << 2))\nconst A = C;", "A: u32 = 36;"),
+        ("%#define B 1 + 2\n%#define C B * 3\nconst A = C;", "A: u32 = 7;"),
+        (&(program("P", 7) + &program("Q", 8)), "fn into_("),
+    ] {
+        let code = generate(text).unwrap();
+        assert!(code.contains(expected), "{code}");
+    }
+}
+
+#[test]
+fn conditions_are_expressions_of_c() {
+    let holds = |it| {
+        let code = generate(&format!("#define V 3\n#if {it}\nconst A = 1;\n#endif"));
+        code.map(|code| code.contains("const A"))
+    };
+    for (condition, expected) in [
+        ("V >= 2 && V != 4", true),
+        ("defined(W) || (defined V && !W)", true),
+        ("1 || 0 && 0", true),
+        ("10 - 4 - 3 == V", true),
+        ("1 + 2 * V == 7 && -7 / 2 == -V && 7 % 4 <= V", true),
+        ("(1 << V | 1) == 9 && (~0 & 6 ^ 2) >> 1 == 2", true),
+        ("V < 3 || V > 3 || W", false),
+    ] {
+        assert_eq!(holds(condition), Ok(expected), "{condition}");
+    }
+    for wrong in ["1 / 0", "1 << 200", "(1", "1 2", "1 +", "", &"(".repeat(100_000)] {
+        assert!(holds(wrong).unwrap_err().starts_with("a.x:2: "));
+    }
+    let doubled =
+        String::from_iter((0..30).map(|it| format!("%#define C{} C{it}+C{it}\n", it + 1)));
+    let error = generate(&format!("const C0 = 1;\n{doubled}const A = C30;")).unwrap_err();
+    assert!(error.starts_with("a.x:32: "), "{error}");
+}
+
 #[test]
 fn no_input_makes_a_parser_panic() {
     let call = words(&[1, 0, 2, 100_000, 4, 1, 1, 24, 0, 0, 0, 0, 1, 0, 0, 0, 7, 1, 0, 0, 0]);

@@ -3,10 +3,15 @@
 mod binder;
 mod calls;
 mod generate;
+mod sessions;
 
 use std::process::Command;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-rpc");
+
+fn loopback() -> std::net::SocketAddr {
+    ([127, 0, 0, 1], 0).into()
+}
 
 /// Runs the program. Returns whether it has succeeded, and both its outputs.
 fn run(words: &str) -> (bool, String) {

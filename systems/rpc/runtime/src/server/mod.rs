@@ -4,6 +4,7 @@ mod listener;
 mod shared_memory;
 mod sockets;
 
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -14,7 +15,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 pub use listener::Listener;
 use model::Moment;
-use rpc::message::{AuthError, BadCall, Call, Refusal, Reply, SESSION_PROGRAM};
+use rpc::message::{AuthError, BadCall, Call, Refusal, Reply, SESSION_PROGRAM, Session};
 use rpc::server::{Admission, CallId, Fingerprint, Limits};
 use xdr::Encoded;
 
@@ -44,6 +45,8 @@ struct Shared {
     calls: Mutex<rpc::server::Server<Result<Encoded, Refusal>>>,
     started: Instant,
     datagram_calls: AtomicUsize,
+    /// The key of [`Server::mask`].
+    key: RandomState,
 }
 
 /// The sender of a message.
@@ -53,13 +56,15 @@ struct Origin {
     /// Returns whether the client has closed its connection, if it has one.
     is_closed: Option<Arc<dyn Fn() -> bool + Send + Sync>>,
     lender: Option<Lender>,
+    /// The time for which the message has waited for another copy. It counts against its lease.
+    waited: Duration,
 }
 
 /// What a listener does with a message.
 enum Answer {
     Reply(Encoded),
     /// Another copy of the call is running.
-    Later,
+    Later(CallId),
     Nothing,
 }
 
@@ -89,7 +94,8 @@ impl Server {
         }
         let calls = Mutex::new(rpc::server::Server::new(crate::random(), limits, None));
         let (started, datagram_calls) = (Instant::now(), AtomicUsize::new(0));
-        Ok(Server(Arc::new(Shared { served, services, calls, started, datagram_calls })))
+        let key = RandomState::new();
+        Ok(Server(Arc::new(Shared { served, services, calls, started, datagram_calls, key })))
     }
 
     /// Returns the programs of the services, with their versions.
@@ -99,16 +105,19 @@ impl Server {
 
     fn answer(&self, message: Bytes, origin: &Origin) -> Answer {
         let reply = |xid, it| Answer::Reply(Reply::encode(xid, &it, origin.transport.limit()));
-        let (call, arguments) = match Call::decode(message) {
+        let (mut call, arguments) = match Call::decode(message) {
             Ok(call) => call,
             Err(BadCall::NotACall) => return Answer::Nothing,
             Err(BadCall::Refused(xid, refusal)) => return reply(xid, Err(refusal)),
         };
         let xid = call.xid;
         if call.is_open() {
-            let session = xdr::decode(arguments).map(|session| self.calls().open(session));
-            let session = session.and_then(|session| xdr::encode(&session));
+            let session = xdr::decode(arguments).map(|it| self.calls().open(self.mask(it)));
+            let session = session.and_then(|session| xdr::encode(&self.mask(session)));
             return reply(xid, session.map_err(|_| Refusal::GarbageArguments));
+        }
+        if let Some(stamp) = &mut call.stamp {
+            stamp.session = self.mask(stamp.session);
         }
         let service = call.find(&self.0.served).map(|index| &self.0.services[index]);
         let identity = identify(&call, &arguments, origin, service.ok());
@@ -116,12 +125,16 @@ impl Server {
         let running = is_datagram.then(|| listener::Count::new(&self.0.datagram_calls));
         let has_room = running.as_ref().is_none_or(|it| it.others < MAX_DATAGRAM_CALLS);
         let admission = match identity {
-            Some((id, lease)) => self.calls().admit(id, self.now(), lease, has_room),
+            Some((id, lease)) => {
+                self.calls().admit(id, self.now(), lease.saturating_sub(origin.waited), has_room)
+            }
             None if has_room => Admission::Execute,
             None => Admission::Drop,
         };
         let result = match admission {
-            Admission::Running => return Answer::Later,
+            Admission::Running => {
+                return identity.map_or(Answer::Nothing, |it| Answer::Later(it.0));
+            }
             Admission::Drop => return Answer::Nothing,
             Admission::Repeat(result) => result,
             Admission::Forgotten if call.stamp.is_some() => {
@@ -152,7 +165,7 @@ impl Server {
                 if is_closed.as_ref().is_some_and(|it| it())
                     && !was_closed.swap(true, Ordering::Relaxed)
                 {
-                    server.calls().shorten_lease(id, server.now() + RECONNECTION);
+                    server.await_reconnection(id);
                 }
                 server.calls().is_orphan(id, server.now())
             }));
@@ -160,12 +173,32 @@ impl Server {
         // A result may be a slice of the arguments, and then keeps all of them in memory.
         let held = arguments.len() + REPLY_OVERHEAD;
         let result = catch_unwind(AssertUnwindSafe(|| service?.call(&caller, arguments)));
-        let result = result.unwrap_or(Err(Refusal::SystemError));
+        let result = match result.unwrap_or(Err(Refusal::SystemError)) {
+            // A client would take these two for the loss of its session, and repeat the call.
+            Err(Refusal::Auth(AuthError::RejectedCredential | AuthError::BadCredential))
+                if matches!(id, Some(CallId::Stamped(..))) =>
+            {
+                Err(Refusal::Auth(AuthError::Failed))
+            }
+            result => result,
+        };
         if let Some(id) = id {
             let bytes = held + result.as_ref().map_or(0, Encoded::len);
             self.calls().finish(id, result.clone(), bytes, self.now());
         }
         result
+    }
+
+    /// Makes a running call an orphan, unless its client soon repeats it on a new connection.
+    fn await_reconnection(&self, call: CallId) {
+        self.calls().shorten_lease(call, self.now() + RECONNECTION);
+    }
+
+    /// Converts a session to its form on the wire, or back. Numbers are consecutive, so without
+    /// the keyed hash a client could guess another's session, and read or displace its reply.
+    fn mask(&self, session: Session) -> Session {
+        let incarnation = session.incarnation ^ self.0.key.hash_one(session.number);
+        Session { incarnation, ..session }
     }
 
     fn calls(&self) -> MutexGuard<'_, rpc::server::Server<Result<Encoded, Refusal>>> {
@@ -179,7 +212,7 @@ impl Server {
 
 impl Origin {
     fn new(address: SocketAddr, transport: Transport) -> Origin {
-        Origin { address, transport, is_closed: None, lender: None }
+        Origin { address, transport, is_closed: None, lender: None, waited: Duration::ZERO }
     }
 }
 

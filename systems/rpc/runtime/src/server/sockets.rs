@@ -72,17 +72,27 @@ impl Server {
         stream.set_write_timeout(Some(TICK))?;
         let watched = Arc::downgrade(&stream);
         let is_closed = Arc::new(move || watched.upgrade().is_none_or(|it| stream::is_closed(&it)));
-        let origin = Origin { is_closed: Some(is_closed), ..Origin::new(address, Transport::Tcp) };
+        let mut origin =
+            Origin { is_closed: Some(is_closed), ..Origin::new(address, Transport::Tcp) };
         let (mut reader, mut used) = (Reader::new(MAX_RECORD), Instant::now());
         while !stop.is_set() && used.elapsed() < IDLE_TIMEOUT {
             let Some(message) = stream::read(&stream, &mut reader)? else { continue };
+            let arrived = Instant::now();
+            origin.waited = Duration::ZERO;
             while !stop.is_set() {
                 let answer = self.answer(message.clone(), &origin);
                 used = Instant::now();
                 match answer {
                     // The first copy's reply goes to a connection that the client has lost.
-                    Answer::Later if !stream::is_closed(&stream) => thread::park_timeout(RETRY),
-                    Answer::Later | Answer::Nothing => break,
+                    Answer::Later(_) if !stream::is_closed(&stream) => {
+                        thread::park_timeout(RETRY);
+                        origin.waited = arrived.elapsed();
+                    }
+                    Answer::Later(call) => {
+                        self.await_reconnection(call);
+                        break;
+                    }
+                    Answer::Nothing => break,
                     Answer::Reply(reply) => {
                         stream::write(&stream, &reply, used + WRITE_TIMEOUT)?;
                         break;
