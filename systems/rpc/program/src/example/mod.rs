@@ -90,7 +90,7 @@ pub struct ClientFlags {
 impl Command {
     pub(crate) fn run(self) -> Result<(), Failure> {
         match self {
-            Command::Serve { listen, local, binder } => serve(listen, local, binder).map_err(fail),
+            Command::Serve { listen, local, binder } => serve(listen, local, binder),
             Command::Add { numbers, delay, flags } => {
                 match add(&mut flags.client()?, &numbers, delay).map_err(fail)? {
                     Sum::Counted(sum) => print_line(sum),
@@ -130,13 +130,18 @@ fn serve(
     address: SocketAddr,
     local: Option<PathBuf>,
     binder: Option<SocketAddr>,
-) -> std::io::Result<()> {
-    let server = Server::new(vec![counter::service(Counter::default())])?;
-    let (tcp, udp) = (server.listen_tcp(address)?, server.listen_udp(address)?);
-    let _local = local.map(|path| server.listen_local(path)).transpose()?;
+) -> Result<(), Failure> {
+    let server = Server::new(vec![counter::service(Counter::default())]).map_err(fail)?;
+    let listeners = server.listen_tcp(address).and_then(|it| Ok((it, server.listen_udp(address)?)));
+    let (tcp, udp) = listeners.map_err(|why| fail(format!("cannot listen at {address}: {why}")))?;
+    let listen = |path: PathBuf| {
+        let listener = server.listen_local(&path);
+        listener.map_err(|why| fail(format!("cannot listen at {}: {why}", path.display())))
+    };
+    let _local = local.map(listen).transpose()?;
     if let Some(binder) = binder {
-        server.register(&tcp, binder)?;
-        server.register(&udp, binder)?;
+        let result = server.register(&tcp, binder).and_then(|()| server.register(&udp, binder));
+        result.map_err(|why| fail(format!("cannot register with the binder {binder}: {why}")))?;
     }
     print_line(format!("Serving TCP at {} and UDP at {}", tcp.address(), udp.address()));
     tcp.wait()

@@ -77,6 +77,14 @@ fn a_server_that_leaves_does_not_unregister_its_successor() {
 }
 
 #[test]
+fn a_server_that_cannot_register_names_its_binder() {
+    let (_, other) = listen_as(7);
+    let (has_succeeded, output) = run(&format!("example serve --binder {}", other.address()));
+    let expected = format!("cannot register with the binder {}", other.address());
+    assert!(!has_succeeded && output.contains(&expected), "{output}");
+}
+
+#[test]
 fn a_registration_outlasts_an_election() {
     let has_leader = AtomicBool::new(false);
     let (_, binder) = listen(Service::new(rpcbind::PROGRAM, rpcbind::VERSION, move |_, _| {
