@@ -23,7 +23,8 @@ const MAX_PATH: usize = 1024;
 const FIRST_USER_PORT: u16 = 1024;
 
 const OPTIONS: &str = "ro, rw, root_squash, no_root_squash, all_squash, no_all_squash, anonuid=N, \
-    anongid=N, secure, insecure, trash, no_trash, sync, subtree_check, no_subtree_check and sec=sys";
+    anongid=N, secure, insecure, trash, no_trash, sync, subtree_check, no_subtree_check \
+    and sec=sys";
 
 /// The directories that clients may mount.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
