@@ -35,26 +35,26 @@ request n3 replay
 deliver n3 n2
 ---
 n1 outputs logs in
-n1 sends n3 as-req for krbtgt/LAB #fcfe t=0
-n3 sends n0 as-req for krbtgt/LAB #fcfe t=0
+n1 sends n3 as-req for krbtgt/LAB #1186 t=0
+n3 sends n0 as-req for krbtgt/LAB #1186 t=0
 n0 outputs ticket alice to krbtgt/LAB
-n0 sends n3 as-rep alice to krbtgt/LAB #09a3 t=0
-n3 sends n1 as-rep alice to krbtgt/LAB #09a3 t=0
-n1 sends n3 tgs-req for bob #cbac t=0
-n3 sends n0 tgs-req for bob #cbac t=0
+n0 sends n3 as-rep alice to krbtgt/LAB #18f8 t=0
+n3 sends n1 as-rep alice to krbtgt/LAB #18f8 t=0
+n1 sends n3 tgs-req for bob #874b t=0
+n3 sends n0 tgs-req for bob #874b t=0
 n0 outputs ticket alice to bob
-n0 sends n3 tgs-rep alice to bob #7401 t=0
-n3 sends n1 tgs-rep alice to bob #7401 t=0
+n0 sends n3 tgs-rep alice to bob #8283 t=0
+n3 sends n1 tgs-rep alice to bob #8283 t=0
 n1 outputs presents a1 t=0
-n1 sends n3 ap-req #9113 t=0
-n3 sends n2 ap-req #9113 t=0
+n1 sends n3 ap-req #1e0a t=0
+n3 sends n2 ap-req #1e0a t=0
 n2 outputs accepts alice a1 t=0
-n2 sends n3 ap-rep #8cea t=0
-n3 sends n1 ap-rep #8cea t=0
+n2 sends n3 ap-rep #530c t=0
+n3 sends n1 ap-rep #530c t=0
 n1 outputs trusts bob a1
-n3 sends n2 ap-req #9eab t=0
+n3 sends n2 ap-req #bd50 t=0
 n2 outputs refuses: the authenticator is forged
-n3 sends n2 ap-req #9113 t=0
+n3 sends n2 ap-req #1e0a t=0
 n2 outputs refuses: the authenticator has been used
-n3 sends n2 ap-req #9113 t=6
+n3 sends n2 ap-req #1e0a t=6
 n2 outputs refuses: the clocks of the client and the server differ too much: set them

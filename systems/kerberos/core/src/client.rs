@@ -11,7 +11,7 @@ use crate::crypto::{Entropy, Key, KeyKind, usage};
 use crate::messages::{
     ApReply, ApReplyContent, ApRequest, Authenticator, Constant, Der, Encoded, ErrorMessage, Flags,
     KdcReply, KdcRequest, Name, Preauthentication, ReplyContent, RequestBody, Ticket, Time,
-    Timestamp, flag, padata, tag,
+    Timestamp, padata, tag,
 };
 use crate::refusal::{Refusal, code, require};
 use crate::{Mutant, Now, envelope};
@@ -97,10 +97,7 @@ impl Client {
         let time =
             Timestamp { time: Time(now.seconds), microseconds: Some(now.microseconds.into()) };
         let proof = key.encrypt(usage::TIMESTAMP, &time.encode(), &mut self.entropy);
-        let items = vec![
-            Preauthentication::new(padata::ENC_TIMESTAMP, &proof),
-            Preauthentication { kind: padata::REQ_ENC_PA_REP, value: Bytes::new() },
-        ];
+        let items = vec![Preauthentication::new(padata::ENC_TIMESTAMP, &proof)];
         let bytes = encode_request(tag::AS_REQ, items, body);
         let (nonce, service) = (body.nonce, body.service.clone());
         TicketRequest { bytes, nonce, service, key: (key, usage::AS_REPLY) }
@@ -182,15 +179,7 @@ impl TicketRequest {
         if mutant != Some(Mutant::TrustsReply) {
             let is_service =
                 self.service.as_ref().is_some_and(|it| it.parts == content.service.parts);
-            let sum = Preauthentication::find(
-                content.preauthentication.as_deref(),
-                padata::REQ_ENC_PA_REP,
-            );
-            let is_checked = usage == usage::AS_REPLY && content.flags.has(flag::ENC_PA_REP);
-            let is_intact = !is_checked
-                || sum
-                    .is_some_and(|it| *it == key.checksum(usage::AS_REQUEST, &self.bytes).encode());
-            let holds = content.nonce == self.nonce && is_service && is_intact;
+            let holds = content.nonce == self.nonce && is_service;
             require(holds, code::MODIFIED, "the response answers another request")?;
         }
         let key = Key::from_wire(&content.key).ok_or_else(forged)?;

@@ -191,7 +191,6 @@ pub mod padata {
     pub const ETYPE_INFO2: i64 = 19;
     pub const FOR_USER: i64 = 129;
     pub const FOR_X509_USER: i64 = 130;
-    pub const REQ_ENC_PA_REP: i64 = 149;
 }
 
 /// The options of requests and the flags of tickets. Those with the same name have the same bit.
@@ -213,7 +212,6 @@ pub mod flag {
     pub const PRE_AUTHENT: u32 = bit(10);
     pub const TRANSITED_POLICY_CHECKED: u32 = bit(12);
     pub const CNAME_IN_ADDL_TKT: u32 = bit(14);
-    pub const ENC_PA_REP: u32 = bit(15);
     pub const ANONYMOUS: u32 = bit(16);
     pub const RENEWABLE_OK: u32 = bit(27);
     pub const ENC_TKT_IN_SKEY: u32 = bit(28);

@@ -1,8 +1,8 @@
 //! What the core cannot get by itself: the master key, random bytes and the time of day.
 
-use std::fs;
-use std::io::{self, ErrorKind};
-use std::os::unix::fs::{MetadataExt, symlink};
+use std::fs::{self, File, Permissions};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown, symlink};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -40,40 +40,74 @@ pub fn read_master_key(file: &Path) -> Result<MasterKey, String> {
     }
 }
 
-/// Replaces a file atomically and durably with a private one.
+/// Replaces a file atomically and durably with a private one. It keeps the owner and the rights of
+/// the group, so that a service can still read its keytab.
 pub fn write_private(file: &Path, content: &[u8]) -> io::Result<()> {
     let file = fs::canonicalize(file).or_else(|_| std::path::absolute(file))?;
-    if file.exists() && !file.is_file() {
+    let old = fs::metadata(&file).ok();
+    if old.as_ref().is_some_and(|old| !old.is_file()) {
         return Err(io::Error::other("it is not a regular file"));
     }
-    let name = file.file_name().and_then(|name| name.to_str());
-    let (folder, name) = file.parent().zip(name).ok_or(ErrorKind::InvalidFilename)?;
-    node::data_folder::replace(folder, name, content)
+    let folder = file.parent().ok_or(ErrorKind::InvalidFilename)?;
+    // In a folder such as `/tmp`, another user may have made the file in order to get the keys.
+    let is_shared = fs::metadata(folder)?.mode() & 0o002 != 0;
+    let old = old.filter(|old| old.len() > 0 && (old.uid() == getuid().as_raw() || !is_shared));
+    // That user could also have put a link at a name that is known in advance.
+    let temporary = folder.join(format!(".synod-{}", hexadecimal(&entropy().bytes::<8>())));
+    let mut new = node::private::options().write(true).create_new(true).open(&temporary)?;
+    let mut replace = || {
+        if let Some(old) = &old {
+            fchown(&new, Some(old.uid()), Some(old.gid()))?;
+            new.set_permissions(Permissions::from_mode(old.mode() & 0o660))?;
+        }
+        new.write_all(content)?;
+        new.sync_all()?;
+        fs::rename(&temporary, &file)
+    };
+    replace().inspect_err(|_| _ = fs::remove_file(&temporary))?;
+    File::open(folder)?.sync_all()
+}
+
+/// Returns two hexadecimal digits for each byte.
+pub fn hexadecimal(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Lets this user's commands find the master key of the cluster with this base port, from any
 /// folder. It also forgets the clusters whose data is gone.
-pub fn announce(base_port: u16, master_key: &Path) -> io::Result<()> {
+pub fn announce(base_port: u16, file: &Path, master: &MasterKey) -> io::Result<()> {
     match node::private::create_dir(links_folder()) {
         Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
         _ => {}
     }
-    let link = links_folder().join(base_port.to_string());
-    for old in links()?.into_iter().filter(|old| *old == link || !old.exists()) {
+    let link = links_folder().join(format!("{base_port}-{}", fingerprint(master)));
+    for old in links()?.into_iter().filter(|old| *old == link || follow(old).is_none()) {
         // Another `up` may have removed it.
         _ = fs::remove_file(old);
     }
-    symlink(master_key, link)
+    symlink(file, link)
 }
 
 /// Returns the master keys of this user's clusters that can have a node with this port. The cluster
 /// with the nearest base port comes first.
 pub fn announced(port: u16) -> Vec<MasterKey> {
-    let distance = |link: &Path| port.checked_sub(link.file_name()?.to_str()?.parse().ok()?);
-    let mut links = links().unwrap_or_default();
-    links.retain(|link| distance(link).is_some_and(|it| it % PORTS_PER_NODE == 0));
-    links.sort_by_key(|link| distance(link));
-    links.iter().filter_map(|link| read_master_key(link).ok()).collect()
+    let mut found = Vec::from_iter(links().iter().flatten().filter_map(|link| follow(link)));
+    found.retain(|(base, _)| port.checked_sub(*base).is_some_and(|it| it % PORTS_PER_NODE == 0));
+    found.sort_by_key(|(base, _)| port - base);
+    found.into_iter().map(|(_, master)| master).collect()
+}
+
+/// Returns the base port and the master key of a link, if the key is still the one that its name
+/// describes. After a cluster under `/tmp` is deleted, any user can put a key at its path.
+fn follow(link: &Path) -> Option<(u16, MasterKey)> {
+    let (port, expected) = link.file_name()?.to_str()?.split_once('-')?;
+    let master = link.is_file().then(|| read_master_key(link).ok())??;
+    (fingerprint(&master) == expected).then_some((port.parse().ok()?, master))
+}
+
+/// Returns a text that identifies a master key, and does not reveal it.
+fn fingerprint(master: &MasterKey) -> String {
+    hexadecimal(&master.realm("").key_check)
 }
 
 /// Returns a folder that depends on no variable, like the one of MIT's ticket caches.

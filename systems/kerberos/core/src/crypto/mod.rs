@@ -31,7 +31,6 @@ pub mod usage {
     pub const AUTHENTICATOR: u32 = 11;
     pub const AP_REPLY: u32 = 12;
     pub const PRIVATE: u32 = 13;
-    pub const AS_REQUEST: u32 = 56;
     pub const STORED_KEYS: u32 = 1024;
     pub const BACKUP: u32 = 1026;
 }

@@ -89,6 +89,8 @@ impl Grant {
         let Some((mut ticket, _)) = self.opened.take().filter(is_current) else {
             if self.issuer == kdc.ticket_service {
                 kdc.last_ticket_service = Some(issuer.clone());
+            } else {
+                check_renewable(&self.presented.ticket, &issuer)?;
             }
             self.opened = Some((open(kdc, &self.presented.ticket, &self.issuer, &issuer)?, issuer));
             return Ok(self.read());
@@ -189,6 +191,16 @@ impl Grant {
 /// Decrypts a ticket with the key of a principal.
 pub fn open(kdc: &Kdc, it: &Ticket, name: &str, of: &Principal) -> Result<TicketContent, Refusal> {
     open_ticket(it, &kdc.keys_of_version(name, of, it.content.key_version)?)
+}
+
+/// Refuses to open a service's ticket with a key that may come from a password. Anybody can make a
+/// ticket in the key of a guess, and the error would confirm the guess without a lockout. A record
+/// does not say where its previous keys came from.
+fn check_renewable(ticket: &Ticket, service: &Principal) -> Result<(), Refusal> {
+    let text = "a ticket for a service with a password cannot be renewed or validated";
+    require(!service.has_password, code::POLICY, text)?;
+    let is_current = ticket.content.key_version.is_none_or(|it| it == i64::from(service.version));
+    require(is_current, code::BADKEYVER, "the service has new keys: ask for a new ticket")
 }
 
 /// Returns when this node first saw an authenticated request.

@@ -35,9 +35,8 @@ pub struct Issue<'a> {
     pub service_key: (Key, Option<u32>),
     /// The key of the client's copy, with its use.
     pub reply_key: (Key, u32),
-    /// The version of that key, how it follows from the password, and the checksum of the request.
-    /// Only a login has them.
-    pub login: Option<(u32, Preauthentication, Option<Preauthentication>)>,
+    /// The version of that key, and how it follows from the password. Only a login has them.
+    pub login: Option<(u32, Preauthentication)>,
 }
 
 impl Issue<'_> {
@@ -65,10 +64,7 @@ impl Issue<'_> {
             Some(_) => (tag::AS_REP, tag::ENC_AS_REP_PART),
             None => (tag::TGS_REP, tag::ENC_TGS_REP_PART),
         };
-        let (key_version, recipe, checksum) = match self.login {
-            Some((version, recipe, checksum)) => (Some(version.into()), Some(recipe), checksum),
-            None => (None, None, None),
-        };
+        let (key_version, recipe) = self.login.map(|(version, it)| (version.into(), it)).unzip();
         let copy = ReplyContent {
             key: ticket.key,
             last_requests: vec![LastRequest { kind: 0, time: Time(0) }],
@@ -82,7 +78,7 @@ impl Issue<'_> {
             realm: kdc.realm.clone(),
             service: service.clone(),
             addresses: ticket.addresses,
-            preauthentication: checksum.map(|item| vec![item]),
+            preauthentication: None,
         };
         let content = reply_key.encrypt(reply_usage, &copy.encode_as(inner), entropy);
         let reply = KdcReply {

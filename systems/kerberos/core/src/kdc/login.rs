@@ -3,6 +3,9 @@
 //! The node reads the client and the service, and makes every check that needs no password. It then
 //! tries the client's key on the timestamp, and logs the result. Only the reply of the log decides
 //! the response, so no error tells a guesser more than the lockout allows.
+//!
+//! It ignores the negotiation of FAST (RFC 6806, 11). Go's `gokrb5` rejects a response that takes
+//! part in it and does not offer FAST.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -18,8 +21,7 @@ use crate::acceptor::SKEW;
 use crate::crypto::{Key, KeyKind, digest, usage};
 use crate::database::{Command, Identity, Outcome, Proof, Reply};
 use crate::messages::{
-    Der, Encrypted, KdcRequest, KeyRecipe, Name, Preauthentication, RequestBody, Timestamp, flag,
-    padata,
+    Der, Encrypted, KdcRequest, KeyRecipe, Name, Preauthentication, RequestBody, Timestamp, padata,
 };
 use crate::principal::{self, ADMIN_SERVICE, PASSWORD_SERVICE, Principal};
 use crate::refusal::{Refusal, code, require};
@@ -31,8 +33,6 @@ pub struct Login {
     client: Name,
     service: Name,
     timestamp: Option<Bytes>,
-    /// Whether the response must have a checksum of the request (RFC 6806, 11).
-    wants_checksum: bool,
     /// It is there while a command is in flight.
     verdict: Option<Verdict>,
 }
@@ -52,7 +52,6 @@ impl Login {
             service: body.service.clone().ok_or_else(unknown_service)?,
             body,
             timestamp: find(padata::ENC_TIMESTAMP).cloned(),
-            wants_checksum: find(padata::REQ_ENC_PA_REP).is_some(),
             verdict: None,
         })
     }
@@ -141,12 +140,7 @@ impl Login {
                 (client, key, service_key, session_kind)
             }
         };
-        let mut terms = self.terms(kdc, time)?;
-        let checksum = self.wants_checksum.then(|| {
-            terms.flags |= flag::ENC_PA_REP;
-            let checksum = key.checksum(usage::AS_REQUEST, &request.bytes);
-            Preauthentication::new(padata::REQ_ENC_PA_REP, &checksum)
-        });
+        let terms = self.terms(kdc, time)?;
         let is_built_in = principal::is_built_in(&self.service.text());
         let issue = Issue {
             body: &self.body,
@@ -158,7 +152,7 @@ impl Login {
             session_kind,
             service_key,
             reply_key: (key, usage::AS_REPLY),
-            login: Some((client.version, self.recipes(kdc, [key.kind()]), checksum)),
+            login: Some((client.version, self.recipes(kdc, [key.kind()]))),
         };
         Ok(Step::Respond(issue.respond(kdc, request)))
     }

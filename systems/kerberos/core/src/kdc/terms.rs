@@ -5,9 +5,9 @@
 use super::Policy;
 use crate::database::MAX_SKEW;
 use crate::messages::flag::{
-    ANONYMOUS, CNAME_IN_ADDL_TKT, ENC_PA_REP, ENC_TKT_IN_SKEY, FORWARDABLE, FORWARDED, INITIAL,
-    INVALID, MAY_POSTDATE, POSTDATED, PRE_AUTHENT, PROXIABLE, PROXY, RENEW, RENEWABLE,
-    RENEWABLE_OK, TRANSITED_POLICY_CHECKED, VALIDATE,
+    ANONYMOUS, CNAME_IN_ADDL_TKT, ENC_TKT_IN_SKEY, FORWARDABLE, FORWARDED, INITIAL, INVALID,
+    MAY_POSTDATE, POSTDATED, PRE_AUTHENT, PROXIABLE, PROXY, RENEW, RENEWABLE, RENEWABLE_OK,
+    TRANSITED_POLICY_CHECKED, VALIDATE,
 };
 use crate::messages::{Flags, RequestBody, TicketContent, Time};
 use crate::refusal::{Refusal, code, require};
@@ -62,7 +62,7 @@ impl Terms {
         now: i64,
     ) -> Result<Terms, Refusal> {
         let old = Terms {
-            flags: ticket.flags.0 & !(INITIAL | ENC_PA_REP),
+            flags: ticket.flags.0 & !INITIAL,
             login_time: ticket.login_time.0,
             start: ticket.start.unwrap_or(ticket.login_time).0,
             end: ticket.end.0,

@@ -25,6 +25,18 @@ fn the_first_answer_asks_for_preauthentication_and_has_the_salt() {
     assert_eq!(Vec::<KeyRecipe>::decode(recipes).unwrap(), [expected]);
 }
 
+/// Go's `gokrb5` rejects a response that has the flag of RFC 6806, 11 and does not offer FAST.
+#[test]
+fn a_login_declines_the_negotiation_of_fast() {
+    let (mut site, enc_pa_rep) = (Site::new(), 1 << 16);
+    let login = site.attempt("alice", "alice", TICKETS);
+    let mut request = KdcRequest::decode_as(tag::AS_REQ, &login.bytes).unwrap();
+    let offer = Preauthentication { kind: 149, value: "".into() };
+    request.preauthentication.as_mut().unwrap().push(offer);
+    let response = site.send(&request.encode_as(tag::AS_REQ));
+    assert!(!login.finish(&response, None).unwrap().content.flags.has(enc_pa_rep));
+}
+
 #[test]
 fn a_request_that_cannot_be_obeyed_gets_its_own_error() {
     let mut site = Site::new();

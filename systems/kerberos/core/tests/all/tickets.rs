@@ -67,9 +67,10 @@ fn a_ticket_is_renewed_until_its_last_time() {
         })
         .unwrap();
     assert_eq!(site.ask("bob", &tickets, options(RENEW)).err(), Some(code::SERVER_NOMATCH));
-    let service = site.ask("bob", &tickets, options(RENEWABLE)).unwrap();
+    site.administer(Request::Add("www".into(), new_keys("www"), Rights::default())).unwrap();
+    let service = site.ask("www", &tickets, options(RENEWABLE)).unwrap();
     site.time = 90;
-    assert_eq!(period(&site.ask("bob", &service, options(RENEW)).unwrap()), (90, 190, Some(250)));
+    assert_eq!(period(&site.ask("www", &service, options(RENEW)).unwrap()), (90, 190, Some(250)));
     for (time, end) in [(90, 190), (180, 250)] {
         site.time = time;
         tickets = site.ask(TICKETS, &tickets, options(RENEW)).unwrap();
@@ -79,6 +80,22 @@ fn a_ticket_is_renewed_until_its_last_time() {
     assert_eq!(site.ask(TICKETS, &tickets, options(RENEW)).err(), Some(code::TKT_EXPIRED));
     let longest = site.log_in_with(options(RENEWABLE)).unwrap();
     assert_eq!(period(&longest).2, Some(250 + 7 * 86_400));
+}
+
+#[test]
+fn a_renewal_does_not_reveal_whether_a_ticket_is_in_the_key_of_a_password() {
+    let mut site = Site::new();
+    let tickets = site.log_in_with(options(RENEWABLE)).unwrap();
+    let right = site.ask("mallory", &tickets, options(RENEWABLE)).unwrap();
+    let mut wrong = right.clone();
+    wrong.ticket.content.cipher = vec![0; 200].into();
+    for expected in [code::POLICY, code::BADKEYVER] {
+        for option in [RENEW, VALIDATE] {
+            let errors = [&right, &wrong].map(|it| site.ask("mallory", it, options(option)).err());
+            assert_eq!(errors, [Some(expected); 2]);
+        }
+        site.administer(Request::SetKeys("mallory".into(), new_keys("random"))).unwrap();
+    }
 }
 
 #[test]

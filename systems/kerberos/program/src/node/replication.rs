@@ -10,13 +10,15 @@ use commands::failure::UNKNOWN;
 use commands::print::print_notice;
 use commands::system::{
     MemberProcess, Ordered, OverRaft, ReplicatedState, Replication, answer_member_question,
+    change_members,
 };
 use kerberos::database::{Database, Reply};
 use kerberos::kdc::{Arrival, Derivation, Input, Kdc, Step};
+use node::data_folder::set_mark;
 use node::request_queue::lock;
 use node::{Address, Config, Handle, Protocol};
 use protocols_order::raft::Raft;
-use replica::joiner::Place;
+use replica::joiner::{MemberCall, Place};
 use replica::{Member, Operation};
 use tokio::sync::{Semaphore, SetOnce};
 use tokio::time::{sleep, timeout};
@@ -33,6 +35,12 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The number of new passwords that may wait for their keys: a few seconds of work for one thread.
 const MAX_DERIVATIONS: usize = 128;
+
+/// The file that says that this node has once had the cluster's realm and master key.
+const CHECKED_MARK: &str = "realm-checked";
+
+/// The time for which a new node with wrong settings tries to leave the cluster.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(30);
 
 type Process = MemberProcess<Database, Raft<Ordered<Database>>>;
 
@@ -76,7 +84,7 @@ impl Replication for Replicas {
         let address = interface.map_or(address.listen(), |ip| SocketAddr::new(ip, address.port));
         let socket = ports::open(address).unwrap_or_else(|why| give_up(why));
         tokio::spawn(ports::serve_datagrams(socket, address.ip(), centre.clone()));
-        tokio::spawn(found(node, centre.clone(), self.0.clone()));
+        tokio::spawn(found(node, centre.clone(), self.0.clone(), config.clone()));
         centre
     }
 
@@ -122,7 +130,7 @@ impl Centre {
 }
 
 /// Creates the realm if it is new, and otherwise checks that it is this node's.
-async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings) {
+async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings, config: Config) {
     let Settings { realm, master, .. } = settings;
     let (own, command) = (master.realm(&realm), master.found(&realm, &mut entropy()));
     node.ready().await;
@@ -132,17 +140,48 @@ async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings) {
             _ => sleep(RETRY_DELAY).await,
         }
     };
-    if known.format != own.format {
-        give_up("the database has the format of another version of this program");
+    let is_new = !config.data.join(CHECKED_MARK).exists();
+    let why = if known.format != own.format {
+        "the database has the format of another version of this program".into()
     } else if known.name != own.name {
-        give_up(format!("this cluster has the realm {0}: start it with --realm {0}", known.name));
+        format!("this cluster has the realm {0}: start it with --realm {0}", known.name)
     } else if known.key_check != own.key_check {
-        give_up(
-            "the keys of this cluster are encrypted with another master key: give all nodes \
-                 the same --master-key-file",
-        );
+        "the keys of this cluster are encrypted with another master key: give all nodes the same \
+         --master-key-file"
+            .into()
+    } else {
+        if is_new && let Err(error) = set_mark(&config.data, CHECKED_MARK, true) {
+            give_up(format!("cannot write to {}: {error}", config.data.display()));
+        }
+        _ = centre.is_founded.set(());
+        return;
+    };
+    if !is_new {
+        give_up(why);
     }
-    _ = centre.is_founded.set(());
+    print_notice(format_args!("{why}. This new node leaves the cluster"));
+    let _failure = FailOnDrop;
+    _ = timeout(LEAVE_TIMEOUT, leave(&node, &config)).await;
+    give_up("this node may still be a member: remove it with members --remove");
+}
+
+/// Fails the process when the runtime drops its task. A removed node would exit with success.
+struct FailOnDrop;
+
+impl Drop for FailOnDrop {
+    fn drop(&mut self) {
+        give_up("join again with the right flags and an empty data folder");
+    }
+}
+
+/// Removes this node, since the others would count it for their majority. It must go on voting
+/// until the removal stops it, so this never returns.
+async fn leave(node: &Handle<Process>, config: &Config) {
+    let call = MemberCall::Remove(config.me);
+    while change_members::<Database, _>(&call, config, node).await.is_err() {
+        sleep(RETRY_DELAY).await;
+    }
+    std::future::pending().await
 }
 
 /// Ends the process, because a setting is wrong. For the log, that is a crash like any other.

@@ -12,7 +12,7 @@ use commands::system::Surroundings;
 use serde_json::Value;
 
 use super::flags::Kerberos;
-use crate::secrets::{self, entropy, write_private};
+use crate::secrets::{self, entropy, hexadecimal, write_private};
 
 /// The file of the master key of the cluster that this process runs. The clients of `chaos` get no
 /// flags, so they look here.
@@ -31,17 +31,17 @@ pub fn create(flags: &Kerberos, data: &Path, port: Option<u16>) -> Result<Surrou
                        or name it with --master-key-file";
             return Err(file::fail(&key, why));
         }
-        let text = entropy().bytes::<32>().map(|byte| format!("{byte:02x}")).concat() + "\n";
+        let text = hexadecimal(&entropy().bytes::<32>()) + "\n";
         let created = node::private::create_dir_all(data);
         let created = created.and_then(|()| write_private(&key, text.as_bytes()));
         created.map_err(|error| file::fail(&key, error))?;
     }
-    secrets::read_master_key(&key).map_err(Failure::new)?;
+    let master = secrets::read_master_key(&key).map_err(Failure::new)?;
     if flags.master_key_file.is_none() {
         around.flags.push(format!("--master-key-file={}", key.display()));
     }
     if let Some(port) = port {
-        if let Err(error) = secrets::announce(port, &key) {
+        if let Err(error) = secrets::announce(port, &key, &master) {
             let folder = secrets::links_folder();
             print_notice(format_args!(
                 "commands need --master-key-file, because {} cannot be used: {error}",

@@ -9,7 +9,7 @@ use kerberos::code;
 use kerberos::envelope::CHANGE_PASSWORD;
 use kerberos::messages::{Der, KdcRequest, tag};
 use kerberos::principal::PASSWORD_SERVICE;
-use testkit::{Cluster, wait_for};
+use testkit::{Cluster, Running, free_ports, wait_for};
 
 use crate::support::{PROGRAM, QUICK, Site, TICKETS, client, key, login, now};
 
@@ -17,7 +17,10 @@ use crate::support::{PROGRAM, QUICK, Site, TICKETS, client, key, login, now};
 fn passwords_locks_and_replays_hold_on_every_node_and_survive_kills() {
     let mut site = Site(Cluster::new(PROGRAM, 3));
     let (old, new) = (key("alice", "old"), key("alice", "new"));
-    site.run(0, &format!("add alice --password old {QUICK}")).unwrap();
+    // An attempt that an election has failed may have taken effect.
+    if let Err(why) = site.run(0, &format!("add alice --password old {QUICK}")) {
+        assert!(why.contains("exists already"), "{why}");
+    }
     let first = login("alice", old, PASSWORD_SERVICE);
     let response = site.send(1, &first.bytes);
     assert_eq!(site.send(2, &first.bytes), response, "a retransmission");
@@ -83,10 +86,35 @@ fn a_node_does_not_serve_with_another_master_key_or_realm() {
         (vec![flag(&right), "--realm=OTHER".into()], "start it with --realm SYNOD.TEST"),
     ] {
         let arguments = [site.0.serve_arguments(0), flags].concat();
-        let exit = testkit::Running::spawn(PROGRAM, &arguments).wait_for_exit();
+        let exit = Running::spawn(PROGRAM, &arguments).wait_for_exit();
         // Another test may have taken the port since the stop.
         assert!(exit.stderr.contains(text) || exit.stderr.contains("is in use"), "{exit}");
     }
     fs::remove_file(right).unwrap();
     assert!(site.0.start().unwrap_err().stderr.contains("put it back"));
+}
+
+#[test]
+fn a_node_that_joins_with_another_master_key_does_not_cost_the_majority() {
+    let site = Site(Cluster::new(PROGRAM, 1));
+    site.run(0, "list").unwrap();
+    let wrong = site.folder().join("other.key");
+    fs::write(&wrong, "0123456789abcdef".repeat(4)).unwrap();
+    let exit = wait_for("free ports", || {
+        let port = free_ports(1);
+        let arguments = [
+            "serve".into(),
+            "--with-parent".into(),
+            format!("--data={}", site.folder().join(port.to_string()).display()),
+            format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1),
+            format!("--join={}", site.0.peer_endpoint(0)),
+            format!("--master-key-file={}", wrong.display()),
+        ];
+        let exit = Running::spawn(PROGRAM, &arguments).wait_for_exit();
+        Some(exit).filter(|exit| !exit.stderr.contains("is in use"))
+    });
+    assert!(exit.stderr.contains("another master key"), "{exit}");
+    assert!(exit.stderr.contains("leaves the cluster"), "{exit}");
+    assert!(exit.stderr.contains("join again with the right flags"), "{exit}");
+    site.run(0, "list").unwrap();
 }

@@ -1,7 +1,7 @@
 //! The commands of administrators.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 
 use kerberos::{code, keytab};
 use testkit::Cluster;
@@ -46,4 +46,33 @@ fn principals_are_added_exported_listed_and_removed() {
     assert!(listed.lines().count() == 5 && !listed.contains("alice"), "{listed}");
     let configuration = fs::read_to_string(site.0.data().join("krb5.conf")).unwrap();
     assert!(configuration.contains(&format!("kdc = {}\n", site.0.endpoint(0))));
+}
+
+#[test]
+fn a_keytab_keeps_its_mode_and_no_other_file_gets_its_keys() {
+    let site = Site(Cluster::new(PROGRAM, 1));
+    let [keys, other] = ["keys", "other"].map(|name| site.folder().join(name));
+    fs::write(&other, "text").unwrap();
+    symlink(&other, site.folder().join("keys.new")).unwrap();
+    site.run(0, "add host/www").unwrap();
+    site.run(0, "keytab host/www keys").unwrap();
+    let is_untouched = fs::read(&other).unwrap() == b"text";
+    fs::set_permissions(&keys, fs::Permissions::from_mode(0o640)).unwrap();
+    site.run(0, "rekey host/www").unwrap();
+    site.run(0, "keytab host/www keys").unwrap();
+    let mode = fs::metadata(&keys).unwrap().permissions().mode() & 0o777;
+    assert_eq!((is_untouched, mode), (true, 0o640));
+}
+
+/// Another user can put a key at the path of a removed cluster under `/tmp`, and take its port.
+#[test]
+fn a_command_uses_only_the_master_key_that_up_has_announced() {
+    let site = Site(Cluster::new(PROGRAM, 1));
+    site.run(0, "list").unwrap();
+    let key = site.0.data().join("master.key");
+    let links = format!("/tmp/synod-kerberos-{}", fs::metadata(&key).unwrap().uid());
+    let mut all = fs::read_dir(&links).unwrap().map(|entry| entry.unwrap().path());
+    let link = all.find(|link| fs::read_link(link).is_ok_and(|it| it == key)).unwrap();
+    fs::rename(link, format!("{links}/{}-of-another-key", site.0.base_port())).unwrap();
+    assert!(site.run(0, "list").unwrap_err().contains("needs the credential"));
 }

@@ -131,7 +131,7 @@ impl Exhibit for Party {
     };
     const GROWING: &'static [&'static str] = &["moves"];
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 4, settings = "moves=1", states = 7_490)],
+        states: &[state_space!(nodes = 4, settings = "moves=1", states = 7_718)],
         steps: &[
             shortest!(mutant = "no-authenticator", nodes = 4, settings = "moves=1", steps = 10),
             shortest!(mutant = "no-timestamp", nodes = 4, settings = "moves=1", steps = 12),
