@@ -108,7 +108,8 @@ impl Writer {
             State::Collecting => {
                 let (sender, pieces) = sync_channel(1);
                 let (client, request) = (self.client.clone(), self.request.clone());
-                let thread = std::thread::spawn(move || send(&client, &request, pieces));
+                let (context, run) = (spans::current(), move || send(&client, &request, pieces));
+                let thread = std::thread::spawn(move || spans::inside(context, run));
                 self.state = State::Streaming(sender, thread);
                 self.pass_on()
             }

@@ -130,3 +130,20 @@ fn a_stream_reports_the_refusal_of_its_node() {
     assert_eq!(error.kind(), std::io::ErrorKind::PermissionDenied);
     assert!(writer.close().unwrap_err().is_denied());
 }
+
+#[test]
+fn a_stream_carries_the_trace_of_its_writer() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let client = Client::new(Config::new([listener.local_addr().unwrap().to_string()])).unwrap();
+    let context = spans::Context { trace: 1, span: 2, is_sampled: true, is_recorded: false };
+    let write = move || client.append("/file").unwrap().write_all(&vec![0; 8 << 20]);
+    std::thread::spawn(move || spans::inside(Some(context), write));
+    for (method, answer) in [("GET", status(1, 0)), ("POST", String::new())] {
+        let mut stream = listener.accept().unwrap().0;
+        let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+        let head = Vec::from_iter(lines.take_while(|line| !line.is_empty()));
+        assert!(head[0].starts_with(method), "{head:?}");
+        assert!(head.contains(&format!("traceparent: {context}")), "{head:?}");
+        stream.write_all(answer.as_bytes()).unwrap();
+    }
+}
