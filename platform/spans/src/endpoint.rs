@@ -12,13 +12,28 @@ use hyper::{Request, Uri};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::net::TcpStream;
 
+use crate::otlp;
+
 const HTTP_PATH: &str = "/v1/traces";
 const GRPC_PATH: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 
 /// The largest response in bytes. A collector sends a count and a sentence at most.
 const MAX_RESPONSE: usize = 64 << 10;
 
+/// The statuses of HTTP after which OTLP allows a retry.
+const HTTP_RETRIES: [u16; 4] = [429, 502, 503, 504];
+
+/// Those of gRPC: cancelled, deadline exceeded, aborted, out of range, unavailable and data loss.
+const GRPC_RETRIES: [&str; 6] = ["1", "4", "10", "11", "14", "15"];
+
 type Failure = Box<dyn Error + Send + Sync>;
+
+/// The spans of a request that a collector will never take.
+pub(crate) struct Rejection {
+    /// Their number, or `None` for all.
+    pub count: Option<u64>,
+    pub why: String,
+}
 
 /// A collector: `http://HOST:PORT` for OTLP over HTTP, or `grpc://HOST:PORT` for OTLP over gRPC.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -63,7 +78,8 @@ impl fmt::Display for Endpoint {
 
 impl Endpoint {
     /// Sends one request on a connection of its own, which is cheap at a few requests a second.
-    pub(crate) async fn post(&self, message: &[u8]) -> Result<(), Failure> {
+    /// Fails only if another attempt may succeed.
+    pub(crate) async fn post(&self, message: &[u8]) -> Result<Option<Rejection>, Failure> {
         let stream = TcpStream::connect(&self.address).await?;
         stream.set_nodelay(true)?;
         let stream = TokioIo::new(stream);
@@ -82,15 +98,28 @@ impl Endpoint {
             let body = Full::new(Bytes::copy_from_slice(message));
             sender.send_request(request.body(body)?).await?.into_parts()
         };
+        let refuse = |why: String, may_retry: bool| match may_retry {
+            true => Err(why.into()),
+            false => Ok(Some(Rejection { count: None, why })),
+        };
         if !head.status.is_success() {
-            return Err(format!("it has answered {}", head.status).into());
+            let may_retry = HTTP_RETRIES.contains(&head.status.as_u16());
+            return refuse(format!("it has answered {}", head.status), may_retry);
         }
         let body = Limited::new(body, MAX_RESPONSE).collect().await?;
         match body.trailers().unwrap_or(&head.headers).get("grpc-status") {
-            Some(status) if status == "0" => Ok(()),
-            None if !self.is_grpc => Ok(()),
-            Some(status) => Err(format!("it has answered with gRPC's status {status:?}").into()),
-            None => Err("it has answered without a status of gRPC".into()),
+            Some(status) if status != "0" => {
+                let may_retry = GRPC_RETRIES.iter().any(|it| status == it);
+                refuse(format!("it has answered with gRPC's status {status:?}"), may_retry)
+            }
+            None if self.is_grpc => Err("it has answered without a status of gRPC".into()),
+            _ => {
+                let (body, prefix) = (body.to_bytes(), if self.is_grpc { 5 } else { 0 });
+                Ok(body.get(prefix..).and_then(otlp::rejected).map(|(count, reason)| {
+                    let why = format!("it has rejected {count} of them with {reason:?}");
+                    Rejection { count: Some(count), why }
+                }))
+            }
         }
     }
 }

@@ -8,7 +8,7 @@ use std::{io, thread};
 
 use tokio::runtime::{Builder, Runtime};
 
-use crate::endpoint::Endpoint;
+use crate::endpoint::{Endpoint, Rejection};
 use crate::record::{Record, Value};
 use crate::sampling::{Rate, is_exporting, set_rate};
 use crate::{lock, otlp};
@@ -145,17 +145,21 @@ impl Uploads {
             if count == 0 {
                 return;
             }
-            if let Err(why) = self.post() {
-                return self.note_failure(&why);
+            match self.post() {
+                Err(why) => return self.note_failure(&why),
+                Ok(None) => self.end_batch(0),
+                Ok(Some(Rejection { count, why })) => {
+                    self.end_batch(count.unwrap_or(u64::MAX));
+                    self.warn(&why);
+                }
             }
-            self.end_batch(&SENT);
             if count < MAX_BATCH {
                 return;
             }
         }
     }
 
-    fn post(&self) -> Result<(), String> {
+    fn post(&self) -> Result<Option<Rejection>, String> {
         let message = otlp::encode(&self.resource, &self.batch);
         let post = async { tokio::time::timeout(TIMEOUT, self.endpoint.post(&message)).await };
         let result = self.runtime.block_on(post).map_err(|_| "it does not answer")?;
@@ -165,8 +169,12 @@ impl Uploads {
     fn note_failure(&mut self, why: &str) {
         self.attempts += 1;
         if self.attempts == MAX_ATTEMPTS {
-            self.end_batch(&DROPPED);
+            self.end_batch(u64::MAX);
         }
+        self.warn(why);
+    }
+
+    fn warn(&mut self, why: &str) {
         if self.quiet_until <= Instant::now() {
             self.quiet_until = Instant::now() + WARNING_INTERVAL;
             tracing::warn!(
@@ -178,8 +186,11 @@ impl Uploads {
         }
     }
 
-    fn end_batch(&mut self, count: &AtomicU64) {
-        count.fetch_add(self.batch.len() as u64, Relaxed);
+    /// Counts at most this many spans of the batch as dropped, and the others as sent.
+    fn end_batch(&mut self, dropped: u64) {
+        let all = self.batch.len() as u64;
+        DROPPED.fetch_add(dropped.min(all), Relaxed);
+        SENT.fetch_add(all.saturating_sub(dropped), Relaxed);
         self.batch.clear();
         self.attempts = 0;
     }

@@ -1,6 +1,7 @@
-//! Writes `ExportTraceServiceRequest` of OTLP in protobuf. The numbers are those of `trace.proto`.
+//! Writes `ExportTraceServiceRequest` of OTLP in protobuf, and reads its response. The numbers are
+//! those of `trace.proto` and `trace_service.proto`.
 
-use crate::record::{Record, Value};
+use crate::record::{Record, Value, clip};
 
 /// The wire types of protobuf.
 const VARINT: u8 = 0;
@@ -21,6 +22,23 @@ pub fn encode(resource: &[(&str, Value)], records: &[Record]) -> Vec<u8> {
         });
     });
     out.0
+}
+
+/// Returns the number of spans that a partial success rejects, and its reason. Any other response
+/// is a full success, also one that is no protobuf.
+pub fn rejected(response: &[u8]) -> Option<(u64, String)> {
+    let (_, partial) = read_field(response, 1 << 3 | BYTES)?;
+    let (count, rest) = read_field(partial, 1 << 3 | VARINT).filter(|(count, _)| *count > 0)?;
+    let reason =
+        read_field(rest, 2 << 3 | BYTES).and_then(|(length, it)| it.get(..length as usize));
+    Some((count, clip(&String::from_utf8_lossy(reason.unwrap_or_default()))))
+}
+
+/// Returns the value or the length of the first field if that has this tag, and what follows.
+fn read_field(message: &[u8], tag: u8) -> Option<(u64, &[u8])> {
+    let bytes = message.strip_prefix(&[tag])?;
+    let (digits, rest) = bytes.split_at(bytes.iter().take(10).position(|it| *it < 0x80)? + 1);
+    Some((digits.iter().rev().fold(0, |sum, it| sum << 7 | u64::from(it & 0x7f)), rest))
 }
 
 /// Appends fields whose numbers are below 16.

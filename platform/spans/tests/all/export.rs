@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 
-use spans::{Exporter, Kind, MAX_QUEUED, Rate, Settings, Span};
+use spans::{Counts, Exporter, Kind, MAX_QUEUED, Rate, Settings, Span};
 
 const CALLER: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
@@ -24,25 +24,36 @@ fn sampled_spans_reach_a_collector_that_fails_at_first() {
     let span = request(CALLER);
     span.run(|| Span::here("inner", Kind::Client).fail("it broke"));
     let context = span.context().unwrap();
-    let first = answer(&listener, "503 Service Unavailable");
-    assert_eq!(answer(&listener, "200 OK"), first);
+    let first = answer(&listener, "503 Service Unavailable", b"");
+    assert_eq!(answer(&listener, "200 OK", b"{}"), first);
     let (trace, parent) = (context.trace.to_be_bytes(), context.span.to_be_bytes());
     for part in [&b"shop"[..], b"inner", b"it broke", &trace, &parent] {
         assert!(first.windows(part.len()).any(|it| it == part), "{part:?}");
     }
+
+    // OTLP forbids a retry after a refusal, and after a partial success that rejects a span.
+    let partial = b"\x0a\x06\x08\x01\x12\x02no";
+    for (status, body) in [("400 Bad Request", &b""[..]), ("200 OK", partial), ("503 Busy", b"")] {
+        span.run(|| drop(Span::here("next", Kind::Client)));
+        assert_eq!(
+            answer(&listener, status, body).windows(4).filter(|it| it == b"next").count(),
+            1
+        );
+    }
+    assert_eq!(spans::counts(), Counts { sent: 1, dropped: 2 });
 
     // The mean is 1,000 and the standard deviation 31.
     let sampled = (0..16_000).filter(|_| request("").is_recorded()).count();
     assert!((750..1250).contains(&sampled), "{sampled}");
     drop(listener);
     (0..2 * MAX_QUEUED).for_each(|_| drop(request(CALLER)));
-    assert!(spans::counts().dropped > 0);
+    assert!(spans::counts().dropped >= MAX_QUEUED as u64 / 2);
     drop(exporter);
     assert_eq!(spans::counts().sent, 1);
 }
 
-/// Answers one request with a status, and returns its body.
-fn answer(listener: &TcpListener, status: &str) -> Vec<u8> {
+/// Answers one request, and returns its body.
+fn answer(listener: &TcpListener, status: &str, response: &[u8]) -> Vec<u8> {
     let mut stream = BufReader::new(listener.accept().unwrap().0);
     let head =
         Vec::from_iter((&mut stream).lines().map(Result::unwrap).take_while(|it| !it.is_empty()));
@@ -50,6 +61,7 @@ fn answer(listener: &TcpListener, status: &str) -> Vec<u8> {
     let length = head.iter().find_map(|line| line.strip_prefix("content-length: ")).unwrap();
     let mut body = vec![0; length.parse().unwrap()];
     stream.read_exact(&mut body).unwrap();
-    write!(stream.get_mut(), "HTTP/1.1 {status}\r\ncontent-length: 0\r\n\r\n").unwrap();
+    let head = format!("HTTP/1.1 {status}\r\ncontent-length: {}\r\n\r\n", response.len());
+    stream.get_mut().write_all(&[head.as_bytes(), response].concat()).unwrap();
     body
 }
