@@ -97,13 +97,11 @@ fn an_interrupted_command_reports_an_unknown_result() {
     }
 }
 
-/// Returns whether a process has installed a handler for Ctrl-C, which it does when its work
-/// begins.
+/// Returns whether a process waits for Ctrl-C, which it does when its work begins.
 fn handles_interrupts(process: u32) -> bool {
-    let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
-    let catch_panic = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
-    let mask = catch_panic.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
-    mask.is_some_and(|mask| mask >> (Signal::INT.as_raw() - 1) & 1 == 1)
+    let threads = std::fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten();
+    let mut names = threads.flatten().flat_map(|it| std::fs::read(it.path().join("comm")));
+    names.any(|name| name == b"interrupts\n")
 }
 
 /// The error is one sentence, or one line of JSON with `--json`.

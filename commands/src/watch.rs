@@ -3,6 +3,7 @@
 #[cfg(feature = "lab")]
 mod progress;
 
+use std::io;
 use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -15,24 +16,27 @@ pub use progress::ProgressLine;
 /// Returns a flag that the first Ctrl-C sets. The second Ctrl-C ends the program.
 pub fn interrupt() -> &'static AtomicBool {
     static WATCH: Once = Once::new();
-    WATCH.call_once(|| drop(thread::spawn(watch_signals)));
+    // Without a handler, the first Ctrl-C ends the program.
+    WATCH.call_once(|| drop(watch_signals()));
     &INTERRUPTED
 }
 
 static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
-fn watch_signals() {
-    let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else {
-        return; // Without a handler, the first Ctrl-C ends the program.
+fn watch_signals() -> io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    // Tokio installs its handler first and subscribes afterwards, and a signal in between is lost.
+    // The thread exists only after both steps, so a test can wait for its name.
+    let mut interrupts = {
+        let _context = runtime.enter();
+        signal(SignalKind::interrupt())?
     };
-    runtime.block_on(async {
-        let Ok(mut interrupts) = signal(SignalKind::interrupt()) else {
-            return;
-        };
-        while interrupts.recv().await.is_some() {
+    thread::Builder::new().name("interrupts".into()).spawn(move || {
+        while runtime.block_on(interrupts.recv()).is_some() {
             if INTERRUPTED.swap(true, Ordering::Relaxed) {
                 std::process::exit(130);
             }
         }
-    });
+    })?;
+    Ok(())
 }

@@ -12,10 +12,16 @@ use crate::failure::Failure;
 /// standard input.
 pub fn watch_for_stop(with_parent: bool) -> Result<oneshot::Receiver<()>, Failure> {
     let (stop, stopped) = oneshot::channel();
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| Failure::new(format!("cannot handle signals: {error}")))?;
+    let failure = |error| Failure::new(format!("cannot handle signals: {error}"));
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failure)?;
+    // This precedes the caller's runtime, which would drop a signal that has no subscriber yet.
+    let subscribe = |kind| {
+        let _context = runtime.enter();
+        signal(kind).map_err(failure)
+    };
+    let mut interrupt = subscribe(SignalKind::interrupt())?;
+    let mut terminate = subscribe(SignalKind::terminate())?;
     let (parent_exited, parent) = oneshot::channel();
     if with_parent {
         thread::spawn(move || {
@@ -28,11 +34,6 @@ pub fn watch_for_stop(with_parent: bool) -> Result<oneshot::Receiver<()>, Failur
     }
     thread::spawn(move || {
         runtime.block_on(async {
-            let (Ok(mut interrupt), Ok(mut terminate)) =
-                (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))
-            else {
-                return;
-            };
             tokio::select! {
                 _ = interrupt.recv() => {}
                 _ = terminate.recv() => {}
