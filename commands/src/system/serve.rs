@@ -122,7 +122,7 @@ impl<S: System> Serve<S> {
         self.check_founders(&own, tls.as_ref())?;
         let place = self.find_place(self.intent(&own, tls.is_some()), &own, tls.as_ref())?;
         let mut config = self.config(&place, &own)?;
-        (config.tls, config.timing) = (tls.clone(), timing);
+        (config.tls, config.timing, config.client_interface) = (tls.clone(), timing, self.bind);
         let me = place.node;
         let exporter = export::start(self.flags.export.settings(S::NAME, me))?;
         let log = Log::start(me, &self.log, outputs);

@@ -1,7 +1,7 @@
 //! The configuration that the nodes of all systems have.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -37,6 +37,9 @@ pub struct Config {
     pub data: PathBuf,
     /// Where this node listens for peers. A URL without a scheme has TLS if there is `tls`.
     pub listen: Vec<Url>,
+    /// The interface for clients, if it is not that of this node's address. A system that opens
+    /// further ports for them, such as one for UDP, uses it too.
+    pub client_interface: Option<IpAddr>,
     /// The identity of this node for its peers.
     pub tls: Option<Arc<Credentials>>,
     /// Other addresses at which this node reaches some peers, such as those of a proxy.
@@ -67,12 +70,18 @@ impl Config {
             engine,
             data,
             listen: vec![Address::from(listen).into()],
+            client_interface: None,
             tls: None,
             routes: BTreeMap::new(),
             checkpoint_bytes: DEFAULT_CHECKPOINT_BYTES,
             timing: None,
             gate: None,
         }
+    }
+
+    /// Returns where this node listens for the clients that know it by an address.
+    pub fn listen_for_clients(&self, address: &Address) -> SocketAddr {
+        self.client_interface.map_or(address.listen(), |ip| (ip, address.port).into())
     }
 
     /// Returns the owner of this node's log.

@@ -1,6 +1,5 @@
 //! The flags that all nodes of a realm have alike.
 
-use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
@@ -54,8 +53,6 @@ pub struct Settings {
     pub realm: String,
     pub master: MasterKey,
     pub policy: Policy,
-    /// The value of `--bind`.
-    pub interface: Option<IpAddr>,
 }
 
 impl Kerberos {
@@ -63,7 +60,7 @@ impl Kerberos {
     pub fn load(&self) -> Result<(), String> {
         match &self.master_key_file {
             Some(file) => _ = self.master.set(read_master_key(file)?),
-            None if arguments().next().is_some_and(|command| command == "serve") => {
+            None if std::env::args_os().nth(1).is_some_and(|command| command == "serve") => {
                 return Err("a node needs --master-key-file, with the same secret as all others: \
                             make one with openssl rand -hex 32"
                     .into());
@@ -77,26 +74,12 @@ impl Kerberos {
     pub fn settings(&self) -> Settings {
         let Kerberos { max_life, max_renewable_life, max_datagram, .. } = *self;
         let lockout = Lockout { failures: self.max_failures, seconds: self.lockout };
-        // The platform opens only TCP, and does not tell a system its interface.
-        let words =
-            Vec::from_iter(arguments().flat_map(
-                |argument| match argument.strip_prefix("--bind=") {
-                    Some(value) => vec!["--bind".into(), value.into()],
-                    None => vec![argument],
-                },
-            ));
-        let interface = words.windows(2).find(|pair| pair[0] == "--bind");
         Settings {
             realm: self.realm.clone(),
             master: self.master.get().expect("A node starts only with a master key.").clone(),
             policy: Policy { max_life, max_renewable_life, lockout, max_datagram },
-            interface: interface.and_then(|pair| pair[1].parse().ok()),
         }
     }
-}
-
-fn arguments() -> impl Iterator<Item = String> {
-    std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned())
 }
 
 fn realm(text: &str) -> Result<String, String> {

@@ -1,7 +1,6 @@
 //! The database over Raft, and the KDC that starts with it.
 
 use std::fmt::Display;
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -71,7 +70,7 @@ impl Replication for Replicas {
     }
 
     fn state(&self, node: Handle<Process>, own: &Member, config: &Config) -> Arc<Centre> {
-        let Settings { realm, master, policy, interface } = self.0.clone();
+        let Settings { realm, master, policy } = self.0.clone();
         let centre = Arc::new(Centre {
             kdc: Mutex::new(Kdc::new(&realm, master, policy, None)),
             realm,
@@ -81,7 +80,7 @@ impl Replication for Replicas {
             deriving: Semaphore::new(1),
         });
         let address: Address = own.clients.concat().parse().expect("A member has its address.");
-        let address = interface.map_or(address.listen(), |ip| SocketAddr::new(ip, address.port));
+        let address = config.listen_for_clients(&address);
         let socket = ports::open(address).unwrap_or_else(|why| give_up(why));
         tokio::spawn(ports::serve_datagrams(socket, address.ip(), centre.clone()));
         tokio::spawn(found(node, centre.clone(), self.0.clone(), config.clone()));

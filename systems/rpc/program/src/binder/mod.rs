@@ -93,7 +93,7 @@ impl Replication for WithDatagrams {
     fn state(&self, handle: Handle<Process>, own: &Member, config: &Config) -> Arc<Node> {
         let text = own.clients.concat();
         let address: Address = text.parse().expect("A member has one address for clients.");
-        let listen = bound_interface().map_or(address.listen(), |ip| (ip, address.port).into());
+        let listen = config.listen_for_clients(&address);
         let opened = host(&text).and_then(|host| Ok((host, datagrams::open(listen)?)));
         let (host, socket) = opened.unwrap_or_else(|error| {
             eprintln!("error: cannot serve UDP as {text}: {error}");
@@ -115,12 +115,4 @@ impl Replication for WithDatagrams {
 fn host(address: &str) -> io::Result<IpAddr> {
     let ip = address.to_socket_addrs()?.map(|it| it.ip()).min().ok_or(io::ErrorKind::NotFound)?;
     Ok(if ip.is_loopback() { Ipv4Addr::LOCALHOST.into() } else { ip })
-}
-
-/// Returns the value of `--bind`. The platform has checked it, but applies it only to TCP.
-fn bound_interface() -> Option<IpAddr> {
-    let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
-    let mut from_flag = words.skip_while(|it| it != "--bind" && !it.starts_with("--bind="));
-    let flag = from_flag.next()?;
-    flag.strip_prefix("--bind=").map(String::from).or_else(|| from_flag.next())?.parse().ok()
 }
