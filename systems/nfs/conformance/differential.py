@@ -22,19 +22,22 @@ PROTECTS_LINKS = pathlib.Path("/proc/sys/fs/protected_hardlinks").read_text().st
 CHANGES = {"SETATTR", "WRITE", "CREATE", "MKDIR", "SYMLINK", "MKNOD", "REMOVE", "RMDIR", "RENAME"}
 CHANGES |= {"LINK", "COMMIT"}
 
-DENIED, BAD_TYPE = 13, 10007
+NOT_PERMITTED, DENIED, NOT_DIRECTORY, IS_DIRECTORY, BAD_TYPE = 1, 13, 20, 21, 10007
 
 
 class Server:
     """One side, with its handle for each file that the test has created."""
 
-    def __init__(self, connections, root):
-        self.connections, self.handles = itertools.cycle(connections), [root]
+    def __init__(self, name, connections, root):
+        self.name, self.connections, self.handles = name, itertools.cycle(connections), [root]
 
     def call(self, procedure, parts, user):
         """Makes a call whose integer arguments stand for handles. Returns what must be equal."""
         data = b"".join(opaque(self.handles[it]) if isinstance(it, int) else it for it in parts)
-        reader = next(self.connections).call(NFS, PROCEDURES.index(procedure), data, user)
+        try:
+            reader = next(self.connections).call(NFS, PROCEDURES.index(procedure), data, user)
+        except TimeoutError:
+            sys.exit(f"{self.name} has not answered {procedure} {parts!s:.200} by {user}")
         status = reader.word()
         if status != 0:
             for part in range({"GETATTR": 0, "RENAME": 2, "LINK": 2}.get(procedure, 1)):
@@ -122,7 +125,8 @@ def draw(rng, kinds, choices):
         case "SETATTR":
             name, values = rng.choice(SETTINGS)
             target = pick(wire.REGULAR) if name == "size" else pick()
-            if kinds[target] == wire.SYMLINK or target == 0:
+            # ganesha now and then refuses even root a new group for a socket.
+            if kinds[target] in (wire.SYMLINK, wire.SOCKET) or target == 0:
                 return "GETATTR", [target]
             return procedure, [target, new_attributes(**{name: rng.choice(values)}), words(0)]
         case "LOOKUP" | "REMOVE" | "RMDIR":
@@ -131,6 +135,9 @@ def draw(rng, kinds, choices):
             return procedure, [pick(), words(0x3F)]
         case "READLINK":
             return procedure, [pick(wire.SYMLINK)]
+        case "COMMIT" if kinds[span[0]] not in (wire.REGULAR, wire.DIRECTORY):
+            # ganesha opens such a file, and at a FIFO it then waits for ever.
+            return "GETATTR", span[:1]
         case "READ" | "COMMIT":
             return procedure, [*span, words(rng.choice([1, 50, 100_000]))]
         case "WRITE":
@@ -172,7 +179,8 @@ def agree(procedure, ours, theirs):
     statuses = ours[0], theirs[0]
     if 0 not in statuses:
         # A call with two faults may report either, and ganesha has one status for all wrong kinds.
-        return ours == theirs or DENIED in statuses or theirs[0] == BAD_TYPE
+        is_sticky = ours[0] == NOT_PERMITTED and theirs[0] in (NOT_DIRECTORY, IS_DIRECTORY)
+        return ours == theirs or DENIED in statuses or is_sticky or theirs[0] == BAD_TYPE
     if procedure == "ACCESS" and statuses == (0, 0) and theirs[1] & 0x12 == 0x10:
         # It offers changes in a directory that the user cannot search, and then refuses them.
         return ours[1] == theirs[1] & 1
@@ -190,16 +198,18 @@ def needs_root(server, procedure, parts):
         if status == 0 and found[1]["type"] != wire.REGULAR:
             parts[2] = words(1) + parts[2][4:]
         return status == 0
+    if procedure == "RENAME":
+        # Between two names of one file, ganesha checks no permission.
+        source, target = (server.call("LOOKUP", it, (0, 0)) for it in (parts[:2], parts[2:]))
+        return source[0] == 0 and source == target
     return procedure == "LINK" and PROTECTS_LINKS
 
 
-def start(connections, root):
+def start(name, connections, root):
     """Returns a server whose first handle is a new directory that everybody may write."""
-    server, name = (
-        Server(connections, root),
-        opaque(random.SystemRandom().randbytes(8).hex().encode()),
-    )
-    assert server.call("MKDIR", [0, name, new_attributes(mode=0o777)], (0, 0))[0] == 0
+    server = Server(name, connections, root)
+    folder = opaque(random.SystemRandom().randbytes(8).hex().encode())
+    assert server.call("MKDIR", [0, folder, new_attributes(mode=0o777)], (0, 0))[0] == 0
     del server.handles[0]
     return server
 
@@ -207,7 +217,10 @@ def start(connections, root):
 def main(port, peer_port, peer_mount_port, export, calls, seed):
     gateways = [Connection(int(port) + 10 * node) for node in range(3)]
     peer_root = Connection(int(peer_mount_port)).mount(export.encode())
-    sides = [(gateways, gateways[0].mount(b"/")), ([Connection(int(peer_port))], peer_root)]
+    sides = [
+        ("synod", gateways, gateways[0].mount(b"/")),
+        ("ganesha", [Connection(int(peer_port))], peer_root),
+    ]
     rng, seen, differences = random.Random(int(seed)), collections.Counter(), collections.Counter()
     kinds = {}
     for count in range(2 * int(calls)):
@@ -218,7 +231,14 @@ def main(port, peer_port, peer_mount_port, export, calls, seed):
         choices = MIX if count < int(calls) else [*missing, "CREATE", "MKDIR", "SYMLINK"]
         if not kinds or count % 500 == 0:
             servers, kinds = [start(*side) for side in sides], {0: wire.DIRECTORY}
+            written = set()
         (procedure, parts), user = draw(rng, kinds, choices), rng.choice(USERS)
+        if procedure in ("LOOKUP", "CREATE"):
+            # These show the length of another file, without the unstable writes of other gateways.
+            while written:
+                servers[0].call("GETATTR", [written.pop()], (0, 0))
+        elif procedure == "WRITE":
+            written.add(parts[0])
         if needs_root(servers[0], procedure, parts):
             user = (0, 0)
         ours, theirs = (server.call(procedure, parts, user) for server in servers)
