@@ -2,12 +2,13 @@
 //!
 //! A [`Cluster`] runs `PROGRAM up` on free ports and in a temporary folder, and can kill and
 //! restart its nodes. [`Running`] is a single process with any arguments. An [`Installation`]
-//! decides which other programs a program finds.
+//! decides which other programs a program finds. A [`Collector`] receives spans.
 //!
 //! Every wait is for an event. It panics after [`DEADLINE`], and shows what the processes have
 //! printed. All processes end with their owner.
 
 mod cluster;
+mod collector;
 mod event;
 mod http;
 mod installation;
@@ -17,6 +18,7 @@ use std::time::{Duration, Instant};
 
 pub use children::{Exit, PORTS_PER_NODE, free_ports, kill};
 pub use cluster::{Cluster, Leader};
+pub use collector::Collector;
 pub use event::{Event, Source};
 pub use http::request_json;
 pub use installation::Installation;

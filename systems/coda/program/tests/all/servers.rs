@@ -2,9 +2,9 @@
 
 use std::process::Command;
 
-use testkit::{Running, free_ports, request_json, wait_for};
+use testkit::{Collector, wait_for};
 
-use crate::support::{PROGRAM, Site, installed};
+use crate::support::{PROGRAM, Site};
 
 #[test]
 fn a_client_needs_the_token_and_the_authority() {
@@ -35,18 +35,11 @@ fn a_server_refuses_to_start_without_a_token_and_a_gfs() {
 
 #[test]
 fn a_trace_follows_an_upload_towards_gfs() {
-    let (port, data) = (free_ports(1), tempfile::tempdir().unwrap());
-    let (address, data) = (format!("127.0.0.1:{port}"), data.path().display());
-    let words = format!("serve --json --with-parent --listen={address} --data={data}");
-    let words = Vec::from_iter(words.split(' ').map(String::from));
-    // An exporter tries again until the collector has started.
-    let _collector = Running::spawn(installed("synod-tracing"), &words);
-    let endpoint = format!("--otlp-endpoint=http://{address}");
-    let site = Site::prepared(1, &[&endpoint, "--trace-one-in=1"], |_| {});
+    let collector = Collector::beside(PROGRAM);
+    let site = Site::prepared(1, &[&collector.flag(), "--trace-one-in=1"], |_| {});
     let bench = "bench put --clients 1 --rate 2 --seconds 1 --endpoints $SYNOD_CODA_SERVERS";
     wait_for("a request to GFS below an upload", || {
         site.try_shell(&format!("coda {bench}"));
-        let found = request_json(&address, "GET /api/search?name=request+to+GFS", &[], "")?;
-        found["traces"].as_array()?.iter().any(|it| it["name"] == "Upload").then_some(())
+        collector.find("Upload", ("name", "request to GFS"))
     });
 }

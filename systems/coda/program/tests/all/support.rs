@@ -34,14 +34,9 @@ pub fn has_fuse() -> bool {
     has_fuse
 }
 
-/// Returns the program of another system.
-pub fn installed(name: &str) -> PathBuf {
-    let beside = Path::new(PROGRAM).with_file_name(name);
-    if beside.exists() { beside } else { name.into() }
-}
-
 pub fn gfs_program() -> PathBuf {
-    installed("synod-gfs")
+    let beside = Path::new(PROGRAM).with_file_name("synod-gfs");
+    if beside.exists() { beside } else { "synod-gfs".into() }
 }
 
 impl Site {

@@ -21,12 +21,8 @@ pub struct Client {
 }
 
 pub fn gfs_program() -> PathBuf {
-    installed("synod-gfs")
-}
-
-pub fn installed(name: &str) -> PathBuf {
-    let beside = Path::new(PROGRAM).with_file_name(name);
-    if beside.exists() { beside } else { name.into() }
+    let beside = Path::new(PROGRAM).with_file_name("synod-gfs");
+    if beside.exists() { beside } else { "synod-gfs".into() }
 }
 
 pub fn start_gfs() -> Cluster {
