@@ -162,7 +162,8 @@ impl Instance {
                 return Err(format!("{:?} is neither an IP address nor a host", self.address));
             }
         }
-        if self.checks.len() > MAX_CHECKS {
+        let own = self.checks.iter().filter(|it| it.definition.kind != Kind::Maintenance);
+        if own.count() > MAX_CHECKS {
             return Err(format!("an instance has at most {MAX_CHECKS} checks"));
         }
         if self.size() > MAX_BYTES {

@@ -55,6 +55,18 @@ fn an_instance_that_stops_reporting_becomes_critical_and_is_then_removed() {
 }
 
 #[test]
+fn an_instance_with_as_many_checks_as_allowed_can_enter_maintenance() {
+    let mut driven = Driven::started(&[]);
+    driven.register(instance("a", "", 80));
+    let mut add = |definition| {
+        let check = Check { definition, health: Critical, output: String::new() };
+        driven.call(Command::AddCheck("a".into(), check))
+    };
+    assert_eq!((0..20).take_while(|id| add(ttl(&id.to_string())) == Reply::Done).count(), 16);
+    assert_eq!(add(CheckDefinition::new("down".into(), Kind::Maintenance)), Reply::Done);
+}
+
+#[test]
 fn a_check_belongs_to_one_instance() {
     let mut driven = Driven::started(&[]);
     driven.register(checked("a", ttl("c")));
