@@ -21,7 +21,7 @@ pub struct ExportFlags {
     /// Sample one in this many of the requests that have no traceparent; with 0, none of them.
     /// Without it: 1024
     #[arg(long, value_name = "REQUESTS", requires = "otlp_endpoint")]
-    trace_one_in: Option<u32>,
+    pub trace_one_in: Option<u32>,
 }
 
 impl ExportFlags {

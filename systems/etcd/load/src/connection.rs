@@ -157,6 +157,10 @@ impl Connection {
         if let Some(token) = &self.token {
             request.headers_mut().insert("token", token.clone());
         }
+        if let Some(context) = spans::current() {
+            let text = context.to_string().parse().expect("A traceparent is ASCII.");
+            request.headers_mut().insert(spans::HEADER, text);
+        }
         let begin = async {
             let mut ready = self.requests.clone().ready().await?;
             let (response, mut requests) = ready.send_request(request, false)?;

@@ -9,6 +9,7 @@ use commands::cluster::up::UpFlags;
 use commands::failure::Failure;
 use commands::file;
 use commands::print::print_notice;
+use commands::service::export::ExportFlags;
 use serde_json::json;
 
 use crate::proxy::child;
@@ -71,12 +72,14 @@ impl Example<'_> {
     /// `front` waits for the agents, so a thread starts it.
     pub fn start(
         &self,
-        collector: Option<&str>,
+        export: &ExportFlags,
     ) -> Result<(Vec<Process>, JoinHandle<Option<Process>>), Failure> {
         let (folder, mut processes) = (self.0.data.join("example"), Vec::new());
         // A string of JSON is one of TOML too.
-        let spans =
-            collector.map(|url| format!("otlp_endpoint = {}\ntrace_one_in = 1\n", json!(url)));
+        let spans = export.otlp_endpoint.as_ref().map(|url| {
+            let (url, count) = (json!(url.to_string()), export.trace_one_in.unwrap_or(1));
+            format!("otlp_endpoint = {url}\ntrace_one_in = {count}\n")
+        });
         let spans = spans.unwrap_or_default();
         for name in ["front", "catalog", "reviews"] {
             mesh_proxy::identity::issue(&folder, name, DAYS).map_err(Failure::new)?;

@@ -10,6 +10,7 @@ use clap::Args;
 use commands::cluster::up::{Cluster, UpFlags};
 use commands::cluster::{cluster_file, supervisor};
 use commands::failure::Failure;
+use commands::service::export::ExportFlags;
 use commands::service::preflight::check_port_is_free;
 use commands::{file, installed};
 
@@ -26,7 +27,8 @@ const STORE: u16 = 6;
         "The first port: agent i has the HTTP API on BASE_PORT + 10 i, and gossip, the admin port \
          and DNS on the next three. The store and the example use the rest of the first 30")),
     mut_arg("data", |flag| flag.default_value("synod-mesh-data")),
-    after_help = "Agent i reads the files of services in DATA/ni/services."
+    after_help = "Agent i reads the files of services in DATA/ni/services. Without --trace-one-in, \
+        the proxies of the example sample every request."
 )]
 pub struct Up {
     #[command(flatten)]
@@ -34,9 +36,8 @@ pub struct Up {
     /// Start no example of services
     #[arg(long)]
     no_example: bool,
-    /// Let the proxies of the example send a span of every request to this collector
-    #[arg(long, value_name = "URL", conflicts_with = "no_example")]
-    otlp_endpoint: Option<String>,
+    #[command(flatten)]
+    export: ExportFlags,
     /// Use the running store at these addresses, and start none
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     store: Vec<node::Address>,
@@ -52,6 +53,7 @@ impl Up {
         agent.zone().and(agent.wire())?;
         let program = self.store.is_empty().then(store_program).transpose()?;
         let number = cluster_file::open(&flags.data, flags.nodes, None)?;
+        self.export.pass_down();
         let start = |program: PathBuf| {
             gfs_beside::start("the store", &program, &flags.data.join("store"), self.port(STORE))
                 .map_err(|why| Failure::new(format!("cannot start the store: {why}")))
@@ -67,18 +69,17 @@ impl Up {
         }
         let example = Example::new(flags);
         example.define(!self.no_example)?;
-        let (_services, proxy) = (!self.no_example)
-            .then(|| example.start(self.otlp_endpoint.as_deref()))
-            .transpose()?
-            .unzip();
+        let (_services, proxy) =
+            (!self.no_example).then(|| example.start(&self.export)).transpose()?.unzip();
         let proxy = LazyCell::new(move || proxy.map(JoinHandle::join));
         let hints = self.hints(&example);
+        let store = vec![format!("--store={}", store.join(","))];
         let cluster = Cluster {
             title: "Synod mesh".into(),
             number,
             has_leader: false,
             quorum: None,
-            node_flags: [agent.arguments(), vec![format!("--store={}", store.join(","))]].concat(),
+            node_flags: [agent.arguments(), self.export.arguments(), store].concat(),
             ignored_variables: Vec::new(),
             hints: Box::new(move |_| {
                 LazyCell::force(&proxy); // The hints must work as soon as they are printed.

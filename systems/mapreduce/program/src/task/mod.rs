@@ -15,6 +15,7 @@ use std::io;
 use mapreduce::interface::{Report, Work};
 use mapreduce::names::AttemptId;
 use mapreduce::publication::{self, Folders, Obstacle, Place};
+use spans::Span;
 
 use crate::plan::MARKER;
 use crate::storage::UNAVAILABLE;
@@ -23,7 +24,7 @@ use runs::LostMaps;
 use shuffle::Peers;
 use tracker::Tracker;
 
-/// Runs an attempt to its end.
+/// Runs an attempt to its end. It is sampled like a request.
 pub fn run(job: &LocalJob, id: AttemptId, work: &Work, peers: &Peers, tracker: &Tracker) -> Report {
     let mut obstacle = None;
     let mut attempt = || match work {
@@ -38,7 +39,12 @@ pub fn run(job: &LocalJob, id: AttemptId, work: &Work, peers: &Peers, tracker: &
         Work::Publish(parts) => publish(job, parts, tracker).map(|found| obstacle = found),
         Work::Clean => job.storage.remove(&job.plan.staging),
     };
-    match attempt().map_err(io::Error::downcast) {
+    let mut span = Span::server("task", None);
+    span.rename(format_args!("{} task", id.task.stage));
+    span.set("attempt", id.to_string().as_str());
+    // The text of an error may quote records.
+    let result = span.run(&mut attempt).inspect_err(|error| span.fail(error.kind()));
+    match result.map_err(io::Error::downcast) {
         Ok(()) => match obstacle {
             None => Report::Done(tracker.counters()),
             Some(obstacle) => Report::Obstructed(format!("{}: {obstacle}", job.plan.output)),

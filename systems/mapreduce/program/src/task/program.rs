@@ -129,10 +129,11 @@ pub fn run(
     };
     let watched = abort_on(tracker.watch(&group.lifeline));
     let ((reading, ended), silent_since) = (mpsc::channel(), &Mutex::new(None));
+    let trace = spans::current();
     let cause = thread::scope(|scope| {
         let feeder = scope.spawn(|| {
             let mut feed = Feed { pipe, buffer: Vec::new(), has_failed, tracker };
-            abort_on(fill(&mut feed).and_then(|()| feed.flush()))
+            abort_on(spans::inside(trace, || fill(&mut feed)).and_then(|()| feed.flush()))
         });
         let listener = scope.spawn(|| abort_on(read_errors(errors, context)));
         let waiter = scope.spawn(move || {

@@ -5,5 +5,6 @@ mod failures;
 mod jobs;
 mod stored;
 mod support;
+mod traces;
 
 pinned::tests!(&[synod_mapreduce::simulation::entry()]);

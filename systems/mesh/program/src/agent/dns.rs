@@ -8,6 +8,7 @@ use std::time::Duration;
 use mesh::dns::Transport;
 use model::Random;
 use node::LimitedPort;
+use spans::Span;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
@@ -49,6 +50,7 @@ async fn answer(running: &Running, stream: &mut BufReader<TcpStream>) -> io::Res
 }
 
 fn respond(running: &Running, query: &[u8], transport: Transport) -> Option<Vec<u8>> {
+    let _span = Span::server("DNS query", None);
     // A client that asks for A and AAAA in turns would see only every other value of a count.
     let turn = Random::new(running.counts.queries.fetch_add(1, Relaxed)).bits() as usize;
     running.read(|agent| running.zone.respond(agent, query, transport, turn))

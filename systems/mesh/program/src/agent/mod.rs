@@ -19,6 +19,7 @@ use mesh::gossip::State;
 use mesh::{Agent, Command, Input, Output, Reply, StoreRequest, Timer};
 use model::{Choices, Effect, Out, Process, Random};
 use node::request_queue::lock;
+use spans::Context;
 use tokio::sync::{Notify, broadcast, mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 use tracing::{info, warn};
@@ -45,7 +46,7 @@ pub struct Running {
     pub counts: Counts,
     network: Network,
     /// The queues of the store's writer and of its follower.
-    requests: [mpsc::UnboundedSender<StoreRequest>; 2],
+    requests: [mpsc::UnboundedSender<(StoreRequest, Option<Context>)>; 2],
     earlier_timer: Notify,
 }
 
@@ -63,6 +64,8 @@ struct Core {
     queue: BTreeSet<(Instant, Timer)>,
     calls: BTreeMap<u64, oneshot::Sender<Reply>>,
     last_call: u64,
+    /// A call whose trace continues in the next write. A write has the changes of many calls.
+    traced: Option<(u64, Context)>,
 }
 
 impl Running {
@@ -75,10 +78,10 @@ impl Running {
         network: Network,
     ) -> Arc<Running> {
         let out = Out::new(Choices::Seeded(Random::new(RandomState::new().hash_one(0))));
-        let (deadlines, queue, calls) = Default::default();
+        let (deadlines, queue, calls, traced) = Default::default();
         let [(writes, writer), (reads, follower)] = [(); 2].map(|()| mpsc::unbounded_channel());
         let running = Arc::new(Running {
-            core: Mutex::new(Core { agent, out, deadlines, queue, calls, last_call: 0 }),
+            core: Mutex::new(Core { agent, out, deadlines, queue, calls, last_call: 0, traced }),
             zone,
             store,
             files,
@@ -111,6 +114,9 @@ impl Running {
             let core = &mut *lock(&self.core);
             core.last_call += 1;
             core.calls.insert(core.last_call, sender);
+            if core.traced.is_none_or(|(_, context)| !context.is_sampled) {
+                core.traced = spans::current().map(|context| (core.last_call, context));
+            }
             core.last_call
         };
         self.input(Input::Call(call, command));
@@ -145,7 +151,10 @@ impl Running {
     /// Carries an output out without waiting. A receiver may be gone, so errors are ignored.
     fn carry_out(self: &Arc<Self>, output: Output, core: &mut Core) {
         match output {
-            Output::Reply(call, reply) => _ = core.calls.remove(&call).map(|it| it.send(reply)),
+            Output::Reply(call, reply) => {
+                core.traced.take_if(|(traced, _)| *traced == call);
+                _ = core.calls.remove(&call).map(|it| it.send(reply));
+            }
             Output::Packet(to, messages) => self.network.send(to, &messages),
             Output::Exchange(to) => gossip::exchange_later(self.clone(), to),
             Output::Probe(number, target, timeout) => {
@@ -156,8 +165,9 @@ impl Running {
                 });
             }
             Output::Store(request) => {
-                _ = self.requests[usize::from(matches!(request, StoreRequest::Follow(_)))]
-                    .send(request);
+                let traced = core.traced.take_if(|_| matches!(request, StoreRequest::Write { .. }));
+                let queue = &self.requests[usize::from(matches!(request, StoreRequest::Follow(_)))];
+                _ = queue.send((request, traced.map(|(_, context)| context)));
             }
             Output::Recovered => {}
             Output::Changed(service) => {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use clap::{Args, value_parser};
 use commands::failure::Failure;
+use commands::service::export::{self, ExportFlags};
 use commands::service::log::{Log, LogFlags};
 use commands::service::stop::watch_for_stop;
 use commands::service::systemd::Systemd;
@@ -92,6 +93,8 @@ pub struct Serve {
     #[command(flatten)]
     log: LogFlags,
     #[command(flatten)]
+    export: ExportFlags,
+    #[command(flatten)]
     access: AccessFlags,
     #[command(flatten)]
     store: StoreFlags,
@@ -128,6 +131,7 @@ impl Serve {
         let (zone, access, store) = (self.agent.zone()?, self.access.load()?, self.store.load()?);
         let files = api::files::read(&self.services).map_err(Failure::new)?;
         let agent = Agent::new(self.settings(zone.datacenter())?, None);
+        let _exporter = export::start(self.export.settings("mesh", agent.name()))?;
         let (network, packets) = Network::open(peers, self.agent.wire()?).map_err(busy(peers))?;
         let open = |address, limit| LimitedPort::open(address, limit).map_err(busy(address));
         let (clients, exchanges) =

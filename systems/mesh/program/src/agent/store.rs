@@ -6,6 +6,7 @@
 //! | `ROOT/AGENT/ID` | `{"format":1,"instance":{...}}` |
 
 use std::path::PathBuf;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +20,7 @@ use mesh::{Change, Input, Instance, StoreRequest, StoreResponse};
 use pb::request_op::Request::{self, RequestDeleteRange, RequestPut, RequestRange};
 use prost::Message;
 use serde::{Deserialize, Serialize};
+use spans::{Context, Kind, Span};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::{sleep, timeout};
 
@@ -103,14 +105,21 @@ impl StoreFlags {
 }
 
 /// Answers the requests of one queue, one at a time.
-pub async fn serve(running: Arc<Running>, mut requests: UnboundedReceiver<StoreRequest>) {
+pub async fn serve(
+    running: Arc<Running>,
+    mut requests: UnboundedReceiver<(StoreRequest, Option<Context>)>,
+) {
     let name = running.read(|agent| agent.name().to_string());
     let mut link = Link::new(&running.store, model::Fingerprint::of(&name) as u16);
-    while let Some(request) = requests.recv().await {
+    while let Some((request, context)) = requests.recv().await {
         let is_read = matches!(request, StoreRequest::Follow(_));
         let result = match request {
             StoreRequest::Claim => link.claim(&name).await,
-            StoreRequest::Write { guard, changes } => link.write(&name, guard, changes).await,
+            StoreRequest::Write { guard, changes } => {
+                let mut span = Span::below(context, "write to the store", Kind::Client);
+                let written = span.around(pin!(link.write(&name, guard, changes))).await;
+                written.inspect_err(|why| span.fail(why))
+            }
             StoreRequest::Follow(None) => link.read_all().await,
             StoreRequest::Follow(Some(after)) => link.follow(after).await,
         };

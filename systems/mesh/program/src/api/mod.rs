@@ -9,6 +9,7 @@ mod views;
 
 use std::convert::Infallible;
 use std::path::PathBuf;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -30,6 +31,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use node::LimitedPort;
 use node::tls::{Credentials, TlsFiles};
 use percent_encoding::percent_decode_str;
+use spans::Span;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
@@ -145,10 +147,16 @@ async fn converse(
     access: &Access,
     stream: impl AsyncRead + AsyncWrite + Unpin,
 ) {
-    let service = service_fn(|request| async {
+    let service = service_fn(|request: Request<Incoming>| async {
         running.counts.requests.fetch_add(1, Relaxed);
         let refuse = |Refusal(status, why)| response(status, TEXT, why + "\n");
-        Ok::<_, Infallible>(respond(running, access, request).await.unwrap_or_else(refuse))
+        let name = if request.method() == Method::PUT { "change" } else { "query" };
+        let caller = request.headers().get(spans::HEADER).map(HeaderValue::as_bytes);
+        let mut span = Span::server(name, caller);
+        let response = span.around(pin!(respond(running, access, request))).await;
+        let response = response.unwrap_or_else(refuse);
+        span.answer(response.status().as_u16());
+        Ok::<_, Infallible>(response)
     });
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).max_buf_size(64 << 10);

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::{Value, json};
-use testkit::{Cluster, Running, free_ports, wait_for};
+use testkit::{Cluster, Collector, Running, free_ports, wait_for};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-mesh");
 
@@ -98,6 +98,24 @@ fn instances_follow_their_checks_and_outlive_their_agent() {
     assert_eq!(a.process.stop().code, Some(0));
     wait_for("the removal", || (b.put("force-leave/a", Value::Null) == 200).then_some(()));
     b.expect("", &[]);
+}
+
+#[test]
+fn a_trace_follows_a_registration_into_the_store() {
+    let collector = Collector::beside(PROGRAM);
+    let store = Cluster::prepared(store_program(), 1, &[&collector.flag()], |_| {});
+    let agent = Agent::start(&store, "a", &format!("{} --trace-one-in=0", collector.flag()));
+    let mut looks = 1..;
+    let spans = wait_for("a change with a span of the store", || {
+        // A write that is repeated after a failure is in no trace, so further ones follow.
+        if let Some(look) = looks.next().filter(|look| look % 100 == 1) {
+            let caller = format!("traceparent: 00-{look:032x}-0000000000000007-01\r\n");
+            let web = json!({ "Name": "web", "Port": look }).to_string();
+            agent.send("PUT /v1/agent/service/register", &caller, &web);
+        }
+        collector.find("change", ("service", "etcd"))
+    });
+    assert!(spans.iter().any(|span| span["parent_id"] == "0000000000000007"), "{spans:?}");
 }
 
 #[test]
