@@ -19,9 +19,6 @@ use crate::link_faults::LinkFaults;
 /// How long the nodes may take to listen: many times what starting one takes on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// How often the cluster is started on other ports if another process has taken one.
-const ATTEMPTS: usize = 5;
-
 /// The program whose command `serve` is a node.
 #[derive(Clone, Debug)]
 pub struct Program {
@@ -94,21 +91,13 @@ impl Cluster {
                 "the plan is for {nodes} nodes; one machine runs at most {MAX_NODES}"
             ));
         }
-        let mut attempts = 0;
-        loop {
-            attempts += 1;
-            let mut cluster = Cluster::new(program, folder, nodes, seed)?;
-            cluster.founders = NodeSet::first(founders);
-            for node in NodeId::first(founders) {
-                cluster.restart(node)?;
-            }
-            match cluster.wait_until_all_listen() {
-                // Ports that were free may have been taken before the nodes started.
-                Err(why) if why.contains("is in use") && attempts < ATTEMPTS => {}
-                Err(why) => return Err(why),
-                Ok(()) => return Ok(cluster),
-            }
+        let mut cluster = Cluster::new(program, folder, nodes, seed)?;
+        cluster.founders = NodeSet::first(founders);
+        for node in NodeId::first(founders) {
+            cluster.restart(node)?;
         }
+        cluster.wait_until_all_listen()?;
+        Ok(cluster)
     }
 
     fn new(program: &Program, folder: &Path, nodes: usize, seed: u64) -> Result<Cluster, String> {

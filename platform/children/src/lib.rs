@@ -5,5 +5,6 @@ mod ports;
 mod process;
 
 pub use nodes::{NodeOutput, NodeProcesses};
-pub use ports::{MAX_NODES, PORTS_PER_NODE, free_ports};
 pub use process::{Exit, Output, Process, kill};
+
+pub use self::ports::{MAX_NODES, PORTS_PER_NODE, free_ports};

@@ -81,16 +81,10 @@ impl Cluster {
     /// Starts all nodes on the cluster's folder, and waits until a majority agrees on a leader.
     /// Returns how `up` exited if that does not happen.
     pub fn start(&mut self) -> Result<(), Exit> {
-        loop {
-            self.base_port = free_ports(self.nodes);
-            let arguments = self.up_arguments(self.nodes, self.base_port);
-            self.up = Some(spawn(&self.program, Source::Up, &arguments, self.sender.clone()));
-            match self.wait_until_ready() {
-                // Another process took a port that was free.
-                Err(exit) if exit.stderr.contains("is in use") => {}
-                result => return result,
-            }
-        }
+        self.base_port = free_ports(self.nodes);
+        let arguments = self.up_arguments(self.nodes, self.base_port);
+        self.up = Some(spawn(&self.program, Source::Up, &arguments, self.sender.clone()));
+        self.wait_until_ready()
     }
 
     /// Returns the arguments with which the program starts a cluster on this cluster's folder.

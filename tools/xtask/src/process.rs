@@ -1,9 +1,7 @@
 //! Runs other programs, in the foreground or in the background.
 
 use std::ffi::OsStr;
-use std::net::TcpListener;
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -163,21 +161,6 @@ pub fn resident_mib(pid: u64) -> Result<f64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.strip_suffix("kB"));
     Ok(line.context("the process has no memory")?.trim().parse::<f64>()? / 1024.0)
-}
-
-/// Returns the first of `count` adjacent free ports of the loopback interface.
-pub fn free_ports(count: u16) -> Result<u16> {
-    // These lie below the ports that the system gives to outgoing connections, one of which could
-    // otherwise take the port of a node that restarts.
-    const FIRST: u32 = 25_000;
-    const PORTS: u32 = 7_000;
-    static USED: AtomicU32 = AtomicU32::new(0);
-    let mut candidates = (0..100).map(|_| {
-        let used = USED.fetch_add(count.into(), Ordering::Relaxed);
-        (FIRST + (std::process::id() % 70 * 100 + used) % PORTS) as u16
-    });
-    let is_free = |port| TcpListener::bind(("127.0.0.1", port)).is_ok();
-    candidates.find(|&first| (first..first + count).all(is_free)).context("no ports are free")
 }
 
 fn describe(command: &Command) -> String {

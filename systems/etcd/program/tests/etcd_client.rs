@@ -441,20 +441,16 @@ fn a_folder_is_locked_while_it_is_in_use() {
 #[test]
 fn a_port_in_use_is_reported_and_no_process_is_left_running() {
     for offset in [10, 11] {
-        // If another process takes a port first, try again.
-        let (taken, exit) = loop {
-            let base = testkit::free_ports(3);
-            let Ok(taken) = TcpListener::bind(("127.0.0.1", base + offset)) else { continue };
-            let folder = tempfile::tempdir().unwrap();
-            let exit = cluster::run_until_exit(&[
-                "up".to_string(),
-                format!("--base-port={base}"),
-                format!("--data={}", folder.path().join("data").display()),
-            ]);
-            assert!(!runs_in(folder.path()), "the other nodes must have exited, too");
-            assert!(!folder.path().join("data").exists(), "no cluster was founded: {exit}");
-            break (taken, exit);
-        };
+        let base = testkit::free_ports(3);
+        let taken = TcpListener::bind(("127.0.0.1", base + offset)).unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let exit = cluster::run_until_exit(&[
+            "up".to_string(),
+            format!("--base-port={base}"),
+            format!("--data={}", folder.path().join("data").display()),
+        ]);
+        assert!(!runs_in(folder.path()), "the other nodes must have exited, too");
+        assert!(!folder.path().join("data").exists(), "no cluster was founded: {exit}");
         assert_eq!(exit.code, Some(2), "{exit}");
         let address = taken.local_addr().unwrap().to_string();
         let (address, stderr) = (address.as_str(), exit.stderr.as_str());

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::install::debian;
 use crate::measure::{Benchmark, Round, Samples};
-use crate::process::{Run, command, free_ports};
+use crate::process::{Run, command};
 use crate::system::{Check, System};
 use crate::workspace::{find_program, is_ci, kept_folder, root};
 
@@ -92,7 +92,7 @@ fn build_c_programs(folder: &Path) -> Result<PathBuf> {
 fn calls(round: &Round, samples: &mut Samples) -> Result<()> {
     let milliseconds = 1000 * round.size.seconds;
     for contender in &round.contenders {
-        let (folder, port) = (tempfile::tempdir()?, free_ports(1)?);
+        let (folder, port) = (tempfile::tempdir()?, ports::reserve(1));
         let (program, address) = (absolute(&contender.program)?, format!("127.0.0.1:{port}"));
         let example = |words: String| {
             let mut example = command(&program, &format!("example {words}"));

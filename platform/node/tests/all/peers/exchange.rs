@@ -6,7 +6,7 @@ use mio::Poll;
 use model::NodeId;
 use node::peers::{CloseReason, MAX_FRAME, MAX_QUEUED_BYTES, PeerEvent, Peers, PeersError};
 
-use super::{CLUSTER, TOKENS, TestCluster, free_address};
+use super::{CLUSTER, TOKENS, TestCluster};
 
 #[test]
 fn three_nodes_exchange_frames_in_order() {
@@ -150,7 +150,7 @@ fn errors_name_a_port_in_use_and_invalid_arguments() {
         |peers, listen, tokens| Peers::new(NodeId(0), CLUSTER, listen, peers, registry(), tokens);
     let error = open(vec![], address, 0..TOKENS).unwrap_err();
     assert!(error.to_string().contains(&address.to_string()), "{error}");
-    let free = free_address();
+    let free = ports::reserve_address();
     let error = open(vec![], free, 0..5).unwrap_err();
     assert!(matches!(error, PeersError::TooFewTokens { given: 5, .. }), "{error}");
     let error = open(vec![(NodeId(0), address.into())], free, 0..TOKENS).unwrap_err();

@@ -4,7 +4,7 @@ mod exchange;
 mod invalid_connections;
 mod pins;
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use mio::{Events, Poll};
@@ -38,7 +38,7 @@ impl TestCluster {
         TestCluster {
             poll: Poll::new().unwrap(),
             poll_events: Events::with_capacity(256),
-            addresses: (0..count).map(|_| free_address()).collect(),
+            addresses: (0..count).map(|_| ports::reserve_address()).collect(),
             nodes: (0..count).map(|_| None).collect(),
             received: vec![Vec::new(); count],
             events: Vec::new(),
@@ -116,19 +116,6 @@ impl TestCluster {
         while !done(self) {
             assert!(start.elapsed() < TIMEOUT, "waited too long until {what}: {:?}", self.events);
             self.run_iteration();
-        }
-    }
-}
-
-/// Returns an address with a free port below the range of ephemeral ports. An outgoing connection
-/// could take an ephemeral port while the node that listens on it restarts.
-pub fn free_address() -> SocketAddr {
-    use std::hash::{BuildHasher, Hasher, RandomState};
-    loop {
-        let port = 10_000 + (RandomState::new().build_hasher().finish() % 20_000) as u16;
-        let address = SocketAddr::from(([127, 0, 0, 1], port));
-        if TcpListener::bind(address).is_ok() {
-            return address;
         }
     }
 }

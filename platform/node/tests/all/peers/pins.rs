@@ -67,7 +67,7 @@ fn an_impostor_does_not_replace_the_connection_of_a_member() {
             (registry.try_clone().unwrap(), 2 * super::TOKENS..3 * super::TOKENS);
         cluster.stop(2);
         let impostor =
-            super::Peers::new(NodeId(1), number, super::free_address(), peers, registry, tokens);
+            super::Peers::new(NodeId(1), number, ports::reserve_address(), peers, registry, tokens);
         cluster.nodes[2] = Some(impostor.unwrap());
         cluster.node(2).use_credentials(all[2].clone());
         cluster.events.clear();

@@ -13,7 +13,6 @@ use served::{Exit, Peer, Peers};
 use tempfile::tempdir;
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use crate::peers::free_address;
 use adder::{Adder, Call};
 
 const ENGINE: Engine = Engine::new(250, Protocol::Own);
@@ -29,7 +28,7 @@ struct Running {
 }
 
 fn config(me: u16, data: &Path) -> Config {
-    Config::new(NodeId(me), 7, ENGINE, data.into(), free_address())
+    Config::new(NodeId(me), 7, ENGINE, data.into(), ports::reserve_address())
 }
 
 impl Running {
@@ -153,7 +152,7 @@ async fn a_node_outlives_more_peers_than_it_can_have_at_a_time() {
     let second = Running::start(&config(64, &data.path().join("64"))).await;
     // These never run. The node must still forget them.
     for member in (100..300).map(NodeId) {
-        let members = vec![Peer { member, urls: vec![free_address().to_string()] }];
+        let members = vec![Peer { member, urls: vec![ports::reserve_address().to_string()] }];
         first.handle.call(Call::Meet(Peers { members, removed: vec![] }), 0).await.unwrap();
     }
     first.meet(&second, vec![]).await;

@@ -33,9 +33,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The unit of the times in `/proc/PID/stat` in microseconds, on all of Linux' common platforms.
 const CLOCK_TICK: f64 = 10_000.0;
 
-/// How often a cluster is started on other ports if another process has taken one.
-const ATTEMPTS: usize = 5;
-
 /// Starts a cluster in a new folder within `parent`, measures it for `time`, and kills its leader.
 ///
 /// # Errors
@@ -47,18 +44,10 @@ pub fn run(
     time: Duration,
     parent: &Path,
 ) -> Result<Run, String> {
-    let mut attempts = 1;
-    loop {
-        let folder = tempfile::Builder::new().prefix("synod-compare-").tempdir_in(parent);
-        let folder = folder.map_err(|error| format!("cannot use {}: {error}", parent.display()))?;
-        match Cluster::start(order, nodes, folder.path()) {
-            Err(why) if why.contains("is in use") && attempts < ATTEMPTS => attempts += 1,
-            started => {
-                let runtime = runtime().map_err(|failure| failure.to_string())?;
-                return runtime.block_on(started?.measure(clients, time));
-            }
-        }
-    }
+    let folder = tempfile::Builder::new().prefix("synod-compare-").tempdir_in(parent);
+    let folder = folder.map_err(|error| format!("cannot use {}: {error}", parent.display()))?;
+    let runtime = runtime().map_err(|failure| failure.to_string())?;
+    runtime.block_on(Cluster::start(order, nodes, folder.path())?.measure(clients, time))
 }
 
 /// A cluster that `up` runs. Dropping it stops all nodes.

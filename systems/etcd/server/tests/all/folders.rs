@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::mpsc;
@@ -55,8 +54,7 @@ fn serve_over(
     wal: Option<&Path>,
     new_keys: &[&'static str],
 ) -> Result<String, Error> {
-    let ports = [0; 2].map(|_| TcpListener::bind("127.0.0.1:0").unwrap());
-    let [clients, peers] = ports.map(|port| port.local_addr().unwrap());
+    let [clients, peers] = [ports::reserve_address(), ports::reserve_address()];
     let members = vec![Addresses { clients: clients.into(), peers: peers.into() }];
     let usual = Config::founder(NodeId(0), IDENTITY.cluster, members, data.into());
     let config = Config { checkpoint_bytes: 4096, ..usual };

@@ -2,7 +2,7 @@
 //! fault injection or checking, so it is a quick test of the whole server.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::mpsc;
@@ -57,11 +57,6 @@ fn stop(nodes: Vec<Node>) {
     }
 }
 
-fn free_address() -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("There is a free port.");
-    listener.local_addr().expect("The port has an address.")
-}
-
 fn client(member: &Addresses) -> KvClient<Channel> {
     let endpoint = Endpoint::from_shared(format!("http://{}", member.clients));
     KvClient::new(endpoint.expect("The address is valid.").timeout(TIMEOUT).connect_lazy())
@@ -83,7 +78,10 @@ async fn get(member: &Addresses, key: &'static str) -> Vec<u8> {
 #[test]
 fn a_cluster_serves_reads_and_writes_and_keeps_its_data_after_a_restart() {
     let members: Vec<Addresses> = (0..3)
-        .map(|_| Addresses { clients: free_address().into(), peers: free_address().into() })
+        .map(|_| Addresses {
+            clients: ports::reserve_address().into(),
+            peers: ports::reserve_address().into(),
+        })
         .collect();
     let data = tempfile::tempdir().expect("A folder can be created.");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
@@ -124,7 +122,10 @@ fn a_cluster_serves_reads_and_writes_and_keeps_its_data_after_a_restart() {
 
 #[test]
 fn a_checkpoint_replaces_the_beginning_of_the_log() {
-    let members = vec![Addresses { clients: free_address().into(), peers: free_address().into() }];
+    let members = vec![Addresses {
+        clients: ports::reserve_address().into(),
+        peers: ports::reserve_address().into(),
+    }];
     let data = tempfile::tempdir().expect("A folder can be created.");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.expect("A runtime can be created.");
@@ -160,7 +161,10 @@ fn a_checkpoint_replaces_the_beginning_of_the_log() {
 /// A full store refuses writes with etcd's error until clients have made room.
 #[test]
 fn a_full_store_accepts_deletes_and_then_writes_again() {
-    let members = vec![Addresses { clients: free_address().into(), peers: free_address().into() }];
+    let members = vec![Addresses {
+        clients: ports::reserve_address().into(),
+        peers: ports::reserve_address().into(),
+    }];
     let data = tempfile::tempdir().expect("A folder can be created.");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.expect("A runtime can be created.");
@@ -196,12 +200,15 @@ fn a_full_store_accepts_deletes_and_then_writes_again() {
 /// Clients on the same machine can use a Unix socket instead of a port.
 #[test]
 fn a_node_listens_at_a_unix_socket_and_for_metrics() {
-    let members = vec![Addresses { clients: free_address().into(), peers: free_address().into() }];
+    let members = vec![Addresses {
+        clients: ports::reserve_address().into(),
+        peers: ports::reserve_address().into(),
+    }];
     let data = tempfile::tempdir().expect("A folder can be created.");
     let file = data.path().join("socket");
     // An earlier process has left its socket.
     drop(std::os::unix::net::UnixListener::bind(&file).expect("A socket can be created."));
-    let metrics = free_address();
+    let metrics = ports::reserve_address();
     let listen =
         Listen { sockets: vec![file.clone()], metrics: vec![metrics], ..Listen::default() };
     let usual = Config::founder(NodeId(0), 7, members.clone(), data.path().join("n0"));

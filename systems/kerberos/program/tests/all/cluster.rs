@@ -87,8 +87,7 @@ fn a_node_does_not_serve_with_another_master_key_or_realm() {
     ] {
         let arguments = [site.0.serve_arguments(0), flags].concat();
         let exit = Running::spawn(PROGRAM, &arguments).wait_for_exit();
-        // Another test may have taken the port since the stop.
-        assert!(exit.stderr.contains(text) || exit.stderr.contains("is in use"), "{exit}");
+        assert!(exit.stderr.contains(text), "{exit}");
     }
     fs::remove_file(right).unwrap();
     assert!(site.0.start().unwrap_err().stderr.contains("put it back"));
@@ -100,19 +99,16 @@ fn a_node_that_joins_with_another_master_key_does_not_cost_the_majority() {
     site.run(0, "list").unwrap();
     let wrong = site.folder().join("other.key");
     fs::write(&wrong, "0123456789abcdef".repeat(4)).unwrap();
-    let exit = wait_for("free ports", || {
-        let port = free_ports(1);
-        let arguments = [
-            "serve".into(),
-            "--with-parent".into(),
-            format!("--data={}", site.folder().join(port.to_string()).display()),
-            format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1),
-            format!("--join={}", site.0.peer_endpoint(0)),
-            format!("--master-key-file={}", wrong.display()),
-        ];
-        let exit = Running::spawn(PROGRAM, &arguments).wait_for_exit();
-        Some(exit).filter(|exit| !exit.stderr.contains("is in use"))
-    });
+    let port = free_ports(1);
+    let arguments = [
+        "serve".into(),
+        "--with-parent".into(),
+        format!("--data={}", site.folder().join(port.to_string()).display()),
+        format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1),
+        format!("--join={}", site.0.peer_endpoint(0)),
+        format!("--master-key-file={}", wrong.display()),
+    ];
+    let exit = Running::spawn(PROGRAM, &arguments).wait_for_exit();
     assert!(exit.stderr.contains("another master key"), "{exit}");
     assert!(exit.stderr.contains("leaves the cluster"), "{exit}");
     assert!(exit.stderr.contains("join again with the right flags"), "{exit}");

@@ -109,7 +109,7 @@ fn every_read_that_meets_new_damage_has_a_warning() {
 #[test]
 fn chaos_finds_no_violation() {
     let (is_ok, output) = run("chaos --seconds=2");
-    assert!(is_ok && output.contains("no violation") || output.contains("is in use"), "{output}");
+    assert!(is_ok && output.contains("no violation"), "{output}");
 }
 
 #[test]

@@ -39,22 +39,16 @@ pub fn run(words: &str) -> (bool, String) {
 impl Server {
     /// Runs `serve`, or `up` if the flags begin with `--nodes`.
     pub fn start(data: &Path, flags: &str) -> Server {
-        loop {
-            let port = testkit::free_ports(3);
-            let words = match flags.starts_with("--nodes") {
-                true => format!("up --base-port={port} --with-parent {flags}"),
-                false => format!("serve --listen=127.0.0.1:{port} --with-parent {flags}"),
-            };
-            let mut words = Vec::from_iter(words.split_whitespace().map(String::from));
-            words.extend(["--json".into(), format!("--data={}", data.display())]);
-            let mut process = Running::spawn(PROGRAM, &words);
-            let wait = std::panic::AssertUnwindSafe(|| process.wait_for("ready"));
-            match std::panic::catch_unwind(wait) {
-                Ok(()) => return Server { port, process },
-                // Another test has taken a port since it was free.
-                Err(_) => assert!(process.wait_for_exit().stderr.contains("is in use")),
-            }
-        }
+        let port = testkit::free_ports(3);
+        let words = match flags.starts_with("--nodes") {
+            true => format!("up --base-port={port} --with-parent {flags}"),
+            false => format!("serve --listen=127.0.0.1:{port} --with-parent {flags}"),
+        };
+        let mut words = Vec::from_iter(words.split_whitespace().map(String::from));
+        words.extend(["--json".into(), format!("--data={}", data.display())]);
+        let mut process = Running::spawn(PROGRAM, &words);
+        process.wait_for("ready");
+        Server { port, process }
     }
 
     pub fn send(&self, drafts: &[Draft]) {

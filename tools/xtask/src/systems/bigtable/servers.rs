@@ -12,7 +12,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::install;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 use crate::workspace::{find_program, kept_folder, release_program, root};
 
 /// Returns a command of Go in the module with Google's client.
@@ -53,7 +53,7 @@ impl Servers {
                 release_program(service)?;
             }
         }
-        let (first, folder) = (free_ports(10 * nodes.max(3))?, tempfile::tempdir()?);
+        let (first, folder) = (ports::reserve(10 * nodes.max(3)), tempfile::tempdir()?);
         up.args(["--json", &format!("--nodes={nodes}"), &format!("--base-port={first}"), "--data"]);
         let mut parent = up.arg(folder.path().join("data")).stdout(Stdio::piped()).start()?;
         let output = parent.child.stdout.take().context("`up` has no output")?;
@@ -79,7 +79,7 @@ impl Servers {
 
     /// Starts the emulator of [`go_program`].
     pub fn emulator(program: &Path) -> Result<Servers> {
-        let port = free_ports(1)?;
+        let port = ports::reserve(1);
         let mut parent = command(program, &format!("emulator 127.0.0.1:{port}")).start()?;
         parent
             .wait_for(Duration::from_secs(30), || Ok(TcpStream::connect(("127.0.0.1", port))?))?;

@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use tempfile::TempDir;
 
 use crate::install::debian;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 use crate::workspace::{find_program, release_program};
 
 const START_TIMEOUT: Duration = Duration::from_secs(120);
@@ -54,7 +54,7 @@ impl Site {
     pub fn start(program: &Path) -> Result<Site> {
         debian("fusermount3", "fuse3")?;
         provide_gfs(program)?;
-        let (folder, port) = (tempfile::tempdir()?, free_ports(30)?);
+        let (folder, port) = (tempfile::tempdir()?, ports::reserve(30));
         fs::set_permissions(&folder, Permissions::from_mode(0o755))?;
         let mut site = Site {
             mounts: BTreeMap::new(),

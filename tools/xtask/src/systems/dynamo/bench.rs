@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::cassandra::{Cassandra, Operation};
 use crate::measure::{Benchmark, Contender, Round, Samples};
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -68,7 +68,7 @@ struct Cluster {
 
 impl Cluster {
     fn start(program: &Path, is_peer: bool, count: u16, profile: Option<&Path>) -> Result<Cluster> {
-        let (first, folder) = (free_ports(10 * count)?, tempfile::tempdir()?);
+        let (first, folder) = (ports::reserve(10 * count), tempfile::tempdir()?);
         let ports = Vec::from_iter((0..count).map(|node| first + 10 * node));
         let members = ports.iter().map(|port| format!("127.0.0.1:{port}/127.0.0.1:{}", port + 1));
         let (members, mut nodes) = (Vec::from_iter(members).join(","), Vec::new());

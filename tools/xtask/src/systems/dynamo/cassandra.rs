@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use super::cql::Connection;
 use crate::java::Project;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 
 const SERVER: Project = Project("systems/dynamo/conformance/cassandra");
 
@@ -86,7 +86,7 @@ impl Cassandra {
     /// Starts the nodes, and waits until each one can use a table that all of them replicate.
     pub fn start() -> Result<Cassandra> {
         let (libraries, folder) = (SERVER.libraries()?, tempfile::tempdir()?);
-        let first = free_ports(30)?;
+        let first = ports::reserve(30);
         let ports = [first, first + 10, first + 20];
         let seeds = ports.map(|port| format!("127.0.0.1:{}", port + 1)).join(",");
         let mut nodes = Vec::new();

@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use crate::install;
-use crate::process::{Run, command, free_ports};
+use crate::process::{Run, command};
 use crate::system::{Check, SuiteOptions};
 use crate::workspace::{in_root, kept_folder};
 
@@ -75,7 +75,7 @@ fn differential(program: &Path, count_and_seed: [&str; 2]) -> Result<()> {
 
 fn script(python: PathBuf, name: &str, program: &Path) -> Result<Command> {
     let mut script = in_root(python, &format!("-B systems/dynamo/conformance/{name}.py"));
-    script.arg(program).arg(free_ports(40)?.to_string());
+    script.arg(program).arg(ports::reserve(40).to_string());
     Ok(script)
 }
 

@@ -11,7 +11,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 
 /// The time within which a node must serve or respond. etcd reads a million keys in 20 s.
 pub const TIMEOUT: Duration = Duration::from_secs(120);
@@ -26,7 +26,7 @@ pub struct Endpoint(u16);
 impl Endpoint {
     /// Returns the endpoints of a new cluster.
     pub fn free(nodes: u16) -> Result<Vec<Endpoint>> {
-        let first = free_ports(nodes * PORTS_PER_NODE)?;
+        let first = ports::reserve(nodes * PORTS_PER_NODE);
         Ok((0..nodes).map(|node| Endpoint(first + node * PORTS_PER_NODE)).collect())
     }
 

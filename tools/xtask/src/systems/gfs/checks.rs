@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 
 use super::hdfs;
 use crate::install;
-use crate::process::{Run, free_ports};
+use crate::process::Run;
 use crate::system::{Check, SuiteOptions};
 use crate::workspace::in_root;
 
@@ -60,7 +60,7 @@ fn clients(program: &Path) -> Result<()> {
 
 /// Runs a check with a temporary folder, and with the port of a real HDFS.
 fn with_hdfs(check: impl FnOnce(&Path, &str) -> Result<()>) -> Result<()> {
-    let (folder, port) = (tempfile::tempdir()?, free_ports(1)?);
+    let (folder, port) = (tempfile::tempdir()?, ports::reserve(1));
     let _hdfs = hdfs::start(folder.path(), port)?;
     check(folder.path(), &port.to_string())
 }
@@ -79,6 +79,6 @@ fn hadoop(program: &Path, class: &str, folder: &Path, hdfs_port: &str) -> Result
 
 fn script(python: PathBuf, name: &str, program: &Path) -> Result<Command> {
     let mut script = in_root(python, &format!("-B systems/gfs/conformance/{name}.py"));
-    script.arg(program).arg(free_ports(30)?.to_string());
+    script.arg(program).arg(ports::reserve(30).to_string());
     Ok(script)
 }

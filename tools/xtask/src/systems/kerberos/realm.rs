@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use tempfile::TempDir;
 
 use crate::install;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 use crate::workspace::find_program;
 
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -37,7 +37,7 @@ impl Realm {
     /// Runs `up`. `adapt` adds to its command.
     pub fn of_synod(program: &Path, nodes: u16, adapt: impl Fn(&mut Command)) -> Result<Realm> {
         let (port, folder, program) =
-            (free_ports(10 * nodes)?, tempfile::tempdir()?, absolute(program)?);
+            (ports::reserve(10 * nodes), tempfile::tempdir()?, absolute(program)?);
         let mut up = command(&program, &format!("up --data . --nodes {nodes} --base-port {port}"));
         adapt(up.current_dir(folder.path()).stdout(Stdio::null()));
         let ports = Vec::from_iter((0..nodes).map(|node| port + 10 * node));
@@ -53,7 +53,7 @@ impl Realm {
 
     /// Runs MIT's KDC with our usual limits, without a log, and with these flags.
     pub fn of_mit(flags: &str) -> Result<Realm> {
-        let (port, folder) = (free_ports(1)?, tempfile::tempdir()?);
+        let (port, folder) = (ports::reserve(1), tempfile::tempdir()?);
         let (address, path) = (format!("127.0.0.1:{port}"), folder.path().display());
         let configuration = format!(
             "[libdefaults]\ndefault_realm = SYNOD.TEST\ndns_lookup_kdc = false\n\

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use super::cluster::Cluster;
 use super::inputs::{Random, example, write_records, write_text};
 use crate::java::Project;
-use crate::process::{Run, command, free_ports};
+use crate::process::{Run, command};
 use crate::system::{Check, SuiteOptions};
 
 /// Hadoop streaming, with a program that runs many jobs.
@@ -190,7 +190,7 @@ impl Comparison {
 
     /// Runs the jobs on the cluster of `up`, with inputs and outputs in the GFS that it starts.
     fn run_on_gfs(&self, program: &Path, inputs: &[&str]) -> Result<()> {
-        let (port, gfs) = (free_ports(30)?, program.with_file_name("synod-gfs"));
+        let (port, gfs) = (ports::reserve(30), program.with_file_name("synod-gfs"));
         ensure!(gfs.exists(), "this check needs {}", gfs.display());
         let in_folder = |program: &Path, words: String| {
             let mut command = command(program, &words);

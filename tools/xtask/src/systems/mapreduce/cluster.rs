@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Result;
 use tempfile::TempDir;
 
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -22,7 +22,7 @@ pub struct Cluster {
 
 impl Cluster {
     pub fn start(program: &Path, count: u16) -> Result<Cluster> {
-        let (first, folder) = (free_ports(3 * count)?, tempfile::tempdir()?);
+        let (first, folder) = (ports::reserve(3 * count), tempfile::tempdir()?);
         fs::write(folder.path().join("token"), format!("token of {}", folder.path().display()))?;
         let ports = (0..count).map(|node| first + 3 * node).collect();
         let program = absolute(program)?;

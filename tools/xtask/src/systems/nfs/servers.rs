@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use tempfile::TempDir;
 
 use crate::install::debian;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 use crate::workspace::{find_program, release_program, root};
 
 pub const START_TIMEOUT: Duration = Duration::from_secs(120);
@@ -85,7 +85,7 @@ impl Server {
     /// Runs `up`, in a network of its own if one is given.
     pub fn of_synod(program: &Path, network: Option<Rc<Network>>) -> Result<Server> {
         gfs_of(program)?;
-        let (port, folder) = (free_ports(30)?, tempfile::tempdir()?);
+        let (port, folder) = (ports::reserve(30), tempfile::tempdir()?);
         let mut up =
             enter(network.as_deref(), absolute(program)?, &format!("up --base-port {port}"));
         let process = up.current_dir(folder.path()).stdout(Stdio::null()).start()?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 use tempfile::TempDir;
 
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 use crate::systems::bigtable::servers::go_program;
 use crate::workspace::{find_program, release_program};
 
@@ -30,7 +30,7 @@ impl Servers {
         {
             release_program(package)?;
         }
-        let port = free_ports(30)?;
+        let port = ports::reserve(30);
         Servers::start(
             program,
             port,
@@ -39,7 +39,7 @@ impl Servers {
     }
 
     pub fn of_google(program: &Path) -> Result<Servers> {
-        let port = free_ports(1)?;
+        let port = ports::reserve(1);
         let emulator = command(go_program()?, &format!("emulator 127.0.0.1:{port}"));
         Servers::start(program, port, emulator)
     }

@@ -10,7 +10,7 @@ use anyhow::{Result, ensure};
 use tempfile::TempDir;
 
 use super::clients::figure;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 
 /// The time that a server may take to start.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
@@ -27,7 +27,7 @@ pub struct Cluster {
 impl Cluster {
     /// Starts a new cluster. `adapt` adds to the command of each node.
     pub fn start(program: &Path, adapt: impl Fn(&mut Command)) -> Result<Cluster> {
-        let (first, folder) = (free_ports(30)?, tempfile::tempdir()?);
+        let (first, folder) = (ports::reserve(30), tempfile::tempdir()?);
         let ports = [first, first + 10, first + 20];
         let members = ports.map(|it| format!("127.0.0.1:{it}/127.0.0.1:{}", it + 1)).join(",");
         let mut commands = Vec::from_iter((0..ports.len()).map(|node| {

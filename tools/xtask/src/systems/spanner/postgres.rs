@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::clients::query;
 use super::cluster::TIMEOUT;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 use crate::workspace::is_ci;
 
 /// The folder in which Debian keeps the programs.
@@ -56,7 +56,7 @@ impl Postgres {
         if getuid().is_root() {
             std::os::unix::fs::chown(folder.path(), Some(NOBODY), Some(NOBODY))?;
         }
-        let mut postgres = Postgres { port: free_ports(2)?, servers: Vec::new(), folder };
+        let mut postgres = Postgres { port: ports::reserve(2), servers: Vec::new(), folder };
         let words = "-D primary -U postgres -A trust -E UTF8 --locale=C.UTF-8 --no-sync";
         postgres.command(&server.with_file_name("initdb"), words).read()?;
         let words = "-D primary -c default_transaction_isolation=serializable";

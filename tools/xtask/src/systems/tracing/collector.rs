@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 
 /// The time that a server has to start, and to respond.
 pub const PATIENCE: Duration = Duration::from_secs(60);
@@ -31,7 +31,7 @@ impl Collector {
 
     /// Does the same for several, with a command that has `up` and its flags.
     pub fn start_with(mut up: Command, nodes: u16) -> Result<Collector> {
-        let (port, folder) = (free_ports(10 * nodes)?, tempfile::tempdir()?);
+        let (port, folder) = (ports::reserve(10 * nodes), tempfile::tempdir()?);
         up.args([format!("--nodes={nodes}"), format!("--base-port={port}"), "--data".into()]);
         let mut process = up.arg(folder.path().join("data")).stdout(Stdio::null()).start()?;
         process.wait_for(PATIENCE, || get(port + 1, "/health"))?;

@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use tempfile::TempDir;
 
 use super::collector::{PATIENCE, get};
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 use crate::workspace::{find_program, kept_folder};
 
 /// The newest release in conda-forge. It has no OTLP, so it gets spans in its own protocol.
@@ -49,7 +49,7 @@ pub fn install() -> Result<PathBuf> {
 impl Jaeger {
     /// Starts it with a storage: `badger`, which it does not sync, or `memory` for 10,000 traces.
     pub fn start(program: &Path, storage: &str) -> Result<Jaeger> {
-        let (port, folder) = (free_ports(PORTS.len() as u16)?, tempfile::tempdir()?);
+        let (port, folder) = (ports::reserve(PORTS.len() as u16), tempfile::tempdir()?);
         let mut jaeger = command(program, "--log-level=error --collector.queue-size=20000");
         jaeger.args(PORTS.iter().zip(port..).map(|(flag, it)| format!("--{flag}=127.0.0.1:{it}")));
         match storage {

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::collector::{PATIENCE, get};
 use super::jaeger::PORTS;
 use crate::install;
-use crate::process::{Run, command, free_ports};
+use crate::process::{Run, command};
 use crate::system::SuiteOptions;
 use crate::workspace::{kept_folder, release_program};
 
@@ -29,7 +29,7 @@ pub fn send_to_jaeger(collector: &Path, _: &SuiteOptions) -> Result<()> {
     };
     let (etcd, bigtable) = (program("synod-etcd")?, program("synod-bigtable")?);
     program("synod-gfs")?;
-    let (port, folder) = (free_ports(80)?, tempfile::tempdir()?);
+    let (port, folder) = (ports::reserve(80), tempfile::tempdir()?);
     let flags = OTLP_PORTS.iter().chain(&PORTS).zip(port..);
     let mut jaeger = command(build()?, "--log-level=error --collector.otlp.enabled");
     jaeger.args(flags.map(|(flag, port)| format!("--{flag}=127.0.0.1:{port}")));

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 
 use crate::java::Project;
-use crate::process::{Run, free_ports};
+use crate::process::Run;
 use crate::system::{Check, SuiteOptions};
 use crate::workspace::{cargo, kept_folder};
 
@@ -63,5 +63,5 @@ fn run(projects: &[Project], class: &str, program: &Path, arguments: &str) -> Re
     let folder = tempfile::tempdir()?;
     let mut java = Project::build(projects, &folder.path().join("classes"))?;
     java.arg(format!("synod.{class}")).arg(program).arg(folder.path());
-    java.arg(free_ports(40)?.to_string()).args(arguments.split_whitespace()).run()
+    java.arg(ports::reserve(40).to_string()).args(arguments.split_whitespace()).run()
 }

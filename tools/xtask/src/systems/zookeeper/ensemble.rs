@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 
 /// The time within which a node must serve or respond.
 pub const TIMEOUT: Duration = Duration::from_secs(120);
@@ -42,7 +42,7 @@ impl Ensemble {
         nodes: u16,
         profile: Option<&Path>,
     ) -> Result<Ensemble> {
-        let (first_port, folder) = (free_ports(10 * nodes)?, tempfile::tempdir()?);
+        let (first_port, folder) = (ports::reserve(10 * nodes), tempfile::tempdir()?);
         let (program, profile) = (program.into(), profile.map(Path::to_path_buf));
         let mut ensemble =
             Ensemble { nodes: Vec::new(), program, is_peer, profile, first_port, folder };

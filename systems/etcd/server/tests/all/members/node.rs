@@ -1,8 +1,6 @@
 //! A node of the tests, and requests to it.
 
-use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -135,19 +133,9 @@ pub fn config(members: &[Addresses], node: u16, data: &Path) -> Config {
     Config::founder(NodeId(node), 7, members.to_vec(), data.join(format!("n{node}")))
 }
 
-/// Returns addresses that no other test gets. The system's own choice of a free port could repeat,
-/// or be taken by an outgoing connection, so these ports lie below its range.
+/// Returns addresses that no other test gets.
 pub fn addresses() -> Addresses {
-    static USED: AtomicU32 = AtomicU32::new(0);
-    let next = || {
-        let port = 10_000 + std::process::id() % 40 * 200 + USED.fetch_add(1, Ordering::Relaxed);
-        SocketAddr::from(([127, 0, 0, 1], port as u16))
-    };
-    let free = || {
-        let free = std::iter::repeat_with(next).find(|address| TcpListener::bind(address).is_ok());
-        free.expect("There is a free port.")
-    };
-    Addresses { clients: free().into(), peers: free().into() }
+    Addresses { clients: ports::reserve_address().into(), peers: ports::reserve_address().into() }
 }
 
 pub fn runtime() -> Runtime {

@@ -4,7 +4,7 @@ mod gateway;
 mod grpc;
 mod limits;
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -88,9 +88,8 @@ impl Drop for Node {
 }
 
 fn members(count: usize) -> Vec<Addresses> {
-    let ports: Vec<_> = (0..2 * count).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
-    let address = |index: usize| ports[index].local_addr().unwrap().into();
-    (0..count).map(|n| Addresses { clients: address(2 * n), peers: address(2 * n + 1) }).collect()
+    let address = || ports::reserve_address().into();
+    (0..count).map(|_| Addresses { clients: address(), peers: address() }).collect()
 }
 
 /// A client of gRPC that sends any bytes, and reads only when it is told to.

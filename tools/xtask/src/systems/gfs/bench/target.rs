@@ -11,7 +11,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::measure::Contender;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 use crate::systems::gfs::hdfs;
 
 /// The time within which a cluster must serve or respond.
@@ -40,7 +40,7 @@ impl Target {
         if !contender.is_peer {
             return Target::synod(&contender.program, 3, None);
         }
-        let (port, folder) = (free_ports(1)?, tempfile::tempdir()?);
+        let (port, folder) = (ports::reserve(1), tempfile::tempdir()?);
         Ok(Target {
             process: hdfs::start(folder.path(), port)?,
             ports: vec![port],
@@ -52,7 +52,7 @@ impl Target {
     /// Starts Synod, and waits until all servers have reported to the master. `profile` is a value
     /// for `LLVM_PROFILE_FILE`.
     pub fn synod(program: &Path, nodes: u16, profile: Option<&Path>) -> Result<Target> {
-        let (port, folder) = (free_ports(10 * nodes)?, tempfile::tempdir()?);
+        let (port, folder) = (ports::reserve(10 * nodes), tempfile::tempdir()?);
         let flags = format!("up --json --nodes {nodes} --base-port {port} --data");
         let mut up = command(program, &flags);
         up.arg(folder.path().join("data")).envs(profile.map(|it| ("LLVM_PROFILE_FILE", it)));

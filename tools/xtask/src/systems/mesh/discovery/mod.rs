@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 
 use crate::install;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 
 /// The time that an event may take on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -26,7 +26,7 @@ struct Mesh {
 impl Mesh {
     /// Runs a command that has `up` and its flags, and waits until three agents serve.
     fn start(mut up: Command, data: &Path) -> Result<Mesh> {
-        let port = free_ports(30)?;
+        let port = ports::reserve(30);
         up.arg(format!("--base-port={port}")).arg("--data").arg(data).stdout(Stdio::null());
         let mut mesh = Mesh { process: up.start()?, port };
         for agent in 0..3 {

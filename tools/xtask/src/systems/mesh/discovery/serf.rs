@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 
 use super::Mesh;
 use crate::install;
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 use crate::system::Check;
 
 pub const SERF: Check = Check {
@@ -28,7 +28,7 @@ pub const SERF: Check = Check {
 const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 
 fn mix(program: &Path, serf: &Path, key: Option<&str>) -> Result<()> {
-    let (folder, own) = (tempfile::tempdir()?, free_ports(10)?);
+    let (folder, own) = (tempfile::tempdir()?, ports::reserve(10));
     let (file, log) = (folder.path().join("key"), folder.path().join("serf.log"));
     std::fs::write(&file, key.unwrap_or_default())?;
     let ours = |words: &str| {

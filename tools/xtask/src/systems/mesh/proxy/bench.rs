@@ -10,7 +10,7 @@ use regex_lite::Regex;
 use super::{CALLEE, CALLER, Hop, Servers};
 use crate::install;
 use crate::measure::{Benchmark, Contender, Round, Samples};
-use crate::process::{Background, Run, command, free_ports};
+use crate::process::{Background, Run, command};
 
 /// The rates of both proxies.
 pub const PROXY: Benchmark = Benchmark {
@@ -49,13 +49,13 @@ const POINTS: [(&str, Load, u32); 6] = [
 ];
 
 fn rates(round: &Round, samples: &mut Samples) -> Result<()> {
-    let (servers, first) = (Servers::new(round.generator)?, free_ports(3)?);
+    let (servers, first) = (Servers::new(round.generator)?, ports::reserve(3));
     let to = [0, 1, 2].map(|offset| first + offset);
     let instances = to.iter().map(|&port| servers.example(port, "shop"));
     let _instances = instances.collect::<Result<Vec<_>>>()?;
     for (point, load, connections) in POINTS.into_iter().filter(|it| round.size.includes(it.0)) {
         for contender in &round.contenders {
-            let port = free_ports(2)?;
+            let port = ports::reserve(2);
             let proxies = start(&servers, contender, load, port, &to)?;
             let used = || proxies.iter().map(Background::cpu_seconds).sum::<Result<f64>>();
             let url = format!("http://127.0.0.1:{port}/");
@@ -129,7 +129,7 @@ fn neighbour(round: &Round, samples: &mut Samples) -> Result<()> {
     ];
     for (point, protection) in points.into_iter().filter(|it| round.size.includes(it.0)) {
         for contender in &round.contenders {
-            let (servers, front) = (Servers::new(round.generator)?, free_ports(5)?);
+            let (servers, front) = (Servers::new(round.generator)?, ports::reserve(5));
             let [catalog, reviews, to_catalog, to_reviews] = [1, 2, 3, 4].map(|it| front + it);
             let table = |port, to| Hop { port, to: &[to], protocol: "http" }.table("[[upstream]]");
             let tables = table(to_catalog, catalog) + &table(to_reviews, reviews);

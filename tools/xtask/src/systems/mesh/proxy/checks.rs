@@ -8,7 +8,7 @@ use std::process::Stdio;
 use anyhow::{Context, Result, ensure};
 
 use super::{CALLEE, CALLER, Hop, Servers};
-use crate::process::{Run, free_ports};
+use crate::process::Run;
 use crate::system::Check;
 
 /// The check that CI runs.
@@ -22,7 +22,7 @@ pub const CURL: Check = Check {
 const REQUESTS: usize = 600;
 
 fn protocols(program: &Path) -> Result<()> {
-    let (servers, shop) = (Servers::new(program)?, free_ports(4)?);
+    let (servers, shop) = (Servers::new(program)?, ports::reserve(4));
     let [inbound, http, tcp] = [1, 2, 3].map(|offset| shop + offset);
     let start = |port, to, protocol, head| {
         servers.proxy(program, port, &Hop { port, to: &[to], protocol }.table(head))
@@ -61,7 +61,7 @@ fn protocols(program: &Path) -> Result<()> {
 }
 
 fn failover(program: &Path) -> Result<()> {
-    let (servers, port) = (Servers::new(program)?, free_ports(4)?);
+    let (servers, port) = (Servers::new(program)?, ports::reserve(4));
     let to = [1, 2, 3].map(|offset| port + offset);
     let instances = to.iter().map(|&port| servers.example(port, "shop --delay 20ms"));
     let mut instances = instances.collect::<Result<Vec<_>>>()?;

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::{Hop, Servers};
 use crate::install;
-use crate::process::{Run, free_ports};
+use crate::process::Run;
 use crate::system::SuiteOptions;
 
 const REQUESTS: usize = 400;
@@ -35,7 +35,7 @@ const SUMMARY: &str = "\n%{http_code} %header{x-reply} %header{content-type}";
 pub fn compare(program: &Path, options: &SuiteOptions) -> Result<()> {
     let is_plain = options.packages.is_empty() && options.run == "." && !options.build_only;
     ensure!(is_plain, "the suite of the mesh is one test: leave out the options that choose tests");
-    let (servers, ours) = (Servers::new(program)?, free_ports(2)?);
+    let (servers, ours) = (Servers::new(program)?, ports::reserve(2));
     let instance = TcpListener::bind("127.0.0.1:0")?;
     let to = [instance.local_addr()?.port()];
     std::thread::spawn(move || {
