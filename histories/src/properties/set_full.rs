@@ -59,10 +59,8 @@ pub(super) fn check(history: &RecordedHistory, options: PropertyOptions) -> Find
     }
     let mut violations = Vec::new();
     for (operation, output) in completed(history, |f| f == "read") {
-        let Some(read) = output.list() else {
-            violations.push(format!("{} did not return a set.", name(history, operation)));
-            continue;
-        };
+        // The vocabulary admits no other result than nil, which Clojure takes for an empty set.
+        let read = output.list().unwrap_or_default();
         let ended = operation.returned();
         let mut present = HashSet::new();
         for element in read.iter().map(Value::to_string) {

@@ -40,6 +40,16 @@ fn an_element_is_read_only_if_its_add_has_begun_and_has_not_failed() {
 }
 
 #[test]
+fn a_read_of_nil_is_a_read_of_the_empty_set() {
+    let nil = ["read", "nil", "nil"];
+    let add = ["add", "1", "1"];
+    for model in ["set-full", "set"] {
+        expect(model, &serial(&[nil, add, ["read", "nil", "#{1}"]]), 0, "");
+        expect(model, &serial(&[add, nil]), 1, "");
+    }
+}
+
+#[test]
 fn a_drain_keeps_the_order_while_other_clients_work() {
     let enqueues = serial(&[["enqueue", "1", "1"], ["enqueue", "2", "2"]]);
     let drain = |order| format!("0 invoke drain nil, 1 invoke enqueue 3, 0 ok drain {order}");

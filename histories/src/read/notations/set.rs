@@ -41,6 +41,7 @@ impl Notation for Set {
                     elements.sort_unstable();
                     SetOutput::Elements(elements.into())
                 }
+                Term::Nil => SetOutput::Elements([].into()),
                 other => return Err(format!("expected a set, found {}", other.kind())),
             },
             (_, Some(was)) => SetOutput::Was(was),
