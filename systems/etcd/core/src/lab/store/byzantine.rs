@@ -73,8 +73,10 @@ impl ExhibitedMachine<HotStuff<Ordered>> for Compared {
     type Clients = StoreClients;
     type Parameters = Parameters<Rotation>;
 
-    const CARD: Card =
-        card("store-hotstuff", "the served store, replicated by HotStuff while a node lies");
+    const CARD: Card = Card {
+        source: "Schneider 1990; Yin, Malkhi, Reiter, Gueta, Abraham 2019",
+        ..card("store-hotstuff", "the served store, replicated by HotStuff while a node lies")
+    };
     const PINNED: Pinned = PINNED;
 
     fn replica(

@@ -1,4 +1,4 @@
-//! The served store with its watchers and leases in the lab. The clients here do less than those of
+//! The served store with leases and a model of its watchers. The clients here do less than those of
 //! the plain store, but they watch, resume at other nodes, and keep leases alive.
 
 mod clients;
@@ -75,7 +75,7 @@ impl Exhibit for Watched {
 
     const CARD: Card = Card {
         name: "store-watches",
-        what: "the served store with its watchers and leases",
+        what: "the served store with leases and a model of its watchers",
         file: "systems/etcd/core/src/watched.rs",
         source: "etcd v3, API guarantees",
         ..Card::USUAL
