@@ -2,7 +2,7 @@
 //! fault injection or checking, so it is a quick test of the whole server.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::mpsc;
