@@ -8,7 +8,7 @@ use clap::Args;
 
 use crate::process::{Run, command};
 use crate::steps::{Steps, choose};
-use crate::workspace::{files, root};
+use crate::workspace::{cargo, files, root, target};
 
 const FOLDER: &str = "tools/fuzz";
 
@@ -59,6 +59,13 @@ impl Fuzz {
         }
         steps.finish()
     }
+}
+
+/// Checks that all targets compile.
+pub fn check() -> Result<()> {
+    let mut check = cargo(&format!("check --quiet --locked --manifest-path {FOLDER}/Cargo.toml"));
+    // Libraries with the same features are checked once for both workspaces.
+    check.arg("--target-dir").arg(target()?).run()
 }
 
 /// Returns the folder of the programs.

@@ -1,5 +1,6 @@
 //! Installs the clients and linters that a new machine lacks.
 
+use std::fs::File;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
@@ -9,6 +10,9 @@ use crate::workspace::{find_program, is_ci, kept_folder};
 
 /// Returns a program of a Debian package. Only CI installs it: elsewhere, the user decides that.
 pub fn debian(program: &str, package: &str) -> Result<PathBuf> {
+    // Two steps must not run the package manager at once.
+    let lock = File::create(kept_folder("locks")?.join("debian"))?;
+    lock.lock()?;
     if find_program(program).is_err() {
         ensure!(is_ci(), "{program} is missing. On Debian, run: apt-get install {package}");
         command("apt-get", "-qq update").run()?;

@@ -8,6 +8,7 @@ mod bless;
 mod ci;
 mod compat;
 mod conformance;
+mod deployment;
 mod dist;
 mod fuzz;
 mod install;
@@ -17,6 +18,7 @@ mod process;
 mod steps;
 mod system;
 mod systems;
+mod test;
 mod workspace;
 
 use std::process::ExitCode;
@@ -29,6 +31,8 @@ use clap::Parser;
 enum Chore {
     /// Run what every change must pass, or some steps of it
     Ci(ci::Ci),
+    /// Run the tests that a change can affect, or all tests
+    Test(test::Test),
     /// Measure a system beside its peer, or beside another build
     Bench(bench::Bench),
     /// Test a system with the clients and tests of the product whose protocol it speaks
@@ -37,20 +41,24 @@ enum Chore {
     Fuzz(fuzz::Fuzz),
     /// Update generated code, generated pages, stories and pinned numbers
     Bless(bless::Bless),
-    /// Check the promises to the last release: API, flags, JSON, data, upgrades
+    /// Check the promises to the releases: API, flags, JSON, data, upgrades
     Compat(compat::Compat),
     /// Build the programs for production, and pack them into an archive and a Debian package
     Dist(dist::Dist),
+    /// Run the systemd units or the Kubernetes manifests of an unpacked package
+    Deployment(deployment::Deployment),
 }
 
 fn main() -> ExitCode {
     let result = match Chore::parse() {
         Chore::Ci(ci) => ci.run(),
+        Chore::Test(test) => test.run(),
         Chore::Bench(bench) => bench.run(),
         Chore::Conformance(conformance) => conformance.run(),
         Chore::Fuzz(fuzz) => fuzz.run(),
         Chore::Bless(bless) => bless.run(),
         Chore::Compat(compat) => compat.run(),
+        Chore::Deployment(deployment) => deployment.run(),
         Chore::Dist(dist) => dist.run(),
     };
     match result {

@@ -1,6 +1,7 @@
 //! Runs other programs, in the foreground or in the background.
 
 use std::ffi::OsStr;
+use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
@@ -30,6 +31,16 @@ pub fn command(program: impl AsRef<OsStr>, words: &str) -> Command {
         }
     }
     command
+}
+
+/// Returns a line of the shell that finds the programs of a directory first, and uses no proxy.
+pub fn shell(programs: &Path, line: &str) -> Command {
+    let mut path = programs.as_os_str().to_owned();
+    path.push(":");
+    path.push(std::env::var_os("PATH").unwrap_or_default());
+    let mut shell = command("sh", "-ec");
+    shell.arg(line).env("PATH", path).env("no_proxy", "*").env("NO_PROXY", "*");
+    shell
 }
 
 /// Ways to run a command, with errors that name it.

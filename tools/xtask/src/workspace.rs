@@ -1,13 +1,16 @@
 //! The folders, files and programs of this repository.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use crate::process::{Run, command};
+
+/// Makes Cargo describe its results in JSON, and its errors for people.
+pub const AS_JSON: &str = "--message-format=json-render-diagnostics";
 
 /// Returns the root of the repository.
 pub fn root() -> PathBuf {
@@ -33,6 +36,20 @@ pub fn metadata() -> Result<Value> {
     Ok(serde_json::from_str(&cargo("metadata --no-deps --format-version=1").read()?)?)
 }
 
+/// Runs a command of Cargo with [`AS_JSON`], and returns the descriptions of what it has built.
+pub fn artifacts(cargo: &mut Command) -> Result<Vec<Value>> {
+    let result = cargo.stderr(Stdio::inherit()).capture()?;
+    ensure!(result.status.success(), "the build has failed ({})", result.status);
+    let messages = result.out.lines().flat_map(serde_json::from_str::<Value>);
+    Ok(messages.filter(|message| message["reason"] == "compiler-artifact").collect())
+}
+
+/// Lints all code, with warnings as errors. Returns the artifacts.
+pub fn clippy() -> Result<Vec<Value>> {
+    let mut clippy = cargo("clippy --workspace --all-targets --all-features --quiet");
+    artifacts(clippy.args([AS_JSON, "--", "-D", "warnings"]))
+}
+
 /// Returns Cargo's build folder.
 pub fn target() -> Result<PathBuf> {
     Ok(metadata()?["target_directory"].as_str().context("Cargo names no build folder")?.into())
@@ -55,6 +72,11 @@ pub fn dev_program(given: Option<&Path>, name: &str) -> Result<PathBuf> {
     // With the examples, Cargo chooses the same features as for the tests, and shares their build.
     cargo("build --workspace --bins --examples").run()?;
     Ok(target()?.join("debug").join(name))
+}
+
+/// Returns the directory of a program, which holds the other programs too.
+pub fn folder_of(program: &Path) -> &Path {
+    program.parent().expect("The path of a program is absolute.")
 }
 
 /// Builds the program of a package for release, and returns it.

@@ -4,26 +4,26 @@ mod background;
 mod campaign;
 mod linters;
 mod outside;
+mod package;
 
 use std::cell::OnceCell;
-use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use clap::Args;
 
 use self::background::BackgroundSteps;
-use crate::install;
 use crate::process::Run;
 use crate::steps::{Steps, choose, help_list};
 use crate::systems::SYSTEMS;
-use crate::workspace::{cargo, dev_program, find_program, in_root, is_ci, kept_folder, target};
+use crate::workspace::{cargo, clippy, dev_program, find_program, in_root, is_ci, target};
+use crate::{compat, fuzz, install};
 
 const EXAMPLES: &str = "\
 Nothing is built for release: the steps that need a program use the one that the tests have built.
 Linters and foreign clients are installed into ~/.cache/synod-ci. Debian's packages are installed
 only if the variable CI is set. .ci/run runs this command in a kept copy of the checkout.
-The steps from clippy to diagrams run in the background while campaign and browser mostly wait.
+The steps from clippy to diagrams run in the background while the next five mostly wait.
 
   cargo xtask ci                        all steps, until one fails
   cargo xtask ci format clippy          two steps
@@ -61,8 +61,10 @@ const STEPS: &[(&str, &str, Action)] = &[
         Action::Alone(|_| linters::run()),
     ),
     ("build", "the tests and the dev programs compile", Action::Alone(|_| build())),
-    ("tests", "cargo test --workspace", Action::Alone(|context| tests(context.is_long))),
-    ("clippy", "clippy, with warnings as errors", Action::Background(clippy)),
+    ("tests", "cargo xtask test --all", Action::Alone(|context| tests(context.is_long))),
+    ("clippy", "clippy, with warnings as errors", Action::Background(|| clippy().map(drop))),
+    ("api", "code for the released crates compiles", Action::Background(compat::api::check)),
+    ("fuzz", "the fuzz targets compile", Action::Background(fuzz::check)),
     ("features", "pure crates build without std; each system alone", Action::Background(features)),
     ("generated", "the generated code is current", Action::Background(generated)),
     (
@@ -82,6 +84,21 @@ const STEPS: &[(&str, &str, Action)] = &[
         Action::Wait(|context| campaign::run(context.synod()?, context.is_long)),
     ),
     ("browser", "the served pages in Chromium", Action::Wait(|context| browser(context.synod()?))),
+    (
+        "flags",
+        "the released flags and defaults",
+        Action::Wait(|context| compat::check_flags(context.synod()?)),
+    ),
+    (
+        "json",
+        "the released JSON fields",
+        Action::Wait(|context| compat::check_json(context.synod()?)),
+    ),
+    (
+        "package",
+        "the archive and the Debian package, with their units and manifests",
+        Action::Wait(|context| package::run(context.synod()?)),
+    ),
     ("conformance", "the checks of `cargo xtask conformance`", Action::Conformance),
 ];
 
@@ -91,7 +108,7 @@ enum Action {
     Alone(fn(&Context) -> Result<()>),
     /// A step without deadlines. It runs in the background if a step that waits is chosen too.
     Background(fn() -> Result<()>),
-    /// A step that often waits for the program `synod`, and does not run Cargo.
+    /// A step that often waits for the program `synod`, and compiles nothing.
     Wait(fn(&Context) -> Result<()>),
     /// One step for each check of each system. Some need the machine for themselves.
     Conformance,
@@ -109,7 +126,7 @@ pub struct Ci {
     /// Run the long form of tests and campaigns: every pinned number, and many more seeds
     #[arg(long)]
     long: bool,
-    /// Use this `synod`, and the programs beside it, for campaign, browser and conformance
+    /// Use this `synod`, and the programs beside it, for the steps from campaign on
     #[arg(long, value_parser = find_program)]
     program: Option<PathBuf>,
 }
@@ -182,10 +199,6 @@ impl Context {
     }
 }
 
-fn clippy() -> Result<()> {
-    cargo("clippy --workspace --all-targets --all-features --quiet -- -D warnings").run()
-}
-
 /// Builds of the whole workspace turn on every feature that any crate wants, and so hide a crate
 /// that does not build with its own.
 fn features() -> Result<()> {
@@ -213,7 +226,7 @@ fn tests(is_long: bool) -> Result<()> {
     // that is several times slower than usual.
     let (limit, form) = if is_long { ("120m", "1") } else { ("45m", "0") };
     let mut tests = if is_ci() { in_root("timeout", &format!("{limit} cargo")) } else { cargo("") };
-    tests.args(["test", "--workspace", "--no-fail-fast"]).env(budget::VARIABLE, form).run()
+    tests.args(["xtask", "test", "--all", "--times"]).env(budget::VARIABLE, form).run()
 }
 
 fn mutate() -> Result<()> {
@@ -237,20 +250,13 @@ fn own_protocol() -> Result<()> {
 }
 
 fn diagrams() -> Result<()> {
-    chromium()?;
+    install::debian("chromium", "chromium")?;
     in_root("python3", "cli/tests/browser/diagrams.py").run()
 }
 
 fn browser(synod: &Path) -> Result<()> {
-    chromium()?;
+    install::debian("chromium", "chromium")?;
     ["explore", "pictures", "learn", "console"].iter().try_for_each(|page| {
         in_root("python3", &format!("cli/tests/browser/{page}.py --synod")).arg(synod).run()
     })
-}
-
-/// Installs Chromium. The lock keeps two steps from running the package manager at once.
-fn chromium() -> Result<()> {
-    let lock = File::create(kept_folder("locks")?.join("chromium"))?;
-    lock.lock()?;
-    install::debian("chromium", "chromium").map(drop)
 }

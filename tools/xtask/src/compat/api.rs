@@ -4,94 +4,109 @@
 //! compiler judges it, so an item may move to another crate, or become an alias, as long as its
 //! users do not notice. Tools that compare two sets of documentation report that as a removal.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 
 use anyhow::{Result, ensure};
-use serde_json::Value;
 
-use super::probes::probes;
-use super::release::{RELEASE, User, folder};
+use super::libraries::Libraries;
+use super::probes::{Documented, probes};
+use super::release::{RELEASES, Release};
 use crate::process::Run;
-use crate::workspace::{read, root, write};
+use crate::workspace::{AS_JSON, artifacts, clippy, read, write};
 
-/// Compiles the probes against today's crates, and lists those that fail.
+const PROBES: &str = "api.rs";
+const FEATURES: &str = "features.txt";
+
+/// The uses that contradict a later release. docs/install.md has the upgrade step for each.
+const SUPERSEDED: &str = "superseded.txt";
+
+/// The crates in `systems` that the manual offers as libraries. The types of the others may gain
+/// variants and fields.
+const OFFERED: &[&str] = &[
+    "etcd",
+    "gfs/beside",
+    "gfs/client",
+    "percolator/client",
+    "rpc/runtime",
+    "rpc/stubs",
+    "rpc/xdr",
+];
+
+/// Rustdoc's JSON is unstable. Cargo must not see the variable, because build scripts watch it.
+const RUSTDOC: &str = "#!/bin/sh
+RUSTC_BOOTSTRAP=1 exec rustdoc -Zunstable-options --output-format=json --cap-lints=allow \"$@\"";
+
+/// Compiles the kept probes of all releases against today's crates, and lists those that fail.
 pub fn check() -> Result<()> {
-    let probes = valid_probes()?;
-    let broken = failures(&User::new("user", &root())?, &probes)?;
-    for (probe, error) in &broken {
-        println!("{}: {error}", probe.rsplit("// ").next().unwrap_or(probe));
+    // CI has run clippy already, so nothing is checked a second time.
+    let libraries = Libraries::new(&clippy()?);
+    let features: BTreeSet<String> =
+        libraries.0.iter().flat_map(|(name, library)| library.features(name)).collect();
+    let mut probes = BTreeSet::new();
+    for release in RELEASES {
+        for feature in read(release.list(FEATURES))?.lines() {
+            ensure!(features.contains(feature), "the feature {feature} is gone");
+        }
+        let superseded = read(release.list(SUPERSEDED)).unwrap_or_default();
+        let is_promised = |probe: &&str| !superseded.lines().any(|line| line == subject(probe));
+        probes
+            .extend(release.read_compressed(PROBES)?.lines().filter(is_promised).map(String::from));
     }
-    let count = probes.lines().count();
-    ensure!(broken.is_empty(), "{} of {count} uses of {RELEASE} no longer compile", broken.len());
-    println!("All {count} uses of {RELEASE} still compile.");
+    let broken = libraries.failures(probes.iter().map(String::as_str).collect())?;
+    for (probe, error) in &broken {
+        println!("{}: {error}", subject(probe));
+    }
+    ensure!(broken.is_empty(), "{} of {} released uses do not compile", broken.len(), probes.len());
+    println!("All {} released uses still compile.", probes.len());
     Ok(())
 }
 
-/// Returns the probes that compile against the release itself. The others name a type that a user
+/// Keeps the probes that compile against the release itself. The others name a type that a user
 /// cannot name, or that the generator spells wrongly.
-fn valid_probes() -> Result<String> {
-    let (user, folder) = (User::of_release()?, folder()?);
-    let page = |library: &String| user.target().join(format!("doc/{library}.json"));
-    let missing: Vec<_> = user.libraries.iter().filter(|library| !page(library).exists()).collect();
-    if !missing.is_empty() {
-        user.cargo("doc --no-deps --lib")
-            .args(missing.iter().flat_map(|library| ["-p", library]))
-            .env("RUSTDOCFLAGS", "-Zunstable-options --output-format=json --cap-lints=allow")
-            .run()?;
+pub fn record(release: &Release) -> Result<()> {
+    let mut check = release.cargo("check --workspace --all-features --lib")?;
+    let libraries = Libraries::new(&artifacts(check.arg(AS_JSON))?);
+    let rustdoc = release.folder()?.join("rustdoc");
+    write(&rustdoc, RUSTDOC)?;
+    fs::set_permissions(&rustdoc, Permissions::from_mode(0o755))?;
+    release
+        .cargo("doc --workspace --all-features --lib --no-deps")?
+        .env("RUSTDOC", rustdoc)
+        .run()?;
+
+    let mut crates = Vec::new();
+    let mut features = String::new();
+    for (name, library) in &libraries.0 {
+        if let Ok(path) = library.manifest.strip_prefix(release.sources()?)
+            && (!path.starts_with("tools") || name == "testkit")
+        {
+            let page = read(release.target()?.join(format!("doc/{name}.json")))?;
+            crates
+                .push(Documented { json: serde_json::from_str(&page)?, may_grow: is_inner(path) });
+            features.extend(library.features(name).map(|line| line + "\n"));
+        }
     }
-    let crates = user.libraries.iter().map(|it| Ok(serde_json::from_str(&read(page(it))?)?));
-    let all = probes(&crates.collect::<Result<Vec<Value>>>()?).join("\n");
-    let [generated, valid, invalid] =
-        ["all.rs", "valid.rs", "invalid.txt"].map(|it| folder.join(it));
-    if read(&generated).ok().as_ref() != Some(&all) {
-        let failed = failures(&user, &all)?;
-        let rest: Vec<&str> = all.lines().filter(|probe| !failed.contains_key(probe)).collect();
-        write(&valid, &rest.join("\n"))?;
-        write(
-            &invalid,
-            &String::from_iter(failed.iter().map(|it| format!("{} {}\n", it.0, it.1))),
-        )?;
-        write(&generated, &all)?;
-    }
-    let (skipped, valid) = (read(&invalid)?.lines().count(), read(valid)?);
-    println!("{skipped} uses do not compile against the release either: {}", invalid.display());
-    ensure!(skipped * 20 < valid.lines().count(), "that is too many; has rustdoc's JSON changed?");
-    Ok(valid)
+    let all = probes(&crates);
+    let mut valid: Vec<&str> = all.iter().map(String::as_str).collect();
+    let failed = libraries.failures(valid.clone())?;
+    valid.retain(|probe| !failed.contains_key(probe));
+    let invalid = release.folder()?.join("invalid.txt");
+    write(&invalid, &String::from_iter(failed.iter().map(|it| format!("{} {}\n", it.0, it.1))))?;
+    println!("{} uses do not compile against the release: {}", failed.len(), invalid.display());
+    ensure!(failed.len() * 20 < valid.len(), "that is too many; has rustdoc's JSON changed?");
+    write(release.list(FEATURES), &features)?;
+    release.write_compressed(PROBES, &valid.join("\n"))
 }
 
-/// Returns the probes that do not compile, each with its error. The compiler stops after a phase
-/// with errors, so this removes the wrong probes and tries again.
-fn failures<'a>(user: &User, probes: &'a str) -> Result<BTreeMap<&'a str, String>> {
-    let (mut probes, mut failed) = (Vec::from_iter(probes.lines()), BTreeMap::new());
-    loop {
-        println!("Compiling {} uses in {}.", probes.len(), user.folder.display());
-        write(
-            user.folder.join("src/lib.rs"),
-            &format!("#![allow(warnings)] {}", probes.join("\n")),
-        )?;
-        let result = user.cargo("check --quiet --message-format=json").capture()?;
-        if result.status.success() {
-            return Ok(failed);
-        }
-        let (before, mut others) = (probes.len(), String::new());
-        for line in result.out.lines() {
-            let line: Value = serde_json::from_str(line)?;
-            let message = &line["message"];
-            if message["level"] != "error" {
-                continue;
-            }
-            others += message["rendered"].as_str().unwrap_or_default();
-            let spans = message["spans"].as_array().into_iter().flatten();
-            for span in
-                spans.filter(|it| it["is_primary"] == true && it["file_name"] == "src/lib.rs")
-            {
-                let probe = span["line_start"].as_u64().and_then(|it| probes.get(it as usize - 1));
-                let text = message["message"].as_str().unwrap_or_default().replace('\n', " ");
-                // One message may list hundreds of unresolved imports.
-                failed.extend(probe.map(|probe| (*probe, text.chars().take(160).collect())));
-            }
-        }
-        probes.retain(|probe| !failed.contains_key(probe));
-        ensure!(probes.len() < before, "the crates do not compile:\n{others}{}", result.err);
-    }
+fn is_inner(manifest: &Path) -> bool {
+    let in_systems = manifest.strip_prefix("systems");
+    in_systems.is_ok_and(|path| !OFFERED.iter().any(|offered| path.starts_with(offered)))
+}
+
+/// Returns what a probe uses.
+fn subject(probe: &str) -> &str {
+    probe.rsplit("// ").next().unwrap_or(probe)
 }

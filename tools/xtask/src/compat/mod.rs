@@ -1,46 +1,43 @@
-//! `cargo xtask compat`: checks the promises to the last release.
+//! `cargo xtask compat`: checks the promises to the releases.
 
-mod api;
-mod command_line;
+pub mod api;
+mod flags;
+mod json;
+mod libraries;
 mod probes;
 mod release;
 mod syntax;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use clap::Args;
 
+use self::release::{RELEASES, Release};
+use crate::install;
 use crate::steps::{Steps, choose, help_list};
 use crate::system::Promise;
 use crate::systems::SYSTEMS;
-use crate::workspace::{dev_program, find_program};
+use crate::workspace::{dev_program, find_program, folder_of, read, write};
 
 const EXAMPLES: &str = "\
-The release is built once from the history of this repository, into ~/.cache/synod-ci. That takes
-several minutes, so CI does not run this command. Run it before a release, and after a change that
-moves public items or touches a format.
+api, flags and json read the lists in tools/xtask/releases, and CI checks them. The other promises
+run the programs of each release, which are built once from the history, into ~/.cache/synod-ci.
 
   cargo xtask compat                    every promise
-  cargo xtask compat api                needs neither program
-  cargo xtask compat etcd-upgrade --old /usr/local/bin/synod";
+  cargo xtask compat api flags json     needs no history
+  cargo xtask compat etcd-upgrade --old /usr/local/bin/synod
+  cargo xtask compat --record COMMIT    writes the lists of a new release";
 
-/// The promise that concerns the crates, and no program.
-const API: (&str, &str) = ("api", "code that uses the released crates still compiles");
-
-/// The promises of the program `synod`. Each system adds its own.
-const PROMISES: &[Promise] = &[
-    Promise {
-        name: "flags",
-        about: "every command, flag and value in the released help is still accepted",
-        check: command_line::flags,
-    },
-    Promise {
-        name: "json",
-        about: "commands still print every JSON field, and exit with the same code",
-        check: command_line::json,
-    },
+/// The promises that have a kept list. Each system may add others.
+const LISTED: [(&str, &str); 3] = [
+    ("api", "code that uses the released crates still compiles"),
+    ("flags", "every program keeps its commands, flags, values and defaults"),
+    ("json", "commands and routes keep their JSON fields and exit codes"),
 ];
+
+const FLAGS: &str = "flags.txt";
+const JSON: &str = "json.txt";
 
 /// The arguments of `cargo xtask compat`.
 #[derive(Args)]
@@ -48,40 +45,88 @@ const PROMISES: &[Promise] = &[
 pub struct Compat {
     /// The promises to check; all by default
     promises: Vec<String>,
-    /// Check this `synod` instead of the dev program
+    /// Check this `synod`, and the programs beside it, instead of the dev programs
     #[arg(long, value_parser = find_program)]
     program: Option<PathBuf>,
-    /// Compare with this `synod` instead of the last release's
+    /// Take this `synod`, and the programs beside it, for those of a release
     #[arg(long, value_name = "PROGRAM", value_parser = find_program)]
     old: Option<PathBuf>,
+    /// Check nothing, and write the lists of this release
+    #[arg(long, value_name = "COMMIT", conflicts_with = "program")]
+    record: Option<String>,
 }
 
 impl Compat {
     /// Checks the promises, and prints what has broken.
     pub fn run(self) -> Result<()> {
-        let all = descriptions();
-        let chosen = choose(&all, |promise| promise.0, &self.promises)?;
-        let is_chosen = |name| chosen.iter().any(|promise| promise.0 == name);
         let mut steps = Steps::default();
-        if is_chosen(API.0) {
-            steps.run(API.0, api::check);
-        }
-        let promises: Vec<_> = promises().filter(|promise| is_chosen(promise.name)).collect();
-        if !promises.is_empty() {
-            let old = self.old.map_or_else(release::program, Ok)?;
-            let new = dev_program(self.program.as_deref(), "synod")?;
-            for promise in promises {
-                steps.run(promise.name, || (promise.check)(&old, &new));
+        if let Some(commit) = &self.record {
+            let release = choose(RELEASES, |it| it.commit, std::slice::from_ref(commit))?[0];
+            for (name, _) in choose(&LISTED, |promise| promise.0, &self.promises)? {
+                steps.run(name, || self.record(name, release));
+            }
+        } else {
+            for (name, _) in choose(&descriptions(), |promise| promise.0, &self.promises)? {
+                steps.run(name, || self.check(name));
             }
         }
         steps.finish()
     }
+
+    fn check(&self, name: &str) -> Result<()> {
+        if name == "api" {
+            return api::check();
+        }
+        let new = dev_program(self.program.as_deref(), "synod")?;
+        let of_system = promises().find(|promise| promise.name == name);
+        match (of_system, &self.old) {
+            (Some(promise), Some(old)) => (promise.check)(old, &new),
+            (Some(promise), None) => {
+                RELEASES.iter().try_for_each(|release| (promise.check)(&release.program()?, &new))
+            }
+            (None, Some(old)) if name == "flags" => {
+                flags::check(&flags::record(folder_of(old))?, folder_of(&new))
+            }
+            (None, Some(old)) => {
+                // Every later version has the commands of the first release.
+                let script = json::record(&read(RELEASES[0].list(JSON))?, folder_of(old))?;
+                json::check(&[script], folder_of(&new))
+            }
+            (None, None) if name == "flags" => check_flags(&new),
+            (None, None) => check_json(&new),
+        }
+    }
+
+    fn record(&self, name: &str, release: &Release) -> Result<()> {
+        if name == "api" {
+            return api::record(release);
+        }
+        let old = self.old.clone().map_or_else(|| release.program(), Ok)?;
+        if name == "flags" {
+            return release.write_compressed(FLAGS, &flags::record(folder_of(&old))?);
+        }
+        let script = read(release.list(JSON)).context("begin with a copy of the last release's")?;
+        write(release.list(JSON), &json::record(&script, folder_of(&old))?)
+    }
+}
+
+/// Checks `synod` and the programs beside it against the flags of all releases.
+pub fn check_flags(synod: &Path) -> Result<()> {
+    let lists = RELEASES.iter().map(|release| release.read_compressed(FLAGS));
+    flags::check(&lists.collect::<Result<String>>()?, folder_of(synod))
+}
+
+/// Checks `synod` and the programs beside it against the JSON fields of all releases.
+pub fn check_json(synod: &Path) -> Result<()> {
+    install::debian("curl", "curl")?;
+    let scripts = RELEASES.iter().map(|release| read(release.list(JSON)));
+    json::check(&scripts.collect::<Result<Vec<_>>>()?, folder_of(synod))
 }
 
 fn promises() -> impl Iterator<Item = &'static Promise> {
-    PROMISES.iter().chain(SYSTEMS.iter().flat_map(|system| system.promises))
+    SYSTEMS.iter().flat_map(|system| system.promises)
 }
 
 fn descriptions() -> Vec<(&'static str, &'static str)> {
-    [API].into_iter().chain(promises().map(|promise| (promise.name, promise.about))).collect()
+    LISTED.into_iter().chain(promises().map(|promise| (promise.name, promise.about))).collect()
 }

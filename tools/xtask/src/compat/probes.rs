@@ -20,19 +20,26 @@ const UNPROMISED: &[&str] = &[
     "UnwindSafe",
 ];
 
+/// A crate as rustdoc describes it.
+pub struct Documented {
+    pub json: Value,
+    /// Whether its types may gain variants and fields.
+    pub may_grow: bool,
+}
+
 /// Returns the probes. Each ends with a comment that says what it uses.
-pub fn probes(crates: &[Value]) -> Vec<String> {
-    let exports: Vec<_> = crates.iter().map(exports).collect();
+pub fn probes(crates: &[Documented]) -> Vec<String> {
+    let exports: Vec<_> = crates.iter().map(|krate| exports(&krate.json)).collect();
     let mut public = BTreeMap::new();
-    for (krate, exports) in crates.iter().zip(&exports) {
+    for (Documented { json: krate, .. }, exports) in crates.iter().zip(&exports) {
         for (path, id) in exports.iter().filter(|(_, id)| !item(krate, id).is_null()) {
             public.entry(definition(krate, id)).or_insert_with(|| path.clone());
         }
     }
     let mut lines = BTreeSet::new();
-    for (krate, exports) in crates.iter().zip(&exports) {
+    for (Documented { json: krate, may_grow }, exports) in crates.iter().zip(&exports) {
         let syntax = Syntax { krate, public: &public, this: String::new() };
-        let mut writer = Writer { syntax, lines: &mut lines };
+        let mut writer = Writer { syntax, may_grow: *may_grow, lines: &mut lines };
         for (path, id) in exports {
             writer.add(path, format!("use ::{path} as _;"));
             if public.get(&definition(krate, id)) == Some(path) {
@@ -75,6 +82,7 @@ fn item<'a>(krate: &'a Value, id: &Value) -> &'a Value {
 /// Writes the probes of one crate.
 struct Writer<'a> {
     syntax: Syntax<'a>,
+    may_grow: bool,
     /// The description and the code of each probe.
     lines: &'a mut BTreeSet<(String, String)>,
 }
@@ -116,7 +124,9 @@ impl<'a> Writer<'a> {
                     let path = format!("{path}::{}", text(&it["name"]));
                     self.arm(&path, variant(&it["inner"]["variant"]["kind"]), it)
                 });
-                let is_open = is_non_exhaustive(item) || inner["has_stripped_variants"] == true;
+                let is_open = self.may_grow
+                    || is_non_exhaustive(item)
+                    || inner["has_stripped_variants"] == true;
                 let arms = String::from_iter(arms) + if is_open { "_ => {}" } else { "" };
                 let body =
                     format!("match {}x {{ {arms} }}", if arms.is_empty() { "*" } else { "" });
@@ -147,7 +157,7 @@ impl<'a> Writer<'a> {
         }
         let has_private =
             inner["has_stripped_fields"] == true || fields.iter().any(|it| it.is_null());
-        let rest = if has_private || is_non_exhaustive(owner) { ".." } else { "" };
+        let rest = if self.may_grow || has_private || is_non_exhaustive(owner) { ".." } else { "" };
         format!("::{path} {{ {pattern}{rest} }} => {{ {body}}} ")
     }
 

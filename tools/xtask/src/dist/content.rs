@@ -37,6 +37,8 @@ const DOCUMENTS: &[&str] = &[
     "systems/zookeeper/stories/",
     "systems/dynamo/stories/",
     "systems/bayou/stories/",
+    "systems/gfs/stories/",
+    "systems/bigtable/stories/",
     "systems/spanner/stories/",
     "systems/tracing/stories/",
     "systems/mapreduce/stories/",

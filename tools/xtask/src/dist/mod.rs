@@ -32,6 +32,9 @@ With --tuned, a first build records which code runs under load, and a second one
 that. It needs the llvm-profdata of the compiler's LLVM version: run `rustup component add
 llvm-tools`, or name the program in the variable LLVM_PROFDATA.";
 
+/// The default of gzip.
+const GZIP_LEVEL: u8 = 6;
+
 /// The arguments of `cargo xtask dist`.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
@@ -47,8 +50,6 @@ pub struct Dist {
 impl Dist {
     /// Builds the programs and packs them.
     pub fn run(self) -> Result<()> {
-        let host = command("rustc", "--print host-tuple").read()?;
-        let host = host.trim();
         let is_debian = find_program("dpkg-deb").is_ok();
         // This must not be found out after a long build.
         ensure!(
@@ -58,32 +59,59 @@ impl Dist {
         let folder = target()?.join(if self.tuned { "tuned" } else { "dist" });
         fs::create_dir_all(&folder)?;
         if self.tuned {
-            tune::tune(&folder, host)?;
+            tune::tune(&folder, &host()?)?;
         } else if self.programs.is_none() {
             cargo("build --locked --profile dist")
                 .args(programs().flat_map(|it| ["-p", it]))
                 .run()?;
         }
         let built = self.programs.as_ref().unwrap_or(&folder);
-        let content = content::Content::collect(built, licences::of_libraries(host)?)?;
         println!("The programs are in {}.", built.display());
-        println!("The archive is {}.", pack_archive(&content, host, &folder)?.display());
-        match is_debian {
-            true => println!("The package is {}.", debian::pack(&content, &folder)?.display()),
-            false => println!("There is no Debian package, because dpkg-deb is not installed."),
-        }
-        Ok(())
+        pack(built, &folder, GZIP_LEVEL).map(drop)
     }
 }
 
+/// The files that users install.
+pub struct Packed {
+    pub archive: PathBuf,
+    /// A machine without `dpkg-deb` gets none.
+    pub package: Option<PathBuf>,
+}
+
+/// Packs the programs in `built` into `folder`, with a level of gzip from 1 to 9.
+pub fn pack(built: &Path, folder: &Path, level: u8) -> Result<Packed> {
+    let host = host()?;
+    let content = content::Content::collect(built, licences::of_libraries(&host)?)?;
+    let archive = pack_archive(&content, &host, folder, level)?;
+    println!("The archive is {}.", archive.display());
+    if find_program("dpkg-deb").is_err() {
+        println!("There is no Debian package, because dpkg-deb is not installed.");
+        return Ok(Packed { archive, package: None });
+    }
+    let package = debian::pack(&content, folder, level)?;
+    println!("The package is {}.", package.display());
+    Ok(Packed { archive, package: Some(package) })
+}
+
+fn host() -> Result<String> {
+    Ok(command("rustc", "--print host-tuple").read()?.trim().into())
+}
+
 /// Writes an archive to `folder`. It unpacks to one folder, which has the layout of `/usr/local`.
-fn pack_archive(content: &content::Content, host: &str, folder: &Path) -> Result<PathBuf> {
+fn pack_archive(
+    content: &content::Content,
+    host: &str,
+    folder: &Path,
+    level: u8,
+) -> Result<PathBuf> {
     let name = format!("synod-{}-{host}", content.version);
     let stage = tempfile::tempdir_in(folder)?;
     content.install(&stage.path().join(&name), &content::LOCAL)?;
     // When root unpacks an archive, the files keep their owner.
     let owner = if cfg!(target_os = "macos") { "--uid 0 --gid 0" } else { "--owner=0 --group=0" };
     let archive = folder.join(format!("{name}.tar.gz"));
-    command("tar", &format!("{owner} -czf")).arg(&archive).arg(name).current_dir(&stage).read()?;
+    let mut tar = command("tar", owner);
+    tar.arg(format!("--use-compress-program=gzip -{level}")).arg("-cf").arg(&archive);
+    tar.arg(name).current_dir(&stage).read()?;
     Ok(archive)
 }

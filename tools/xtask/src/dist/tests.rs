@@ -56,7 +56,7 @@ fn assert_is_complete(unpacked: &Path, prefix: &str, zsh: &str) {
 fn the_archive_has_the_layout_of_usr_local() {
     let folder = programs_of_one_commit();
     let content = Content::collect(folder.path(), String::new()).unwrap();
-    let archive = pack_archive(&content, "host", folder.path()).unwrap();
+    let archive = pack_archive(&content, "host", folder.path(), 1).unwrap();
     let listed = command("tar", "-xvvzf").arg(archive).current_dir(&folder).capture().unwrap();
     let listed = listed.out + &listed.err;
     let program = listed.lines().find(|line| line.ends_with("/bin/synod")).expect(&listed);
@@ -74,7 +74,7 @@ fn the_package_names_its_libraries_and_keeps_a_node_on_this_machine() {
     let content = Content::collect(folder.path(), String::new()).unwrap();
     // A script uses no library.
     fs::copy(find_program("true").unwrap(), folder.path().join("synod-etcd")).unwrap();
-    let package = debian::pack(&content, folder.path()).unwrap();
+    let package = debian::pack(&content, folder.path(), 1).unwrap();
     let tree = folder.path().join("tree");
     command("dpkg-deb", "--raw-extract").args([&package, &tree]).read().unwrap();
     assert_is_complete(&tree.join("usr"), "/usr", "share/zsh/vendor-completions/_synod");

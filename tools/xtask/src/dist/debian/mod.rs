@@ -25,7 +25,7 @@ const SCRIPTS: [(&str, &str); 3] = [
 ];
 
 /// Writes the package to `folder`, and returns its file.
-pub fn pack(content: &Content, folder: &Path) -> Result<PathBuf> {
+pub fn pack(content: &Content, folder: &Path, level: u8) -> Result<PathBuf> {
     let stage = tempfile::tempdir_in(folder)?;
     let (tree, version) = (stage.path().join("debian/synod"), &content.version);
     content.install(&tree.join("usr"), &DEBIAN)?;
@@ -54,7 +54,9 @@ pub fn pack(content: &Content, folder: &Path) -> Result<PathBuf> {
     }
     let package = folder.join(format!("synod_{version}_{}.deb", architecture.trim()));
     // Every version of dpkg reads gzip, which also packs much faster than xz.
-    command("dpkg-deb", "--root-owner-group -Zgzip -z6 --build").args([&tree, &package]).read()?;
+    command("dpkg-deb", &format!("--root-owner-group -Zgzip -z{level} --build"))
+        .args([&tree, &package])
+        .read()?;
     Ok(package)
 }
 

@@ -1,0 +1,143 @@
+//! Finds the crates whose tests a change can affect.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use serde_json::Value;
+
+use crate::workspace::{files, metadata, read, root};
+
+/// Files that decide how every crate is built.
+const BUILD_SETTINGS: &[&str] = &["Cargo.toml", "Cargo.lock", ".cargo/config.toml"];
+
+/// The crate whose tests read every file.
+const TIDY: &str = "tidy";
+
+/// A crate of the workspace.
+pub struct Package {
+    pub name: String,
+    /// Its directory, from the root.
+    pub folder: PathBuf,
+    pub has_doctests: bool,
+    /// The crates that it or its tests link.
+    dependencies: Vec<String>,
+    /// Its manifest and all its code, which name the files that it reads and the programs that it
+    /// starts.
+    text: String,
+}
+
+impl Package {
+    /// Returns all crates of the workspace.
+    pub fn all() -> Result<Vec<Package>> {
+        let metadata = metadata()?;
+        let described = metadata["packages"].as_array().into_iter().flatten();
+        let packages: Option<Vec<_>> = described.map(Package::parse).collect();
+        let mut packages = packages.context("Cargo's metadata has an unknown form")?;
+        for file in files()? {
+            if (file.ends_with(".rs") || file.ends_with("/Cargo.toml"))
+                && let Some(owner) = owner(Path::new(&file), &packages)
+            {
+                packages[owner].text += &read(&file)?;
+            }
+        }
+        Ok(packages)
+    }
+
+    fn parse(package: &Value) -> Option<Package> {
+        let folder = Path::new(package["manifest_path"].as_str()?).parent()?;
+        // `synod` links the systems only to install them.
+        let installed = package["features"]["systems"].as_array().cloned().unwrap_or_default();
+        let is_linked = |name: &&str| !installed.contains(&format!("dep:{name}").into());
+        let names = package["dependencies"].as_array()?.iter().filter_map(|it| it["name"].as_str());
+        Some(Package {
+            name: package["name"].as_str()?.into(),
+            folder: folder.strip_prefix(root()).ok()?.into(),
+            has_doctests: package["targets"].as_array()?.iter().any(|it| it["doctest"] == true),
+            dependencies: names.filter(is_linked).map(String::from).collect(),
+            text: String::new(),
+        })
+    }
+
+    /// Returns whether it links a crate, or is a system that starts the crate's program.
+    fn uses(&self, other: &str) -> bool {
+        let may_start = self.folder.starts_with("systems") && other.starts_with("synod-");
+        self.dependencies.iter().any(|name| name == other)
+            || (may_start && self.text.contains(&format!("\"{other}\"")))
+    }
+
+    /// Returns whether its tests may read a file, which need not be one of its own.
+    fn may_read(&self, file: &Path) -> bool {
+        let mut folders = file.ancestors().skip(1).filter(|it| it.components().count() > 1);
+        let names = |folder: &Path| {
+            let endings = ["\"", "/\"", "/{"];
+            endings
+                .iter()
+                .any(|ending| self.text.contains(&format!("{}{ending}", folder.display())))
+        };
+        self.text.contains(&format!("{}\"", file.display())) || folders.any(names)
+    }
+}
+
+/// Returns the crates that must be tested after some files have changed.
+pub fn by<'a>(changed: &[String], packages: &'a [Package]) -> BTreeSet<&'a str> {
+    let select = |is_wanted: &dyn Fn(&Package) -> bool| -> Vec<&'a str> {
+        packages.iter().filter(|it| is_wanted(it)).map(|it| it.name.as_str()).collect()
+    };
+    let mut tested = BTreeSet::new();
+    let mut rebuilt = Vec::new();
+    for file in changed {
+        if BUILD_SETTINGS.contains(&file.as_str()) {
+            return select(&|_| true).into_iter().collect();
+        }
+        let file = Path::new(file);
+        tested.insert(TIDY);
+        tested.extend(select(&|package| package.may_read(file)));
+        match owner(file, packages).map(|owner| &packages[owner]) {
+            Some(owner) if file.starts_with(owner.folder.join("tests")) => {
+                tested.insert(&owner.name);
+            }
+            Some(owner) => rebuilt.push(owner.name.as_str()),
+            None => {
+                // The stories and examples in `systems/NAME` belong to all crates there.
+                let system: PathBuf = file.components().take(2).collect();
+                tested.extend(select(&|package| package.folder.starts_with(&system)));
+            }
+        }
+    }
+    let mut reached = BTreeSet::new();
+    while let Some(name) = rebuilt.pop() {
+        if reached.insert(name) {
+            rebuilt.extend(select(&|package| package.uses(name)));
+        }
+    }
+    &tested | &reached
+}
+
+/// Returns the index of the innermost crate that holds a file.
+fn owner(file: &Path, packages: &[Package]) -> Option<usize> {
+    file.ancestors().find_map(|folder| packages.iter().position(|it| it.folder == folder))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_reaches_the_crates_that_link_start_or_read_it() {
+        let packages = Package::all().unwrap();
+        for (file, tested, spared) in [
+            ("systems/dynamo/types/src/lib.rs", "dynamo synod-dynamo tidy", "synod gfs node"),
+            ("systems/gfs/core/src/lib.rs", "synod-coda synod-percolator", "coda spanner"),
+            ("systems/gfs/core/tests/all/main.rs", "gfs", "synod-gfs"),
+            ("systems/coda/stories/new.story", "coda synod-coda", "gfs"),
+            ("docs/lessons/maekawa.md", "synod tidy", "synod-gfs"),
+            ("examples/two_phase_commit.rs", "synod", "gfs"),
+            ("Cargo.lock", "model synod-mesh", ""),
+        ] {
+            let chosen = by(&[file.into()], &packages);
+            assert!(tested.split(' ').all(|name| chosen.contains(name)), "{file}: {chosen:?}");
+            assert!(!spared.split(' ').any(|name| chosen.contains(name)), "{file}: {chosen:?}");
+        }
+    }
+}
