@@ -50,7 +50,7 @@ const SIZES: [usize; 4] = [3, 5, 7, 9];
 impl Compare {
     /// Measures and prints.
     pub fn run(self) -> Result<(), Failure> {
-        file::can_write_all([self.chart.as_deref()])?;
+        file::Output::Drawing.check(self.chart.as_deref())?;
         let is_order = self.family.eq_ignore_ascii_case("order");
         if !is_order && self.engines.is_given() {
             return Err(Failure::new("only the family order has engines: leave out their flags"));

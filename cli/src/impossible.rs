@@ -70,7 +70,7 @@ impl Impossible {
                 print_named_report("check", &lab::disagreement(&[("k", messengers)]), json)
             }
             Experiment::Flp { events, story, json } => {
-                file::can_write_all([story.as_deref()])?;
+                file::Output::Story.check(story.as_deref())?;
                 let report = lab::flp::bivalent_run(events);
                 print_report(&report, json)?;
                 let written = story.map_or(Ok(()), |file| file::write(&file, report.story()));

@@ -1,6 +1,8 @@
 //! Files that a command reads or writes.
 
+mod backup;
 mod encoding;
+mod output;
 
 use std::fmt::Display;
 use std::fs::{self, File, OpenOptions};
@@ -8,6 +10,8 @@ use std::io::{ErrorKind, Read, stdin};
 use std::path::Path;
 
 use crate::failure::Failure;
+pub use backup::BackupFile;
+pub use output::Output;
 
 /// Reads a text file, or standard input for `-`. Every history, plan, story and configuration is
 /// read here, so all may have byte-order marks, UTF-16 and any line ends. The text has none of

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use model::Random;
+use node::log::{Identity, Log};
 use serde_json::{Value, json};
 use testkit::{Cluster, DEADLINE, Event, Running, free_ports};
 
@@ -193,12 +194,78 @@ fn a_wiped_node_is_refused_unless_it_may_join_again() {
     assert_eq!(exit.code, Some(3), "{exit}");
     assert!(exit.stderr.contains("remembers this node"), "{exit}");
 
+    let key = cluster.node_data(2).join("operator.key");
+    std::fs::write(&key, "secret").unwrap();
     let rejoin = format!("--rejoin={},{}", cluster.peer_endpoint(0), cluster.peer_endpoint(1));
     let mut node = Running::spawn(PROGRAM, &[cluster.serve_arguments(2), vec![rejoin]].concat());
     node.wait_for("ready to serve");
     assert_eq!(send(&cluster.endpoint(2), "add 1\n"), "4\n");
     let status: Value = serde_json::from_str(&get(admin(&cluster, 2), "/status").1).unwrap();
     assert_eq!(status["node"], 3);
+    assert!(key.exists(), "Only the log is set aside.");
+}
+
+#[test]
+fn a_founder_refuses_flags_that_contradict_its_log() {
+    let mut cluster = Cluster::new(PROGRAM, 3);
+    assert_eq!(send(&cluster.endpoint(0), "add 1\nadd 2\n"), "1\n3\n");
+    cluster.stop();
+    let [a, b, c] =
+        [0, 1, 2].map(|it| format!("{}/{}", cluster.endpoint(it), cluster.peer_endpoint(it)));
+    for (flag, value, reason) in [
+        ("--members", a.clone(), "the founder n1"),
+        ("--members", format!("{a},{b},{c},127.0.0.1:1/127.0.0.1:2"), "never had the member n3"),
+        ("--members", format!("{a},{c},{b}"), "another order"),
+        ("--node", "1".into(), "has the data of"),
+        ("--cluster", "1".into(), "has the data of"),
+        ("--data", cluster.data().display().to_string(), "a whole cluster"),
+    ] {
+        let mut arguments = cluster.serve_arguments(0);
+        arguments.retain(|it| !it.starts_with(flag));
+        arguments.push(format!("{flag}={value}"));
+        let exit = Running::spawn(PROGRAM, &arguments).wait_for_exit();
+        assert!(exit.code == Some(2) && exit.stderr.contains(reason), "{flag}={value}: {exit}");
+    }
+    let up = format!("up --with-parent --data n0 --base-port {}", cluster.base_port());
+    assert!(run(&cluster.data(), &up).1.contains("the directory of one node"));
+    cluster.start().unwrap();
+    assert_eq!(send(&cluster.endpoint(0), "get\n"), "3\n");
+}
+
+#[test]
+fn the_directory_of_another_system_stays_as_it_is() {
+    let cluster = Cluster::new(PROGRAM, 1);
+    let other = cluster.data().join("other");
+    let store = Identity { cluster: 1, node: 0, engine: node::Engine::default() };
+    drop(Log::open_with(&other, store, 4096, |_| Ok(())).unwrap());
+    let names = || Vec::from_iter(other.read_dir().unwrap().map(|it| it.unwrap().file_name()));
+    let before = names();
+    let port = free_ports(1);
+    let serve = format!("serve --listen 127.0.0.1:{port}/127.0.0.1:{}", port + 1);
+    for command in [
+        format!("{serve} --join {}", cluster.peer_endpoint(0)),
+        format!("{serve} --rejoin {} --peer-auto-tls", cluster.peer_endpoint(0)),
+        format!("up --nodes 1 --base-port {port}"),
+    ] {
+        let (code, text) = run(&cluster.data(), &format!("{command} --with-parent --data other"));
+        assert!(code == 2 && text.contains("another system"), "{command}: {text}");
+        assert_eq!(names(), before, "{command}");
+    }
+}
+
+#[test]
+fn an_output_flag_replaces_only_its_own_output() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    std::fs::write(folder.join("key"), "secret").unwrap();
+    for command in ["sim counter --draw", "sim counter --save", "chaos --history"] {
+        let (code, text) = run(folder, &format!("{command} key"));
+        assert!(code == 2 && text.contains("no earlier output"), "{command}: {text}");
+    }
+    assert_eq!(std::fs::read(folder.join("key")).unwrap(), b"secret");
+    for _ in 0..2 {
+        assert_eq!(run(folder, "sim counter --draw plan").0, 0);
+    }
 }
 
 #[test]

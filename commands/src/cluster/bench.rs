@@ -100,7 +100,7 @@ impl BenchFlags {
         if self.chart.is_some() && !cfg!(feature = "lab") {
             return Err(without_charts());
         }
-        file::can_write_all([self.chart.as_deref()])
+        file::Output::Drawing.check(self.chart.as_deref())
     }
 
     /// Writes the chart, if `--chart` asks for one.

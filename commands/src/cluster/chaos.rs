@@ -85,7 +85,7 @@ impl ChaosFlags {
         &self,
         perform: impl FnOnce(&Path, &mut dyn FnMut(Duration, &str)) -> Outcome,
     ) -> Result<(), Failure> {
-        file::can_write_all([Some(&*self.history)])?;
+        file::Output::History.check(Some(&self.history))?;
         let folder = self.folder()?;
         let (mut line, prints_faults) = (ProgressLine::new(), self.trace && !self.json);
         let mut progress = |at: Duration, fault: &str| match prints_faults {

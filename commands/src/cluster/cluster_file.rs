@@ -5,9 +5,12 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{ErrorKind, Write};
 use std::path::Path;
 
+use node::log::has_log;
 use serde::{Deserialize, Serialize};
 
 use crate::failure::Failure;
+
+const FILE: &str = "cluster.json";
 
 /// The protocol that orders the commands unless the file names another one.
 const USUAL_ORDER: &str = "raft";
@@ -28,10 +31,11 @@ struct Cluster {
 /// `order` is the value of `--order`, if the system has that flag.
 pub fn open(data: &Path, nodes: u16, order: Option<&str>) -> Result<u64, Failure> {
     let order = order.unwrap_or(USUAL_ORDER);
-    let file = data.join("cluster.json");
+    let file = data.join(FILE);
     let fail = |error| Failure::new(format!("cannot use {}: {error}", file.display()));
     let found = match fs::read_to_string(&file) {
         Err(error) if error.kind() == ErrorKind::NotFound => {
+            check_is_unused(data)?;
             return create(data, &file, nodes, order);
         }
         found => found.map_err(fail)?,
@@ -59,6 +63,25 @@ pub fn open(data: &Path, nodes: u16, order: Option<&str>) -> Result<u64, Failure
         )));
     }
     u64::from_str_radix(&cluster.cluster, 16).map_err(|_| invalid())
+}
+
+/// Returns whether a directory is that of a whole cluster.
+#[cfg(feature = "system")]
+pub(crate) fn exists(data: &Path) -> bool {
+    data.join(FILE).exists()
+}
+
+/// Refuses to found a cluster beside the data of an earlier one.
+fn check_is_unused(data: &Path) -> Result<(), Failure> {
+    let problem = if has_log(data) {
+        "is the directory of one node: start it with `serve`"
+    } else if has_log(&data.join("n0")) {
+        "has the logs of nodes, but no cluster.json: restore that file, start them with `serve`"
+    } else {
+        return Ok(());
+    };
+    let data = data.display();
+    Err(Failure::new(format!("{data} {problem}, or choose another directory with --data")))
 }
 
 /// Creates the file atomically: writes it under another name, and renames it.

@@ -176,7 +176,12 @@ impl Check {
             )));
         }
         crate::lab::trace::can_draw(self.diagram.as_deref())?;
-        file::can_write_all([self.story.as_deref(), self.checkpoint.as_deref()])?;
+        file::Output::Story.check(self.story.as_deref())?;
+        if let Some(checkpoint) = &self.checkpoint {
+            file::Output::Checkpoint.check(Some(checkpoint))?;
+            // The checker writes under this name first.
+            file::Output::Checkpoint.check(Some(&checkpoint.with_extension("unfinished")))?;
+        }
         self.resume.as_deref().map_or(Ok(()), file::can_read)
     }
 

@@ -118,7 +118,8 @@ impl Sim {
     /// kind of failure, or with 2 if it was stopped before a failure.
     pub fn run(self) -> Result<(), Failure> {
         crate::lab::trace::can_draw(self.diagram.as_deref())?;
-        crate::file::can_write_all([Some(&*self.save), self.draw.as_deref()])?;
+        crate::file::Output::Plan.check(Some(&self.save))?;
+        crate::file::Output::Plan.check(self.draw.as_deref())?;
         if self.all {
             return self.run_all();
         }

@@ -29,7 +29,7 @@ pub struct Theory {
 impl Theory {
     /// Measures and prints. Exits with 1 if a formula does not hold.
     pub fn run(self) -> Result<(), Failure> {
-        file::can_write_all([self.chart.as_deref()])?;
+        file::Output::Drawing.check(self.chart.as_deref())?;
         let mut rows: Vec<(&str, Measure)> = Vec::new();
         let entries = match &self.protocol {
             Some(name) => std::slice::from_ref(exhibit::find(name).map_err(Failure::new)?),

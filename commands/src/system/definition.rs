@@ -48,6 +48,12 @@ pub trait System: Args + 'static {
         Ok(())
     }
 
+    /// Returns the names of its files in a node's data directory that describe the log there. A
+    /// node that joins as a new member sets them aside with that log.
+    fn own_files() -> &'static [&'static str] {
+        &[]
+    }
+
     /// Prepares a cluster of `up` or `chaos` that keeps its files in `data`. Only `up` has a base
     /// port.
     ///

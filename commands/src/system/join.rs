@@ -50,7 +50,7 @@ pub struct PeerClient {
 impl PeerClient {
     /// Returns the place of the node with this data folder, which the folder then remembers. The
     /// contacts in the settings are URLs for peers. With `is_learner`, a new node joins without a
-    /// vote.
+    /// vote. `own_files` are set aside with an old log.
     ///
     /// # Errors
     /// Fails if the node must not start, or if the folder cannot be used.
@@ -59,6 +59,7 @@ impl PeerClient {
         data: &Path,
         settings: Settings,
         is_learner: bool,
+        own_files: &[&str],
     ) -> Result<Place, Failure> {
         let _lock = log::lock(data).map_err(|error| Failure::new(error.to_string()))?;
         let (began, mut folder, mut cluster) = (Instant::now(), read_folder(data)?, None);
@@ -76,7 +77,9 @@ impl PeerClient {
                     Answer::Running(self.progress_of(*cluster, *node, member).is_some())
                 }
                 Step::Ask(Question::Rosters(urls)) => Answer::Rosters(self.rosters(urls)),
-                Step::Write(record) => write(data, &mut folder, record).map(|()| Answer::Done)?,
+                Step::Write(record) => {
+                    write(data, &mut folder, record, own_files).map(|()| Answer::Done)?
+                }
                 Step::Wait(time) => {
                     thread::park_timeout(*time);
                     Answer::Done
@@ -323,11 +326,16 @@ fn read_folder(data: &Path) -> Result<Folder, Failure> {
     Ok(Folder { has_log, has_data, ..saved })
 }
 
-fn write(data: &Path, folder: &mut Folder, record: &Record) -> Result<(), Failure> {
+fn write(
+    data: &Path,
+    folder: &mut Folder,
+    record: &Record,
+    own_files: &[&str],
+) -> Result<(), Failure> {
     let fail = |error| Failure::new(format!("cannot write to {}: {error}", data.display()));
     if *record == Record::SetAside {
         log::set_segments_aside(data).map_err(|error| Failure::new(error.to_string()))?;
-        data_folder::set_aside(data, &[FILE]).map_err(fail)?;
+        data_folder::set_log_aside(data, own_files).map_err(fail)?;
     }
     folder.apply(record);
     let text = serde_json::to_vec(folder).expect("A folder is valid JSON.");

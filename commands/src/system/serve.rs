@@ -20,6 +20,7 @@ use super::definition::{Replication, System, engine};
 use super::join::PeerClient;
 use super::node_flags::NodeFlags;
 use super::running::Setup;
+use crate::cluster::cluster_file;
 use crate::failure::Failure;
 use crate::file;
 use crate::service::log::{Log, LogFlags};
@@ -64,7 +65,7 @@ pub struct Serve<S: System> {
     #[arg(long, value_name = "IP:PORT")]
     admin: Option<SocketAddr>,
     /// Join a running cluster as a new member, through the peer addresses of some members. In
-    /// the folder of a founder, this moves its files to a subfolder
+    /// the folder of a founder, this moves its log to a subfolder
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = address,
         conflicts_with = "members")]
     join: Vec<Address>,
@@ -109,6 +110,7 @@ impl<S: System> Serve<S> {
     pub fn run(self) -> Result<(), Failure> {
         let own = self.own()?;
         self.flags.system.prepare()?;
+        self.check_directory()?;
         let clients = self.bind.map_or(own.clients.listen(), |ip| (ip, own.clients.port).into());
         let (admin, timing) = (self.admin(&own)?, self.flags.timing()?);
         // A join changes the members, so it must not be followed by a start that fails.
@@ -178,16 +180,12 @@ impl<S: System> Serve<S> {
             (Error::Exit(Exit::FoundedTwice { .. } | Exit::LostData { .. }), _) => {
                 Failure::damaged(format!("{me}: {error}"))
             }
-            (Error::Log(LogError::WrongOwner { found, expected, .. }), _)
-                if self.node.is_some() =>
-            {
-                Failure::new(format!(
-                    "{} has the data of {found}, but this is {expected}. A founder starts again \
+            (Error::Log(LogError::WrongOwner { found, expected, .. }), _) => Failure::new(format!(
+                "{} has the data of {found}, but this is {expected}. A founder starts again \
                      with the same list of founders, also after the members have changed. A \
                      further node starts with --join",
-                    self.data.display()
-                ))
-            }
+                self.data.display()
+            )),
             _ => Failure::new(format!("{me}: {error}")),
         }
     }
@@ -215,6 +213,18 @@ impl<S: System> Serve<S> {
                 count - 1
             ))
         })
+    }
+
+    /// Refuses the directory of another system or of a whole cluster, before anything writes to it.
+    fn check_directory(&self) -> Result<(), Failure> {
+        let checked = node::foreign_folder::check(&self.data, S::NUMBER);
+        checked.map_err(|error| Failure::new(error.to_string()))?;
+        if cluster_file::exists(&self.data) && !has_log(&self.data) {
+            let why = "it has the directories of a whole cluster. Start that with `up`, or name \
+                       the directory of one node with --data";
+            return Err(file::fail(&self.data, why));
+        }
+        Ok(())
     }
 
     /// Refuses to found a cluster with nodes that run in another one. It could never begin.
@@ -276,6 +286,7 @@ impl<S: System> Serve<S> {
             &self.data,
             settings,
             self.learner,
+            S::own_files(),
         )
     }
 

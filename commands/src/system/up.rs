@@ -34,6 +34,10 @@ impl<S: System> Up<S> {
         self.node.timing()?;
         self.node.system.prepare()?;
         flags.check_ports_are_free()?;
+        for directory in [&flags.data, &flags.data.join("n0")] {
+            let checked = node::foreign_folder::check(directory, S::NUMBER);
+            checked.map_err(|error| Failure::new(error.to_string()))?;
+        }
         let number = cluster_file::open(&flags.data, flags.nodes, None)?;
         self.node.export.pass_down();
         let surroundings = self.node.system.surround(&flags.data, Some(flags.base_port))?;

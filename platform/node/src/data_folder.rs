@@ -33,16 +33,30 @@ pub fn set_mark(data: &Path, name: &str, is_set: bool) -> io::Result<()> {
     File::open(data)?.sync_all()
 }
 
-/// Moves all files but the lock and those named in `kept` to a new subfolder `old-N`. They belong
-/// to an earlier member, and may be damaged, or the beginning of a log that others have refused.
+/// Moves the log and the files named in `others` to a new subfolder `old-N`. They belong to an
+/// earlier member, and may be damaged, or the beginning of a log that others have refused. All
+/// other files stay, such as the keys and settings of the operator.
+///
+/// # Errors
+/// Fails if the disk does.
+pub fn set_log_aside(data: &Path, others: &[&str]) -> io::Result<()> {
+    let mut own = log::own_files(data);
+    own.extend(others.iter().map(|name| data.join(name)));
+    move_aside(data, |path| own.contains(&path))
+}
+
+/// Moves all files but the lock and those named in `kept` to such a subfolder.
 ///
 /// # Errors
 /// Fails if the disk does.
 pub fn set_aside(data: &Path, kept: &[&str]) -> io::Result<()> {
-    let entries: Vec<_> = fs::read_dir(data)?.collect::<Result<_, _>>()?;
-    let is_old = |path: PathBuf| {
+    move_aside(data, |path| {
         path.is_file() && !kept.iter().chain([&log::LOCK]).any(|name| path.ends_with(name))
-    };
+    })
+}
+
+fn move_aside(data: &Path, is_old: impl Fn(PathBuf) -> bool) -> io::Result<()> {
+    let entries: Vec<_> = fs::read_dir(data)?.collect::<Result<_, _>>()?;
     let mut files = entries.iter().filter(|entry| is_old(entry.path())).peekable();
     if files.peek().is_none() {
         return Ok(());

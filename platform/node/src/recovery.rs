@@ -26,8 +26,24 @@ pub fn recover<P: Process, I: Iterator<Item = P::Record>>(
     new: impl Fn() -> P,
     apply: impl Fn(&mut P, P::Record) -> Result<(), String>,
     records: impl FnOnce(&P) -> I,
+    report: impl FnMut(Event),
+) -> Result<(P, Log), LogError> {
+    recover_checked(config, new, apply, |_| Ok(()), records, report)
+}
+
+/// Recovers as [`recover`] does. `check` says why the recovered process must not start.
+///
+/// # Errors
+/// Fails also if `check` does.
+pub fn recover_checked<P: Process, I: Iterator<Item = P::Record>>(
+    config: &Config,
+    new: impl Fn() -> P,
+    apply: impl Fn(&mut P, P::Record) -> Result<(), String>,
+    check: impl Fn(&P) -> Result<(), String>,
+    records: impl FnOnce(&P) -> I,
     mut report: impl FnMut(Event),
 ) -> Result<(P, Log), LogError> {
+    let check = |process: &P| check(process).map_err(|why| LogError::refusal(&config.data, why));
     let replay = |process: &mut P, frame: &[u8]| {
         let records: Vec<P::Record> = postcard::from_bytes(frame)
             .map_err(|error| format!("it does not contain records of this version: {error}"))?;
@@ -48,6 +64,8 @@ pub fn recover<P: Process, I: Iterator<Item = P::Record>>(
             if summary.is_none_or(|summary| replay(&mut process, summary).is_err()) {
                 return Err(error);
             }
+            // The repair would write wrong settings into the log.
+            check(&process)?;
             let kept = damaged.replace(one_per_frame(records(&process))).map_err(|cause| {
                 tracing::warn!(event = "repairing", "cannot repair the log: {cause}");
                 error
@@ -57,6 +75,7 @@ pub fn recover<P: Process, I: Iterator<Item = P::Record>>(
             open(&mut process)?
         }
     };
+    check(&process)?;
     if let Some(gate) = &config.gate {
         log.set_gate(gate.clone());
     }

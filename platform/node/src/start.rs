@@ -15,7 +15,7 @@ use crate::event_loop::{Checkpoints, EventLoop, LoopThread, Network, Observer};
 use crate::handle::Handle;
 use crate::listeners::{Listener, Ports, Purpose};
 use crate::peers::{MAX_UNIDENTIFIED_CONNECTIONS, Question};
-use crate::recovery::recover;
+use crate::recovery::recover_checked;
 use crate::status::Status;
 
 /// A node whose event loop runs. Dropping it stops the node, and blocks until it has ended.
@@ -30,7 +30,7 @@ pub struct Node<P: Served> {
 ///
 /// # Errors
 /// Fails if a port or the data folder cannot be opened, if the folder belongs to another node or
-/// system, or if the log is damaged beyond repair.
+/// system, or if the log contradicts the process or is damaged beyond repair.
 pub fn start<P>(
     config: Config,
     new: impl Fn() -> P,
@@ -49,7 +49,8 @@ where
         Ok(())
     };
     let records = |process: &P| process.records().into_iter();
-    let recovered = recover(&config, new, apply, records, |event| _ = events.send(event));
+    let report = |event| _ = events.send(event);
+    let recovered = recover_checked(&config, new, apply, P::check_recovered, records, report);
     let (process, log) = recovered.map_err(Error::Log)?;
     let checkpoints = Checkpoints::start(process.progress().size, config.checkpoint_bytes);
     let (questions, receiver) = mpsc::channel(MAX_UNIDENTIFIED_CONNECTIONS);

@@ -10,6 +10,8 @@ mod hello;
 mod interface;
 mod report;
 
+use alloc::string::String;
+
 use model::{NodeId, Process, Value};
 
 pub use hello::{Hello, Refusal};
@@ -17,7 +19,7 @@ pub use interface::{Connection, Exit, Input, Output, Peer, Peers};
 pub use report::{Member, Report};
 
 /// A process that a node can serve. Only [`report`](Served::report) and
-/// [`checkpoint`](Served::checkpoint) are required; the other methods make a busy node faster.
+/// [`checkpoint`](Served::checkpoint) are required; most other methods make a busy node faster.
 ///
 /// A [`NodeId`] in its inputs and outputs, and in its `message` and `send`, is the number of a
 /// member. It can be 64 or more, so it may not fit into a [`model::NodeSet`].
@@ -42,6 +44,15 @@ pub trait Served:
     /// Returns whether [`checkpoint`](Served::checkpoint) would return records now.
     fn can_checkpoint(&self) -> bool {
         self.checkpoint().is_some()
+    }
+
+    /// Checks the settings of the process against what it has recovered, before it starts. A
+    /// process that wraps another one must pass the call on.
+    ///
+    /// # Errors
+    /// Returns the contradiction. The node then stops, and adds nothing to its log.
+    fn check_recovered(&self) -> Result<(), String> {
+        Ok(())
     }
 
     /// Returns how far the process has come. The node calls it several times in each iteration.

@@ -10,7 +10,7 @@ use model::NodeId;
 pub struct Report {
     /// What this node is in one word, such as `leader`.
     pub role: &'static str,
-    /// Why it serves no clients, although it has its state and knows a leader.
+    /// Why it is not ready, although it has its state and knows a leader.
     pub problem: Option<&'static str>,
     /// The members of the cluster, this node included.
     pub members: Vec<Member>,

@@ -126,11 +126,16 @@ impl LogError {
         if theirs == ours {
             return LogError::WrongOwner { file: file.to_owned(), found, expected };
         }
+        LogError::wrong_system(file, theirs, ours)
+    }
+
+    /// Returns the error of a file or folder of the system with the number `theirs`.
+    pub(crate) fn wrong_system(path: &Path, theirs: u8, ours: u8) -> LogError {
         let reason = format!(
             "another system has written it (number {theirs}; this one has {ours}). Start that \
              system's program in this folder, or choose another folder"
         );
-        LogError::refusal(file, reason)
+        LogError::refusal(path, reason)
     }
 
     /// Returns a function that adds an action and a path to an I/O error.

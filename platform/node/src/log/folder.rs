@@ -90,6 +90,14 @@ pub fn has_log(dir: &Path) -> bool {
     WalNote::path(dir).exists() || !segment::list_files(dir, &[".log", ".checkpoint"]).is_empty()
 }
 
+/// Returns the paths that the log uses in a data folder, except its lock. Some may not exist.
+pub(crate) fn own_files(dir: &Path) -> Vec<PathBuf> {
+    let suffixes = [".log", ".next", ".first", ".checkpoint", ".incomplete"];
+    let mut files = segment::list_files(dir, &suffixes);
+    files.push(WalNote::path(dir));
+    files
+}
+
 /// Returns the folder that has the segments of a data folder.
 ///
 /// # Errors

@@ -34,6 +34,7 @@ use std::time::Instant;
 pub use checkpoint::{PendingCheckpoint, write_checkpoint};
 pub use error::LogError;
 use folder::lock_both;
+pub(crate) use folder::own_files;
 pub use folder::{
     LOCK, create_dir, exists, file_of_later_version, has_log, lock, owner, quoted, segment_folder,
 };

@@ -12,6 +12,7 @@
 //! known by its number, and inside by its seat; see `seats.rs`.
 
 mod contacts;
+mod founders;
 mod mutant;
 mod process;
 mod protocol;

@@ -36,6 +36,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
     }
 
     fn check_disk(&self, disk: &Self) -> Result<(), String> {
+        // A node with unchanged flags must be able to start after any crash.
+        disk.setup.check_founders(&disk.replica)?;
         self.replica.check_disk(&disk.replica)
     }
 

@@ -1,5 +1,6 @@
 //! What a node needs to serve a member: its report, its checkpoints and its long work.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use model::order::Order;
@@ -36,7 +37,12 @@ where
         let gauges = gauges.map(|(name, help, value)| (name, help, value.cast_signed()));
         let gauges = self.machine().gauges().into_iter().chain(gauges).collect();
         let unlisted = if self.elected_at.is_some() { "leader" } else { "follower" };
-        Report { role: own.map_or(unlisted, |member| member.role), problem: None, members, gauges }
+        let problem = self.awaits_vote().then_some("this node has joined, and does not vote yet");
+        Report { role: own.map_or(unlisted, |member| member.role), problem, members, gauges }
+    }
+
+    fn check_recovered(&self) -> Result<(), String> {
+        self.setup.check_founders(&self.replica)
     }
 
     fn checkpoint(&self) -> Option<impl Iterator<Item = Self::Record> + Send + 'static> {
@@ -88,6 +94,23 @@ where
 impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
     fn leader_number(&self) -> Option<NodeId> {
         self.replica.leader().1.map(|seat| self.seats.recipient(seat))
+    }
+
+    /// Returns whether this node has joined to vote, and the change of the voters is not committed.
+    /// Until then the old voters need their own majority, so none of them may go.
+    fn awaits_vote(&self) -> bool {
+        let me = self.id();
+        let Some(directory) = self.directory() else { return false };
+        if !self.setup.founders.is_empty() || directory.is_learner(me) {
+            return false;
+        }
+        if let Some(voters) = self.settled_voters() {
+            return !voters.contains(seat(me));
+        }
+        // An earlier voter stays ready while a later member joins.
+        let is_newest = directory.members().all(|(node, it)| node <= me || it.is_learner);
+        let configurations = self.replica.order().configurations();
+        configurations.is_some_and(|log| is_newest || !log.voters.contains(seat(me)))
     }
 
     /// Describes a member for operators. It counts as a learner until it really votes.

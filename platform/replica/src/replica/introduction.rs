@@ -18,7 +18,7 @@ use core::ops::Range;
 use core::time::Duration;
 
 use model::order::Order;
-use model::{NodeId, Out};
+use model::{NodeId, NodeSet, Out};
 
 use super::Replica;
 use super::identity::{Introducing, Introductions};
@@ -45,8 +45,13 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     }
 
     /// Returns whether this node takes part: it is not a founder, or all founders have welcomed it.
-    pub(super) fn is_introduced(&self) -> bool {
+    pub(crate) fn is_introduced(&self) -> bool {
         self.introductions.is_welcome
+    }
+
+    /// Returns the founders that have introduced themselves to this node.
+    pub(crate) fn met_founders(&self) -> NodeSet {
+        self.introductions.met.keys().copied().collect()
     }
 
     /// Returns whether this founder must have lost its data, given that another node takes part. A

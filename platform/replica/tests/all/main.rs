@@ -2,6 +2,7 @@
 
 mod cluster;
 mod directory;
+mod founders;
 mod membership;
 mod mutants;
 mod rollback;

@@ -3,7 +3,7 @@
 use model::NodeId;
 use model::order::Order;
 use replica::{MemberChange, MembershipMutant, ReplicatedCommand, Setup};
-use served::{Connection, Exit, Input, Output, Peers};
+use served::{Connection, Exit, Input, Output, Peers, Served};
 
 use crate::cluster::{Cluster, member};
 
@@ -130,4 +130,34 @@ fn a_member_that_loses_its_data_before_it_has_started_gets_the_log_again() {
     assert!(cluster.directory(leader).unstarted().contains(me));
     cluster.create(setup);
     assert!(cluster.run_until(|it| it.get(me).is_ready()));
+}
+
+#[test]
+fn the_next_node_may_go_once_a_replacement_reports_no_problem() {
+    for waits_for_report in [true, false] {
+        let mut cluster = Cluster::new(None).found(3);
+        cluster.crash(NodeId(2));
+        cluster.change(MemberChange::Remove(NodeId(2))).unwrap();
+        let setup = cluster.add(false);
+        let me = setup.me;
+        cluster.create(setup);
+        assert!(cluster.run_until(|it| it.get(me).is_ready()));
+        if waits_for_report {
+            assert!(cluster.run_until(|it| it.get(me).report().problem.is_none()));
+        }
+        let next = cluster.leader();
+        cluster.crash(next);
+        let has_leader = |it: &Cluster| it.nodes.keys().any(|node| it.leads(*node));
+        assert_eq!(cluster.run_until(has_leader), waits_for_report);
+    }
+}
+
+#[test]
+fn a_learner_does_not_wait_for_a_vote() {
+    let mut cluster = Cluster::new(None).found(1);
+    let setup = cluster.add(true);
+    let me = setup.me;
+    cluster.create(setup);
+    assert!(cluster.run_until(|it| it.get(me).is_ready()));
+    assert_eq!(cluster.get(me).report().problem, None);
 }

@@ -67,6 +67,10 @@ impl System for Bigtable {
         faults::heal();
     }
 
+    fn own_files() -> &'static [&'static str] {
+        &[identity::NAME]
+    }
+
     fn replication(&self) -> OverGfs {
         OverGfs(self.loaded().clone())
     }

@@ -8,6 +8,7 @@ mod chaos;
 mod cluster;
 #[cfg(feature = "lab")]
 mod comparison;
+mod directories;
 mod engines;
 mod etcd_client;
 mod hostile_clients;

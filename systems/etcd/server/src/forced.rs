@@ -108,8 +108,9 @@ pub fn prepare(
     if let Some(why) = config.chosen_order(options).why_fixed() {
         return Err(refusal(&format!("{why}. Restore a backup")));
     }
+    // The flags may already list this node alone.
     let (mut replica, mut log) =
-        recover(order, |new| new, config, options, events).map_err(Error::Log)?;
+        recover(order, |new| new, None, config, options, events).map_err(Error::Log)?;
     let (decision, directory) = survivor(&mut replica, config, &last_use).decide();
     match decision {
         Takeover::Alone => {}

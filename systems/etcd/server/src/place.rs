@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use model::NodeId;
 use node::Address;
-use node::data_folder::{self, set_aside, set_mark};
+use node::data_folder::{self, set_log_aside, set_mark};
 use replica::joiner::{self, Folder, Record};
 use serde::{Deserialize, Serialize};
 use store::Member;
@@ -28,6 +28,9 @@ const REJOINING_FILE: &str = "rejoining";
 
 /// An empty file that also exists then if the node was a learner.
 const LEARNER_FILE: &str = "learner";
+
+/// The files that describe a member, and are set aside with its log.
+const FILES_OF_MEMBER: [&str; 4] = [FOUNDERS_FILE, "peers.json", "forced.json", "keys.fingerprint"];
 
 /// The number of a node, that of its cluster, and the members that it knew at its first start.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -78,8 +81,7 @@ pub(crate) fn write(data: &Path, record: &Record) -> Result<(), Error> {
             .and_then(|()| set_mark(data, REJOINING_FILE, true)),
         Record::SetAside => {
             log::set_segments_aside(data).map_err(Error::Log)?;
-            set_mark(data, LEARNER_FILE, false)
-                .and_then(|()| set_aside(data, &[MEMBER_FILE, REJOINING_FILE]))
+            set_mark(data, LEARNER_FILE, false).and_then(|()| set_log_aside(data, &FILES_OF_MEMBER))
         }
         Record::Place(place) => Place::from(place.clone())
             .write(data)

@@ -3,7 +3,7 @@
 use std::sync::mpsc::Sender;
 
 use model::order::Order;
-use replica::seat;
+use replica::{Setup, seat};
 use store::{Command, Machine, Replica};
 
 use crate::config::Config;
@@ -16,18 +16,22 @@ use crate::replay::apply;
 /// node must be the [`seat`] of this one. `adapt` sees the replica before it recovers.
 ///
 /// # Errors
-/// Fails if the log cannot be opened, or is damaged beyond repair.
+/// Fails if the log cannot be opened or is damaged beyond repair, or if it contradicts the
+/// founders of `setup`.
 pub fn recover<M: Machine, O: Order<Command = Command<M::Command>>>(
     order: O,
     adapt: fn(Replica<O, M>) -> Replica<O, M>,
+    setup: Option<&Setup>,
     config: &Config,
     options: &Options,
     events: &Sender<NodeEvent>,
 ) -> Result<(Replica<O, M>, Log), LogError> {
     log::check_folder(&config.data)?;
     let new = || adapt(Replica::new(seat(config.me), config.founders(), order.clone()));
+    let check = |replica: &Replica<O, M>| setup.map_or(Ok(()), |it| it.check_founders(replica));
     let records = |replica: &Replica<O, M>| replica.checkpoint().records();
     let report = |event: node::Event| _ = events.send(event.into()); // The receiver may be gone.
-    let recovered = node::recover(&config.of_node(options), new, apply, records, report);
+    let recovered =
+        node::recover_checked(&config.of_node(options), new, apply, check, records, report);
     recovered.map(|(replica, log)| (replica, Log(log))).map_err(store_error)
 }

@@ -184,8 +184,8 @@ where
     let network = Network::new(&shared, std::mem::take(&mut ports.peers))?;
     let (queue, setup) = (network.queue.clone(), setup(&config, &options.urls)?);
     queue.leave_sampling_to_front();
-    let (replica, log) =
-        recover::<Etcd, O>(order, adapt, &config, &options, &events).map_err(Error::Log)?;
+    let (replica, log) = recover::<Etcd, O>(order, adapt, Some(&setup), &config, &options, &events)
+        .map_err(Error::Log)?;
     options.keys.iter().try_for_each(|keys| folder_keys::remember(&config.data, keys))?;
     // The receiver may be gone; ignore the error.
     let _ = events

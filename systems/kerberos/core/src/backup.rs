@@ -10,6 +10,9 @@ use crate::crypto::digest;
 /// The version of the format.
 pub const FORMAT: u64 = 1;
 
+/// The first bytes of a backup of any version.
+pub const MAGIC: &[u8] = b"synod kerberos backup ";
+
 const HEADER: &[u8] = b"synod kerberos backup 1\n";
 
 /// Returns the file with these pages.

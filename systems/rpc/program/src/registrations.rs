@@ -1,13 +1,14 @@
 //! The commands that list, save and restore the registrations of one machine.
 
 use std::fs;
+use std::io::Write;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use commands::failure::Failure;
-use commands::file;
+use commands::file::{self, BackupFile};
 use commands::print::{print_line, visible};
 use rpc::binder::{PROGRAM, from_universal};
 use rpc_runtime::binder::wire::{Binding, BindingItem, rpcbind};
@@ -23,7 +24,7 @@ const MAGIC: &[u8] = b"synod-rpc backup 1\n";
 pub enum Command {
     /// List the servers that a binder knows on its machine
     Registrations(Binder),
-    /// Save these registrations to a file
+    /// Save these registrations to a new file, or over an earlier backup
     Backup {
         file: PathBuf,
         #[command(flatten)]
@@ -52,12 +53,15 @@ impl Command {
                 binder.client().dump().map_err(fail)?.iter().for_each(|it| print(&it.binding));
             }
             Command::Backup { file, binder } => {
+                let unwritten = |error| file::fail(&file, error);
+                let backup = BackupFile::create_or_replace(&file, MAGIC).map_err(unwritten)?;
                 let mut all = binder.client().dump().map_err(fail)?;
                 all.retain(|it| it.binding.program != PROGRAM);
                 let mut bytes =
                     [MAGIC, &rpcbind::DUMP.reply(&all).map_err(fail)?.to_vec()].concat();
                 bytes.extend(crc32c::crc32c(&bytes).to_be_bytes());
-                file::write(&file, bytes)?;
+                backup.file().write_all(&bytes).map_err(unwritten)?;
+                backup.finish().map_err(unwritten)?;
                 print_line(format!("Registrations saved: {}", all.len()));
             }
             Command::Restore { file, binder } => {

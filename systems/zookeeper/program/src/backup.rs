@@ -100,7 +100,9 @@ fn invalid(_: postcard::Error) -> String {
 /// Writes a snapshot, and a log without transactions. Each file is synced.
 fn save(database: &Database, folder: &Path) -> io::Result<()> {
     let (zxid, inner) = (database.totals().zxid, folder.join(apache::FOLDER));
-    private::create_dir_all(&inner)?;
+    private::create_dir_all(folder)?;
+    // This fails if a server or another backup has taken the folder meanwhile.
+    private::create_dir(&inner)?;
     let files = [
         (format!("snapshot.{zxid:x}"), apache::encode_snapshot(database)),
         (format!("log.{:x}", zxid + 1), apache::empty_log()),

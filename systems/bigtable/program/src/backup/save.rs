@@ -1,13 +1,14 @@
 //! `backup`.
 
 use std::fs::File;
-use std::io::{self, BufWriter, ErrorKind};
-use std::path::{Path, PathBuf};
+use std::io::{self, BufWriter};
+use std::path::PathBuf;
 
 use bigtable_api::Client;
 use bigtable_rows::{Name, Read, Request, Response, RowSet, limits};
 use commands::cluster::top::bytes;
 use commands::failure::Failure;
+use commands::file::BackupFile;
 use commands::print::print_line;
 use commands::program::runtime;
 use commands::watch::{ProgressLine, interrupt};
@@ -65,15 +66,9 @@ impl Backup {
     }
 
     async fn save(&self, client: &Client) -> io::Result<(usize, u64)> {
-        if self.file.symlink_metadata().is_ok() {
-            return Err(io::Error::new(ErrorKind::AlreadyExists, "it exists. Name a new file"));
-        }
+        let backup = BackupFile::create(&self.file)?;
         let names = self.choose(client).await?;
-        let folder = Path::new(".").join(&self.file).with_file_name("");
-        // A killed command leaves this file behind, so its name must not hide it.
-        let partial =
-            tempfile::Builder::new().prefix("backup-").suffix(".partial").tempfile_in(&folder)?;
-        let writer = Writer::new(BufWriter::new(partial.as_file().try_clone()?))?;
+        let writer = Writer::new(BufWriter::new(backup.file().try_clone()?))?;
         let mut saving = Saving { client, writer, progress: ProgressLine::new(), rows: 0 };
         interrupt();
         for name in &names {
@@ -81,9 +76,8 @@ impl Backup {
         }
         let Saving { writer, mut progress, rows, .. } = saving;
         progress.clear();
-        writer.end()?.into_inner().map_err(|error| error.into_error())?.sync_all()?;
-        partial.persist_noclobber(&self.file)?;
-        File::open(folder)?.sync_all().map(|()| (names.len(), rows))
+        writer.end()?.into_inner().map_err(|error| error.into_error())?;
+        backup.finish().map(|()| (names.len(), rows))
     }
 
     async fn choose(&self, client: &Client) -> io::Result<Vec<Name>> {

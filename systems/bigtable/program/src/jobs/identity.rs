@@ -29,7 +29,7 @@ pub const EPOCH_REVISIONS: u64 = 1_000_000_000_000_000;
 pub const JOINERS: std::ops::Range<u64> = 1_000..65_000;
 
 /// The name of the key below the root, and of the file in a node's folder.
-const NAME: &str = "database";
+pub const NAME: &str = "database";
 
 /// The value of the key, and the content of the file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -12,7 +12,7 @@ use crate::wire::SERVICE;
 /// The version of the format.
 pub const FORMAT: u8 = 1;
 
-const MAGIC: &[u8; 7] = b"synodcb";
+pub const MAGIC: &[u8; 7] = b"synodcb";
 
 #[derive(Serialize, Deserialize)]
 pub enum Record {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufReader, BufWriter};
-use std::path::{Path, absolute};
+use std::path::Path;
 use std::sync::OnceLock;
 
 use bytes::Bytes;
@@ -13,7 +13,7 @@ use coda::object::{Blob, Link, Object, Piece};
 use coda::transaction::{Change, Identity, PART_BYTES, Transaction};
 use coda::version::{ClientId, Id, VersionVector};
 use commands::failure::Failure;
-use commands::file;
+use commands::file::{self, BackupFile};
 use commands::print::print_line;
 use commands::watch::ProgressLine;
 use replica::Operation;
@@ -27,8 +27,8 @@ const BATCH: usize = 4 * TRANSFERS;
 
 pub fn write(remote: &Remote, path: &Path) -> Result<(), Failure> {
     let save = || -> io::Result<Vec<Object>> {
-        let folder = absolute(path)?.with_file_name(".");
-        let mut file = BufWriter::new(tempfile::NamedTempFile::new_in(&folder)?);
+        let backup = BackupFile::create_or_replace(path, archive::MAGIC)?;
+        let mut file = BufWriter::new(backup.file().try_clone()?);
         let identity = remote.register().map_err(io::Error::other)?;
         let objects = snapshot(remote, identity).map_err(io::Error::other)?;
         archive::write_header(&mut file)?;
@@ -54,10 +54,8 @@ pub fn write(remote: &Remote, path: &Path) -> Result<(), Failure> {
             })
         })?;
         archive::write(&mut file, &Record::End)?;
-        let file = file.into_inner()?;
-        file.as_file().sync_all()?;
-        file.persist(path)?;
-        File::open(folder)?.sync_all().map(|()| objects)
+        file.into_inner()?;
+        backup.finish().map(|()| objects)
     };
     save().map(|objects| report("saved", &objects)).map_err(|error| file::fail(path, error))
 }

@@ -43,6 +43,8 @@ fn the_kept_backup_is_restored_whole_or_not_at_all() {
         site.shell("coda restore kept; coda backup again"),
         "restored 5 objects with 14 bytes\nsaved 5 objects with 14 bytes"
     );
+    site.fails("echo text > notes; coda backup notes", "is no backup");
+    site.shell("coda backup short");
     site.fails("coda restore again", "the volume has files");
     if has_fuse() {
         let _mount = site.mount("a", &[]);

@@ -5,12 +5,13 @@ mod file;
 mod login;
 
 use std::cell::{Cell, RefCell};
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufReader, BufWriter};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use bytes::Bytes;
 use commands::failure::Failure;
+use commands::file::BackupFile;
 use commands::print::print_line;
 use commands::program::runtime;
 use commands::watch::ProgressLine;
@@ -63,21 +64,18 @@ pub struct Restore {
 impl Backup {
     /// Writes the file. It gets its name only when it is whole and durable.
     pub fn run(self) -> Result<(), Failure> {
-        if self.file.exists() {
-            return Err(commands::file::fail(&self.file, "it exists already. Name a new file"));
-        }
-        let partial = self.file.with_added_extension(format!("{}.partial", std::process::id()));
-        let saved = runtime()?.block_on(self.save(&partial));
-        _ = fs::remove_file(&partial);
+        let backup = BackupFile::create(&self.file);
+        let backup = backup.map_err(|why| commands::file::fail(&self.file, why))?;
+        let saved = runtime()?.block_on(self.save(backup));
         let fail =
             |why| commands::file::fail(&self.file, format!("no backup of {}: {why}", self.from));
         print_line(format_args!("{} has {} keys.", self.file.display(), saved.map_err(fail)?));
         Ok(())
     }
 
-    async fn save(&self, partial: &Path) -> io::Result<u64> {
+    async fn save(&self, backup: BackupFile) -> io::Result<u64> {
         let mut links = connect(&self.login, &self.from).await?;
-        let file = node::private::create(partial)?;
+        let file = backup.file().try_clone()?;
         let (frames, count) = (RefCell::new(Frames::create(BufWriter::new(file))?), Cell::new(0));
         let mut progress = ProgressLine::new();
         for database in 0..DATABASES {
@@ -101,10 +99,8 @@ impl Backup {
             }
         }
         progress.clear();
-        frames.into_inner().finish()?.into_inner()?.sync_all()?;
-        fs::rename(partial, &self.file)?;
-        let folder = self.file.parent().filter(|it| !it.as_os_str().is_empty());
-        File::open(folder.unwrap_or(Path::new(".")))?.sync_all().map(|()| count.get())
+        frames.into_inner().finish()?.into_inner()?;
+        backup.finish().map(|()| count.get())
     }
 }
 

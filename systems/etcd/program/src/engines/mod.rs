@@ -84,7 +84,7 @@ impl Engines {
         }
         self.flags.check()?;
         self.flags.check_chart(self.chart.is_some())?;
-        file::can_write_all([self.chart.as_deref()])?;
+        file::Output::Drawing.check(self.chart.as_deref())?;
         let report = self.flags.measure(self.nodes)?;
         print_report(&report, self.json)?;
         if let Some((file, chart)) = self.chart.as_ref().zip(report.chart()) {

@@ -37,10 +37,8 @@ pub fn open(data: &Path, nodes: u16, scheme: Option<Scheme>) -> Result<PathBuf, 
 /// Creates all files under another name first, so that a crash leaves all of them or none.
 fn create(data: &Path, folder: &Path, nodes: u16, scheme: Scheme) -> Result<(), Failure> {
     let unwritten = |error: io::Error| fail(format!("cannot create {}: {error}", folder.display()));
-    let new = data.join("keys.new");
-    if new.exists() {
-        fs::remove_dir_all(&new).map_err(unwritten)?;
-    }
+    let mut names = (1..).map(|number| data.join(format!("keys.new-{number}")));
+    let new = names.find(|name| !name.exists()).expect("Some number is free.");
     server::create_keys(&new, nodes, scheme).map_err(fail)?;
     fs::rename(new, folder).and_then(|()| File::open(data)?.sync_all()).map_err(unwritten)
 }

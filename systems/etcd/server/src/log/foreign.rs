@@ -5,9 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use node::log::{file_of_later_version, has_log, quoted, segment_folder};
-use node::program;
+use node::{Engine, foreign_folder, program};
 
-use super::error::LogError;
+use super::error::{LogError, store_error};
+use crate::order::StoreOrder;
 
 /// The file that exists while a restore writes a folder.
 pub(crate) const RESTORING: &str = "RESTORING";
@@ -29,7 +30,7 @@ pub fn check_folder(dir: &Path) -> Result<(), LogError> {
     check_is_one_node(dir, flags)
 }
 
-/// Checks that a folder belongs neither to etcd, nor to a later Synod, nor to an unfinished
+/// Checks that a folder belongs to no other system, nor to a later Synod, nor to an unfinished
 /// restore. `flags` are those with which `synod restore` prepares what the caller wants to start.
 ///
 /// # Errors
@@ -44,6 +45,7 @@ pub fn check_folder_with(dir: &Path, flags: &str) -> Result<(), LogError> {
         return Err(LogError::refusal(dir, reason));
     }
     check_versions(dir)?;
+    foreign_folder::check(dir, Engine::from(StoreOrder::default()).system).map_err(store_error)?;
     // An invalid note is reported when the node needs it.
     let wal = segment_folder(dir).ok().filter(|wal| wal != dir);
     wal.map_or(Ok(()), |wal| check_versions(&wal))?;

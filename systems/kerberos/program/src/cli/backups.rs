@@ -1,10 +1,11 @@
 //! `backup` and `restore`. The pages of a backup stay encrypted outside the nodes.
 
+use std::io::Write;
 use std::path::PathBuf;
 
 use clap::Args;
 use commands::failure::Failure;
-use commands::file;
+use commands::file::{self, BackupFile};
 use commands::print::print_line;
 use commands::watch::ProgressLine;
 use kerberos::admin::{Request, Response};
@@ -13,12 +14,11 @@ use kerberos::principal::is_built_in;
 
 use super::access::{Access, unexpected};
 use super::principals::for_each_principal;
-use crate::secrets::write_private;
 
 /// The arguments of `backup`.
 #[derive(Args)]
 pub struct Backup {
-    /// The file to write. It is useless without the master key
+    /// The file to write: a new one, or an earlier backup. It is useless without the master key
     file: PathBuf,
     #[command(flatten)]
     access: Access,
@@ -38,7 +38,8 @@ pub struct Restore {
 
 impl Backup {
     pub fn run(self) -> Result<(), Failure> {
-        file::can_write_all([Some(self.file.as_path())])?;
+        let fail = |error| file::fail(&self.file, error);
+        let output = BackupFile::create_or_replace(&self.file, backup::MAGIC).map_err(fail)?;
         let (mut admin, mut progress) = (self.access.connect()?, ProgressLine::new());
         let (mut pages, mut after, mut total) = (Vec::new(), String::new(), 0);
         loop {
@@ -53,8 +54,8 @@ impl Backup {
             progress.show(format_args!("{total} principals"));
         }
         progress.clear();
-        let written = write_private(&self.file, &backup::encode(&pages));
-        written.map_err(|error| file::fail(&self.file, error))?;
+        output.file().write_all(&backup::encode(&pages)).map_err(fail)?;
+        output.finish().map_err(fail)?;
         print_line(format_args!("{} has {total} principals.", self.file.display()));
         Ok(())
     }

@@ -46,6 +46,10 @@ impl System for Kerberos {
         surroundings::create(self, data, base_port)
     }
 
+    fn own_files() -> &'static [&'static str] {
+        &[replication::CHECKED_MARK]
+    }
+
     fn replication(&self) -> Replicas {
         Replicas(self.settings())
     }

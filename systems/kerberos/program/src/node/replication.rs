@@ -36,7 +36,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 const MAX_DERIVATIONS: usize = 128;
 
 /// The file that says that this node has once had the cluster's realm and master key.
-const CHECKED_MARK: &str = "realm-checked";
+pub const CHECKED_MARK: &str = "realm-checked";
 
 /// The time for which a new node with wrong settings tries to leave the cluster.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(30);

@@ -40,6 +40,8 @@ fn a_node_serves_the_kept_log() {
 fn a_new_cluster_restores_the_kept_backup_and_its_own() {
     let site = start(|name| name == "master.key" || name == "backup");
     site.run(0, "restore data/backup").unwrap();
+    assert!(site.run(0, "backup data/master.key").unwrap_err().contains("is no backup"));
+    site.run(0, "backup own").unwrap();
     assert!(site.run(0, "backup own").unwrap().contains("6 principals"));
     site.run(0, "remove alice").unwrap();
     assert!(site.run(0, "restore own").unwrap_err().contains("--overwrite"));

@@ -62,7 +62,7 @@ impl Chaos {
         if self.as_client {
             return child::run(&self.connection);
         }
-        file::can_write_all([self.history.as_deref()])?;
+        file::Output::History.check(self.history.as_deref())?;
         let own = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned());
         let mut arguments = Vec::from_iter(own.chain(["--as-client".into()]));
         let folder = tempfile::tempdir().map_err(|error| Failure::new(error.to_string()))?;

@@ -24,7 +24,11 @@ fn every_node_finds_a_server_also_after_all_were_killed() {
     cluster.start().unwrap();
     assert_eq!(succeed(&format!("example add 2 --udp --binder {}", cluster.endpoint(2))), "7\n");
 
+    let other = cluster.data().join("cluster.json");
+    let mistake = format!("backup {} --binder {}", other.display(), cluster.endpoint(1));
+    assert!(run(&mistake).1.contains("is no backup"));
     let file = cluster.data().join("backup");
+    std::fs::copy("tests/samples/v1.backup", &file).unwrap();
     succeed(&format!("backup {} --binder {}", file.display(), cluster.endpoint(1)));
     let mut bytes = std::fs::read(&file).unwrap();
     bytes[30] ^= 1;

@@ -61,6 +61,10 @@ impl Served for Node {
         Progress { committed: self.member.progress().committed, size, ..Progress::default() }
     }
 
+    fn check_recovered(&self) -> Result<(), alloc::string::String> {
+        self.member.check_recovered()
+    }
+
     fn leader(&self) -> Option<NodeId> {
         self.member.leader()
     }

@@ -11,7 +11,7 @@ use std::thread::park_timeout;
 use std::time::{Duration, Instant};
 
 use commands::failure::Failure;
-use commands::file;
+use commands::file::{self, BackupFile};
 use commands::print::print_line;
 use commands::system::{Contact, Operator};
 use commands::watch::ProgressLine;
@@ -22,7 +22,6 @@ use spanner_sql::CATALOG_END;
 use self::format::{Decoder, Encoder, Rows};
 use self::steps::{Failed, Step};
 use crate::flags::Spanner;
-use crate::private_file::replace;
 use crate::scram::random;
 
 /// The time for which a step is repeated: several elections, or the restart of a node.
@@ -67,14 +66,12 @@ pub struct Restore {
 impl Backup {
     /// Reads all keys, and writes the file.
     pub fn run(self) -> Result<(), Failure> {
-        if self.file.exists() {
-            return Err(file::fail(&self.file, "it exists already. Name a new file"));
-        }
+        let fail = |error| file::fail(&self.file, error);
+        let backup = BackupFile::create(&self.file).map_err(fail)?;
         let contact = self.operator.contact::<Spanner>(self.from)?;
         let (at, mut page) = begin(&contact, &Step::Read(None, Span::default()))?;
         let (mut progress, mut keys) = (ProgressLine::new(), 0);
-        let written = replace(&self.file, |file| {
-            let mut encoder = Encoder::new(file, at)?;
+        let written = Encoder::new(backup.file(), at).and_then(|mut encoder| {
             loop {
                 encoder.append(&page.rows)?;
                 keys += page.rows.len();
@@ -84,7 +81,8 @@ impl Backup {
             }
         });
         progress.clear();
-        written.map_err(|error| file::fail(&self.file, error))?;
+        written.map_err(fail)?;
+        backup.finish().map_err(fail)?;
         print_line(format_args!("{} has {keys} keys, as of {}.", self.file.display(), date(at)));
         Ok(())
     }

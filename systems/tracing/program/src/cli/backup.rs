@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use commands::failure::Failure;
-use commands::file;
+use commands::file::{self, BackupFile};
 use commands::print::{print_line, print_notice};
 use commands::watch::ProgressLine;
 use dapper::block::{Block, HEADER_BYTES, Header, Place, Stored, Summary, Unreadable};
@@ -49,11 +49,8 @@ impl Backup {
     pub async fn run(self) -> Result<(), Failure> {
         let (remote, fail) =
             (self.endpoint.remote()?, |why: io::Error| file::fail(&self.file, why));
-        if self.file.exists() {
-            return Err(file::fail(&self.file, "it exists: remove it, or choose another name"));
-        }
-        let folder = self.file.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."));
-        let mut new = tempfile::NamedTempFile::new_in(folder).map_err(fail)?;
+        let backup = BackupFile::create(&self.file).map_err(fail)?;
+        let mut new = backup.file();
         let (mut cursor, mut offset, mut progress) = (String::new(), 0, ProgressLine::new());
         let mut warnings = BTreeSet::new();
         loop {
@@ -74,10 +71,9 @@ impl Backup {
         progress.clear();
         let mut end = Vec::new();
         Block::new(Summary::default(), &[]).write(Place { offset, ..Place::default() }, &mut end);
-        new.write_all(&end).and_then(|()| new.as_file().sync_all()).map_err(fail)?;
-        let (_, spans) = verify(new.as_file()).map_err(|why| file::fail(&self.file, why))?;
-        new.persist_noclobber(&self.file).map_err(|why| fail(why.error))?;
-        File::open(folder).and_then(|folder| folder.sync_all()).map_err(fail)?;
+        new.write_all(&end).map_err(fail)?;
+        let (_, spans) = verify(new).map_err(|why| file::fail(&self.file, why))?;
+        backup.finish().map_err(fail)?;
         warnings.into_iter().for_each(print_notice);
         report(spans, "saved", self.json);
         Ok(())

@@ -46,6 +46,10 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Served for Server<O>
         Member::<O>::awaits_commit(message)
     }
 
+    fn check_recovered(&self) -> Result<(), alloc::string::String> {
+        self.member.check_recovered()
+    }
+
     fn leader(&self) -> Option<NodeId> {
         self.member.leader()
     }

@@ -140,8 +140,13 @@ impl EtcdService {
                 self.status.is_corrupt().then(|| "alarm activated: CORRUPT".into())
             }
             Check::Voter => {
-                let is_learner = self.status.directory().is_learner(self.config.me);
-                is_learner.then(|| "not supported for learner".into())
+                let me = self.config.me;
+                if self.status.directory().is_learner(me) {
+                    return Some("not supported for learner".into());
+                }
+                // Until then the old voters need their own majority, so none of them may go.
+                let awaits_vote = self.config.has_joined && !self.status.is_voter(me);
+                awaits_vote.then(|| "this node has joined, and does not vote yet".into())
             }
         }
     }

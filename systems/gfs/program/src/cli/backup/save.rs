@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::io::{self, BufWriter};
 use std::path::PathBuf;
 
+use commands::file::BackupFile;
 use commands::print::{print_line, print_notice};
 use gfs_client::{Client, FileStatus, Method, Request};
 use gfs_names::path::{SNAPSHOTS, STAGING, split};
@@ -11,7 +12,7 @@ use gfs_names::path::{SNAPSHOTS, STAGING, split};
 use super::file::{Entry, Saver};
 use crate::cli::flags::{at, refuse, remote_path};
 use crate::cli::progress::Progress;
-use crate::cli::staging::{LocalStaging, Staging};
+use crate::cli::staging::Staging;
 use crate::cli::tree::{join, one_line, walk_whole};
 use crate::units::{count, size};
 
@@ -40,15 +41,12 @@ pub struct Backup {
 impl Backup {
     /// Writes the file. It gets its name only when it is whole and durable.
     pub fn run(self, client: &Client) -> io::Result<()> {
-        if self.file.symlink_metadata().is_ok() {
-            return refuse(format!("{} exists already. Name a new file", self.file.display()));
-        }
         commands::watch::interrupt();
-        let local = LocalStaging::new(&self.file)?;
+        let backup = BackupFile::create(&self.file).map_err(at(&self.file))?;
         let snapshot = self.freeze(client)?;
         let top = snapshot.as_ref().map_or(&self.path, |staging| &staging.path);
         let progress = Progress::new(Some(client.summary(top)?.length));
-        let file = node::private::create(&local.path).map_err(at(&self.file))?;
+        let file = backup.file().try_clone().map_err(at(&self.file))?;
         let (mut saver, mut files) = (Saver::new(BufWriter::new(file), &self.origin())?, 0);
         let (mut too_long, mut first_paths) = (0, HashMap::new());
         walk_whole(client, top, |below, status| {
@@ -87,8 +85,8 @@ impl Backup {
             progress.copy(&mut reader, &mut saver).map(|()| true)
         })
         .map_err(at(&self.file))?;
-        saver.finish().and_then(|it| it.into_inner()?.sync_all()).map_err(at(&self.file))?;
-        local.publish(&self.file, false)?;
+        saver.finish().and_then(|it| Ok(it.into_inner()?)).map_err(at(&self.file))?;
+        backup.finish().map_err(at(&self.file))?;
         let (files, bytes) = (count(files, "file"), size(progress.bytes()));
         drop(progress);
         print_line(format_args!("{} has {files} with {bytes}.", self.file.display()));
