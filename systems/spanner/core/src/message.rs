@@ -118,11 +118,11 @@ pub enum RangeRequest {
     Absorb(RangeId, Arc<Vec<RangePart>>),
 }
 
-/// Reads of one range.
+/// Reads of one range. With a locker and no reads, it asks for the locker's token in the range.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Reads {
     pub locker: Option<(Contender, Lock)>,
-    /// The time that they read. With locks it is `now`.
+    /// The time that they read. With locks, no commit up to this time may change what they return.
     pub at: Timestamp,
     /// The gateway's `latest` at the start of the call.
     pub now: Timestamp,

@@ -27,5 +27,7 @@ named! {
         UnknownAsAborted,
         /// An older transaction waits for a younger one, so they can deadlock.
         NoWounds,
+        /// A read returns a recent commit without confirming the locks of the reads before it.
+        TornReads,
     }
 }

@@ -73,6 +73,12 @@ impl Routes {
         self.0.values()
     }
 
+    /// Returns whether every key has a route.
+    pub fn is_complete(&self) -> bool {
+        let mut ends = self.all().filter_map(|route| route.span.end.as_ref());
+        self.find(&[]).is_some() && ends.all(|end| self.0.contains_key(end))
+    }
+
     /// Takes a route unless a later one is known. Returns whether requests may now go elsewhere.
     pub fn learn(&mut self, route: Route) -> bool {
         let age = |route: &Route| (route.version(), route.slot);

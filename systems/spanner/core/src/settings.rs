@@ -54,8 +54,10 @@ pub struct Settings {
     /// Whether leaders and replicas move to the nodes that have the fewest.
     pub is_balancing: bool,
     /// The bytes of a transaction's locks in one range above which its further locks become one
-    /// span.
+    /// span for each prefix.
     pub lock_bytes: usize,
+    /// The length of that prefix in bytes. The keys must have few different prefixes.
+    pub lock_prefix: usize,
     /// The number of versions that one scan or one step of the collection passes at most.
     pub scan_versions: usize,
     /// The size of the largest transaction in bytes of keys and values.
@@ -87,6 +89,7 @@ impl Default for Settings {
             is_balancing: true,
             // About a thousand short keys.
             lock_bytes: 64 << 10,
+            lock_prefix: 0,
             scan_versions: 8192,
             max_transaction_bytes: 512 << 20,
             max_bytes: 4 << 30,
@@ -117,8 +120,14 @@ impl Settings {
             merge_bytes: 200,
             merge_delay: 20,
             lock_bytes: 256,
+            lock_prefix: 4,
             scan_versions: 6,
             ..usual
         }
+    }
+
+    /// Returns whether an escalated lock may reach from one key to another.
+    pub(crate) fn may_share_lock(&self, one: &[u8], other: &[u8]) -> bool {
+        one.iter().take(self.lock_prefix).eq(other.iter().take(self.lock_prefix))
     }
 }

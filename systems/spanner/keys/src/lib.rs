@@ -45,7 +45,7 @@ pub enum Request {
     },
     /// Locks the written keys, commits, and returns [`Response::Committed`] after commit wait. It
     /// ends the transaction, whatever the outcome. Without writes, it checks that the locks of the
-    /// reads were still held: a caller must not act on what it has read before that.
+    /// reads were still held.
     Commit {
         /// The transaction. It need not have read.
         transaction: Transaction,
@@ -77,6 +77,8 @@ pub struct Transaction {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum View {
     /// The latest one. The transaction locks the keys and spans that it reads, until it ends.
+    /// All its reads are of one state, or a read fails with [`Refusal::Aborted`]. A call without
+    /// reads checks that this state is still the latest one.
     Locked(Transaction, Lock),
     /// One with every transaction that was acknowledged before the call. It takes no lock, and
     /// the response has the time at which further reads see the same state.

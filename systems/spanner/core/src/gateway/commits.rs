@@ -123,7 +123,9 @@ impl Gateway {
         let open = self.transactions.get_mut(&transaction.number);
         let claims = open.map(|open| core::mem::take(&mut open.claims)).unwrap_or_default();
         // A coordinator releases its locks first, and the last lock is often the most wanted one.
-        let latest = claims.last().map(|claim| claim.span.start.clone());
+        // With fences it is the first key, the catalog's, whose readers a prepare would block.
+        let last_claim = if operation.writes.fences.is_empty() { claims.last() } else { None };
+        let latest = last_claim.map(|claim| claim.span.start.clone());
         let has_writes = !operation.writes.is_empty();
         let portion = Portion::new(core::mem::take(&mut operation.writes), claims);
         self.last_sequence += 1;

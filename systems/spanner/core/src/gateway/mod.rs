@@ -5,6 +5,7 @@
 
 mod commits;
 mod operation;
+mod read_set;
 mod reads;
 mod transactions;
 
@@ -110,7 +111,7 @@ struct Flight {
     sent: Ticks,
     heard: Ticks,
     request: RangeRequest,
-    /// The places of its reads in the call.
+    /// The places of its reads in the call. A confirmation of locks has none.
     places: Vec<usize>,
 }
 
@@ -170,6 +171,9 @@ impl Gateway {
         };
         let flight = task.requests.flights.swap_remove(index);
         let ending = match &mut task.job {
+            Job::Read(_) if flight.places.is_empty() => {
+                self.take_confirmation(flight, answer, &mut task.requests)
+            }
             Job::Read(reading) => self.take_pages(reading, &flight, answer),
             Job::Commit(commit) => commit.take_answer(&flight, answer, &mut task.requests),
             Job::Split(_) => Some((Ok(Response::Done), Timestamp(0))),

@@ -19,6 +19,10 @@ use crate::spans::{ITEM_BYTES, Keys};
 /// single rows are larger than a page.
 const MAX_FLIGHTS: usize = 8;
 
+/// The confirmations of locks that are in flight at a time. Each answer has two keys, so they have
+/// at most 2 MiB too.
+const MAX_CONFIRMATIONS: usize = 64;
+
 /// A call that reads.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Reading {
@@ -142,6 +146,9 @@ impl Gateway {
         if !reading.todo.is_empty() || !requests.flights.is_empty() {
             return None;
         }
+        if !cx.is_mutant(Mutant::TornReads) && !self.confirm_locks(reading, requests, cx) {
+            return None;
+        }
         if reading.is_past {
             self.holds[0] = self.holds[0].into_iter().chain([reading.at]).min();
         }
@@ -161,14 +168,76 @@ impl Gateway {
             _ => Default::default(),
         };
         let open = reading.locker.and_then(|(it, _)| self.transactions.get_mut(&it.id.number));
-        if open.zip(claim).is_some_and(|(open, claim)| !open.claim(claim)) {
-            return Some((Err(Refusal::Aborted(crate::leader::LOST_LOCK.into())), Timestamp(0)));
+        if let Some((open, claim)) = open.zip(claim) {
+            if !open.claim(claim.clone()) {
+                return Some(lost_lock());
+            }
+            open.read_set.add(claim, reading.now.max(newest));
+            open.read_set.advance(newest);
         }
         reading.take_back(flight.places.get(pages.len()..).unwrap_or_default());
         flight.places.iter().zip(pages).for_each(|(place, page)| reading.pages[*place] = page);
         reading.newest = reading.newest.max(newest);
         None
     }
+
+    pub(super) fn take_confirmation(
+        &mut self,
+        flight: Flight,
+        answer: Answer,
+        requests: &mut Requests,
+    ) -> Option<Ending> {
+        let (RangeRequest::Read(asked), Answer::Read(_, _, Some(range))) =
+            (&flight.request, answer)
+        else {
+            return Some(lost_lock());
+        };
+        let (owner, _) = asked.locker.expect("Only a transaction with locks confirms them.");
+        let read_set = &mut self.transactions.get_mut(&owner.id.number)?.read_set;
+        if !read_set.unconfirmed().any(|span| span.overlaps(&range.span)) {
+            // The range has split or merged. The request waits for its new route.
+            self.needs_routes = true;
+            requests.flights.push(flight);
+            return None;
+        }
+        if read_set.confirm(&range, asked.at) { None } else { Some(lost_lock()) }
+    }
+
+    /// Returns whether all reads of the transaction are known to be of one state. Otherwise it asks
+    /// the leaders of the doubtful ones whether they still have its locks.
+    fn confirm_locks(
+        &mut self,
+        reading: &Reading,
+        requests: &mut Requests,
+        cx: &mut Context<'_>,
+    ) -> bool {
+        let Reading { locker, now, known, .. } = *reading;
+        let Some((owner, _)) = locker else { return true };
+        let Some(open) = self.transactions.get_mut(&owner.id.number) else { return false };
+        if reading.reads.is_empty() {
+            open.read_set.advance(now);
+        }
+        let at = now.max(open.read_set.time());
+        let routes = &cx.local.routes;
+        for span in open.read_set.unconfirmed() {
+            let Some(route) = routes.find(&span.start) else {
+                self.needs_routes = true;
+                continue;
+            };
+            if requests.flights.len() == MAX_CONFIRMATIONS {
+                break;
+            }
+            if requests.flights.iter().all(|flight| flight.range != route.range) {
+                let reads = Reads { locker, at, now, known, reads: Vec::new() };
+                requests.send(route, RangeRequest::Read(Arc::new(reads)), Vec::new(), cx);
+            }
+        }
+        open.read_set.unconfirmed().next().is_none()
+    }
+}
+
+fn lost_lock() -> Ending {
+    (Err(Refusal::Aborted(crate::leader::LOST_LOCK.into())), Timestamp(0))
 }
 
 fn start(read: &Read) -> &Bytes {

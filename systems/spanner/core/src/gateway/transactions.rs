@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use spanner_keys::{Refusal, Request, Response, Span, Timestamp, TransactionNumber};
 
+use super::read_set::ReadSet;
 use super::{Context, Gateway, Job, Outcome, Task};
 use crate::message::{Claim, Message, RangeRequest, TransactionId};
 use crate::routes::Route;
@@ -14,6 +15,7 @@ use crate::spans::Keys;
 pub(super) struct Open {
     /// What its commit must still hold, in the order of the first reads.
     pub claims: Vec<Claim>,
+    pub read_set: ReadSet,
     /// The spans of the ranges in which it may have locks.
     visited: Vec<Span>,
     /// Its call in flight.

@@ -149,6 +149,9 @@ impl Server {
             let pause = Duration::from_millis(session.script.pause.into());
             return out.set(Timer::Resume(id), Duration::ZERO..pause);
         };
+        if !matches!(outcome, Outcome::Done { .. }) && !session.seen.is_empty() {
+            out.indicate(Response::Saw(id, session.seen.clone()));
+        }
         self.sessions.remove(&id);
         out.indicate(Response::Ended(id, outcome));
         if holds_locks {

@@ -11,16 +11,21 @@ use simulator::{HistoryVerdict, InterfaceEvent};
 
 use super::interface::{Action, Request, Response};
 use super::replay;
-use super::script::{Id, Mode, Outcome, REGISTERS, Script};
+use super::script::{Id, Key, Mode, Observations, Outcome, REGISTERS, Script};
 
 /// The steps of the search for an order: some 20 ms. The replay has found one before, unless
 /// outcomes are unknown, so the search only has to find the anomalies among those.
 const WORK: u64 = 300_000;
 
+/// The versions of each key by their timestamps, with their writers and values.
+pub(super) type Versions = BTreeMap<Key, BTreeMap<u64, (Id, Option<Id>)>>;
+
 /// The transactions of a run.
 #[derive(Default)]
 pub(super) struct History {
     pub(super) transactions: BTreeMap<Id, Transaction>,
+    /// What the transactions have read that have failed, or whose outcome is unknown.
+    pub(super) uncommitted_reads: BTreeMap<Id, Observations>,
     /// The transactions in the order in which they begin and end. Each appears at most twice.
     events: Vec<Id>,
 }
@@ -48,6 +53,9 @@ impl History {
                 let transaction = self.transactions.get_mut(id).expect("It has begun.");
                 (transaction.outcome, transaction.ended) = (outcome.clone(), position);
                 self.events.push(*id);
+            }
+            InterfaceEvent::Indication(_, Response::Saw(id, seen)) => {
+                self.uncommitted_reads.insert(*id, seen.clone());
             }
             _ => {}
         }

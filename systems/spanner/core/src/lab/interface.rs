@@ -7,7 +7,7 @@ use model::{Moment, NodeId, Process};
 use serde::{Deserialize, Serialize};
 
 use super::disturbance::Disturbance;
-use super::script::{Id, Key, Outcome, Script};
+use super::script::{Id, Key, Observations, Outcome, Script};
 use crate::{Advice, Node};
 
 /// The numbers of the members. The operator adds the next one and removes the oldest, so they are
@@ -59,6 +59,8 @@ pub enum Response {
     Answer(Id, bool),
     /// The server asks its time service, at this time on its monotonic clock.
     AsksTime(Moment),
+    /// A transaction that ends without success has read these values.
+    Saw(Id, Observations),
 }
 
 /// A message between servers.
@@ -123,6 +125,7 @@ impl Display for Response {
             Response::Ended(id, outcome) => write!(f, "#{id} {outcome}"),
             Response::Answer(id, true) => write!(f, "#{id} yes"),
             Response::Answer(id, false) => write!(f, "#{id} no"),
+            Response::Saw(id, seen) => write!(f, "#{id} has read {} keys", seen.len()),
             Response::AsksTime(_) => f.write_str("asks for the time"),
         }
     }

@@ -10,6 +10,7 @@
 //! |---|---|
 //! | timestamps follow real time, and every transaction ends | `monitor.rs` |
 //! | every read returns the versions of its timestamp | `replay.rs` |
+//! | a transaction that does not commit has read one state | `opacity.rs` |
 //! | the values alone show no anomaly | `history.rs` |
 //! | replicas agree; at rest, no lock and no stray replica is left | `checks.rs` |
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |
@@ -23,6 +24,7 @@ mod disturbance;
 mod history;
 mod interface;
 mod monitor;
+mod opacity;
 mod operator;
 mod replay;
 mod script;
@@ -151,7 +153,7 @@ impl Exhibit for Server {
         runs: &[
             ("no-commit-wait", 10),
             ("no-read-wait", 60),
-            ("overlapping-lease", 60),
+            ("overlapping-lease", 150),
             ("ignores-prepared", 20),
             ("ignores-safe-time", 20),
             ("late-commit", 40),
@@ -160,6 +162,7 @@ impl Exhibit for Server {
             ("ignores-lost-locks", 60),
             ("unknown-as-aborted", 40),
             ("no-wounds", 10),
+            ("torn-reads", 100),
         ],
         sizes: &[3, 5],
         sound: 7,

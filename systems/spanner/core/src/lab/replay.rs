@@ -7,11 +7,9 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use super::history::{History, Transaction};
+use super::history::{History, Transaction, Versions};
+use super::opacity;
 use super::script::{Change, Id, Key, Mode, Outcome};
-
-/// The versions of each key by their timestamps, with their writers and values.
-type Versions = BTreeMap<Key, BTreeMap<u64, (Id, Option<Id>)>>;
 
 /// A commit with an unknown outcome.
 struct Doubtful {
@@ -55,7 +53,8 @@ pub(super) fn check(history: &History) -> Result<(), String> {
         }
         check_fences(history, id, transaction)?;
     }
-    doubtful.iter_mut().try_for_each(|(id, it)| it.check(*id))
+    doubtful.iter_mut().try_for_each(|(id, it)| it.check(*id))?;
+    opacity::check(history, &versions)
 }
 
 /// A read of one key.

@@ -23,7 +23,7 @@ pub(super) struct Session {
     /// The rest of the current scan, and its rows so far.
     rest: Option<Span>,
     rows: Vec<(Key, Id)>,
-    seen: Observations,
+    pub(super) seen: Observations,
 }
 
 impl Session {

@@ -89,19 +89,27 @@ impl Leader {
 
     /// Returns the locks for the writes of a piece.
     fn targets(&self, piece: &Piece, cx: &Context<'_>) -> Vec<Target> {
-        let (writes, limit) = (&piece.writes, cx.local.settings.lock_bytes);
+        let writes = &piece.writes;
+        let settings = &cx.local.settings;
         let spans = writes.clears.iter().chain(&writes.fences).cloned().map(Target::Span);
         let weight: usize = writes.changes.iter().map(|it| ITEM_BYTES + it.key.len()).sum();
         let held = self.locks.owners.get(&piece.owner.id).map_or(0, |owner| owner.weight);
-        match &writes.changes[..] {
-            [first, .., last] if held + weight > limit => {
-                let span = Target::Span(between(&first.key, &last.key));
-                spans
-                    .chain([self.locks.escalate(piece.owner.id, span, Lock::Exclusive, limit)])
-                    .collect()
+        let mut targets = Vec::from_iter(spans);
+        for run in writes.changes.chunk_by(|a, b| settings.may_share_lock(&a.key, &b.key)) {
+            match run {
+                [first, .., last] if held + weight > settings.lock_bytes => {
+                    let span = Target::Span(between(&first.key, &last.key));
+                    targets.push(self.locks.escalate(
+                        piece.owner.id,
+                        span,
+                        Lock::Exclusive,
+                        settings,
+                    ));
+                }
+                _ => targets.extend(run.iter().map(|it| Target::Key(it.key.clone()))),
             }
-            changes => spans.chain(changes.iter().map(|it| Target::Key(it.key.clone()))).collect(),
         }
+        targets
     }
 
     /// Refuses a piece. The coordinator first logs the abort: another copy of the request may have

@@ -9,7 +9,7 @@ use spanner_keys::{Lock, Span, Timestamp};
 
 use crate::message::{CommitId, Contender, RangeId, Token, TransactionId};
 use crate::range::{Holding, Target};
-use crate::settings::Ticks;
+use crate::settings::{Settings, Ticks};
 use crate::spans::Keys;
 
 /// The locks by key and by owner. Both views have the same locks.
@@ -29,6 +29,8 @@ pub struct Owner {
     /// Whether the token may have covered keys that another range has now.
     pub shares_token: bool,
     pub locks: Vec<(Target, Lock)>,
+    /// A span that covers what it has read at this leader.
+    pub read_span: Option<Span>,
     pub weight: usize,
     pub has_shared: bool,
     /// Its commit, once that is in the log or in flight. Only the log ends its locks then.
@@ -64,6 +66,7 @@ impl Locks {
                 token: self.last_token,
                 shares_token: false,
                 locks: Vec::new(),
+                read_span: None,
                 weight: 0,
                 has_shared: false,
                 promise: None,
@@ -92,15 +95,23 @@ impl Locks {
         held.filter(move |(_, held)| mode.max(*held) == Lock::Exclusive).map(|(owner, _)| owner)
     }
 
-    /// Returns the lock that a transaction must take for a target. Once its locks weigh `limit`,
-    /// that is one span which grows, so that they stay small.
-    pub fn escalate(&self, id: TransactionId, target: Target, mode: Lock, limit: usize) -> Target {
-        let Some(owner) = self.owners.get(&id).filter(|owner| owner.weight >= limit) else {
+    /// Returns the lock that a transaction must take for a target. Once its locks are heavy, that
+    /// is one growing span for each prefix of keys, so that they stay small.
+    pub fn escalate(
+        &self,
+        id: TransactionId,
+        target: Target,
+        mode: Lock,
+        settings: &Settings,
+    ) -> Target {
+        let Some(owner) = self.owners.get(&id).filter(|it| it.weight >= settings.lock_bytes) else {
             return target;
         };
         let mut wide = target.to_span();
-        let is_recent = |(_, held): &&(Target, Lock)| *held == mode;
-        if let Some((Target::Span(span), _)) = owner.locks.iter().rev().find(is_recent) {
+        let is_related = |(other, held): &&(Target, Lock)| {
+            *held == mode && settings.may_share_lock(other.start(), target.start())
+        };
+        if let Some((Target::Span(span), _)) = owner.locks.iter().rev().find(is_related) {
             wide.widen(span);
         }
         Target::Span(wide)

@@ -6,13 +6,13 @@
 
 use alloc::vec::Vec;
 
-use spanner_keys::{Lock, Timestamp};
+use spanner_keys::{Lock, Span, Timestamp};
 
 use super::{Context, Leader, Parked, Progress, refuse};
 use crate::message::{Answer, Claim, Reads};
 use crate::mutant::Mutant;
 use crate::range::{Budget, RangeCommand, Seen, Target};
-use crate::spans::widen;
+use crate::spans::{Keys, widen};
 
 impl Leader {
     /// Serves as many of the reads as fit into one answer.
@@ -26,17 +26,21 @@ impl Leader {
             return Progress::Wait;
         }
         let at = if reads.locker.is_some() { Timestamp(u64::MAX) } else { reads.at };
-        if reads.locker.is_none() {
-            self.floor = self.floor.max(at);
-        }
-        let (mut pages, mut latest, mut hull) = (Vec::new(), Timestamp(0), None);
+        // Even if a lock is lost, its keys then change only after this time.
+        self.floor = self.floor.max(reads.at);
+        let mut pages = Vec::new();
+        // A key without versions may have been removed at any time up to the horizon.
+        let mut latest = if reads.locker.is_some() { cx.range.head.horizon } else { Timestamp(0) };
         let mut budget = Budget::new(&cx.local.settings);
         for read in &reads.reads {
             let seen = cx.range.read(read, at, cx.local.scanner, &mut budget);
             let Some(Seen { page, passed, newest }) = seen else { return Progress::Drop };
             let lock = reads.locker.map(|(owner, mode)| {
-                let limit = cx.local.settings.lock_bytes;
-                (owner, mode, self.locks.escalate(owner.id, passed.clone(), mode, limit))
+                (
+                    owner,
+                    mode,
+                    self.locks.escalate(owner.id, passed.clone(), mode, &cx.local.settings),
+                )
             });
             let may_read = match &lock {
                 Some((owner, mode, target)) => self.make_way((*owner, *mode), target, parked, cx),
@@ -49,9 +53,9 @@ impl Leader {
                 return refuse(refusal);
             }
             if let Some((owner, mode, target)) = lock {
-                self.locks.enter(owner, cx.local.now + cx.local.settings.retry);
+                let entry = self.locks.enter(owner, cx.local.now + cx.local.settings.retry);
+                widen(&mut entry.read_span, &passed.to_span());
                 self.locks.grant(owner.id, target, mode);
-                widen(&mut hull, &passed.to_span());
             }
             pages.push(page);
             latest = latest.max(newest);
@@ -59,9 +63,16 @@ impl Leader {
                 break;
             }
         }
-        let owner = reads.locker.and_then(|(owner, _)| self.locks.owners.get(&owner.id));
-        let claim = hull.zip(owner).map(|(span, owner)| Claim { span, token: owner.token });
-        Progress::Answer(Answer::Read(pages, latest, claim))
+        Progress::Answer(Answer::Read(pages, latest, self.claim(reads, &cx.range.head.span)))
+    }
+
+    /// Returns the token of a transaction, for all that it has read in this range. A confirmation
+    /// gets it for the whole range, because an earlier leader may have served the reads.
+    fn claim(&self, reads: &Reads, range: &Span) -> Option<Claim> {
+        let (contender, _) = reads.locker?;
+        let owner = self.locks.owners.get(&contender.id)?;
+        let span = if reads.reads.is_empty() { range } else { owner.read_span.as_ref()? };
+        Some(Claim { span: span.intersect(range)?, token: owner.token })
     }
 
     /// Returns whether no other leader writes up to this time, or inherits the same tokens. Those

@@ -5,7 +5,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use model::{NodeId, Out, Process};
-use replica::{MemberChange, Operation, ReplicatedCommand, ReplicatedReply};
+use replica::{MemberChange, MemberError, Operation, ReplicatedCommand, ReplicatedReply};
 use served::{Input, Output, Served};
 
 use super::{Member, MemberOperation, Node, Record, Reply, Stage, Timer};
@@ -19,7 +19,7 @@ use crate::settings::Ticks;
 pub(super) struct Chores {
     pending: BTreeMap<u64, Asker>,
     last_call: u64,
-    /// The calls that remove a live member, and wait until it has no replicas. Each has the tick
+    /// The calls that drain a member, and wait until it has no replicas. Each has the tick
     /// from which it is enough that the removal has begun.
     removals: BTreeMap<u64, (NodeId, Ticks)>,
     /// The version of the clocks that TrueTime was given.
@@ -80,22 +80,26 @@ impl Node {
         operation: MemberOperation,
         out: &mut Out<Node>,
     ) {
-        match operation {
-            // Without its replicas, a range could lose its majority together with the member.
-            Operation::Update(ReplicatedCommand::Member(MemberChange::Remove(node)))
-                if !self.is_silent(node, self.local.settings.groups.election)
-                    && self.hosts().any(|other| other != node) =>
-            {
-                let deadline = self.local.now + self.local.settings.long_poll;
-                self.chores.removals.insert(id, (node, deadline));
-                self.update(
-                    Asker::Chore,
-                    ReplicatedCommand::Machine(RegistryCommand::Drain(node)),
-                    out,
-                );
-            }
-            _ => self.call_member(Asker::Caller(id), operation, out),
+        let (
+            Operation::Update(ReplicatedCommand::Member(MemberChange::Remove(node))),
+            Some(directory),
+        ) = (&operation, self.member.directory())
+        else {
+            return self.call_member(Asker::Caller(id), operation, out);
+        };
+        let node = *node;
+        let is_down = self.is_silent(node, self.local.settings.groups.election);
+        if directory.get(node).is_none() || (is_down && self.can_spare(node)) {
+            return self.call_member(Asker::Caller(id), operation, out);
         }
+        if self.hosts().all(|host| host == node) {
+            let refusal = ReplicatedReply::Changed(Err(MemberError::LastVoter), directory.clone());
+            return out.indicate(Output::Reply { id, reply: Reply::Member(refusal) });
+        }
+        // Without its replicas, a range could lose its majority together with the member.
+        let deadline = self.local.now + self.local.settings.long_poll;
+        self.chores.removals.insert(id, (node, deadline));
+        self.update(Asker::Chore, ReplicatedCommand::Machine(RegistryCommand::Drain(node)), out);
     }
 
     pub(super) fn forget_member_calls(&mut self, before: u64, out: &mut Out<Node>) {
@@ -202,9 +206,14 @@ impl Node {
         }
         let is_drained = |node: &&NodeId| {
             let is_empty = self.statuses.get(node).is_some_and(|status| status.replicas == 0);
+            let is_replaced = self.routes_on(**node).next().is_none();
+            let settings = &self.local.settings;
+            let patience =
+                if is_replaced { settings.groups.election } else { settings.repair_delay };
             self.member.directory().is_some_and(|directory| directory.get(**node).is_some())
                 && !clocks.nodes.contains(node)
-                && (is_empty || self.is_silent(**node, self.local.settings.repair_delay))
+                && (is_empty || self.is_silent(**node, patience))
+                && self.can_spare(**node)
         };
         let drained = registry.draining.iter().find(is_drained).filter(|_| leads)?;
         Some(ReplicatedCommand::Member(MemberChange::Remove(*drained)))

@@ -5,6 +5,7 @@ mod members;
 mod placement;
 mod process;
 mod ranges;
+mod readiness;
 mod serving;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -45,6 +46,8 @@ pub struct Node {
     pub(crate) counts: Counts,
     local: Local,
     stage: Stage,
+    /// Whether it has held its share of the replicas at some time since its start.
+    has_filled: bool,
     chores: Chores,
     gateway: Gateway,
     leaders: BTreeMap<RangeId, Leader>,
@@ -144,6 +147,7 @@ impl Node {
             counts: Counts::default(),
             local: Local { me, boot: 0, now: 0, settings, mutant, scanner, routes },
             stage: Stage::Starting,
+            has_filled: false,
             chores: Chores::default(),
             gateway: Gateway::default(),
             leaders: BTreeMap::new(),

@@ -85,7 +85,7 @@ impl Node {
         self.groups.from(RangeId(0)).filter(is_short).count() as u64
     }
 
-    fn wanted_replicas(&self) -> usize {
+    pub(super) fn wanted_replicas(&self) -> usize {
         self.local.settings.replication.min(self.hosts().count()).max(1)
     }
 

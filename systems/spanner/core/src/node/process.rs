@@ -213,6 +213,7 @@ impl Node {
         self.take_events(out);
         self.tick_ranges(out);
         self.do_chores(out);
+        self.has_filled = self.has_filled || self.holds_its_share();
         if let Stage::Stopping(end) = self.stage
             && (self.leaders.is_empty() || self.local.now >= end)
         {

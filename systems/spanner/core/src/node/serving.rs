@@ -41,7 +41,8 @@ impl Served for Node {
         report.gauges.extend(gauges.map(|(name, help, value)| (name, help, value.cast_signed())));
         report.problem = match counts.epsilon_micros {
             None => Some(Node::NO_TIME),
-            Some(_) => self.is_filling().then_some("it has joined, and still gets its replicas"),
+            Some(_) if self.is_filling() => Some("it still gets its replicas"),
+            Some(_) => report.problem,
         };
         report
     }
@@ -69,33 +70,6 @@ impl Served for Node {
 impl Node {
     /// The problem in the report of a node that can serve no client.
     pub const NO_TIME: &str = "its clock has no bound";
-
-    /// Returns whether this node has joined last, and a range or the clock waits for its vote.
-    /// An operator who replaces nodes in turn waits for the report, and would otherwise take the
-    /// range's majority away. The older nodes stay ready meanwhile.
-    fn is_filling(&self) -> bool {
-        let (me, routes) = (self.local.me, &self.local.routes);
-        let Some(directory) = self.member.directory() else { return false };
-        if self.hosts().max() != Some(me) || self.registry().founders.contains(&me) {
-            return false;
-        }
-        let (clocks, wanted) = (&self.registry().clocks.nodes, self.local.settings.replication);
-        let wanted = wanted.min(self.hosts().count());
-        let has_removed = |nodes: &[NodeId]| nodes.iter().any(|node| directory.is_removed(*node));
-        let has_gap = |key: &[u8]| routes.find(key).is_none();
-        // A route also lists a replica that is still being added.
-        let votes =
-            |id| self.groups.get(id).and_then(|it| it.voters()).is_some_and(|it| it.contains(&me));
-        !clocks.contains(&me)
-            || clocks.iter().any(|node| directory.is_removed(*node))
-            || has_gap(&[])
-            || routes.all().any(|route| {
-                let others = route.replicas.iter().filter(|node| **node != me).count();
-                route.span.end.as_deref().is_some_and(has_gap)
-                    || has_removed(&route.replicas)
-                    || (others < wanted && !votes(route.range))
-            })
-    }
 
     pub(super) fn overview(&self, now: Moment) -> Overview {
         let waits = self.leaders.values().flat_map(|leader| leader.waits(&self.local));

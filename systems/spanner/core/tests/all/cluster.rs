@@ -7,7 +7,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use model::{Choices, Driver, Event, Host, Moment, NodeId, NodeSet, Out, Process, Random};
 use protocols_order::raft::{self, Raft};
-use replica::{MemberChange, Membership, Replica, ReplicatedCommand, ReplicatedReply, Setup, seat};
+use replica::{
+    MemberChange, MemberError, Membership, Replica, ReplicatedCommand, ReplicatedReply, Setup, seat,
+};
 use served::{Input, Output, Peer, Served};
 use spanner::{Call, Message, Mutant, Node, Record, Reply, Route, Settings, Timer};
 use spanner_keys::{
@@ -195,11 +197,15 @@ impl Cluster {
 
     /// Changes the members through a node, and returns the member's number.
     pub fn change(&mut self, node: u16, change: MemberChange) -> u16 {
+        self.try_change(node, change).unwrap()
+    }
+
+    pub fn try_change(&mut self, node: u16, change: MemberChange) -> Result<u16, MemberError> {
         let operation = replica::Operation::Update(ReplicatedCommand::Member(change));
         let ticket = self.submit(node, Call::Member(operation));
         self.until("the members change", |it| it.world.replies.contains_key(&ticket));
         match self.world.replies.remove(&ticket) {
-            Some(Reply::Member(ReplicatedReply::Changed(Ok(member), _))) => member.0,
+            Some(Reply::Member(ReplicatedReply::Changed(result, _))) => result.map(|it| it.0),
             other => panic!("{other:?}"),
         }
     }

@@ -7,13 +7,13 @@ use spanner_keys::{Refusal, Request, Response, View};
 use crate::cluster::{Cluster, bytes, commit, exclusive, forwards, get, put, shared, span, value};
 
 /// Asserts that a story returns true, and false with the mutant.
-fn catches(mutant: Mutant, story: impl Fn(Cluster) -> bool) {
+pub fn catches(mutant: Mutant, story: impl Fn(Cluster) -> bool) {
     assert!(story(two_ranges(None)), "The story fails without a mutant.");
     assert!(!story(two_ranges(Some(mutant))), "The story does not catch {mutant}.");
 }
 
 /// Returns a cluster in which n0 leads the keys before `m`, and n1 the others.
-fn two_ranges(mutant: Option<Mutant>) -> Cluster {
+pub fn two_ranges(mutant: Option<Mutant>) -> Cluster {
     let mut cluster = Cluster::new(mutant);
     cluster.lead("", 0);
     cluster.split("m", 1);

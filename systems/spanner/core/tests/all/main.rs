@@ -4,6 +4,8 @@ mod clocks;
 mod cluster;
 mod commits;
 mod map;
+mod members;
 mod ranges;
+mod reads;
 
 pinned::tests!(&spanner::lab::entries()[..1]);

@@ -8,11 +8,11 @@ use spanner_keys::{Refusal, Request, Response, Transaction, View, Write};
 
 use crate::cluster::{Cluster, Ticket, bytes, commit, forwards, get, put, shared, span, value};
 
-fn rows(count: usize) -> Vec<Write> {
+pub fn rows(count: usize) -> Vec<Write> {
     (0..count).map(|row| put(&format!("k{row:03}"), "100")).collect()
 }
 
-fn count(cluster: &mut Cluster, node: u16) -> usize {
+pub fn count(cluster: &mut Cluster, node: u16) -> usize {
     cluster.scan(node, View::Strong, forwards(span("", ""))).len()
 }
 
@@ -22,7 +22,7 @@ fn short(cluster: &Cluster) -> i64 {
     gauges.filter(|(name, ..)| *name == "ranges_short").map(|(.., value)| value).sum()
 }
 
-fn has_member(cluster: &Cluster, node: u16, member: NodeId) -> bool {
+pub fn has_member(cluster: &Cluster, node: u16, member: NodeId) -> bool {
     cluster.node(node).report().members.iter().any(|it| it.number == member)
 }
 

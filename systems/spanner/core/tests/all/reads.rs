@@ -1,0 +1,92 @@
+//! The reads of a transaction are of one state, even if it never commits.
+
+use spanner::{Mutant, Settings};
+use spanner_keys::{Refusal, Request, Write};
+
+use crate::cluster::{Cluster, KNOWN, bytes, commit, exclusive, get, put, shared};
+use crate::commits::{catches, two_ranges};
+
+fn is_aborted(cluster: &mut Cluster, request: Request) -> bool {
+    matches!(cluster.call(2, request), Err(Refusal::Aborted(_)))
+}
+
+#[test]
+fn a_read_fails_after_a_lock_was_lost_with_its_leader() {
+    // The second key is in the same range, or in the other one.
+    for second in ["y", "a"] {
+        catches(Mutant::TornReads, |mut cluster| {
+            let reader = cluster.begin();
+            cluster.get(2, shared(reader), "z");
+            cluster.crash(1);
+            cluster.write(0, vec![put("z", "1"), put(second, "1")]);
+            is_aborted(&mut cluster, get(shared(reader), second))
+        });
+    }
+}
+
+#[test]
+fn a_read_fails_after_a_wound_that_its_gateway_has_not_heard_of() {
+    catches(Mutant::TornReads, |mut cluster| {
+        let writer = cluster.begin();
+        let reader = cluster.begin();
+        cluster.get(2, shared(reader), "z");
+        // Both halves have the reader's token, and only the right one loses its lock.
+        cluster.split("y", 1);
+        cluster.hold("Wounded");
+        assert!(cluster.call(0, commit(writer, vec![put("n", "1"), put("z", "1")])).is_ok());
+        is_aborted(&mut cluster, get(shared(reader), "n"))
+    });
+}
+
+#[test]
+fn a_read_does_not_miss_a_removal_that_was_collected() {
+    let retention = Settings::tiny().retention;
+    let settings = Settings { is_balancing: false, retention, ..Settings::default() };
+    let mut cluster = Cluster::with(3, settings, None, 1);
+    cluster.lead("", 1);
+    cluster.write(0, vec![put("a", "0"), put("z", "0")]);
+    let reader = cluster.begin();
+    cluster.get(2, shared(reader), "z");
+    cluster.crash(1);
+    cluster.write(0, vec![Write::Delete(bytes("a")), Write::Delete(bytes("z"))]);
+    cluster.run_for(8000);
+    assert!(is_aborted(&mut cluster, get(shared(reader), "a")));
+}
+
+#[test]
+fn a_transaction_that_has_its_locks_reads_later_commits() {
+    let mut cluster = two_ranges(None);
+    let reader = cluster.begin();
+    cluster.get(2, shared(reader), "n");
+    cluster.get(2, shared(reader), "z");
+    cluster.split("y", 0);
+    cluster.write(0, vec![put("a", "1")]);
+    assert_eq!(cluster.get(2, shared(reader), "a").as_deref(), Some("1"));
+    assert!(cluster.call(2, commit(reader, vec![put("z", "1")])).is_ok());
+}
+
+#[test]
+fn a_call_without_reads_confirms_the_locks() {
+    let mut cluster = two_ranges(None);
+    let view = shared(cluster.begin());
+    cluster.get(2, view, "z");
+    let confirm = Request::Read { view, known: KNOWN, reads: Vec::new() };
+    assert!(cluster.call(2, confirm.clone()).is_ok());
+    cluster.crash(1);
+    assert!(is_aborted(&mut cluster, confirm));
+}
+
+#[test]
+fn escalated_locks_stay_within_their_indexes() {
+    let settings = Settings { lock_bytes: 1, lock_prefix: 5, ..Settings::default() };
+    let mut cluster = Cluster::with(1, settings, None, 1);
+    let holder = cluster.begin();
+    cluster.get(0, exclusive(holder), "idx2/held");
+    let loader = cluster.begin();
+    let keys = ["idx1/a", "idx1/b", "idx3/a", "idx1/c", "idx3/b"];
+    for key in keys {
+        cluster.get(0, exclusive(loader), key);
+    }
+    cluster.write(0, vec![put("idx2/free", "1")]);
+    assert!(cluster.call(0, commit(loader, keys.map(|key| put(key, "1")).into())).is_ok());
+}
