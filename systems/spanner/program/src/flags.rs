@@ -81,6 +81,8 @@ impl Spanner {
         Settings {
             clock: truetime::Settings { source, drift: Drift(self.clock_drift), ..usual.clock },
             replication: self.replicas.into(),
+            // A lock over a sequence would make `nextval` wait for its own caller.
+            lock_prefix: spanner_sql::INDEX_PREFIX_BYTES,
             retention: Duration::from_secs(self.version_retention.into()),
             repair_delay: ticks(Duration::from_secs(self.repair_delay.into())),
             split_bytes: self.range_bytes,

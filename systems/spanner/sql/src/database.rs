@@ -2,9 +2,12 @@
 
 use std::collections::HashMap;
 use std::ops::Deref;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::Ordering::{Relaxed, SeqCst};
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
+use spanner_keys::Timestamp;
 use spanner_values::Result;
 
 use crate::session::Prepared;
@@ -14,6 +17,14 @@ use crate::{Limits, Map, Session};
 /// The most templates of a node. A template has at most 2 KB, and its plan about 20 times that.
 const MAX_TEMPLATES: usize = 2000;
 
+/// The time for which a node trusts a read of the catalog. So a busy node reads it some 200 times a
+/// second, and not for each statement. Stored rows never depend on it: fences protect them.
+const CATALOG_LEASE: Duration = Duration::from_millis(5);
+
+/// The time for which a change of the catalog waits after its commit, until all leases from before
+/// it have ended. The margin is for the drift of clocks.
+pub(crate) const CATALOG_WAIT: Duration = CATALOG_LEASE.saturating_add(Duration::from_millis(1));
+
 /// SQL on one node. Its clones share the caches.
 #[derive(Clone)]
 pub struct Database(Arc<Shared>);
@@ -22,6 +33,8 @@ pub struct Shared {
     pub(crate) map: Arc<dyn Map>,
     pub(crate) limits: Limits,
     snapshot: Mutex<Snapshot>,
+    /// The node's time at the start of its last read of the current catalog.
+    catalog_read_at: AtomicU64,
     /// The statement of each template, or `None` if its literals cannot be parameters.
     templates: Mutex<HashMap<String, Option<Arc<Prepared>>>>,
     transactions: AtomicU64,
@@ -39,6 +52,7 @@ impl Database {
             map,
             limits,
             snapshot: Mutex::default(),
+            catalog_read_at: AtomicU64::new(0),
             templates: Mutex::default(),
             transactions: AtomicU64::new(1),
             memory: Arc::default(),
@@ -94,6 +108,17 @@ impl Database {
         } else if fresh.known > own.known {
             *own = fresh.clone();
         }
+    }
+
+    /// Notes that the node's catalog has every change from before a time on its own clock.
+    pub(crate) fn renew_catalog_lease(&self, since: Timestamp) {
+        self.catalog_read_at.store(since.0, SeqCst);
+    }
+
+    /// Returns whether the node's catalog has every change that was acknowledged.
+    pub(crate) fn has_catalog_lease(&self) -> bool {
+        let age = self.map.now().0.checked_sub(self.catalog_read_at.load(SeqCst));
+        age.is_some_and(|micros| Duration::from_micros(micros) < CATALOG_LEASE)
     }
 
     pub(crate) fn template(&self, text: &str) -> Option<Option<Arc<Prepared>>> {

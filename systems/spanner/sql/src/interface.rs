@@ -12,7 +12,8 @@ pub type Task<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// The transactional map, and the rest of a node's environment.
 pub trait Map: Send + Sync {
-    /// Makes a call. A session that is cancelled drops the task of a read, but never of a commit.
+    /// Makes a call. Once its task was polled, the call comes before any later [`Map::abort`]. A
+    /// session that is cancelled drops the task.
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>>;
     /// Sends [`Request::Abort`], and does not wait for the response.
     fn abort(&self, number: TransactionNumber);

@@ -27,6 +27,8 @@ pub use store::{MemoryMap, RowFilters};
 pub const STACK_BYTES: usize = 64 << 20;
 /// The keys before this one hold the catalog.
 pub const CATALOG_END: &[u8] = &[0, 0, 0, 1];
+/// The bytes at the start of a key that name its table or sequence, and its index.
+pub const INDEX_PREFIX_BYTES: usize = 5;
 /// The key that exists from the start of a restore to its end. It is after those of all tables.
 pub const RESTORE_KEY: &[u8] = b"\xff\xff\xff\xffrestore";
 /// The error of a prepared statement whose columns have changed. Drivers then prepare it again.

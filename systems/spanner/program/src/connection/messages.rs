@@ -140,7 +140,8 @@ impl Connection<'_> {
                 parsed.map(|()| backend::signal(out, backend::PARSE_COMPLETE))
             }
             Message::Bind(Bind { portal, statement, formats, values, results }) => {
-                let bound = session.bind(portal, statement, &formats, &values, &results).await;
+                let bound = session.bind(portal, statement, &formats, &values, &results);
+                let bound = watch(bound, input, canceller).await?;
                 bound.map(|()| backend::signal(out, backend::BIND_COMPLETE))
             }
             Message::Describe(Target::Statement, name) => {
@@ -160,7 +161,7 @@ impl Connection<'_> {
                 backend::signal(out, backend::CLOSE_COMPLETE);
                 Ok(())
             }
-            Message::Sync => session.sync().await,
+            Message::Sync => watch(session.sync(), input, canceller).await?,
             Message::FunctionCall => self.refuse(Error::new(
                 "0A000",
                 "FunctionCall and large objects are not supported: use SELECT and bytea",
@@ -188,7 +189,7 @@ impl Connection<'_> {
     }
 }
 
-/// Runs a statement, and cancels it if its client has left. A commit that has begun still ends.
+/// Runs a statement, and cancels it if its client has left.
 async fn watch<T>(
     statement: impl Future<Output = Result<T, Error>>,
     input: &Input,

@@ -115,3 +115,13 @@ fn the_exchange_of_rfc_7677_is_verified() {
     assert_eq!(verify("n,,", nonce).unwrap(), "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
     assert_eq!([verify("y,,", nonce), verify("n,,", "replayed")], [None, None]);
 }
+
+#[test]
+fn the_command_user_leaves_the_files_beside_its_own() {
+    let folder = tempfile::tempdir().unwrap();
+    let other = folder.path().join("users.partial");
+    std::fs::write(&other, "notes").unwrap();
+    let flag = format!("--users-file={}", folder.path().join("users").display());
+    assert!(run(&["user", "postgres", &flag], "secret\n").0);
+    assert_eq!(std::fs::read_to_string(other).unwrap(), "notes");
+}

@@ -9,6 +9,7 @@ mod messages;
 mod operators;
 mod restores;
 mod stored;
+mod waits;
 
 use std::io::Write;
 use std::process::{Command, Stdio};

@@ -40,6 +40,13 @@ impl Binder<'_> {
             Syntax::Null => Typed::constant(Value::Null, Type::Unknown),
             Syntax::Bool(truth) => Typed::constant(*truth, Type::Bool),
             Syntax::String(text) => Typed::constant(text, Type::Unknown),
+            Syntax::Literal(text, bytes) => {
+                let string = Value::from(text);
+                if let Some(literals) = &mut self.literals {
+                    literals.add(&string, bytes);
+                }
+                Typed::constant(string, Type::Unknown)
+            }
             Syntax::Number(digits) => match digits.parse::<i64>() {
                 Ok(small) if i32::try_from(small).is_ok() => Typed::constant(small, Type::Int4),
                 Ok(large) => Typed::constant(large, Type::Int8),

@@ -193,7 +193,7 @@ impl Binder<'_> {
         let levels = std::mem::replace(&mut self.levels, vec![Default::default()]);
         let widths = std::mem::replace(&mut self.widths, view.uses.clone());
         let names = std::mem::take(&mut self.recursive_names);
-        let bound = self.settled_query(&query);
+        let bound = self.in_stored_text(|it| it.settled_query(&query));
         (self.levels, self.widths, self.recursive_names) = (levels, widths, names);
         let source = Source::Query(
             bound

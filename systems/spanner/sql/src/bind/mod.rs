@@ -7,6 +7,7 @@ mod call;
 mod change;
 mod expression;
 mod from;
+mod literals;
 mod query;
 mod select;
 mod types;
@@ -15,6 +16,7 @@ mod window;
 use std::sync::Arc;
 
 pub use change::{Action, Change, Conflict, IndexRule, Rules};
+pub use literals::Literals;
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
 
@@ -100,7 +102,9 @@ pub struct Binder<'a> {
     pub takes_locks: bool,
     /// Whether the choice of an index can depend on the literals of the statement.
     pub needs_literals: bool,
-    has_system_table: bool,
+    /// The strings of the view that is being created.
+    pub literals: Option<Literals>,
+    pub has_system_table: bool,
     /// The queries of each WITH RECURSIVE that is being bound.
     recursive_names: Vec<String>,
     levels: Vec<Level>,
@@ -125,6 +129,7 @@ impl<'a> Binder<'a> {
             is_transient: false,
             takes_locks: false,
             needs_literals: false,
+            literals: None,
             has_system_table: false,
             recursive_names: Vec::new(),
             deepest: 0,
@@ -155,7 +160,15 @@ impl<'a> Binder<'a> {
 
     /// Binds the stored text of such an expression.
     pub fn stored(&mut self, table: &Table, text: &str) -> Result<Typed> {
-        self.over_table(table, &spanner_syntax::parse_expression(text)?)
+        self.in_stored_text(|it| it.over_table(table, &spanner_syntax::parse_expression(text)?))
+    }
+
+    /// Binds a text of the catalog, whose strings are not those of the statement.
+    fn in_stored_text<T>(&mut self, bind: impl FnOnce(&mut Self) -> T) -> T {
+        let literals = self.literals.take();
+        let bound = bind(self);
+        self.literals = literals;
+        bound
     }
 
     fn level(&mut self) -> &mut Level {

@@ -269,7 +269,7 @@ fn named_output(key: &Syntax, fields: &[Field], clause: &str) -> Result<Option<u
                 error!(COLUMN_REFERENCE, "{clause} position {digits} is not in select list")
             })
         }
-        Syntax::Number(_) | Syntax::String(_) | Syntax::Null | Syntax::Bool(_) => {
+        Syntax::Number(_) | Syntax::Literal(..) | Syntax::Null | Syntax::Bool(_) => {
             fail!(SYNTAX, "non-integer constant in {clause}")
         }
         Syntax::Column(None, name, _) => {

@@ -23,7 +23,11 @@ impl Binder<'_> {
                     base == Type::TimestampTz || base.category().0 == 'D' && is_named;
                 self.reads_catalog |=
                     base == Type::Regclass && value.text().parse::<u32>().is_err();
-                Expr::Constant(to.parse(value.text(), self.environment)?, to)
+                let parsed = to.parse(value.text(), self.environment)?;
+                if let Some(literals) = &mut self.literals {
+                    literals.note_conversion(&value, to, &parsed);
+                }
+                Expr::Constant(parsed, to)
             }
             (Expr::Parameter(index), Type::Unknown) => {
                 if ![Type::Unknown, to]
@@ -37,7 +41,10 @@ impl Binder<'_> {
                 }
                 Expr::Parameter(index)
             }
-            (expr, from) => self.fold(Expr::Cast(from, to, expr.into()), to),
+            (expr, from) => {
+                self.reads_catalog |= to.element().unwrap_or(to) == Type::Regclass;
+                self.fold(Expr::Cast(from, to, expr.into()), to)
+            }
         })
     }
 

@@ -69,7 +69,7 @@ impl Context {
                 self.alter_table(table, alteration).await
             }
             (Some(Relation::Sequence(sequence)), Alteration::Restart(value)) => {
-                self.restart(sequence, value.unwrap_or(sequence.start))
+                self.restart(sequence, value.unwrap_or(sequence.start)).await
             }
             _ => Err(Error::unsupported("this form of ALTER")),
         }

@@ -3,9 +3,9 @@
 use spanner_syntax::ast::{self, Alteration, Constraint, Name, SequenceOptions, Statement};
 use spanner_values::{Error, Result, Type, code, fail, quote_literal, quote_name};
 
-use crate::bind::Field;
+use crate::bind::{Field, Literals};
 use crate::catalog::{Column, Relation, Sequence, Table, View};
-use crate::run::{Context, RowChange, encode_state, state_key};
+use crate::run::{Context, RowChange};
 
 /// PostgreSQL's limit, which also counts dropped columns.
 const MAX_COLUMNS: usize = 1600;
@@ -145,20 +145,24 @@ impl Context {
             cycles,
             owner,
         };
-        self.restart(&sequence, start)?;
+        self.start_sequence(oid, start)?;
         self.put(Relation::Sequence(sequence.into()));
         Ok(())
     }
 
-    pub(super) fn restart(&mut self, sequence: &Sequence, value: i64) -> Result<()> {
+    pub(super) async fn restart(&mut self, sequence: &Sequence, value: i64) -> Result<()> {
         if !(sequence.min..=sequence.max).contains(&value) {
             fail!(
                 INVALID_PARAMETER,
                 "RESTART value ({value}) is out of the bounds of the sequence"
             );
         }
-        self.sequences.forget(sequence.oid);
-        self.transaction.buffer.write(state_key(sequence), Some(encode_state(value, false)), false)
+        self.lock_sequence(sequence.oid).await?;
+        if let Some((table, _)) = sequence.owner {
+            // The fence refuses the rows with values from before the restart.
+            self.edit_table(table, |_| {})?;
+        }
+        self.start_sequence(sequence.oid, value)
     }
 
     pub(super) fn create_view(
@@ -171,8 +175,11 @@ impl Context {
         let Some(Statement::Query(query)) = spanner_syntax::parse(text)?.pop() else {
             fail!(SYNTAX, "a view needs a query")
         };
-        let (columns, relations) = self.bind(|it| {
-            Ok((columns_of(&it.settled_query(&query)?.fields, names)?, it.relations.clone()))
+        let (columns, relations, text) = self.bind(|binder| {
+            binder.literals = Some(Literals::default());
+            let columns = columns_of(&binder.settled_query(&query)?.fields, names)?;
+            let literals = binder.literals.take().unwrap_or_default();
+            Ok((columns, binder.relations.clone(), literals.freeze(text, binder.environment)?))
         })?;
         let (catalog, mut uses) = (
             self.catalog(),
@@ -191,9 +198,7 @@ impl Context {
             _ => self.is_free(name, false).map(|_| self.new_oid())?,
         };
         uses.sort_unstable();
-        self.put(Relation::View(
-            View { oid, name: name.name.clone(), columns, text: text.into(), uses }.into(),
-        ));
+        self.put(Relation::View(View { oid, name: name.name.clone(), columns, text, uses }.into()));
         Ok(())
     }
 

@@ -120,7 +120,7 @@ impl Context {
         Ok(())
     }
 
-    pub(super) fn truncate(
+    pub(super) async fn truncate(
         &mut self,
         names: &[Name],
         restarts: bool,
@@ -155,7 +155,7 @@ impl Context {
             if let Relation::Sequence(sequence) = relation
                 && sequence.owner.is_some_and(|it| oids.contains(&it.0))
             {
-                self.restart(sequence, sequence.start)?;
+                self.restart(sequence, sequence.start).await?;
             }
         }
         Ok(())

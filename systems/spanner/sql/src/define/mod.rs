@@ -25,6 +25,7 @@ impl Context {
                 self.transaction.lock_catalog().await?;
                 let version = self.transaction.base.as_ref().map_or(0, |it| it.header.version);
                 self.edit().header.version = version + 1;
+                self.environment.names = self.catalog();
                 let count = self.define(definition).await?;
                 Ok(count.map_or(tag.clone(), |count| format!("SELECT {count}")))
             }
@@ -85,7 +86,7 @@ impl Context {
                 self.drop_all(*kind, names, *is_optional, *cascades).await?
             }
             Definition::Truncate { names, restarts, cascades } => {
-                self.truncate(names, *restarts, *cascades)?
+                self.truncate(names, *restarts, *cascades).await?
             }
             _ => {}
         }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use operator::Operator;
-pub use sequence::{Sequences, encode_state, state_key};
+pub use sequence::Sequences;
 use spanner_values::{
     Comparison, Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop,
     UNIX_EPOCH, Value, fail,

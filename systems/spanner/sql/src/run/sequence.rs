@@ -1,7 +1,12 @@
 //! Sequences. Each step is a transaction of its own, so no transaction waits for another's end.
+//!
+//! A restart belongs to its transaction, and no value from before it may commit after it. Two keys
+//! without values order them:
+//! - Each step locks the *gate*, so it waits for a restart that has not ended.
+//! - A transaction that takes values shares the lock of the *guard*, so a restart waits for it. One
+//!   that uses the sequence's own table saves that call, because a restart fences the table.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::Arc;
 
 use bytes::Bytes;
 use spanner_keys::Lock;
@@ -9,7 +14,7 @@ use spanner_values::{Result, Value, code, error, fail};
 
 use super::Context;
 use crate::catalog::{self, Relation, Sequence, index_prefix};
-use crate::store::{Transaction, refusal_error};
+use crate::store::{Mark, Mode, Restart, Transaction, refusal_error};
 
 /// The most values that one step reserves.
 const MAX_RESERVED: usize = 65_536;
@@ -20,6 +25,8 @@ pub struct Sequences {
     /// The number of rows for which the statement will need a value.
     pub expected: usize,
     reserved: HashMap<u32, VecDeque<i64>>,
+    /// The version of the catalog under which they were reserved. Every restart changes it.
+    version: u64,
     current: HashMap<u32, i64>,
     /// The sequence of the last `nextval`.
     last: Option<u32>,
@@ -40,21 +47,50 @@ impl Sequences {
         self.reserved.clear();
     }
 
-    pub fn forget(&mut self, oid: u32) {
-        self.reserved.remove(&oid);
+    /// Returns the values that are reserved under this version of the catalog.
+    fn reserved(&mut self, oid: u32, version: u64) -> &mut VecDeque<i64> {
+        if std::mem::replace(&mut self.version, version) != version {
+            self.forget_all();
+        }
+        self.reserved.entry(oid).or_default()
     }
 }
 
-pub fn state_key(sequence: &Sequence) -> Bytes {
-    index_prefix(sequence.oid, 0).into()
-}
-
-/// Encodes the last value, and whether it was returned.
-pub fn encode_state(value: i64, is_called: bool) -> Bytes {
-    catalog::encode(&(value, is_called))
-}
-
 impl Context {
+    /// Waits for the transactions that use a sequence, and keeps others from it.
+    pub async fn lock_sequence(&mut self, oid: u32) -> Result<()> {
+        // Those transactions need the gate until they end, so it comes second.
+        for key in [guard_key(oid), gate_key(oid)] {
+            self.transaction.get_all(&[key], Lock::Exclusive).await?;
+        }
+        Ok(())
+    }
+
+    /// Sets the next value of a new or locked sequence, as a part of the transaction.
+    pub fn start_sequence(&mut self, oid: u32, value: i64) -> Result<()> {
+        self.sequences.reserved.remove(&oid);
+        let previous = self.buffered_state(oid);
+        self.transaction.restarts.push(Restart { oid, previous });
+        self.transaction.buffer.write(state_key(oid), Some(encode_state(value, false)), false)
+    }
+
+    /// Takes back the writes and restarts after a savepoint, but no step of a sequence.
+    pub fn roll_back_writes(&mut self, mark: Mark, restarts: usize) -> Result<()> {
+        let undone = self.transaction.restarts.split_off(restarts);
+        let mut states = Vec::new();
+        for &Restart { oid, .. } in &self.transaction.restarts {
+            let next = undone.iter().find(|it| it.oid == oid);
+            states.push((oid, next.map_or(self.buffered_state(oid), |it| it.previous.clone())));
+        }
+        self.transaction.buffer.roll_back(mark);
+        for (oid, state) in states {
+            if state.is_some() && state != self.buffered_state(oid) {
+                self.transaction.buffer.write(state_key(oid), state, false)?;
+            }
+        }
+        Ok(())
+    }
+
     pub(super) async fn sequence_call(&mut self, name: &str, arguments: &[Value]) -> Result<i64> {
         let undefined = || error!(PREREQUISITE, "{name} is not yet defined in this session");
         let relations = &self.transaction.snapshot.catalog.relations;
@@ -86,7 +122,8 @@ impl Context {
                 return Ok(*value);
             }
             _ => loop {
-                match self.sequences.reserved.get_mut(&oid).and_then(VecDeque::pop_front) {
+                self.guard(&sequence).await?;
+                match self.reserved(oid).pop_front() {
                     Some(value) => break value,
                     None => self.step(&sequence, None).await?,
                 }
@@ -97,48 +134,108 @@ impl Context {
         Ok(value)
     }
 
+    fn buffered_state(&self, oid: u32) -> Option<Bytes> {
+        self.transaction.buffer.get(&state_key(oid))?.value.clone()
+    }
+
+    fn reserved(&mut self, oid: u32) -> &mut VecDeque<i64> {
+        self.sequences.reserved(oid, self.transaction.snapshot.catalog.header.version)
+    }
+
+    /// Makes sure that the transaction does not commit after a restart that it does not know.
+    async fn guard(&mut self, sequence: &Sequence) -> Result<()> {
+        let transaction = &mut self.transaction;
+        let is_used = |(table, _)| transaction.used.iter().any(|it| it.oid() == table);
+        let is_safe = transaction.mode != Mode::Locking
+            || transaction.base.is_some()
+            || transaction.guarded.contains(&sequence.oid)
+            || sequence.owner.is_some_and(is_used);
+        if !is_safe {
+            transaction.get_all(&[guard_key(sequence.oid)], Lock::Shared).await?;
+            transaction.guarded.push(sequence.oid);
+        }
+        Ok(())
+    }
+
     /// Sets the state, or reserves values. A sequence that this transaction has created or
     /// restarted changes with the transaction.
-    async fn step(&mut self, sequence: &Arc<Sequence>, state: Option<(i64, bool)>) -> Result<()> {
+    async fn step(&mut self, sequence: &Sequence, state: Option<(i64, bool)>) -> Result<()> {
         let count = self.sequences.expected.max(sequence.cache as usize).min(MAX_RESERVED);
-        let values = if self.transaction.buffer.get(&state_key(sequence)).is_some() {
-            advance(&mut self.transaction, sequence, state, count).await?
-        } else {
-            let mut own = Transaction::new(&self.transaction.database, &self.transaction.signal);
-            // It is as old as its caller, or it could wait behind every later transaction.
-            (own.deadline, own.id.age) = (self.transaction.deadline, self.transaction.id.age);
-            loop {
-                let outcome = match advance(&mut own, sequence, state, count).await {
-                    Ok(values) => own.commit().await?.map(|_| values).map_err(refusal_error),
-                    failed => failed,
-                };
-                match outcome {
-                    Err(error)
-                        if [code::SERIALIZATION, code::COMPLETION_UNKNOWN]
-                            .contains(&error.code) =>
-                    {
-                        own.restart();
-                        own.buffer.roll_back(Default::default());
-                        own.pause(std::time::Duration::from_millis(1)).await?;
-                    }
-                    outcome => break outcome?,
-                }
-            }
+        let values = match self.buffered_state(sequence.oid) {
+            None => self.step_apart(sequence, state, count).await?,
+            stored => advance(&mut self.transaction, sequence, stored, state, count)?,
         };
-        self.sequences.reserved.insert(sequence.oid, values);
+        *self.reserved(sequence.oid) = values;
         Ok(())
+    }
+
+    /// Takes a step in a transaction of its own.
+    async fn step_apart(
+        &mut self,
+        sequence: &Sequence,
+        state: Option<(i64, bool)>,
+        count: usize,
+    ) -> Result<VecDeque<i64>> {
+        let caller = &mut self.transaction;
+        let mut keys = Vec::new();
+        // While the caller has the catalog, only the caller itself can hold the gate.
+        if caller.base.is_none() {
+            keys.push(gate_key(sequence.oid));
+        }
+        keys.push(state_key(sequence.oid));
+        loop {
+            let mut own = Transaction::new(&caller.database, &caller.signal);
+            own.deadline = caller.deadline;
+            // It is as old as its caller, or it could wait behind every later transaction.
+            own.id.age = caller.id.age;
+            let error = match own.get_all(&keys, Lock::Exclusive).await {
+                Ok(mut stored) => {
+                    // After a restart, the caller's statement begins again and wastes no value.
+                    caller.catch_up()?;
+                    let values = advance(&mut own, sequence, stored.pop().flatten(), state, count)?;
+                    match own.commit().await? {
+                        Ok(_) => return Ok(values),
+                        Err(refusal) => refusal_error(refusal),
+                    }
+                }
+                Err(error) => error,
+            };
+            // A second `setval` would take back the values that others have got since the first.
+            let leaves_gap = error.code == code::COMPLETION_UNKNOWN && state.is_none();
+            if error.code != code::SERIALIZATION && !leaves_gap {
+                return Err(error);
+            }
+            caller.pause(std::time::Duration::from_millis(1)).await?;
+        }
     }
 }
 
-async fn advance(
+/// Returns the gate. It is before the state, so a step that waits for it holds no lock.
+fn gate_key(oid: u32) -> Bytes {
+    Bytes::copy_from_slice(&oid.to_be_bytes())
+}
+
+fn state_key(oid: u32) -> Bytes {
+    index_prefix(oid, 0).into()
+}
+
+fn guard_key(oid: u32) -> Bytes {
+    index_prefix(oid, 1).into()
+}
+
+/// Encodes the last value, and whether it was returned.
+fn encode_state(value: i64, is_called: bool) -> Bytes {
+    catalog::encode(&(value, is_called))
+}
+
+fn advance(
     transaction: &mut Transaction,
     sequence: &Sequence,
+    stored: Option<Bytes>,
     state: Option<(i64, bool)>,
     count: usize,
 ) -> Result<VecDeque<i64>> {
-    let (key, name) = (state_key(sequence), &sequence.name);
-    let stored =
-        transaction.get_all(std::slice::from_ref(&key), Lock::Exclusive).await?.pop().flatten();
+    let name = &sequence.name;
     let stored =
         stored.ok_or_else(|| error!(UNDEFINED_TABLE, "relation \"{name}\" does not exist"))?;
     let ((mut last, mut is_called), mut values) =
@@ -162,6 +259,10 @@ async fn advance(
         values.push_back(last);
         is_called = true;
     }
-    transaction.buffer.write(key, Some(encode_state(last, is_called)), false)?;
+    transaction.buffer.write(
+        state_key(sequence.oid),
+        Some(encode_state(last, is_called)),
+        false,
+    )?;
     Ok(values)
 }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use spanner_syntax::ast::{Control, Statement};
-use spanner_values::{Expr, Result, Type, fail};
+use spanner_values::{Environment, Expr, Result, Type, Zone, fail};
 
 use super::execute::{Arguments, Portal};
 use super::{Session, check_count};
@@ -37,6 +37,9 @@ pub struct Compiled {
     pub catalog: Arc<Catalog>,
     pub relations: Vec<Relation>,
     pub reads_catalog: bool,
+    pub has_system_table: bool,
+    /// The time zone and the time in which its literals were read, if they depend on those.
+    literal_context: Option<(Zone, i64)>,
     pub takes_locks: bool,
     pub needs_literals: bool,
     pub subqueries: Arc<[Subquery]>,
@@ -136,7 +139,16 @@ impl Session {
     ) -> Result<Described> {
         self.open(&prepared)?;
         let compiled = match self.compile(&prepared) {
-            Ok(compiled) if !must_be_current || compiled.relations.is_empty() => compiled,
+            Ok(compiled) if compiled.relations.is_empty() => compiled,
+            Ok(compiled) if !must_be_current => {
+                self.context.transaction.revalidate().await?;
+                let catalog = &self.context.transaction.snapshot.catalog;
+                if Arc::ptr_eq(&compiled.catalog, catalog) {
+                    compiled
+                } else {
+                    self.compile(&prepared)?
+                }
+            }
             _ => {
                 self.context.transaction.refresh(Default::default()).await?;
                 self.compile(&prepared)?
@@ -145,7 +157,38 @@ impl Session {
         Ok(Described { prepared, compiled, memory: None })
     }
 
+    /// Reads the current catalog if values of these types are names in it.
+    pub(super) async fn refresh_names(&mut self, types: &[Type]) -> Result<()> {
+        if types.iter().any(|ty| ty.element().unwrap_or(*ty) == Type::Regclass) {
+            self.context.transaction.refresh(Default::default()).await?;
+            self.context.environment.names = self.context.transaction.snapshot.catalog.clone();
+        }
+        Ok(())
+    }
+
+    /// Returns the current plan of a portal. Its literals and the types of its parameters stay as
+    /// they were when it was prepared.
+    pub(super) fn compile_portal(&mut self, portal: &Portal) -> Result<Arc<Compiled>> {
+        let prepared = portal.prepared();
+        let Some(told) = portal.described() else { return self.compile(prepared) };
+        let compiled = self.compile_in(prepared, told.literal_context.as_ref())?;
+        if compiled.parameters == told.parameters {
+            return Ok(compiled);
+        }
+        let typed = Prepared::new(prepared.statement.clone(), told.parameters.clone());
+        // If the old types no longer fit, the client is told to prepare the statement again.
+        Ok(self.compile_in(&typed, told.literal_context.as_ref()).unwrap_or(compiled))
+    }
+
     pub(super) fn compile(&mut self, prepared: &Prepared) -> Result<Arc<Compiled>> {
+        self.compile_in(prepared, None)
+    }
+
+    fn compile_in(
+        &mut self,
+        prepared: &Prepared,
+        literal_context: Option<&(Zone, i64)>,
+    ) -> Result<Arc<Compiled>> {
         let catalog = self.context.transaction.snapshot.catalog.clone();
         self.context.environment.names = catalog.clone();
         if let Some(compiled) =
@@ -153,7 +196,11 @@ impl Session {
         {
             return Ok(compiled.clone());
         }
-        let mut binder = Binder::new(&catalog, &self.context.environment);
+        let own = &self.context.environment;
+        let (zone, transaction_start) =
+            literal_context.cloned().unwrap_or_else(|| (own.zone.clone(), own.transaction_start));
+        let environment = Environment { zone, transaction_start, names: catalog.clone() };
+        let mut binder = Binder::new(&catalog, &environment);
         binder.parameters = prepared.declared.clone();
         let (work, fields) = match &prepared.statement {
             // The query decides the types of the parameters.
@@ -170,6 +217,10 @@ impl Session {
             catalog: catalog.clone(),
             relations: binder.relations,
             reads_catalog: binder.reads_catalog || binder.parameters.contains(&Type::Regclass),
+            has_system_table: binder.has_system_table,
+            literal_context: binder
+                .is_transient
+                .then(|| (environment.zone.clone(), transaction_start)),
             takes_locks: binder.takes_locks,
             needs_literals: binder.needs_literals,
             subqueries: binder.subqueries.into(),

@@ -29,6 +29,8 @@ pub enum Block {
 pub struct Savepoint {
     name: String,
     mark: Mark,
+    /// The number of restarts of sequences before it.
+    restarts: usize,
     /// The transaction's own catalog, if it had one.
     catalog: Option<Arc<Catalog>>,
     settings: [Settings; 2],
@@ -221,6 +223,7 @@ impl Session {
             self.savepoints.push(Savepoint {
                 name: name.clone(),
                 mark: context.transaction.buffer.mark(),
+                restarts: context.transaction.restarts.len(),
                 catalog: context
                     .transaction
                     .base
@@ -241,8 +244,8 @@ impl Session {
             return Ok("RELEASE");
         }
         self.savepoints.truncate(index + 1);
-        let Savepoint { mark, catalog, settings, portals, .. } = &self.savepoints[index];
-        context.transaction.buffer.roll_back(*mark);
+        let Savepoint { mark, restarts, catalog, settings, portals, .. } = &self.savepoints[index];
+        context.roll_back_writes(*mark, *restarts)?;
         if let Some(catalog) = catalog.clone().or(context.transaction.base.clone()) {
             context.transaction.snapshot.catalog = catalog;
             context.sequences.forget_all();
@@ -414,6 +417,7 @@ impl Session {
         if arguments.len() != types.len() {
             fail!(SYNTAX, "wrong number of parameters for prepared statement");
         }
+        self.refresh_names(types).await?;
         let mut binder =
             Binder::new(&self.context.transaction.snapshot.catalog, &self.context.environment);
         let bind = |(it, ty): (&ast::Expr, &Type)| {

@@ -37,7 +37,7 @@ impl Session {
             .set_keeps_undo(!self.savepoints.is_empty(), !self.savepoints.is_empty());
         output.has_sent = true;
         output.client.send(Message::CopyIn(columns.len() as u16, is_binary));
-        output.client.flush().await?;
+        self.context.transaction.race(output.client.flush()).await??;
         let (mut count, mut unchecked, mut rows, mut is_at_end) =
             (0, Vec::new(), Vec::new(), false);
         while !is_at_end {

@@ -238,9 +238,7 @@ impl Session {
     ) -> Result<Option<String>> {
         let prepared = portal.prepared.clone();
         self.open(&prepared)?;
-        let timeout = self.context.settings.statement_timeout();
-        self.context.transaction.deadline =
-            timeout.map(|it| Timestamp(self.database.map.now().0 + it.as_micros() as u64));
+        self.start_timeout();
         let result = match &prepared.statement {
             None => Ok(Some(String::new())),
             Some(Statement::Control(control)) => {
@@ -280,6 +278,7 @@ impl Session {
             transaction.has_locks,
             transaction.mode,
         );
+        let had_listed = transaction.has_listed;
         for attempt in 1.. {
             let error = match self.attempt(statement, portal, output, is_single).await {
                 Err(error) if !output.has_sent && attempt < MAX_ATTEMPTS => error,
@@ -291,6 +290,7 @@ impl Session {
             transaction.buffer.roll_back(mark);
             transaction.used.truncate(used);
             transaction.mode = mode;
+            transaction.has_listed = had_listed;
             if error.code == code::SERIALIZATION && !had_locks {
                 transaction.restart();
                 transaction.catch_up()?;
@@ -323,6 +323,26 @@ impl Session {
         Ok(true)
     }
 
+    /// Returns the plan of a portal. It uses the node's catalog as it is only where a fence would
+    /// stop an outdated plan before the statement ends.
+    async fn current_plan(&mut self, portal: &Portal, is_single: bool) -> Result<Arc<Compiled>> {
+        let compiled = self.compile_portal(portal)?;
+        let transaction = &mut self.context.transaction;
+        let has_no_catalog = transaction.snapshot.known == Timestamp(0);
+        let is_insert =
+            matches!(&compiled.work, Work::Change(it) if matches!(it.action, Action::Insert(..)));
+        if compiled.reads_catalog || (has_no_catalog && !compiled.relations.is_empty()) {
+            transaction.refresh(Timestamp::default()).await?;
+        } else if compiled.relations.len() > 1 || (is_insert && !is_single) {
+            // A join may skip a table, and an INSERT may read nothing.
+            transaction.revalidate().await?;
+        }
+        if Arc::ptr_eq(&compiled.catalog, &transaction.snapshot.catalog) {
+            return Ok(compiled);
+        }
+        self.compile_portal(portal)
+    }
+
     async fn attempt(
         &mut self,
         statement: &Statement,
@@ -330,14 +350,7 @@ impl Session {
         output: &mut Output<'_>,
         is_single: bool,
     ) -> Result<Option<String>> {
-        let mut compiled = self.compile(&portal.prepared)?;
-        if compiled.reads_catalog
-            || self.context.transaction.snapshot.known == Timestamp(0)
-                && !compiled.relations.is_empty()
-        {
-            self.context.transaction.refresh(Timestamp::default()).await?;
-            compiled = self.compile(&portal.prepared)?;
-        }
+        let compiled = self.current_plan(portal, is_single).await?;
         let (context, parameters) = {
             let values = portal.arguments.values(&compiled, &self.context.environment)?;
             (&mut self.context, values)
@@ -355,6 +368,9 @@ impl Session {
                     && context.transaction.buffer.is_empty())
         {
             context.transaction.mode = Mode::Strong;
+        }
+        if compiled.has_system_table && compiled.reads_catalog {
+            context.transaction.list_catalog().await?;
         }
         compiled.relations.iter().for_each(|it| context.transaction.note_use(it));
         context.frame =
@@ -377,7 +393,17 @@ impl Session {
         if is_single && (compiled.takes_locks || tag.is_some()) {
             self.commit().await?;
         }
-        if is_query { Ok(tag) } else { self.stream(portal, output).await }
+        if is_query {
+            return Ok(tag);
+        }
+        let signal = self.context.transaction.signal.clone();
+        if self.block == Block::Closed {
+            // The statement has committed, so it must no longer fail as cancelled.
+            self.context.transaction.signal = Arc::default();
+        }
+        let tag = self.stream(portal, output).await;
+        self.context.transaction.signal = signal;
+        tag
     }
 
     async fn start(
@@ -462,7 +488,7 @@ impl Session {
                 }
                 if output.bytes.len() >= PACKET_BYTES {
                     output.release();
-                    output.client.flush().await?;
+                    context.transaction.race(output.client.flush()).await??;
                 }
             }
         }

@@ -146,9 +146,12 @@ impl Session {
         values: &[Option<Bytes>],
         result_formats: &[i16],
     ) -> Result<()> {
-        let result = self.statement(statement).and_then(|described| {
+        self.start_message();
+        let result = async {
+            let described = self.statement(statement)?;
             self.open(&described.prepared)?;
             let types = &described.compiled.parameters;
+            self.refresh_names(types).await?;
             if values.len() != types.len() {
                 let (given, needed) = (values.len(), types.len());
                 fail!(PROTOCOL_VIOLATION, "bind message supplies {given} parameters, not {needed}");
@@ -176,7 +179,8 @@ impl Session {
                 .as_ref()
                 .map_or(Ok(Vec::new()), |it| expand(result_formats, it.len()))?;
             self.add_portal(portal, new)
-        });
+        }
+        .await;
         self.settle(result)
     }
 
@@ -237,6 +241,7 @@ impl Session {
 
     /// Commits the implicit transaction.
     pub async fn sync(&mut self) -> Result<()> {
+        self.start_message();
         let result = self.end_implicit().await;
         self.settle(result)
     }
@@ -306,7 +311,7 @@ impl Session {
                 // Many small results must not pile up for a client that does not read.
                 if unflushed >= PACKET_BYTES {
                     unflushed = 0;
-                    client.flush().await?;
+                    self.context.transaction.race(client.flush()).await??;
                 }
                 self.context.tick(STATEMENT_WORK).await?;
             }
@@ -323,7 +328,13 @@ impl Session {
     fn start_message(&mut self) {
         self.context.transaction.signal.is_raised.store(false, SeqCst);
         self.context.statement_start = self.context.clock();
-        self.context.transaction.deadline = None;
+        self.start_timeout();
+    }
+
+    fn start_timeout(&mut self) {
+        let timeout = self.context.settings.statement_timeout();
+        self.context.transaction.deadline =
+            timeout.map(|it| Timestamp(self.database.map.now().0 + it.as_micros() as u64));
     }
 
     fn settle<T>(&mut self, result: Result<T>) -> Result<T> {

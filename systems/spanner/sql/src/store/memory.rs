@@ -138,7 +138,11 @@ impl State {
         now: Timestamp,
     ) -> Result<Response, Refusal> {
         for (span, at) in self.reads.remove(&number).unwrap_or_default() {
-            if self.range(&span).any(|(_, versions)| versions.last().is_some_and(|it| it.0 > at)) {
+            if self.check_fences(&span, at, now).is_err()
+                || self
+                    .range(&span)
+                    .any(|(_, versions)| versions.last().is_some_and(|it| it.0 > at))
+            {
                 return Err(Refusal::Aborted(
                     "another transaction has changed what it read".into(),
                 ));

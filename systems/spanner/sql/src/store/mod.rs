@@ -10,4 +10,4 @@ pub use buffer::{Budget, Mark};
 pub use cursor::{Cursor, Entry, PAGE_ROWS, after_prefix, prefix_span};
 pub use filter::{RowFilters, encode_filter};
 pub use memory::MemoryMap;
-pub use transaction::{Mode, Signal, Snapshot, Transaction, refusal_error};
+pub use transaction::{Mode, Restart, Signal, Snapshot, Transaction, refusal_error};

@@ -3,6 +3,7 @@
 //! Invariant: `known` advances only to a catalog in which every relation in `used` is unchanged.
 //! So the map's fences refuse every read and write that was planned with an outdated definition.
 
+use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
@@ -16,8 +17,15 @@ use spanner_values::{Error, Result, error, fail};
 use super::buffer::Buffer;
 use super::{PAGE_ROWS, prefix_span};
 use crate::catalog::{self, Catalog, HEADER_KEY, Header, Relation};
-use crate::database::lock;
+use crate::database::{CATALOG_WAIT, lock};
 use crate::{Database, Task};
+
+/// The time for which a cancelled commit waits for its outcome. That covers a commit wait of a
+/// whole lease of 2 s, as after an election.
+const OUTCOME_PATIENCE: Duration = Duration::from_secs(3);
+
+/// The time after which a wait for the catalog may be a deadlock: PostgreSQL's `deadlock_timeout`.
+const DEADLOCK_PATIENCE: Duration = Duration::from_secs(1);
 
 /// A catalog, and a time up to which it has every change.
 #[derive(Clone, Default)]
@@ -35,11 +43,18 @@ pub enum Mode {
     At(Timestamp),
 }
 
-/// Cancels the statement that a session is running.
+/// Cancels the statement that a session is running. It stays raised until the next message.
 #[derive(Default)]
 pub struct Signal {
     pub is_raised: AtomicBool,
     pub waker: Mutex<Option<Waker>>,
+}
+
+/// The creation or restart of a sequence.
+pub struct Restart {
+    pub oid: u32,
+    /// The state that the transaction had buffered for the sequence until then.
+    pub previous: Option<Bytes>,
 }
 
 pub struct Transaction {
@@ -53,6 +68,11 @@ pub struct Transaction {
     /// The committed catalog, once the transaction has locked it in order to change it.
     pub base: Option<Arc<Catalog>>,
     pub used: Vec<Relation>,
+    /// Whether it has read a system table, and so has used the whole catalog.
+    pub has_listed: bool,
+    pub restarts: Vec<Restart>,
+    /// The sequences that it has locked against a restart.
+    pub guarded: Vec<u32>,
     pub buffer: Buffer,
     pub has_locks: bool,
     /// Whether it has lost its locks, so that it cannot go on.
@@ -72,6 +92,9 @@ impl Transaction {
             snapshot: database.snapshot(),
             base: None,
             used: Vec::new(),
+            has_listed: false,
+            restarts: Vec::new(),
+            guarded: Vec::new(),
             buffer: Buffer::new(database.budget(database.limits.transaction_bytes)),
             has_locks: false,
             is_lost: false,
@@ -87,6 +110,8 @@ impl Transaction {
         if self.base.take().is_some() {
             self.snapshot = self.database.snapshot();
         }
+        self.restarts.clear();
+        self.guarded.clear();
         (self.id.number, self.is_lost) = (self.database.begin().number, false);
     }
 
@@ -102,17 +127,44 @@ impl Transaction {
         if is_fixed { Ok(()) } else { self.adopt(self.database.snapshot()) }
     }
 
+    /// Moves to a catalog with every acknowledged change, for a statement that may meet no fence.
+    pub async fn revalidate(&mut self) -> Result<()> {
+        let is_current = match self.mode {
+            Mode::At(time) => time <= self.snapshot.known,
+            Mode::Locking | Mode::Strong => self.database.has_catalog_lease(),
+        };
+        if is_current { self.catch_up() } else { self.refresh(Timestamp::default()).await }
+    }
+
+    /// Makes the catalog that was just read a part of the one state that the transaction sees.
+    pub async fn list_catalog(&mut self) -> Result<()> {
+        let is_first = !std::mem::replace(&mut self.has_listed, true);
+        match self.mode {
+            Mode::Strong => self.mode = Mode::At(self.snapshot.known),
+            // A call without reads confirms the locks.
+            Mode::Locking if is_first && self.has_locks => {
+                self.read(Vec::new(), Lock::Shared).await?;
+            }
+            Mode::Locking | Mode::At(_) => {}
+        }
+        Ok(())
+    }
+
     /// Reads the current catalog, with every change up to a time.
     pub async fn refresh(&mut self, at_least: Timestamp) -> Result<()> {
         if self.base.is_some() {
             return Ok(());
         }
         let view = if let Mode::At(time) = self.mode { View::At(time) } else { View::Strong };
+        let began = self.database.map.now();
         let mut fresh = self.load(view).await?;
         if view == View::Strong && fresh.known < at_least {
             fresh = self.load(View::At(at_least)).await?;
         }
         self.database.publish(&fresh);
+        if view == View::Strong {
+            self.database.renew_catalog_lease(began);
+        }
         self.adopt(fresh)
     }
 
@@ -123,7 +175,12 @@ impl Transaction {
             if catalog.header == Header::default() {
                 self.check_no_restore().await?;
             }
-            self.adopt(Snapshot { catalog: catalog.clone(), known: Timestamp(u64::MAX) })?;
+            let locked = Snapshot { catalog: catalog.clone(), known: Timestamp(u64::MAX) };
+            if let Err(conflict) = self.adopt(locked) {
+                // The node learns of the change, so that the statement is not retried in vain.
+                self.refresh(Timestamp::default()).await?;
+                return Err(conflict);
+            }
             self.base = Some(catalog);
         }
         Ok(())
@@ -142,6 +199,10 @@ impl Transaction {
                         self.mode = Mode::At(time);
                     }
                     self.reads += 1;
+                    if self.has_listed && self.snapshot.known < at.unwrap_or(Timestamp(u64::MAX)) {
+                        // No lock has kept the catalog as the transaction has seen it.
+                        self.refresh(Timestamp::default()).await?;
+                    }
                     return Ok(pages);
                 }
                 Err(Refusal::Fenced(time)) if time > self.snapshot.known => {
@@ -161,17 +222,18 @@ impl Transaction {
             let changes_catalog = !writes.is_empty();
             self.buffer.append_to(&mut writes);
             let has_writes = !writes.is_empty();
-            let had_locks = std::mem::take(&mut self.has_locks);
+            let had_locks = self.has_locks;
             if !has_writes && !had_locks {
                 return Ok(Ok(None));
             }
             let request =
                 Request::Commit { transaction: self.id, known: self.snapshot.known, writes };
-            match self.database.map.call(request).await {
+            match self.call_commit(request).await? {
                 Ok(Response::Committed(known)) => {
                     if changes_catalog {
                         self.database
                             .publish(&Snapshot { catalog: self.snapshot.catalog.clone(), known });
+                        self.database.map.sleep(CATALOG_WAIT).await;
                     }
                     return Ok(Ok(has_writes.then_some(known)));
                 }
@@ -204,7 +266,7 @@ impl Transaction {
         let mut timer = left.map(|micros| map.sleep(Duration::from_micros(micros)));
         poll_fn(|context| {
             *lock(&self.signal.waker) = Some(context.waker().clone());
-            let reason = if self.signal.is_raised.swap(false, SeqCst) {
+            let reason = if self.signal.is_raised.load(SeqCst) {
                 "user request"
             } else if left == Some(0) {
                 "statement timeout"
@@ -218,6 +280,32 @@ impl Transaction {
             Poll::Ready(Err(error!(CANCELED, "canceling statement due to {reason}")))
         })
         .await
+    }
+
+    /// Makes the call that commits. It may wait for locks, so a cancelled statement aborts it. The
+    /// commit can win that race, and only its outcome says what the client may be told.
+    async fn call_commit(&mut self, request: Request) -> Result<Result<Response, Refusal>> {
+        self.race(Box::pin(async {})).await?;
+        self.has_locks = false;
+        let map = &self.database.map;
+        let mut call = map.call(request);
+        // This sends the call. One that came after its abort would commit without its locks.
+        if let Poll::Ready(outcome) = poll_fn(|it| Poll::Ready(call.as_mut().poll(it))).await {
+            return Ok(outcome);
+        }
+        let cancellation = match self.race(Box::pin(&mut call)).await {
+            Ok(outcome) => return Ok(outcome),
+            Err(cancellation) => cancellation,
+        };
+        map.abort(self.id.number);
+        let patience = async {
+            map.sleep(OUTCOME_PATIENCE).await;
+            Err(Refusal::Unknown("it was cancelled, and no range answers".into()))
+        };
+        match first_of(call, Box::pin(patience)).await {
+            outcome @ (Ok(_) | Err(Refusal::Unknown(_))) => Ok(outcome),
+            Err(_) => Err(cancellation),
+        }
     }
 
     /// Fails if a restore has not ended. A new table would inherit the rows that it has loaded.
@@ -248,7 +336,11 @@ impl Transaction {
         self.check_alive()?;
         let is_locking = matches!(view, View::Locked(..));
         self.has_locks |= is_locking;
-        let outcome = self.race(self.database.map.call(Request::Read { view, known, reads })).await;
+        let mut call = self.database.map.call(Request::Read { view, known, reads });
+        if self.has_locks && !is_locking {
+            call = Box::pin(first_of(call, Box::pin(self.wound_catalog_writer())));
+        }
+        let outcome = self.race(call).await;
         if is_locking && matches!(outcome, Err(_) | Ok(Err(Refusal::Aborted(_)))) {
             self.database.map.abort(self.id.number);
             self.is_lost = true;
@@ -258,6 +350,22 @@ impl Transaction {
             Ok(_) => fail!(INTERNAL, "the response to a read is not a read"),
             Err(refusal) => Ok(Err(refusal)),
         }
+    }
+
+    /// Ends a deadlock, and never returns. A read of the catalog takes no lock, so it waits even
+    /// for a younger prepared change, which may wait for this transaction. A lock wounds that.
+    async fn wound_catalog_writer<T>(&self) -> T {
+        let map = &self.database.map;
+        map.sleep(DEADLOCK_PATIENCE).await;
+        let mut contender = Transaction::new(&self.database, &self.signal);
+        contender.id.age = self.id.age;
+        contender.has_locks = true;
+        let view = View::Locked(contender.id, Lock::Shared);
+        let reads = vec![Read::Get(Bytes::from_static(HEADER_KEY))];
+        // The read of the catalog reports any failure.
+        _ = map.call(Request::Read { view, known: Timestamp(u64::MAX), reads }).await;
+        drop(contender);
+        std::future::pending().await
     }
 
     /// Reads the header, and the rest of the catalog only if no copy has that header.
@@ -295,19 +403,25 @@ impl Transaction {
             let reason = format!("the definition of \"{}\" has changed", changed.identity().0);
             return Err(refusal_error(Refusal::Aborted(reason)));
         }
+        if self.has_listed && fresh.catalog.relations != self.snapshot.catalog.relations {
+            let reason = "the system tables that it has read have changed";
+            return Err(refusal_error(Refusal::Aborted(reason.into())));
+        }
         self.snapshot = fresh;
         Ok(())
     }
 
-    /// Returns the changed definitions, and a fence over each changed table.
+    /// Returns the changed definitions, and a fence over each changed table or sequence.
     fn catalog_writes(&self) -> Vec<Write> {
         let (own, mut writes) = (&self.snapshot.catalog, Vec::new());
         let Some(base) = self.base.as_ref().filter(|base| base.header != own.header) else {
             return writes;
         };
+        let restarted = BTreeSet::from_iter(self.restarts.iter().map(|it| it.oid));
         for (oid, old) in &base.relations {
             let new = own.relations.get(oid);
-            if new != Some(old) && matches!(old, Relation::Table(_)) {
+            let is_changed = new != Some(old) || restarted.contains(oid);
+            if is_changed && !matches!(old, Relation::View(_)) {
                 writes.push(Write::Fence(prefix_span(&oid.to_be_bytes())));
             }
             writes.extend(new.is_none().then(|| Write::Delete(catalog::relation_key(*oid))));
@@ -351,4 +465,13 @@ pub fn refusal_error(refusal: Refusal) -> Error {
                 .with_hint("Check whether the transaction has committed before you repeat it.")
         }
     }
+}
+
+/// Returns the result of the task that ends first, and drops the other.
+async fn first_of<T>(mut one: Task<'_, T>, mut other: Task<'_, T>) -> T {
+    poll_fn(|context| match one.as_mut().poll(context) {
+        Poll::Pending => other.as_mut().poll(context),
+        ready => ready,
+    })
+    .await
 }

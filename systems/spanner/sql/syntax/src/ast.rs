@@ -19,6 +19,7 @@ pub enum Expr {
     Null,
     Bool(bool),
     Number(String),
+    /// A string that the grammar implies, such as the unit of EXTRACT.
     String(String),
     Parameter(usize),
     Default,
@@ -48,6 +49,8 @@ pub enum Expr {
     Subquery(Box<Query>),
     Exists(Box<Query>),
     ArrayOf(Box<Query>),
+    /// A quoted string, and its bytes in the text.
+    Literal(String, std::ops::Range<usize>),
 }
 
 #[derive(Clone, Debug, Default)]

@@ -195,7 +195,7 @@ impl Parser<'_> {
         let position = self.position();
         let atom = match self.peek() {
             Token::Number(digits) => Expr::Number(digits.to_string()),
-            Token::String(text) => Expr::String(text.clone()),
+            Token::String(text) => Expr::Literal(text.clone(), self.tokens[self.next].1.clone()),
             Token::Parameter(index) => Expr::Parameter(*index),
             Token::Operator("*") => Expr::Star(None),
             &Token::Operator(symbol) if matches!(self.precedence(), Some(SUM | OTHER)) => {
@@ -290,11 +290,12 @@ impl Parser<'_> {
             match (self.type_name(), self.peek().clone()) {
                 (Ok((ty, modifier)), Token::String(text)) => {
                     let modifier = if is_near { -1 } else { modifier };
+                    let literal = Expr::Literal(text, self.tokens[self.next].1.clone());
                     self.next += 1;
                     if ty == Type::Interval {
                         self.refuse_interval_fields()?;
                     }
-                    return Ok(Some(Expr::Cast(Expr::String(text).into(), (ty, modifier))));
+                    return Ok(Some(Expr::Cast(literal.into(), (ty, modifier))));
                 }
                 (Err(error), _) if is_near || is_interval => return Err(error),
                 _ => self.next = start,
@@ -428,5 +429,5 @@ fn call(name: &str, arguments: Vec<Expr>) -> Expr {
 
 /// Drivers tell arrays by this function in `pg_type`, whose `typinput` is its name as text.
 fn is_array_input(expr: &Expr) -> bool {
-    matches!(expr, Expr::String(name) if name.trim_start_matches("pg_catalog.") == "array_in")
+    matches!(expr, Expr::Literal(name, _) if name.trim_start_matches("pg_catalog.") == "array_in")
 }

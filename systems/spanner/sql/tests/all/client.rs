@@ -13,6 +13,7 @@ use spanner_sql::{Client, Database, Limits, Map, MemoryMap, Message, Result, Ses
 pub struct TestMap {
     pub inner: MemoryMap,
     pub calls: AtomicUsize,
+    nodes: AtomicUsize,
     /// The answer to the next commit.
     pub refusal: Mutex<Option<Refusal>>,
 }
@@ -83,7 +84,12 @@ impl Client for Lines {
 pub fn node(map: &Arc<TestMap>) -> Session {
     let limits = Limits { statement_bytes: 2 << 20, ..Limits::default() };
     let parameters = ["user", "database"].map(|name| (name.into(), "postgres".into()));
-    Database::new(map.clone(), limits).connect(&parameters).unwrap()
+    let database = Database::new(map.clone(), limits);
+    // The map knows a transaction only by its number, so each node begins with another.
+    for _ in 0..1000 * map.nodes.fetch_add(1, SeqCst) {
+        database.begin();
+    }
+    database.connect(&parameters).unwrap()
 }
 
 pub fn wait<T>(task: impl Future<Output = T>) -> T {

@@ -2,4 +2,6 @@
 
 mod answers;
 mod client;
+mod definitions;
+mod sequences;
 mod transactions;

@@ -8,7 +8,7 @@ use spanner_sql::Session;
 
 use crate::client::{TestMap, node, run};
 
-fn two_nodes() -> (Arc<TestMap>, Session, Session) {
+pub fn two_nodes() -> (Arc<TestMap>, Session, Session) {
     let map = Arc::default();
     let (mut a, mut b) = (node(&map), node(&map));
     run(&mut a, "create table t (k int primary key, v int); create table log (v int)");
@@ -27,7 +27,9 @@ fn short_statements_make_few_calls() {
         ("insert into t values (500, 0)", 1),
         ("begin", 0),
         ("update t set v = v + 1 where k = 7", 1),
-        ("insert into log values (1)", 0),
+        // The first renews the lease on the catalog.
+        ("insert into log values (1)", 1),
+        ("insert into log values (2)", 0),
         ("commit", 1),
     ] {
         map.calls.store(0, SeqCst);

@@ -1,0 +1,98 @@
+//! Statements that wait for locks, or for their client.
+
+use testkit::{Cluster, wait_for};
+
+use crate::client::{Client, cancel, gauge};
+use crate::cluster;
+
+fn wait_for_waits(cluster: &Cluster, count: u64) {
+    wait_for("the waits", || (gauge(cluster.base_port(), "lock_waits") == count).then_some(()));
+}
+
+#[test]
+fn a_commit_that_waits_ends_with_a_timeout_a_cancel_or_its_client() {
+    let cluster = cluster(1, &[]);
+    let address = cluster.endpoint(0);
+    let mut holder = Client::new(&address);
+    holder.rows("CREATE TABLE t (id int)");
+    holder.rows("BEGIN; SELECT * FROM t");
+    let commits: [fn(&mut Client) -> &mut Client; 3] = [
+        |it| it.query("INSERT INTO t VALUES (1)"),
+        |it| it.query("BEGIN; TRUNCATE t; INSERT INTO t VALUES (1); COMMIT"),
+        |it| it.extended("INSERT INTO t VALUES (1)").send(b'H', "").send(b'S', ""),
+    ];
+    for commit in commits {
+        let mut client = Client::new(&address);
+        commit(&mut client).flush();
+        wait_for_waits(&cluster, 1);
+        cancel(&address, client.key.unwrap());
+        assert!(client.responses().ends_with("E:57014 Z:I"));
+
+        client.rows("SET statement_timeout = 100");
+        assert!(commit(&mut client).responses().contains("E:57014"));
+        wait_for_waits(&cluster, 0);
+
+        let mut leaving = Client::new(&address);
+        commit(&mut leaving).flush();
+        wait_for_waits(&cluster, 1);
+        drop(leaving);
+        wait_for_waits(&cluster, 0);
+    }
+    assert_eq!(holder.rows("ROLLBACK; SELECT count(*) FROM t"), "0");
+}
+
+#[test]
+fn a_client_that_does_not_read_loses_its_locks_at_the_timeout() {
+    let cluster = cluster(1, &[]);
+    let [mut deaf, mut other] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    deaf.rows("CREATE TABLE t (id int)");
+    deaf.rows("BEGIN; SELECT * FROM t; SET statement_timeout = 1000");
+    deaf.query("SELECT repeat('x', 50000) FROM generate_series(1, 1000)").flush();
+    assert_eq!(other.rows("INSERT INTO t VALUES (1) RETURNING id"), "1");
+}
+
+#[test]
+fn nextval_waits_for_the_restart_of_another_transaction_and_never_for_its_own() {
+    let cluster = cluster(1, &[]);
+    let [mut loader, mut other] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    let insert = "INSERT INTO t DEFAULT VALUES RETURNING id";
+    loader.rows("CREATE TABLE t (id serial)");
+    assert_eq!(loader.rows(&format!("BEGIN; TRUNCATE t RESTART IDENTITY; {insert}")), "1");
+    other.query(&format!("BEGIN; {insert}; COMMIT")).flush();
+    wait_for_waits(&cluster, 1);
+    loader.rows("COMMIT");
+    assert!(other.responses().ends_with("D:2 C:INSERT_0_1 C:COMMIT Z:I"));
+
+    loader.rows("BEGIN; SAVEPOINT p; TRUNCATE t RESTART IDENTITY; ROLLBACK TO p");
+    assert_eq!(loader.rows(&format!("{insert}; ROLLBACK")), "3");
+
+    loader.rows("CREATE TABLE a (id serial PRIMARY KEY); CREATE TABLE b (id serial PRIMARY KEY)");
+    loader.rows("BEGIN; INSERT INTO a SELECT FROM generate_series(1, 3000)");
+    loader.rows("INSERT INTO b DEFAULT VALUES; SELECT nextval('t_id_seq')");
+    assert_eq!(loader.rows("INSERT INTO a DEFAULT VALUES RETURNING id; COMMIT"), "3001");
+}
+
+#[test]
+fn a_transaction_reads_the_catalog_while_a_change_of_it_waits_for_that_transaction() {
+    let cluster = cluster(1, &[]);
+    let [mut holder, mut migrator] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    holder.rows("CREATE TABLE near (v text); CREATE TABLE t (id int PRIMARY KEY)");
+    holder.rows("ALTER TABLE t SPLIT AT VALUES (0)");
+    // The large change has prepared a piece in the catalog's range, so it must give way.
+    for rows in [0, 3] {
+        holder.rows("BEGIN; SELECT FROM t WHERE id = 1");
+        migrator.rows(&format!(
+            "BEGIN; ALTER TABLE t ADD v{rows} int; SELECT FROM t WHERE id = 2;
+             INSERT INTO near SELECT repeat('x', 200000) FROM generate_series(1, {rows})"
+        ));
+        migrator.query("COMMIT").flush();
+        wait_for_waits(&cluster, 1);
+        if rows == 0 {
+            // A session without locks wounds nobody, and need not wait either.
+            Client::new(&cluster.endpoint(0)).rows("SELECT count(*) FROM pg_class");
+        }
+        assert_eq!(holder.rows("SELECT count(*) FROM pg_class WHERE relname = 't'; COMMIT"), "1");
+        let end = migrator.responses();
+        assert!(end == "E:40001 Z:I" || (rows == 0 && end == "C:COMMIT Z:I"), "{end}");
+    }
+}

@@ -1,0 +1,97 @@
+//! Definitions mean the same on all nodes, and under all settings.
+
+use crate::client::{run, wait};
+use crate::transactions::two_nodes;
+
+const BIGINT: u32 = 20;
+
+#[test]
+fn parse_infers_the_types_that_another_node_has_committed() {
+    let (_, mut a, mut b) = two_nodes();
+    run(&mut a, "alter table t alter v type bigint");
+    wait(b.parse("", "update t set v = $1 returning v", &[])).unwrap();
+    let (parameters, columns) = b.describe_statement("").unwrap();
+    assert_eq!((parameters[0], columns.unwrap()[0].type_oid), (BIGINT, BIGINT));
+}
+
+#[test]
+fn a_statement_sees_the_definitions_that_no_fence_tells_it_of() {
+    let mut wrong = Vec::new();
+    for (change, statement, expected) in [
+        (
+            "alter table log alter v set default 7",
+            "begin; insert into log default values returning v; commit",
+            "BEGIN\n7\nINSERT 0 1\nCOMMIT",
+        ),
+        ("drop table t", "select (select max(k) from t) from log", "ERROR:  42P01"),
+        ("create sequence s", "alter table log alter v set default nextval('s')", "ALTER TABLE"),
+        ("alter table t rename to u", "select 't'::text::regclass", "ERROR:  42P01"),
+        ("alter table t rename to u", "execute name('u')", "u"),
+        ("alter table log alter v type bigint", "execute add(1)", "INSERT 0 1"),
+    ] {
+        let (_, mut a, mut b) = two_nodes();
+        run(
+            &mut b,
+            "prepare name as select $1::regclass; prepare add as insert into log values ($1)",
+        );
+        run(&mut a, change);
+        let answer = run(&mut b, statement);
+        if answer != expected {
+            wrong.push((statement, answer));
+        }
+    }
+    assert_eq!(wrong, []);
+}
+
+#[test]
+fn system_tables_and_rows_are_of_one_state() {
+    let tables = "select count(*) from pg_class where relname = 'new'";
+    for second in [tables, "select count(*) from log"] {
+        for (begin, expected) in [("begin read only", "0"), ("begin", "ERROR:  40001")] {
+            let (_, mut a, mut b) = two_nodes();
+            run(&mut b, begin);
+            assert_eq!(run(&mut b, tables), "0");
+            run(&mut a, "create table new (); insert into log values (1)");
+            assert_eq!(run(&mut b, second), expected, "{begin}; {second}");
+        }
+    }
+}
+
+#[test]
+fn the_literals_of_a_view_are_read_once() {
+    let (_, mut a, mut b) = two_nodes();
+    run(&mut a, "set timezone = 'Asia/Tokyo'; create table sale (at timestamptz, day date)");
+    run(&mut a, "insert into sale values ('2024-01-01', '2024-01-01')");
+    run(&mut b, "set timezone = 'America/New_York'");
+    for condition in [
+        "at = '2024-01-01' and length('2024-01-01') = 10",
+        "'é' <> '' and at = timestamptz $$2024-01-01$$",
+        "at in (E'2024-01-01', '2025-01-01')",
+        "at = any('{2024-01-01}')",
+        "at in (select '2024-01-01' union select now())",
+        "'2024-01-01' between at and day",
+        "'now' < now() - interval '1 day'",
+        "date 'tomorrow' < current_date",
+    ] {
+        let view = format!("create or replace view x as select 1 n from sale where {condition}");
+        assert_eq!(run(&mut a, &view), "CREATE VIEW", "{condition}");
+        run(&mut b, "select pg_sleep(400000); create view y as select n, date 'today' from x");
+        assert_eq!(run(&mut b, "select count(*) from y"), "1", "{condition}");
+        run(&mut b, "drop view y");
+    }
+}
+
+#[test]
+fn the_literals_of_tables_and_prepared_statements_are_read_once() {
+    let (_, mut a, _) = two_nodes();
+    run(
+        &mut a,
+        "create table sale (at timestamptz default '2024-01-01' check (at = '2024-01-01'));
+         create unique index on sale (at) where at = '2024-01-01';
+         insert into sale default values;
+         prepare p as select count(*) from sale where at = '2024-01-01';
+         set timezone = 'America/New_York'",
+    );
+    assert_eq!(run(&mut a, "insert into sale default values"), "ERROR:  23505");
+    assert_eq!(run(&mut a, "execute p"), "1");
+}

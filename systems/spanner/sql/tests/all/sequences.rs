@@ -1,0 +1,60 @@
+//! No value of a sequence is used twice.
+
+use spanner_keys::Refusal;
+
+use crate::client::run;
+use crate::transactions::two_nodes;
+
+const INSERT: &str = "insert into n default values returning id";
+
+#[test]
+fn a_value_from_before_a_restart_does_not_commit_after_it() {
+    for (table, restart) in [
+        ("create table n (id serial)", "truncate n restart identity"),
+        ("create table n (id serial)", "alter sequence n_id_seq restart"),
+        (
+            "create sequence s; create table n (id int default nextval('s'))",
+            "alter sequence s restart",
+        ),
+    ] {
+        let (_, mut a, mut b) = two_nodes();
+        run(&mut a, table);
+        run(&mut b, &format!("begin; {INSERT}"));
+        run(&mut a, &format!("{restart}; {INSERT}"));
+        assert_eq!(run(&mut b, "commit"), "ERROR:  40001", "{restart}");
+        assert_eq!(run(&mut b, INSERT), "2\nINSERT 0 1");
+    }
+}
+
+#[test]
+fn a_restart_ends_the_caches_of_other_nodes_and_wastes_no_value() {
+    for cache in [1, 10] {
+        let (_, mut a, mut b) = two_nodes();
+        run(
+            &mut a,
+            &format!("create table n (id int generated always as identity (cache {cache}))"),
+        );
+        run(&mut b, INSERT);
+        run(&mut a, "truncate n restart identity");
+        assert_eq!(run(&mut b, INSERT), "1\nINSERT 0 1");
+        assert_eq!(run(&mut b, INSERT), "2\nINSERT 0 1");
+        assert_eq!(run(&mut a, "select nextval('n_id_seq')"), (cache.max(2) + 1).to_string());
+    }
+}
+
+#[test]
+fn a_savepoint_takes_back_a_restart_but_no_value() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "begin; create sequence s; savepoint p; select nextval('s'); rollback to p");
+    assert_eq!(run(&mut a, "select nextval('s')"), "2");
+    run(&mut a, "alter sequence s restart with 50; select nextval('s'); rollback to p; commit");
+    assert_eq!(run(&mut a, "select nextval('s')"), "3");
+}
+
+#[test]
+fn a_setval_that_may_have_committed_is_not_repeated() {
+    let (map, mut a, _) = two_nodes();
+    run(&mut a, "create sequence s");
+    *map.refusal.lock().unwrap() = Some(Refusal::Unknown("no answer".into()));
+    assert_eq!(run(&mut a, "select setval('s', 5)"), "ERROR:  40003");
+}
