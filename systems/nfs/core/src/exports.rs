@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::net::{IpAddr, SocketAddr};
+use core::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use gfs_names::path::{self, SNAPSHOTS};
 
@@ -46,10 +46,27 @@ pub struct Export {
 pub struct Rule {
     /// The clients as they were written.
     pub clients: String,
-    /// An address of IPv6, and the number of its bits that a client must share.
-    network: (u128, u32),
+    network: Network,
     /// The options.
     pub options: Options,
+}
+
+/// The addresses of the clients of a rule.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Network {
+    form: Form,
+    /// An address of IPv6, or one of IPv4 that is mapped to it.
+    address: u128,
+    /// The number of its bits that a client must share.
+    prefix: u32,
+}
+
+/// The ways to name clients, in their order of precedence in exports(5).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+enum Form {
+    Host,
+    Subnet,
+    Everybody,
 }
 
 /// The options of a rule. The defaults are those of Linux.
@@ -109,14 +126,15 @@ impl Exports {
 }
 
 impl Export {
-    /// Returns the options of a client. The rule with the smallest network counts.
+    /// Returns the options of a client. As in Linux, its own address counts before any network,
+    /// and a network before `*`. Among networks, the first on the line counts.
     ///
     /// # Errors
     /// Says why the client may not use the export.
     pub fn options(&self, client: SocketAddr) -> Result<&Options, &'static str> {
-        let shared = |(network, _): (u128, u32)| (network ^ bits(client.ip())).leading_zeros();
-        let matching = self.rules.iter().rev().filter(|it| shared(it.network) >= it.network.1);
-        match matching.max_by_key(|rule| rule.network.1) {
+        let host = Network { form: Form::Host, address: bits(client.ip()), prefix: u128::BITS };
+        let matching = self.rules.iter().filter(|rule| rule.network.contains(host));
+        match matching.min_by_key(|rule| rule.network.form) {
             None => Err("the export does not list its address"),
             Some(rule) if rule.options.needs_root_port && client.port() >= FIRST_USER_PORT => {
                 Err("its port is above 1023, and the export lacks the option insecure")
@@ -141,6 +159,7 @@ impl Export {
         if !(1..=MAX_ENTRIES).contains(&rules.len()) {
             return Err(format!("list 1 to {MAX_ENTRIES} clients, such as 10.0.0.0/8(rw)"));
         }
+        check_order(&rules)?;
         let path = path::join(&names);
         // This is FNV-1a. Clients keep handles, so it never changes.
         let mix = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
@@ -154,7 +173,7 @@ impl Rule {
             Some((clients, rest)) => (clients, rest.strip_suffix(')').ok_or("a ) is missing")?),
             None => (word, ""),
         };
-        let network = network(clients).ok_or_else(|| {
+        let network = Network::parse(clients).ok_or_else(|| {
             format!("{clients:?} is no client: write an address, ADDRESS/BITS or *, before the (")
         })?;
         let mut options = Options {
@@ -171,7 +190,45 @@ impl Rule {
     }
 }
 
+impl Network {
+    fn parse(text: &str) -> Option<Network> {
+        if text == "*" {
+            return Some(Network { form: Form::Everybody, address: 0, prefix: 0 });
+        }
+        let Some((address, prefix)) = text.split_once('/') else {
+            let address = bits(text.parse().ok()?);
+            return Some(Network { form: Form::Host, address, prefix: u128::BITS });
+        };
+        let address: IpAddr = address.parse().ok()?;
+        let width = if address.is_ipv4() { u32::BITS } else { u128::BITS };
+        let prefix = u128::BITS - width.checked_sub(prefix.parse().ok()?)?;
+        Some(Network { form: Form::Subnet, address: bits(address), prefix })
+    }
+
+    /// Returns whether it has all addresses of another one. No network of IPv6 has one of IPv4.
+    fn contains(self, other: Network) -> bool {
+        let shared = (self.address ^ other.address).leading_zeros().min(other.prefix);
+        self.form == Form::Everybody || (self.is_ipv4() == other.is_ipv4() && shared >= self.prefix)
+    }
+
+    fn is_ipv4(self) -> bool {
+        let is_mapped = Ipv6Addr::from(self.address).to_ipv4_mapped().is_some();
+        is_mapped && self.prefix >= u128::BITS - u32::BITS
+    }
+}
+
 impl Options {
+    /// Returns whether they allow anything that other options forbid.
+    fn exceed(&self, other: &Options) -> bool {
+        let anonymous = |it: &Options| (it.anonymous_uid, it.anonymous_gid);
+        (self.is_writable && !other.is_writable)
+            || (!self.squashes_all && !self.squashes_root && other.squashes_root)
+            || (!self.squashes_all && other.squashes_all)
+            || (!self.needs_root_port && other.needs_root_port)
+            || (!self.keeps_removed && other.keeps_removed)
+            || (anonymous(self) != anonymous(other) && anonymous(self) != (NOBODY, NOBODY))
+    }
+
     fn set(&mut self, option: &str) -> Result<(), String> {
         let number = |text: &str| text.parse().map_err(|_| format!("{option} needs a number"));
         match option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value))) {
@@ -202,13 +259,19 @@ pub(crate) fn bits(address: IpAddr) -> u128 {
     }
 }
 
-fn network(text: &str) -> Option<(u128, u32)> {
-    if text == "*" {
-        return Some((0, 0));
+/// Refuses a restriction that can never apply, because a larger network precedes its own.
+fn check_order(rules: &[Rule]) -> Result<(), String> {
+    let subnets = Vec::from_iter(rules.iter().filter(|rule| rule.network.form == Form::Subnet));
+    for later in &subnets {
+        if let Some(first) = subnets.iter().find(|rule| rule.network.contains(later.network))
+            && first.network.prefix < later.network.prefix
+            && first.options.exceed(&later.options)
+        {
+            return Err(format!(
+                "the first network that has a client counts: put {} before {}, or leave it out",
+                later.clients, first.clients
+            ));
+        }
     }
-    let (address, prefix) = text.split_once('/').map_or((text, None), |it| (it.0, Some(it.1)));
-    let address: IpAddr = address.parse().ok()?;
-    let width = if address.is_ipv4() { 32 } else { 128 };
-    let prefix: u32 = prefix.map_or(Some(width), |prefix| prefix.parse().ok())?;
-    (prefix <= width).then(|| (bits(address), 128 - width + prefix))
+    Ok(())
 }

@@ -26,8 +26,8 @@ fn a_handle_has_the_bytes_that_clients_have_kept() {
 }
 
 #[test]
-fn every_call_is_checked_against_the_smallest_network_of_its_client() {
-    let mut it = exporting("/data 10.0.0.0/8(rw) 10.1.0.0/16 fd00::/8(rw,insecure) # a comment");
+fn every_call_is_checked_against_the_network_of_its_client() {
+    let mut it = exporting("/data 10.1.0.0/16 10.0.0.0/8(rw) fd00::/8(rw,insecure) # a comment");
     assert_eq!(mount(&mut it, "/data"), Err(Status::Denied));
     it.client = "10.0.0.1:700".parse().unwrap();
     let data = mount(&mut it, "/data").unwrap();
@@ -42,6 +42,28 @@ fn every_call_is_checked_against_the_smallest_network_of_its_client() {
     for (client, expected) in cases {
         it.client = client.parse().unwrap();
         assert_eq!(create(&mut it, place(&data, client)).map(drop), expected, "{client}");
+    }
+}
+
+#[test]
+fn a_host_precedes_the_first_network_and_that_precedes_everybody() {
+    let cases = [
+        ("10.0.0.0/8(ro) 10.9.0.0/24(rw,no_root_squash)", Some(false)),
+        ("10.9.0.0/24(rw) 10.0.0.0/8(ro)", Some(true)),
+        ("10.0.0.0/8(ro) 10.9.0.2/32(rw)", Some(false)),
+        ("10.0.0.0/8(ro) 10.9.0.2(rw)", Some(true)),
+        ("10.9.0.2/32(rw) 10.9.0.2(ro)", Some(false)),
+        ("10.9.0.2(ro) 10.9.0.2(rw)", Some(false)),
+        ("*(rw) 0.0.0.0/0(ro)", Some(false)),
+        ("::/0(rw) 10.0.0.0/8(ro)", Some(false)),
+        ("::/0(rw)", None),
+    ];
+    for (clients, expected) in cases {
+        let exports = Exports::parse(&format!("/ {clients}")).unwrap();
+        for client in ["10.9.0.2:700", "[::ffff:10.9.0.2]:700"] {
+            let options = exports.all()[0].options(client.parse().unwrap());
+            assert_eq!(options.ok().map(|it| it.is_writable), expected, "{clients}");
+        }
     }
 }
 
@@ -112,6 +134,8 @@ fn a_line_that_cannot_be_obeyed_is_refused_with_the_reason() {
         ("/data *(async)", "leave async out"),
         ("/data *(sec=krb5)", "leave sec=krb5 out"),
         ("/data *(anonuid=-1)", "needs a number"),
+        ("/data 10.0.0.0/8(rw) 10.1.0.0/16(ro)", "put 10.1.0.0/16 before"),
+        ("/data fd00::/8 fd00::/64(all_squash)", "put fd00::/64 before"),
         ("/data/.snapshot *", "one snapshot"),
         ("/data *\n\"/data/\" ::1", "exported twice"),
     ];
