@@ -27,6 +27,13 @@ pub(crate) enum Effect {
     Warn(&'static str, String),
 }
 
+impl Effect {
+    /// Returns a query whose reply only shows that this node has every answered command.
+    pub fn catch_up(asker: Asker) -> Effect {
+        Effect::Ask(asker, Query::Draining)
+    }
+}
+
 /// The role that waits for the reply to a command or a query.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Asker {
@@ -38,6 +45,8 @@ pub(crate) enum Asker {
     Master(u32, ChunkId),
     /// The node, in order to become the master.
     Candidate,
+    /// The chunkserver, which needs all of the log from before its start.
+    Chunkserver,
 }
 
 /// The surroundings of a role during one step.

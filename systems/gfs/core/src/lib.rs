@@ -20,6 +20,9 @@
 //! 3. A copy begins by ending the lease at its source.
 //! 4. A replica is deleted only if its version is below the logged one, so a late order is
 //!    harmless. To drop a current replica, the master gives the others a new version.
+//!
+//! A disk can rot or return to an earlier state, and keep its versions. So chunkservers also check
+//! their replicas against the log, and the master has them verified before it relies on them alone.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
@@ -35,6 +38,7 @@ pub mod message;
 pub mod metadata;
 mod mutant;
 pub mod node;
+mod readiness;
 mod settings;
 pub mod task;
 

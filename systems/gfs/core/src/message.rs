@@ -58,6 +58,10 @@ pub enum ToMaster {
     Locate(Attempt, Vec<ChunkId>),
     /// A client asks for the chunkservers.
     Survey(Attempt),
+    /// A chunkserver has read its whole replica of a chunk.
+    Verified(Attempt, ChunkId, Verdict),
+    /// A client asks whether any chunk from this one on needs a member.
+    CheckRemoval(Attempt, NodeId, ChunkId),
 }
 
 /// A message to a chunkserver.
@@ -86,6 +90,10 @@ pub enum ToChunkserver {
     Applied(ChunkId, Version, Result<u64, Refusal>),
     /// A client or a chunkserver asks for bytes.
     Fetch(Attempt, Fetch),
+    /// The master asks to read a whole replica, which must have at least this version.
+    Verify(Attempt, ChunkId, Version),
+    /// The master ends the quarantine of a replica, unless its node has restarted since `boot`.
+    Trust { boot: u32, chunk: ChunkId },
 }
 
 /// The answer to an attempt of a client.
@@ -103,6 +111,37 @@ pub enum ToAgent {
     Surveyed(Vec<Survey>),
     /// The attempt has failed.
     Refused(Refusal),
+    /// The master says whether a member may be removed.
+    Checked(Removal),
+}
+
+/// The result of reading a whole replica.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Verdict {
+    /// Its checksums and its length are right.
+    Sound,
+    /// They are right, but only other replicas can show whether it has every mutation.
+    #[allow(missing_docs)]
+    Quarantined { length: u64, digest: u64 },
+    /// It is damaged, stale or missing.
+    Unusable,
+}
+
+/// Whether a member may be removed.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Removal {
+    /// No chunk needs it.
+    Safe,
+    /// It runs, so it must be drained first.
+    NeedsDrain,
+    /// It is being drained, and still has this many replicas.
+    Draining(u64),
+    /// It is down, and may have the last sound replica of this chunk.
+    Loses(ChunkId),
+    /// No chunk before this one needs it. The caller asks again from there.
+    SafeBefore(ChunkId),
 }
 
 /// A message with bytes of a file.
@@ -148,7 +187,8 @@ pub type Replicas = Vec<(ChunkId, Replica)>;
 pub struct Replica {
     /// Its version.
     pub version: Version,
-    /// Whether some of it could not be read. Its other blocks are still served.
+    /// Whether some of it could not be read, or it is quarantined. The other blocks of a damaged
+    /// replica are still served.
     pub is_damaged: bool,
 }
 
@@ -303,6 +343,7 @@ impl Display for Message {
                 all.iter().try_for_each(|holders| Nodes(&holders.sound).fmt(f))
             }
             Message::Agent(attempt, ToAgent::Surveyed(_)) => write!(f, "Surveyed {attempt}"),
+            Message::Agent(attempt, ToAgent::Checked(it)) => write!(f, "Checked {attempt} {it:?}"),
             Message::Agent(attempt, ToAgent::Refused(why)) => write!(f, "Refused {attempt} {why}"),
         }
     }
@@ -327,6 +368,11 @@ impl Display for ToMaster {
                 chunks.iter().take(8).try_for_each(|chunk| write!(f, " c{chunk}"))
             }
             ToMaster::Survey(attempt) => write!(f, "Survey {attempt}"),
+            ToMaster::Verified(_, chunk, Verdict::Quarantined { length, .. }) => {
+                write!(f, "Verified c{chunk} Quarantined {length} bytes")
+            }
+            ToMaster::Verified(_, chunk, verdict) => write!(f, "Verified c{chunk} {verdict:?}"),
+            ToMaster::CheckRemoval(attempt, node, _) => write!(f, "CheckRemoval {attempt} {node}"),
         }
     }
 }
@@ -353,6 +399,8 @@ impl Display for ToChunkserver {
             ToChunkserver::Apply { attempt, chunk, serial, offset, .. } => {
                 write!(f, "Apply {attempt} c{chunk} serial={serial} at {offset}")
             }
+            ToChunkserver::Verify(_, chunk, version) => write!(f, "Verify c{chunk} {version}"),
+            ToChunkserver::Trust { chunk, .. } => write!(f, "Trust c{chunk}"),
             ToChunkserver::Discard(attempt) => write!(f, "Discard {attempt}"),
             ToChunkserver::Applied(chunk, _, Ok(count)) => write!(f, "Applied c{chunk} {count}"),
             ToChunkserver::Applied(chunk, _, Err(why)) => write!(f, "Not applied c{chunk} {why}"),

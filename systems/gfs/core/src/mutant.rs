@@ -21,8 +21,8 @@ named! {
         NoRevocation,
         /// A read takes bytes of a later version without asking whether its file still has the
         /// chunk.
-TrustsOldPlaces,
-/// A chunkserver overwrites blocks in place, without a journal.
+        TrustsOldPlaces,
+        /// A chunkserver overwrites blocks in place, without a journal.
         NoJournal,
         /// A chunkserver acknowledges bytes that it has not synced.
         NoSync,
@@ -30,5 +30,13 @@ TrustsOldPlaces,
         NoChecksums,
         /// The master ignores a reported replica whose file was deleted.
         KeepsOrphans,
+        /// A chunkserver does not compare the length of a replica with the log.
+        IgnoresLengths,
+        /// A chunkserver that restarts during a lease assumes that its disk has every mutation.
+        TrustsRestarts,
+        /// The master drops surplus replicas without verifying those that stay.
+        UnverifiedTrim,
+        /// While one of two nodes is drained, that node alone may take a version.
+        LoneVersion,
     }
 }

@@ -10,7 +10,7 @@ pub const PIECE: usize = 1 << 20;
 /// The size of the largest record: a quarter of the usual chunk, which bounds its padding.
 pub const MAX_RECORD: usize = 16 << 20;
 
-/// A number of ticks. No part of a node reads a clock to measure time.
+/// A number of ticks. All timers of a node count them.
 pub type Ticks = u64;
 
 /// The settings of a node.

@@ -6,11 +6,12 @@ use core::fmt::{self, Display};
 
 use bytes::Bytes;
 use gfs_names::FileId;
+use gfs_names::inodes::RequestId;
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::chunk::{ChunkId, Version};
-use crate::message::{Holders, Survey};
+use crate::message::{Holders, Removal, Survey};
 
 /// The number of a task. A node never uses one twice while it is up.
 pub type Ticket = u64;
@@ -29,6 +30,11 @@ pub enum Task {
     Locate(Vec<ChunkId>),
     /// Asks the master for the chunkservers.
     Survey,
+    /// Asks the master whether any chunk from this one on needs a member.
+    CheckRemoval(NodeId, ChunkId),
+    /// Writes at an offset, but stops once the log has a result for the request. Another node has
+    /// then finished a retry, and the client may have written newer bytes.
+    WriteOnce(RequestId, FileId, u64, Bytes),
 }
 
 /// Where in a file bytes go.
@@ -94,6 +100,8 @@ pub enum Outcome {
     Located(Vec<Holders>),
     /// The chunkservers.
     Surveyed(Vec<Survey>),
+    /// Whether the member may be removed.
+    Checked(Removal),
 }
 
 /// The reason why a call has failed. A mutation that fails may have changed some replicas.
@@ -189,6 +197,10 @@ impl Display for Task {
             }
             Task::Locate(chunks) => write!(f, "locate {} chunks", chunks.len()),
             Task::Survey => f.write_str("survey"),
+            Task::CheckRemoval(node, _) => write!(f, "check the removal of {node}"),
+            Task::WriteOnce(_, file, offset, data) => {
+                write!(f, "f{file} {} {} bytes", Target::At(*offset), data.len())
+            }
         }
     }
 }

@@ -13,6 +13,7 @@ mod attributes;
 mod capacity;
 mod command;
 mod contents;
+mod cookies;
 mod create;
 mod deleted;
 mod difference;

@@ -19,7 +19,7 @@ use crate::refusal::{Result, refuse};
 use crate::reply::Reply;
 use crate::resolve::Purpose;
 use crate::special::Special;
-use crate::store::{Namespace, Table, Totals, position};
+use crate::store::{Namespace, Table, Totals, decode, position, split_key};
 
 /// The size at which a part is full, in bytes.
 const PART_SIZE: usize = 256 << 10;
@@ -88,6 +88,13 @@ impl Namespace {
         }
         self.tree.extend(run.finish());
         self.is_upgraded = self.get::<u64>(&Table::Format.key(0, "")).is_some();
+        // The format is the first row, so it is known before any name arrives.
+        for [key, value] in &part.entries {
+            if self.is_upgraded && key.first() == Some(&(Table::Children as u8)) {
+                let (directory, name) = split_key(key);
+                self.cookies.insert(directory, name, decode(value));
+            }
+        }
     }
 
     /// Returns whether a command may take more than about a millisecond.

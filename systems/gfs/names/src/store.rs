@@ -9,6 +9,7 @@ use storage::tree::{Entry, NewEntry, Position, Tree};
 
 use crate::acl::Acl;
 use crate::contents::FileId;
+use crate::cookies::Cookies;
 use crate::inode::{Directory, Inode, Kind, NO_PARENT, ROOT, Unix};
 use crate::path;
 use crate::refusal::Result;
@@ -31,6 +32,8 @@ pub struct Namespace {
     pub(crate) tree: Tree<BLOCK_SIZE>,
     /// Whether the tree has a row in [`Table::Format`].
     pub(crate) is_upgraded: bool,
+    /// An index of the rows of [`Table::Listing`].
+    pub(crate) cookies: Cookies,
 }
 
 /// The numbers that describe a whole namespace.
@@ -146,7 +149,7 @@ impl Default for Namespace {
 
 impl Namespace {
     pub(crate) fn empty(totals: Totals) -> Namespace {
-        Namespace { totals, tree: Tree::default(), is_upgraded: false }
+        Namespace { totals, tree: Tree::default(), is_upgraded: false, cookies: Cookies::default() }
     }
 
     pub(crate) fn get<T: DeserializeOwned>(&self, key: &[u8]) -> Option<T> {
@@ -227,6 +230,7 @@ impl Namespace {
         self.put(&Table::Children.key(directory, name), &entry);
         if self.is_upgraded {
             self.put(&Table::Listing.pair(directory, entry), &name);
+            self.cookies.insert(directory, name, entry);
         }
     }
 
@@ -234,6 +238,7 @@ impl Namespace {
         self.remove(&Table::Children.key(directory, name));
         if self.is_upgraded {
             self.remove(&Table::Listing.pair(directory, entry));
+            self.cookies.remove(directory, name, entry);
         }
     }
 

@@ -18,6 +18,7 @@ impl Namespace {
         for row in before.scan([Table::Children as u8].into(), &[]) {
             let ((directory, name), entry) = (split_key(row.name), decode::<FileId>(row.value));
             self.put(&Table::Listing.pair(directory, entry), &name);
+            self.cookies.insert(directory, name, entry);
             if before.inode(entry).is_directory() {
                 let mut parent = self.inode(directory);
                 parent.unix.subdirectories += 1;

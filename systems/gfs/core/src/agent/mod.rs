@@ -18,7 +18,7 @@ use crate::effects::{Context, Effect};
 use crate::message::{Attempt, Lease, Refusal, ToAgent, ToMaster};
 use crate::metadata::Applied;
 use crate::settings::Ticks;
-use crate::task::{Failure, Outcome, Task, Ticket};
+use crate::task::{Failure, Outcome, Target, Task, Ticket};
 use reads::Reading;
 use writes::Writing;
 
@@ -55,8 +55,15 @@ struct Clock {
 enum Work {
     Write(Writing),
     Read(Reading),
-    /// A question to the master: where these chunks are, or without any, who the chunkservers are.
-    Ask(Option<Vec<ChunkId>>),
+    Ask(Question),
+}
+
+/// A task that the master answers.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+enum Question {
+    Locate(Vec<ChunkId>),
+    Survey,
+    CheckRemoval(NodeId, ChunkId),
 }
 
 /// An event for an attempt.
@@ -78,8 +85,15 @@ impl Agent {
                 self.find_slot(clock, Writing::new(file, target, data), cx)
             }
             Task::Read(read) => self.read_on(clock, Reading::new(read), cx),
-            Task::Locate(chunks) => self.ask(clock, Some(chunks), cx),
-            Task::Survey => self.ask(clock, None, cx),
+            Task::Locate(chunks) => self.ask(clock, Question::Locate(chunks), cx),
+            Task::Survey => self.ask(clock, Question::Survey, cx),
+            Task::CheckRemoval(node, from) => {
+                self.ask(clock, Question::CheckRemoval(node, from), cx)
+            }
+            Task::WriteOnce(id, file, offset, data) => {
+                let writing = Writing::new(file, Target::At(offset), data);
+                self.find_slot(clock, writing.once(id, cx), cx);
+            }
         }
     }
 
@@ -152,19 +166,24 @@ impl Agent {
             (Work::Ask(_), Event::Answer(ToAgent::Surveyed(servers))) => {
                 return finish(clock, Ok(Outcome::Surveyed(servers)), cx);
             }
-            (Work::Ask(chunks), Event::Age(age)) if age >= cx.settings.retry => {
-                return self.ask(clock, chunks, cx);
+            (Work::Ask(_), Event::Answer(ToAgent::Checked(removal))) => {
+                return finish(clock, Ok(Outcome::Checked(removal)), cx);
+            }
+            (Work::Ask(question), Event::Age(age)) if age >= cx.settings.retry => {
+                return self.ask(clock, question, cx);
             }
             (work, _) => Some(work),
         };
         self.tasks.extend(unchanged.map(|work| (number, Running { clock, work })));
     }
 
-    fn ask(&mut self, clock: Clock, chunks: Option<Vec<ChunkId>>, cx: &mut Context<'_>) {
-        let attempt = self.begin(clock, Work::Ask(chunks.clone()), cx);
-        cx.tell_master(
-            chunks.map_or(ToMaster::Survey(attempt), |it| ToMaster::Locate(attempt, it)),
-        );
+    fn ask(&mut self, clock: Clock, question: Question, cx: &mut Context<'_>) {
+        let attempt = self.begin(clock, Work::Ask(question.clone()), cx);
+        cx.tell_master(match question {
+            Question::Locate(chunks) => ToMaster::Locate(attempt, chunks),
+            Question::Survey => ToMaster::Survey(attempt),
+            Question::CheckRemoval(node, from) => ToMaster::CheckRemoval(attempt, node, from),
+        });
     }
 
     /// Begins the next attempt of a task.

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use gfs_names::FileId;
+use gfs_names::inodes::RequestId;
 
 use super::{Agent, Clock, Event, Running, Work, finish};
 use crate::chunk::{ChunkId, Version};
@@ -27,6 +28,16 @@ pub(super) struct Writing {
     /// The last version under which an attempt may have changed the chunk.
     failed: (ChunkId, Version),
     step: Step,
+    once: Option<Once>,
+}
+
+/// A request that its client may retry at another node.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Once {
+    id: RequestId,
+    /// The time of day after which it writes nothing. The log forgets the result of a retry, and a
+    /// paused node counts no ticks.
+    expires: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -39,6 +50,7 @@ enum Step {
     Queued,
     Preparing,
     Leasing(Slot),
+    /// A write with [`Once`] stays here until this node has caught up with the log.
     Pushing(Slot, Lease),
     Mutating(Slot, Lease),
     /// All replicas have it at this offset of the chunk.
@@ -47,7 +59,32 @@ enum Step {
 
 impl Writing {
     pub fn new(file: FileId, target: Target, data: Bytes) -> Writing {
-        Writing { file, target, data, done: 0, failed: (0, Version::NONE), step: Step::Paused }
+        Writing {
+            file,
+            target,
+            data,
+            done: 0,
+            failed: (0, Version::NONE),
+            step: Step::Paused,
+            once: None,
+        }
+    }
+
+    /// Returns the same write, which stops once the log has a result for this request.
+    pub fn once(self, id: RequestId, cx: &Context<'_>) -> Writing {
+        let patience = cx.settings.tick.as_millis() as u64 * cx.settings.patience;
+        Writing { once: Some(Once { id, expires: cx.time_of_day + patience }), ..self }
+    }
+
+    /// Returns the result of a write that must not change its file any more.
+    fn overtaken(&self, cx: &Context<'_>) -> Option<Result<Outcome, Failure>> {
+        let (Once { id, expires }, Target::At(offset)) = (self.once?, self.target) else {
+            return None;
+        };
+        if cx.metadata.names().has_result(&id) {
+            return Some(Ok(Outcome::Written(offset)));
+        }
+        (cx.time_of_day > expires).then(|| Err(Failure::Unknown("this node has stalled".into())))
     }
 
     /// Returns where the rest of the bytes go.
@@ -124,6 +161,11 @@ impl Agent {
                 self.resume_queued(file, cx);
             }
             (_, Event::Applied(Applied::Failed(failure))) => finish(clock, Err(failure), cx),
+            (Step::Pushing(slot, lease), Event::Applied(_)) => {
+                return self.mutate(number, clock, writing, (slot, lease), cx);
+            }
+            // A duplicate of `Pushed` has caused a second query.
+            (Step::Mutating(..), Event::Applied(_) | Event::Unknown) => return Some(writing),
             (Step::Committing(slot, at), Event::Applied(Applied::Done)) => {
                 self.continue_after(clock, writing, slot, at, cx);
             }
@@ -213,15 +255,13 @@ impl Agent {
             (Step::Leasing(_) | Step::Pushing(..), ToAgent::Refused(_)) => {
                 self.enter(clock, writing, Step::Paused, cx);
             }
+            // The query follows the push, because pushed bytes expire if this node stalls after it.
+            (Step::Pushing(..), ToAgent::Pushed) if writing.once.is_some() => {
+                cx.emit(Effect::catch_up(Asker::Agent(number)));
+                return Some(writing);
+            }
             (Step::Pushing(slot, lease), ToAgent::Pushed) => {
-                let oldest = self.tasks.keys().next().map_or(number, |first| number.min(*first));
-                let (attempt, at) = (cx.attempt(number), writing.mutation(slot).0);
-                let Lease { chunk, version, .. } = lease;
-                cx.tell(
-                    lease.servers[0],
-                    ToChunkserver::Mutate { attempt, oldest, chunk, version, at },
-                );
-                return Some(Writing { step: Step::Mutating(slot, lease), ..writing });
+                return self.mutate(number, clock, writing, (slot, lease), cx);
             }
             (Step::Mutating(slot, _), ToAgent::Mutated(at)) => match writing.target {
                 Target::Stream(..) => self.continue_after(clock, writing, slot, at, cx),
@@ -240,6 +280,28 @@ impl Agent {
             _ => return Some(writing),
         }
         None
+    }
+
+    /// Asks the primary to apply the pushed bytes. Returns the task if it goes on.
+    fn mutate(
+        &self,
+        number: u64,
+        clock: Clock,
+        writing: Writing,
+        (slot, lease): (Slot, Lease),
+        cx: &mut Context<'_>,
+    ) -> Option<Writing> {
+        if let Some(result) = writing.overtaken(cx) {
+            writing.discard(number, cx);
+            finish(clock, result, cx);
+            return None;
+        }
+        let oldest = self.tasks.keys().next().map_or(number, |first| number.min(*first));
+        let attempt = cx.attempt(number);
+        let (at, _) = writing.mutation(slot);
+        let Lease { chunk, version, .. } = lease;
+        cx.tell(lease.servers[0], ToChunkserver::Mutate { attempt, oldest, chunk, version, at });
+        Some(Writing { step: Step::Mutating(slot, lease), ..writing })
     }
 
     fn prepare(

@@ -42,7 +42,7 @@ impl Chunkserver {
         if running >= Some(version) || self.changing.contains_key(&chunk) {
             return;
         }
-        let own = self.replicas.get(&chunk).filter(|replica| replica.version >= version);
+        let own = self.reported(chunk).filter(|replica| replica.version >= version);
         if own.is_some_and(|replica| !replica.is_damaged) {
             return cx.tell_master(ToMaster::Copying(chunk, version, CopyProgress::Done));
         }
@@ -105,6 +105,7 @@ impl Chunkserver {
         self.changing.remove(&chunk);
         if result.is_ok() {
             self.replicas.insert(chunk, Replica { version, is_damaged: false });
+            self.end_checks(chunk);
         }
         let progress = if result.is_ok() { CopyProgress::Done } else { CopyProgress::Failed };
         cx.tell_master(ToMaster::Copying(chunk, version, progress));

@@ -30,6 +30,8 @@ pub(super) struct Session {
     servers: Vec<(NodeId, u64)>,
     /// The length of the replica after all mutations in the order.
     length: u64,
+    /// The length that its file had after the last sync.
+    synced_length: u64,
     /// The number of mutations in the order.
     ordered: u64,
     /// Mutations that have arrived before an earlier one, by serial number.
@@ -52,6 +54,7 @@ impl Session {
             used: now,
             servers: servers.into_iter().map(|server| (server, 0)).collect(),
             length,
+            synced_length: length,
             ordered: 0,
             early: BTreeMap::new(),
             batch: Vec::new(),
@@ -185,10 +188,17 @@ impl Chunkserver {
         result: Result<Done, Fault>,
         cx: &mut Context<'_>,
     ) {
+        // After a failed write or sync, a read may return cached bytes that the disk lacks.
+        let as_damage =
+            |fault| if let Fault::Io(why) = fault { Fault::Damaged(why) } else { fault };
+        let result = result.map_err(as_damage);
         let result = result.map_err(|fault| self.note_fault((chunk, version), Some(fault), cx));
         let Some(session) = self.session((chunk, version)) else { return };
         if let Err(why) = result {
             return self.end_lease(chunk, why, cx);
+        }
+        if let Ok(Done::Length(length)) = result {
+            session.synced_length = length;
         }
         session.is_writing = false;
         if let Some(primary) = session.primary() {
@@ -243,7 +253,8 @@ impl Chunkserver {
             let (replica, writes) =
                 ((chunk, session.version), session.batch.drain(..count).collect());
             let work = Work::Write(replica, session.ordered - session.batch.len() as u64);
-            self.run(Job::Write { replica, writes }, work, cx);
+            let job = Job::Write { replica, writes }.requiring(replica, session.synced_length);
+            self.run(job, work, cx);
         }
     }
 }

@@ -4,6 +4,7 @@
 //! restart, so a restart ends every lease.
 
 mod copies;
+mod integrity;
 mod leases;
 mod reads;
 
@@ -25,15 +26,18 @@ use crate::message::{
 use crate::mutant::Mutant;
 use crate::settings::Ticks;
 use copies::Transfer;
+use integrity::{LengthCheck, Quarantine, Verification, logged_length};
 use leases::Session;
 use reads::Scrub;
 
 /// The replicas of one node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Chunkserver {
-    /// Whether `replicas` has the listing of the disk. Until then it takes no orders.
-    is_listed: bool,
+    pub stage: Stage,
     pub replicas: BTreeMap<ChunkId, Replica>,
+    quarantined: BTreeMap<ChunkId, Quarantine>,
+    verifications: BTreeMap<ChunkId, Verification>,
+    length_check: LengthCheck,
     /// The version that a replica's file has once its jobs have run, while that differs.
     changing: BTreeMap<ChunkId, Version>,
     sessions: BTreeMap<ChunkId, Session>,
@@ -50,6 +54,16 @@ pub(crate) struct Chunkserver {
     pub damages: u64,
 }
 
+/// How far the start of a chunkserver has come. It takes orders only in the last stage.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) enum Stage {
+    #[default]
+    Listing,
+    /// It waits for the log, against which it checks its replicas.
+    CatchingUp,
+    Serving,
+}
+
 /// The purpose of a job.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Work {
@@ -61,6 +75,8 @@ enum Work {
     Write(Name, u64),
     Fetch(Attempt, Fetch, Version),
     Scrub(Name),
+    Verify(Name),
+    Length(Name),
     Receive(ChunkId, u64),
     Install(Name),
     Remove,
@@ -73,8 +89,9 @@ impl Chunkserver {
     }
 
     pub fn tick(&mut self, cx: &mut Context<'_>) {
-        if !self.is_listed {
-            if self.jobs.is_empty() && cx.now.is_multiple_of(cx.settings.lease) {
+        if self.stage != Stage::Serving {
+            let has_failed = self.stage == Stage::Listing && self.jobs.is_empty();
+            if has_failed && cx.now.is_multiple_of(cx.settings.lease) {
                 self.start(cx);
             }
             return;
@@ -87,11 +104,12 @@ impl Chunkserver {
             self.sessions.retain(|_, session| cx.now <= session.used + cx.settings.lease);
         }
         self.watch_copies(cx);
+        self.begin_verifications(cx);
         self.scrub(cx);
     }
 
     pub fn message(&mut self, from: NodeId, message: ToChunkserver, cx: &mut Context<'_>) {
-        if !self.is_listed {
+        if self.stage != Stage::Serving {
             return;
         }
         match message {
@@ -118,6 +136,11 @@ impl Chunkserver {
                 self.note_applied(from, (chunk, version), result, cx);
             }
             ToChunkserver::Fetch(attempt, fetch) => self.fetch(attempt, fetch, cx),
+            ToChunkserver::Verify(attempt, chunk, least) => {
+                self.verify(attempt, (chunk, least), cx)
+            }
+            ToChunkserver::Trust { boot, .. } if boot != cx.boot => {}
+            ToChunkserver::Trust { chunk, .. } => _ = self.quarantined.remove(&chunk),
         }
     }
 
@@ -148,9 +171,10 @@ impl Chunkserver {
         match (work, result) {
             (Work::List, Ok(Done::Listed(names))) => {
                 let sound = |(chunk, version)| (chunk, Replica { version, is_damaged: false });
-                (self.replicas, self.is_listed) = (names.into_iter().map(sound).collect(), true);
+                self.replicas = names.into_iter().map(sound).collect();
+                self.stage = Stage::CatchingUp;
             }
-            (Work::List, Err(Fault::Damaged(why))) => {
+            (Work::List, Err(Fault::Damaged(why) | Fault::Io(why))) => {
                 let text = format!("cannot list the replicas, so this node stores none: {why}");
                 cx.emit(Effect::Warn("disk", text));
             }
@@ -174,6 +198,8 @@ impl Chunkserver {
                 self.finish_fetch(attempt, fetch, version, result, cx);
             }
             (Work::Scrub(name), result) => self.finish_scrub(name, result, cx),
+            (Work::Verify(name), result) => self.finish_verified_piece(job, name, result, cx),
+            (Work::Length(name), result) => self.finish_length(name, result.err(), cx),
             (Work::Receive(chunk, step), result) => self.finish_receive(chunk, step, &result, cx),
             (Work::Install(name), result) => self.finish_install(name, &result, cx),
             (Work::List | Work::Remove, _) => {}
@@ -185,7 +211,7 @@ impl Chunkserver {
     }
 
     fn send_heartbeat(&self, cx: &mut Context<'_>) {
-        if self.is_listed {
+        if self.stage == Stage::Serving {
             let foreign = self.replicas.range(..=cx.metadata.table.totals.base).count();
             let (rack, replicas) =
                 (cx.settings.rack.clone(), (self.replicas.len() - foreign) as u64);
@@ -195,7 +221,8 @@ impl Chunkserver {
     }
 
     fn report(&self, from: ChunkId, cx: &mut Context<'_>) {
-        let mut rest = self.replicas.range(from..).map(|(chunk, replica)| (*chunk, *replica));
+        let mut rest =
+            self.replicas.range(from..).filter_map(|(id, _)| Some((*id, self.reported(*id)?)));
         let replicas = rest.by_ref().take(cx.settings.page).collect();
         let next = rest.next().map(|(chunk, _)| chunk);
         cx.tell_master(ToMaster::Inventory { boot: cx.boot, from, next, replicas });
@@ -213,18 +240,23 @@ impl Chunkserver {
         if self.changing.contains_key(&chunk) {
             return;
         }
+        let source = if let Origin::Parent(parent, _) = origin { parent } else { chunk };
+        if self.quarantined.contains_key(&source) {
+            cx.tell_master(ToMaster::Damaged(source));
+            return cx.tell_master(ToMaster::Advanced(chunk, version, Err(Refusal::Damaged)));
+        }
         let own = self.replicas.get(&chunk).map(|replica| replica.version);
         let create = |original| Job::Create { chunk, version, replaces: own, original };
         let job = match origin {
             // A version opens one lease. After a restart, a second one would apply mutations again.
             _ if own >= Some(version) => None,
             Origin::Empty => Some(create(None)),
-            Origin::Own(least) => self
-                .current((chunk, least), cx)
-                .map(|replica| Job::Advance { replica, to: version }),
-            Origin::Parent(parent, least) => {
-                self.current((parent, least), cx).map(Some).map(create)
-            }
+            Origin::Own(least) => self.current((chunk, least), cx).map(|replica| {
+                Job::Advance { replica, to: version }.requiring(replica, logged_length(replica, cx))
+            }),
+            Origin::Parent(parent, least) => self.current((parent, least), cx).map(|replica| {
+                create(Some(replica)).requiring(replica, logged_length(replica, cx))
+            }),
         };
         let Some(job) = job else {
             let session = self.session((chunk, version));
@@ -268,6 +300,7 @@ impl Chunkserver {
         {
             self.end_lease(chunk, Refusal::Stale, cx);
             self.replicas.remove(&chunk);
+            self.end_checks(chunk);
             self.run(Job::Remove { chunk, version: Some(version) }, Work::Remove, cx);
         }
     }
@@ -281,8 +314,17 @@ impl Chunkserver {
 
     /// Tells the master and the operator about a damaged replica. Returns the reason for clients.
     fn note_fault(&mut self, name: Name, fault: Option<Fault>, cx: &mut Context<'_>) -> Refusal {
-        let Some(Fault::Damaged(why)) = fault else { return Refusal::NoSpace };
         let (chunk, version) = name;
+        let why = match fault {
+            None | Some(Fault::Full) => return Refusal::NoSpace,
+            Some(Fault::Io(why)) if self.replicas.get(&chunk).is_some_and(|it| !it.is_damaged) => {
+                let text = format!("the replica of chunk {chunk:x} will be verified: {why}");
+                cx.emit(Effect::Warn("disk", text));
+                self.verify_later(chunk, cx);
+                return Refusal::Busy;
+            }
+            Some(Fault::Io(why) | Fault::Damaged(why)) => why,
+        };
         match self.replicas.get_mut(&chunk) {
             Some(replica) if replica.version == version && !replica.is_damaged => {
                 replica.is_damaged = true;

@@ -2,11 +2,12 @@
 
 use bytes::Bytes;
 
+use super::integrity::{Quarantine, check_length};
 use super::{Chunkserver, Work};
 use crate::chunk::{ChunkId, Version};
 use crate::disk::{Done, Fault, Job, Name};
 use crate::effects::{Context, Effect};
-use crate::message::{Attempt, Bulk, Fetch, Purpose, Refusal};
+use crate::message::{Attempt, Bulk, Fetch, Purpose, Refusal, ToMaster};
 use crate::mutant::Mutant;
 use crate::settings::Ticks;
 
@@ -25,6 +26,10 @@ impl Chunkserver {
         let Some(replica) = self.current((chunk, version), cx) else {
             return send_piece(attempt, fetch, Err(Refusal::Stale), cx);
         };
+        if self.quarantined.get(&chunk).is_some_and(|it| is_copy || *it == Quarantine::Overwrites) {
+            cx.tell_master(ToMaster::Damaged(chunk));
+            return send_piece(attempt, fetch, Err(Refusal::Stale), cx);
+        }
         // The read waits for the writes before it, and no later one is acknowledged.
         if is_copy && self.session((chunk, version)).is_some() && !cx.is(Mutant::CopyUnderLease) {
             self.end_lease(chunk, Refusal::Stale, cx);
@@ -41,10 +46,12 @@ impl Chunkserver {
         cx: &mut Context<'_>,
     ) {
         let result = match result {
-            Ok(Done::Read(data)) if fetch.is_copy || data.len() == fetch.length as usize => {
-                Ok(data)
+            Ok(Done::Read(data)) if data.len() == fetch.length as usize => Ok(data),
+            Ok(Done::Read(data)) if fetch.is_copy => {
+                let end = fetch.offset + data.len() as u64;
+                check_length((fetch.chunk, version), end, cx).map(|()| data)
             }
-            Ok(_) => Err(Fault::Damaged("it is shorter than the log says".into())),
+            Ok(_) => Err(Fault::short()),
             Err(fault) => Err(fault),
         };
         let result =
@@ -80,6 +87,11 @@ impl Chunkserver {
         match result {
             Ok(Done::Read(data)) if data.len() == cx.settings.piece => {
                 self.scrub = Scrub { chunk, offset: offset + data.len() as u64, resumes: cx.now };
+            }
+            Ok(Done::Read(data)) => {
+                if let Err(fault) = check_length(name, offset + data.len() as u64, cx) {
+                    self.note_fault(name, Some(fault), cx);
+                }
             }
             Ok(_) => {}
             Err(fault) => _ = self.note_fault(name, Some(fault), cx),

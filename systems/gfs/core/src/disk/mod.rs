@@ -7,6 +7,7 @@
 
 mod replica_file;
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -47,6 +48,8 @@ pub enum Job {
     Install { chunk: ChunkId, version: Version, replaces: Option<Version> },
     /// Removes a replica, or without a version the copy.
     Remove { chunk: ChunkId, version: Option<Version> },
+    /// Runs a job, unless this replica is shorter than `length`.
+    Checked { replica: Name, length: u64, job: Box<Job> },
 }
 
 /// The chunk and the version of a replica.
@@ -72,9 +75,23 @@ pub enum Fault {
     Full,
     /// The replica cannot be used, for this reason.
     Damaged(String),
+    /// The operating system has reported this error. It may pass, and leave the replica sound.
+    Io(String),
+}
+
+impl Fault {
+    /// Returns the fault of a replica that lacks acknowledged bytes.
+    pub(crate) fn short() -> Fault {
+        Fault::Damaged("it is shorter than the log says".into())
+    }
 }
 
 impl Job {
+    /// Returns a job that does the same, unless a replica is shorter than `length`.
+    pub(crate) fn requiring(self, replica: Name, length: u64) -> Job {
+        if length == 0 { self } else { Job::Checked { replica, length, job: Box::new(self) } }
+    }
+
     /// Returns the chunk whose earlier jobs must have finished.
     pub fn chunk(&self) -> Option<ChunkId> {
         match *self {
@@ -84,6 +101,7 @@ impl Job {
             | Job::Advance { replica: (chunk, _), .. }
             | Job::Write { replica: (chunk, _), .. }
             | Job::Read { replica: (chunk, _), .. }
+            | Job::Checked { replica: (chunk, _), .. }
             | Job::Receive { chunk, .. }
             | Job::Install { chunk, .. }
             | Job::Remove { chunk, .. } => Some(chunk),
@@ -120,8 +138,10 @@ impl Job {
             Job::Advance { replica, to } => {
                 let length = open(files, replica)?.length();
                 let name = file_name(replica.0, Some(to));
-                files.rename(&file_name(replica.0, Some(replica.1)), &name)?;
-                files.sync_name(&name)?;
+                let old = file_name(replica.0, Some(replica.1));
+                files.rename(&old, &name)?;
+                // After a failure, the chunkserver goes on with the old name.
+                files.sync_name(&name).inspect_err(|_| _ = files.rename(&name, &old))?;
                 Ok(Done::Length(length))
             }
             Job::Write { replica, writes } => {
@@ -140,6 +160,12 @@ impl Job {
             }
             Job::Install { chunk, version, replaces } => {
                 install(files, (chunk, version), replaces).map(|()| Done::Length(0))
+            }
+            Job::Checked { replica, length, job } => {
+                if open(files, replica)?.length() < length {
+                    return Err(Fault::short());
+                }
+                job.run(files, format)
             }
             // If a power cut undoes this, the replica is reported and removed again.
             Job::Remove { chunk, version } => match files.remove(&file_name(chunk, version)) {
@@ -206,7 +232,7 @@ impl From<files::Error> for Fault {
         match error {
             files::Error::Full => Fault::Full,
             files::Error::Missing => Fault::Damaged("its file is missing".into()),
-            files::Error::Failed(why) => Fault::Damaged(why),
+            files::Error::Failed(why) => Fault::Io(why),
         }
     }
 }
@@ -223,6 +249,7 @@ impl Display for Job {
             Job::Receive { .. } => "receive",
             Job::Install { .. } => "install",
             Job::Remove { .. } => "remove",
+            Job::Checked { job, .. } => return job.fmt(f),
         };
         f.write_str(verb)?;
         self.chunk().into_iter().try_for_each(|chunk| write!(f, " c{chunk}"))

@@ -85,14 +85,16 @@ impl Protocol for Server {
             servers.iter().filter(|it| !metadata.is_draining(it.node.member.id())).count();
         for (id, chunk) in metadata.table.chunks(0).filter(|(_, it)| it.version > Version::NONE) {
             let wanted = usize::from(chunk.replication).min(staying).max(1);
-            let replicas =
-                servers.iter().filter_map(|it| it.node.roles.chunkserver.replicas.get(&id));
+            let replicas = servers.iter().filter_map(|it| it.node.roles.chunkserver.reported(id));
             let found = replicas.filter(|it| it.version >= chunk.version && !it.is_damaged).count();
             if found != wanted {
                 return Err(format!("c{id} has {found} sound replicas instead of {wanted}."));
             }
         }
         for Server { node, .. } in servers {
+            if !node.roles.readiness.is_ready() {
+                return Err(format!("{} is still not ready.", node.member.id()));
+            }
             for (id, replica) in &node.roles.chunkserver.replicas {
                 let logged = metadata.table.chunk(*id).map(|chunk| chunk.version);
                 if logged.is_none_or(|it| it == Version::NONE || it > replica.version) {

@@ -30,19 +30,32 @@ pub struct Disk {
     pub result: Option<(JobId, Result<Done, Fault>)>,
     /// Whether the log has a power cut in the middle of that job.
     pub is_torn: bool,
+    /// Whether every job fails with an I/O error.
+    pub is_failing: bool,
 }
 
 impl Disk {
     /// Returns the disk of a node that starts with these files.
     pub fn new(saved: Image) -> Disk {
         let files = MemoryFiles::new(SECTOR, &saved);
-        Disk { files, saved, queue: VecDeque::new(), result: None, is_torn: false }
+        Disk {
+            files,
+            saved,
+            queue: VecDeque::new(),
+            result: None,
+            is_torn: false,
+            is_failing: false,
+        }
     }
 
     /// Runs the next job. Returns the changes that a power cut after `syncs` syncs would leave, or
     /// else those of the whole job.
     pub fn run(&mut self, syncs: u32, seed: u64, mutant: Option<Mutant>) -> Vec<FileChange> {
         let Some((id, job)) = self.queue.pop_front() else { return Vec::new() };
+        if self.is_failing {
+            self.result = Some((id, Err(files::Error::Failed("I/O error".into()).into())));
+            return Vec::new();
+        }
         let only_reads = matches!(job, Job::Measure | Job::Read { .. });
         let format = Format { block: BLOCK, checksum: crc32c::crc32c_append, mutant };
         self.files.plan_power_cut(syncs, seed);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use gfs_names::inodes::{self, RequestId, Scope};
 use gfs_names::{Caller, FileId, Layout};
 
 use super::interface::{Action, Answer, Change, READ_LENGTH, Request, Response};
@@ -37,6 +38,8 @@ enum Step {
     Opening(FileId),
     /// A piece of a stream that has begun at this offset.
     Streaming(FileId, StreamId, u64),
+    /// A write whose result the log must record.
+    WritingOnce(FileId, RequestId),
     Closing(u64),
     /// The result is the response.
     Last,
@@ -60,7 +63,11 @@ impl Gateway {
             }
             Action::Delete { file } => names(gfs_names::Command::purge(&path(file))),
             Action::Drain { server, drains } => Call::command(Command::Drain(server, drains)),
-            Action::Rot | Action::Fill | Action::Wipe => return,
+            Action::Replicate { file, replicas } => {
+                let change = gfs_names::Change::SetReplication(replicas);
+                names(gfs_names::Command::new(&path(file), change))
+            }
+            Action::Rot | Action::Fill | Action::Wipe | Action::Outage { .. } => return,
         };
         self.call(request, Step::Last, |_| call);
     }
@@ -109,6 +116,19 @@ impl Gateway {
                     Err(why) => self.abandon(request, file, stream, why),
                 }
             }
+            (Step::WritingOnce(file, id), Ok(Outcome::Written(offset))) => {
+                let upgrade = gfs_names::Command::new("/", gfs_names::Change::Upgrade);
+                self.call(request, Step::Ignored, |_| Call::command(Command::Names(upgrade)));
+                let wrote = Command::Inodes(Box::new(inodes::Command {
+                    scope: Scope { caller: Caller::superuser(), top: "/".into(), volume: 0 },
+                    file,
+                    id,
+                    now: 0,
+                    layout: Layout { replication: self.replication, chunk_size: CHUNK_SIZE },
+                    change: inodes::Change::Wrote,
+                }));
+                self.call(request, Step::Closing(offset), |_| Call::command(wrote));
+            }
             (_, Ok(Outcome::Written(offset))) => self.respond(request, Answer::Written(offset)),
             (_, Ok(Outcome::Read(bytes, _))) => self.respond(request, Answer::Read(bytes.into())),
             (_, result) => self.respond(request, Answer::Failed(result.err().unwrap_or_default())),
@@ -131,6 +151,11 @@ impl Gateway {
             }
             Action::Change { change: Change::Write(offset), letter, length, .. } => {
                 Task::Mutate(file, Target::At(offset), bytes(letter, length))
+            }
+            Action::Change { change: Change::WriteOnce(offset), letter, length, .. } => {
+                let id = RequestId { number: letter.into(), ..RequestId::default() };
+                let task = Task::WriteOnce(id, file, offset, bytes(letter, length));
+                return self.call(request, Step::WritingOnce(file, id), |it| Call::Start(it, task));
             }
             Action::Change { change: Change::Append, letter, length, .. } => {
                 Task::Mutate(file, Target::Record, bytes(letter, length))

@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 /// The number of bytes that a read asks for: a chunk and a half.
 pub const READ_LENGTH: u64 = 48;
 
+/// The number of bytes that a request shows. A story tries each number of a line as a length.
+const MAX_SHOWN: u64 = 1 << 16;
+
 /// A request of a client or of an operator, or a fault of the disk.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Request {
@@ -51,6 +54,15 @@ pub enum Action {
     Fill,
     /// All replicas of this node are lost.
     Wipe,
+    /// Every operation of the disk fails for this many milliseconds, and changes nothing.
+    Outage {
+        millis: u16,
+    },
+    /// Sets the number of replicas of a file.
+    Replicate {
+        file: u64,
+        replicas: u8,
+    },
 }
 
 /// The way in which bytes get into a file.
@@ -64,6 +76,8 @@ pub enum Change {
     Stream,
     /// A stream whose client leaves while its pieces are in flight.
     AbandonedStream,
+    /// A write of NFS at this offset. Writes of the same letter are retries of one request.
+    WriteOnce(u64),
 }
 
 /// The response to a request.
@@ -98,9 +112,14 @@ impl Display for Request {
         write!(f, "#{} ", self.id)?;
         match self.action {
             Action::Change { file, change, letter, length } => {
-                let bytes = show(&vec![letter; length as usize]);
+                let bytes = if length <= MAX_SHOWN {
+                    show(&vec![letter; length as usize])
+                } else {
+                    format!("more than {MAX_SHOWN} bytes")
+                };
                 match change {
                     Change::Write(offset) => write!(f, "write {bytes} to /{file} at {offset}"),
+                    Change::WriteOnce(at) => write!(f, "write {bytes} once to /{file} at {at}"),
                     Change::Append => write!(f, "append {bytes} to /{file}"),
                     Change::Stream => write!(f, "stream {bytes} to /{file}"),
                     Change::AbandonedStream => write!(f, "stream {bytes} to /{file} and leave"),
@@ -117,6 +136,8 @@ impl Display for Request {
             Action::Rot => f.write_str("a bit flips"),
             Action::Fill => f.write_str("the disk fills up"),
             Action::Wipe => f.write_str("the replicas are lost"),
+            Action::Outage { millis } => write!(f, "the disk fails for {millis} ms"),
+            Action::Replicate { file, replicas } => write!(f, "give /{file} {replicas} replicas"),
         }
     }
 }

@@ -1,8 +1,8 @@
 //! GFS in the lab: the served node on a simulated disk, with clients that write, append, stream,
 //! take snapshots and read single replicas.
 //!
-//! A chunk has 32 bytes and a block 3. The disk of the last node also rots, fills up and loses its
-//! files, and an operator drains that node.
+//! A chunk has 32 bytes and a block 3. The disk of the last node also rots, fills up, fails for a
+//! while and loses its files, and an operator drains that node.
 
 mod checks;
 mod disk;
@@ -107,8 +107,8 @@ impl Family<Server> for FileSystems {
             36 if snapshot > FIRST_FILES + 1 => Action::Delete { file: snapshot - 2 },
             37 => Action::Drain { server: victim, drains: random.chance(1, 2) },
             _ if node != victim || lab.nodes == 1 => Action::Read { file, offset: 0, only: None },
-            _ => [Action::Fill, Action::Wipe]
-                .get(random.below(6) as usize)
+            _ => [Action::Fill, Action::Wipe, Action::Outage { millis: 10 * long as u16 }]
+                .get(random.below(7) as usize)
                 .map_or(Action::Rot, |it| *it),
         };
         Some(Request { id, action })
@@ -145,7 +145,7 @@ impl Exhibit for Server {
     /// A node has too many states. `synod check gfs-lease` explores its versions and leases.
     const EXPLORED: bool = false;
     const PINNED: Pinned = Pinned {
-        // Tests of late messages and of power cuts catch the mutants that random runs rarely do.
+        // Tests of late messages and of disks catch the mutants that random runs rarely do.
         runs: &[
             ("stale-replicas", 20),
             ("early-acknowledgement", 30),
@@ -159,6 +159,10 @@ impl Exhibit for Server {
             ("no-sync", 20),
             ("no-checksums", 350),
             ("keeps-orphans", 20),
+            ("ignores-lengths", 0),
+            ("trusts-restarts", 0),
+            ("unverified-trim", 0),
+            ("lone-version", 0),
         ],
         sizes: &[1, 3, 4],
         sound: 12,

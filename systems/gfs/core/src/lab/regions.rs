@@ -114,7 +114,10 @@ impl Monitor<Request, Response> for Regions {
         self.open.insert(id, (action, self.now));
         match action {
             Action::Change { file, change, letter, length } => {
-                let offset = if let Change::Write(offset) = change { Some(offset) } else { None };
+                let offset = match change {
+                    Change::Write(offset) | Change::WriteOnce(offset) => Some(offset),
+                    _ => None,
+                };
                 let mutation = Mutation { offset, length, letter, began: self.now, ended: NEVER };
                 self.file(file).mutations.insert(id, mutation);
                 self.unanswered[0] += usize::from(self.is_healed);

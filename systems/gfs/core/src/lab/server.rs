@@ -8,7 +8,7 @@ use files::Image;
 use model::{NodeId, Out, Process, Random};
 use replica::ReplicatedReply;
 use serde::{Deserialize, Serialize};
-use served::{Input, Output};
+use served::{Input, Output, Report, Served};
 
 use super::Engine;
 use super::disk::{Disk, FileChange};
@@ -57,6 +57,8 @@ pub enum Timer {
     Disk,
     /// The disk has room again.
     Room,
+    /// The disk works again.
+    Recovery,
 }
 
 /// A record of a server.
@@ -70,6 +72,11 @@ pub enum Record {
 }
 
 impl Server {
+    /// Returns what the node tells its operator.
+    pub fn status(&self) -> Report {
+        self.node.report()
+    }
+
     pub(super) fn new(node: Inner, replication: u8, can_rot: bool) -> Server {
         Server { node, disk: Disk::new(Image::new()), gateway: Gateway::new(replication), can_rot }
     }
@@ -173,6 +180,11 @@ impl Process for Server {
                 self.disk.files.is_full = true;
                 return out.set(Timer::Room, FULL_TIME..FULL_TIME);
             }
+            Action::Outage { millis } => {
+                let time = Duration::from_millis(millis.into());
+                self.disk.is_failing = true;
+                return out.set(Timer::Recovery, time..time);
+            }
             _ => {
                 self.gateway.request(request);
                 return self.serve_gateway(out);
@@ -194,6 +206,7 @@ impl Process for Server {
             Timer::Node(timer) => self.with_node(out, |node, out| node.timer(timer, out)),
             Timer::Disk => self.step_disk(out),
             Timer::Room => self.disk.files.is_full = false,
+            Timer::Recovery => self.disk.is_failing = false,
         }
     }
 
@@ -218,6 +231,7 @@ impl Display for Timer {
             Timer::Node(timer) => timer.fmt(f),
             Timer::Disk => f.write_str("disk"),
             Timer::Room => f.write_str("room"),
+            Timer::Recovery => f.write_str("recovery"),
         }
     }
 }

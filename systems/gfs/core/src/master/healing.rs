@@ -23,7 +23,8 @@ const COPIES_PER_SERVER: usize = 2;
 /// The number of chunks in the queue. It drops the least endangered, and the next pass finds them.
 const MAX_QUEUED: usize = 100_000;
 
-/// The number of offers from which no surplus is dropped, and of copies from which none is urgent.
+/// The number of offers and audits from which no surplus is dropped, and of copies from which none
+/// is urgent.
 const MAX_IN_FLIGHT: usize = 32;
 
 /// The master's pass over all chunks.
@@ -33,6 +34,8 @@ pub(super) struct Healing {
     cursor: ChunkId,
     /// The chunks that need a copy, by their number of sound replicas.
     queue: BTreeSet<(usize, ChunkId)>,
+    /// The chunks whose surplus waits for the end of other offers and audits.
+    surplus: BTreeSet<ChunkId>,
     /// The chunks whose copy has failed, with the tick of the next try.
     postponed: BTreeMap<ChunkId, Ticks>,
     /// The numbers of endangered and of missing chunks, in this pass and in the last one.
@@ -51,6 +54,11 @@ pub(super) struct Repair {
 }
 
 impl Healing {
+    /// Allows the next copy of a chunk at once.
+    pub fn resume(&mut self, chunk: ChunkId) {
+        self.postponed.remove(&chunk);
+    }
+
     /// Returns the numbers of endangered and of missing chunks in the last pass.
     pub fn counts(&self) -> (u64, u64) {
         self.counts[1]
@@ -60,7 +68,7 @@ impl Healing {
 impl Master {
     pub(super) fn heal(&mut self, cx: &mut Context<'_>) {
         self.healing.postponed.retain(|_, until| cx.now < *until);
-        let is_known = self.servers.values().all(|it| it.is_reported() || it.is_dead(cx));
+        let is_known = self.knows_all_servers(cx);
         if !is_known || (self.healing.cursor == 0 && !cx.now.is_multiple_of(cx.settings.retry)) {
             return self.start_copies(cx);
         }
@@ -93,6 +101,7 @@ impl Master {
 
     /// Copies a chunk that has too few replicas for a lease, without waiting for silent holders.
     pub(super) fn rescue(&mut self, id: ChunkId, cx: &mut Context<'_>) {
+        self.salvage(id, cx);
         let holders = self.holders(id, cx);
         let target = self.best(&holders.sound, self.candidates(cx), cx);
         if let Some(target) =
@@ -143,6 +152,25 @@ impl Master {
         }
     }
 
+    /// Continues with the chunks whose surplus has had to wait.
+    pub(super) fn start_trims(&mut self, cx: &mut Context<'_>) {
+        for _ in 0..cx.settings.page {
+            if !self.can_trim() {
+                return;
+            }
+            let Some(id) = self.healing.surplus.pop_first() else { return };
+            let Some(chunk) = cx.metadata.table.chunk(id) else { continue };
+            let holders = self.holders(id, cx);
+            if !self.enqueue(id, chunk, &holders, cx) {
+                self.tidy(id, chunk, &holders, cx);
+            }
+        }
+    }
+
+    fn can_trim(&self) -> bool {
+        self.offers.len() + self.audits.count() < MAX_IN_FLIGHT
+    }
+
     /// Returns whether a chunk lacks replicas, and queues it then.
     fn enqueue(&mut self, id: ChunkId, chunk: Chunk, holders: &Holders, cx: &Context<'_>) -> bool {
         let lacks = staying(holders, cx).len() < self.wanted(chunk, cx);
@@ -182,7 +210,7 @@ impl Master {
 
     /// Drops the surplus of a chunk with enough replicas, or moves one to a better place.
     fn tidy(&mut self, id: ChunkId, chunk: Chunk, holders: &Holders, cx: &mut Context<'_>) {
-        if self.is_busy(id) || !holders.silent.is_empty() {
+        if self.is_busy(id) || self.audits.is_running(id) || !holders.silent.is_empty() {
             return;
         }
         if holders.sound.len() > self.wanted(chunk, cx) || !holders.damaged.is_empty() {
@@ -204,14 +232,14 @@ impl Master {
         if self.healing.queue.is_empty()
             && !self.leases.contains_key(&id)
             && self.servers.len() > holders.sound.len()
-            && self.copies.len() < COPIES_PER_SERVER
+            && self.copies.len() + self.audits.count() < COPIES_PER_SERVER
             && let Some((from, to)) = self.better_place(&holders.sound, &self.idle_candidates(cx))
         {
             self.copy(id, holders, to, Some(from), cx);
         }
     }
 
-    /// Gives the best of the sound holders a new version, which makes all other replicas stale.
+    /// Keeps the replicas of the best sound holders, and drops all others.
     fn trim(&mut self, id: ChunkId, chunk: Chunk, holders: &Holders, cx: &mut Context<'_>) {
         let (wanted, mut kept) = (self.wanted(chunk, cx), Vec::new());
         let staying = holders.sound.iter().copied().filter(|it| !cx.is_draining(*it));
@@ -220,8 +248,13 @@ impl Master {
             kept.push(best);
         }
         let has_surplus = holders.sound.len() + holders.damaged.len() > wanted;
-        if kept.len() == wanted && has_surplus && self.offers.len() < MAX_IN_FLIGHT {
-            self.offer(id, Offer::new(Origin::Own(chunk.version), kept, None), cx);
+        if kept.len() < wanted || !has_surplus {
+            return;
+        }
+        if self.can_trim() {
+            self.keep_only(id, kept, cx);
+        } else if self.healing.surplus.len() < MAX_QUEUED {
+            self.healing.surplus.insert(id);
         }
     }
 
@@ -237,6 +270,7 @@ impl Master {
         let Some(Chunk { version, .. }) = cx.metadata.table.chunk(id) else { return };
         if sources.iter().all(|source| *source == target)
             || self.healing.postponed.contains_key(&id)
+            || (holders.sound.is_empty() && self.audits.is_running(id))
         {
             return;
         }

@@ -8,7 +8,7 @@ use super::Master;
 use super::versions::Offer;
 use crate::chunk::{ChunkId, Version};
 use crate::effects::Context;
-use crate::message::{Attempt, LeaseRequest, Origin, Refusal, ToAgent};
+use crate::message::{Attempt, Holders, LeaseRequest, Origin, Refusal, ToAgent};
 use crate::metadata::Chunk;
 use crate::mutant::Mutant;
 
@@ -93,19 +93,20 @@ impl Master {
         let version = cx.metadata.table.chunk(original).ok_or(Refusal::Changed)?.version;
         let wanted = self.wanted(chunk, cx);
         let least = wanted.min(LEAST_REPLICAS);
+        let needed = if self.needs_two(original, chunk, cx) { LEAST_REPLICAS } else { least };
         let (origin, mut servers) = if version == Version::NONE {
             (Origin::Empty, self.place(wanted, least, client.unwrap_or(cx.me), cx))
         } else {
             let origin =
                 chunk.parent.map_or(Origin::Own(version), |it| Origin::Parent(it, version));
-            (origin, self.usable_holders(original, least, client.is_some(), cx))
+            (origin, self.usable_holders(original, needed, client.is_some(), cx))
         };
         // A replica that is left out becomes stale, so a new master first waits for the reports.
         let awaited = if origin == Origin::Empty { 0 } else { original };
-        if servers.len() < wanted && !self.knows_holders(awaited, cx) {
+        if servers.len() < wanted.max(needed) && !self.knows_holders(awaited, cx) {
             return Err(Refusal::Busy);
         }
-        if servers.len() < least {
+        if servers.len() < needed {
             if origin != Origin::Empty {
                 self.rescue(original, cx);
             }
@@ -114,6 +115,15 @@ impl Master {
         }
         servers.sort_by_key(|server| Some(*server) != client);
         Ok((origin, servers))
+    }
+
+    /// Returns whether a version needs two replicas even if only one is wanted. Only an audit may
+    /// reduce a chunk to one replica. And if a drain has lowered the number, that replica must be
+    /// at the node that stays.
+    fn needs_two(&self, id: ChunkId, chunk: Chunk, cx: &Context<'_>) -> bool {
+        let Holders { sound, silent, .. } = self.holders(id, cx);
+        let is_leaving = chunk.replication > 1 && sound.iter().any(|it| cx.is_draining(*it));
+        (sound.len() + silent.len() > 1 || is_leaving) && !cx.is(Mutant::LoneVersion)
     }
 
     /// Returns the holders that can take mutations. Those that have failed count only if needed.

@@ -3,9 +3,11 @@
 //! None of it is logged. A new master asks the chunkservers, and what it believes can be wrong at
 //! any time. That costs a retry or a needless copy, but never data.
 
+mod audits;
 mod healing;
 mod leases;
 mod placement;
+mod removals;
 mod servers;
 mod versions;
 
@@ -18,6 +20,7 @@ use crate::chunk::{ChunkId, Version};
 use crate::effects::Context;
 use crate::message::{Attempt, Lease, LeaseRequest, Refusal, Survey, ToAgent, ToMaster};
 use crate::settings::Ticks;
+use audits::Audits;
 use healing::{Healing, Repair};
 use servers::Server;
 use versions::Offer;
@@ -37,6 +40,7 @@ pub(crate) struct Master {
     /// The requests that wait for the offer or the copy of their chunk.
     waiting: BTreeMap<ChunkId, BTreeMap<Attempt, LeaseRequest>>,
     healing: Healing,
+    audits: Audits,
     /// The number of replicas that it has placed.
     placed: u64,
 }
@@ -56,6 +60,7 @@ impl Master {
         self.follow_members(cx);
         self.watch_offers(cx);
         self.watch_copies(cx);
+        self.watch_audits(cx);
         if cx.now.is_multiple_of(cx.settings.retry) {
             self.leases.retain(|_, (_, asked)| cx.now <= *asked + cx.settings.lease / 2);
         }
@@ -78,7 +83,18 @@ impl Master {
             }
             ToMaster::Damaged(chunk) => {
                 self.note_damage(from, chunk);
+                self.salvage(chunk, cx);
                 self.examine(chunk, cx);
+            }
+            ToMaster::Verified(attempt, chunk, verdict) => {
+                self.note_verdict(from, attempt, chunk, verdict, cx);
+            }
+            ToMaster::CheckRemoval(attempt, node, first) => {
+                let removal = self.check_removal(node, first, cx);
+                cx.answer(
+                    attempt,
+                    removal.map_or(ToAgent::Refused(Refusal::Busy), ToAgent::Checked),
+                );
             }
             ToMaster::Lease(attempt, request) => self.grant(attempt, request, cx),
             ToMaster::Locate(attempt, chunks) => {

@@ -29,6 +29,8 @@ pub(super) struct Server {
     page: (ChunkId, Ticks),
     /// The first chunk that it has not reported to this master yet.
     reported: ChunkId,
+    /// Whether it has pages left to report since its start. Its disk may have changed.
+    has_restarted: bool,
     /// The tick until which it is a last resort, because it has failed to take a version.
     pub shunned: Ticks,
     /// The number of replicas that the master had placed when it last chose this one.
@@ -86,8 +88,10 @@ impl Master {
         let Some(server) = self.servers.get_mut(&from) else { return };
         if server.heartbeat.as_ref().is_none_or(|old| old.boot != new.boot) {
             server.page.0 = 0;
+            server.has_restarted = true;
             ask_for_page(from, server, cx);
             self.leases.retain(|_, (lease, _)| !lease.servers.contains(&from));
+            self.audits.forget(from);
         }
         (server.heartbeat, server.heard) = (Some(new), cx.now);
     }
@@ -124,11 +128,15 @@ impl Master {
         server.reported = server.reported.max(end);
         let pause = if garbage.is_empty() { cx.settings.retry } else { 1 };
         server.page = (next.unwrap_or(0), cx.now + pause);
-        if !server.is_reported() {
+        server.has_restarted &= next.is_some();
+        if server.has_restarted {
             ask_for_page(from, server, cx);
         }
         if !garbage.is_empty() {
             cx.tell(from, ToChunkserver::Delete(garbage));
+        }
+        for (chunk, _) in replicas.iter().filter(|(_, replica)| replica.is_damaged) {
+            self.salvage(*chunk, cx);
         }
     }
 
@@ -155,6 +163,11 @@ impl Master {
     pub(super) fn knows_holders(&self, chunk: ChunkId, cx: &Context<'_>) -> bool {
         !self.servers.is_empty()
             && self.servers.values().all(|it| it.reported > chunk || it.is_silent(cx))
+    }
+
+    /// Returns whether every chunkserver has reported all its replicas, or counts as lost.
+    pub(super) fn knows_all_servers(&self, cx: &Context<'_>) -> bool {
+        self.servers.values().all(|it| it.is_reported() || it.is_dead(cx))
     }
 
     /// Returns a version above that of a replica, if all below it are garbage now and forever.

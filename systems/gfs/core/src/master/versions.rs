@@ -40,6 +40,10 @@ impl Offer {
         Offer { version: Version::NONE, origin, servers, missing, mutating, lease, began: 0 }
     }
 
+    pub fn includes(&self, server: NodeId) -> bool {
+        self.servers.contains(&server)
+    }
+
     fn send(&self, chunk: ChunkId, known: &BTreeMap<NodeId, Server>, cx: &mut Context<'_>) {
         let Offer { version, origin, .. } = *self;
         if let (Origin::Own(old), false) = (origin, self.mutating.is_empty()) {
@@ -124,6 +128,7 @@ impl Master {
             }
         }
         self.wake(chunk, cx);
+        self.start_trims(cx);
     }
 
     pub(super) fn watch_offers(&mut self, cx: &mut Context<'_>) {

@@ -2,6 +2,7 @@
 
 mod command;
 mod contents;
+mod lengths;
 mod mutations;
 mod table;
 

@@ -18,6 +18,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage::tree::{NewEntry, Position, RunWriter, Tree};
 
+use super::lengths::ChunkLengths;
 use crate::chunk::{ChunkId, Version};
 use crate::message::Owner;
 use crate::task::{Place, StreamId};
@@ -41,6 +42,7 @@ const PART_ENTRIES: usize = 8192;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Table {
     tree: Tree<BLOCK>,
+    lengths: ChunkLengths,
     pub totals: Totals,
 }
 
@@ -119,6 +121,25 @@ impl Table {
         self.range(CHUNK, from).filter_map(|(id, value)| Some((id, decode(value)?)))
     }
 
+    /// Returns the length that every current replica of a chunk has at least.
+    pub fn written(&self, id: ChunkId) -> u64 {
+        self.lengths.get(id)
+    }
+
+    /// Returns the chunks in which streams may have pieces that the log does not count yet.
+    pub fn streamed(&self) -> Vec<ChunkId> {
+        let mut chunks = Vec::new();
+        for (file, _) in self.range(STREAM, 0) {
+            let logged = self.length(file);
+            let mut next = self.last_extent(file);
+            while let Some((start, Extent { chunk, growth: Growth::Streams, .. })) = next {
+                chunks.push(chunk);
+                next = if start > logged { self.extent(file, start - 1) } else { None };
+            }
+        }
+        chunks
+    }
+
     /// Returns whether a chunk has existed, and no file has it any more.
     pub fn is_freed(&self, id: ChunkId) -> bool {
         id > self.totals.base && id <= self.totals.last_chunk && self.chunk(id).is_none()
@@ -184,6 +205,14 @@ impl Table {
     }
 
     pub(super) fn set_extent(&mut self, file: FileId, start: u64, extent: Option<Extent>) {
+        if let Some((at, old)) = self.extent(file, start)
+            && at == start
+        {
+            self.lengths.remove(old.chunk, old.written);
+        }
+        if let Some(new) = extent {
+            self.lengths.add(new.chunk, new.written);
+        }
         self.set(EXTENT, file, start as i64, extent);
     }
 
@@ -221,10 +250,15 @@ impl Table {
 
     pub(super) fn add_part(&mut self, part: Part) {
         if let Some(totals) = part.totals {
-            *self = Table { tree: Tree::default(), totals };
+            *self = Table { totals, ..Table::default() };
         }
         let mut run = RunWriter::default();
         for (name, revision, value) in &part.entries {
+            if name[0] == EXTENT
+                && let Some(Extent { chunk, written, .. }) = decode(value)
+            {
+                self.lengths.add(chunk, written);
+            }
             run.push(NewEntry { name, revision: *revision, attributes: &[], value });
         }
         self.tree.extend(run.finish());

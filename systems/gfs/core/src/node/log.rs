@@ -9,6 +9,7 @@ use replica::ReplicatedReply;
 use served::{Input, Output};
 
 use super::{Effects, Member, Message, Node, Ordered, ReplicaOperation, Reply, Timer};
+use crate::chunkserver::Stage;
 use crate::effects::{Asker, Effect};
 use crate::master::Master;
 use crate::metadata::{Applied, Command};
@@ -55,6 +56,16 @@ impl<O: Order<Command = Ordered>> Node<O> {
         }
     }
 
+    /// Asks for all of the log if the chunkserver waits for it.
+    pub(super) fn catch_up(&self, effects: &mut Effects) {
+        if self.roles.chunkserver.stage == Stage::CatchingUp
+            && self.member.is_ready()
+            && !self.pending.values().any(|asker| *asker == Asker::Chunkserver)
+        {
+            effects.push_back(Effect::catch_up(Asker::Chunkserver));
+        }
+    }
+
     /// Stops the replica from repeating calls for which nobody waits. No caller waits for one below
     /// `before`.
     pub(super) fn drop_abandoned_calls(&mut self, before: u64, out: &mut Out<Self>) {
@@ -63,7 +74,7 @@ impl<O: Order<Command = Ordered>> Node<O> {
         self.pending.retain(|_, asker| match *asker {
             Asker::Caller(id) => id >= before,
             Asker::Agent(number) => agent.awaits(number),
-            Asker::Master(..) | Asker::Candidate => true,
+            Asker::Master(..) | Asker::Candidate | Asker::Chunkserver => true,
         });
         if self.pending.len() < count {
             let before = self.pending.keys().next().copied().unwrap_or(self.last_call + 1);
@@ -140,6 +151,10 @@ impl<O: Order<Command = Ordered>> Node<O> {
         };
         self.step(effects, out, |roles, cx| match (asker, applied, &mut roles.master) {
             (Asker::Agent(number), applied, _) => roles.agent.applied(number, applied, cx),
+            (Asker::Chunkserver, Some(_), _) => {
+                roles.chunkserver.begin_serving(cx);
+                roles.readiness.advance(&roles.chunkserver, cx);
+            }
             (Asker::Candidate, Some(Applied::Elected(epoch)), _) if cx.leader == Some(cx.me) => {
                 roles.master.insert(Master::new(epoch)).follow_members(cx);
             }

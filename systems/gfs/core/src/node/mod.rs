@@ -23,6 +23,7 @@ use crate::master::Master;
 use crate::message::{self, Bulk, Purpose};
 use crate::metadata::{Applied, Command, Metadata};
 use crate::mutant::Mutant;
+use crate::readiness::Readiness;
 use crate::settings::{Settings, Ticks};
 pub use interface::{Call, Message, ReplicaOperation, Reply, Timer};
 
@@ -56,6 +57,7 @@ pub(crate) struct Roles {
     pub master: Option<Master>,
     pub chunkserver: Chunkserver,
     pub agent: Agent,
+    pub readiness: Readiness,
 }
 
 type Effects = VecDeque<Effect>;
@@ -173,8 +175,10 @@ impl<O: Order<Command = Ordered>> Node<O> {
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         let mut effects = Effects::new();
         self.campaign(&mut effects);
+        self.catch_up(&mut effects);
         self.step(&mut effects, out, |roles, cx| {
             roles.chunkserver.tick(cx);
+            roles.readiness.advance(&roles.chunkserver, cx);
             roles.agent.tick(cx);
             roles.master.iter_mut().for_each(|master| master.tick(cx));
         });
@@ -189,6 +193,9 @@ impl Roles {
             (message::Message::Master(message), Some(master)) => master.message(from, message, cx),
             (message::Message::Master(_), None) => {}
             (message::Message::Chunkserver(it), _) => self.chunkserver.message(from, it, cx),
+            (message::Message::Agent(attempt, it), _) if self.readiness.awaits(attempt, cx) => {
+                self.readiness.answer(it, cx);
+            }
             (message::Message::Agent(attempt, it), _) => self.agent.answer(attempt, it, cx),
         }
     }

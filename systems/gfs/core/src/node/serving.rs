@@ -23,6 +23,9 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Served for Node<O> {
             ("tasks", "The reads and writes of its clients.", tasks as i64),
         ]);
         report.gauges.extend(self.roles.master.iter().flat_map(|master| master.gauges()));
+        if !self.roles.readiness.is_ready() {
+            report.problem = Some("this node does not hold its share of the replicas yet");
+        }
         report
     }
 

@@ -91,3 +91,23 @@ fn a_snapshot_waits_until_a_write_in_flight_has_reached_all_replicas() {
         assert_eq!(network.call(0, read(2, server)), Answer::Read(b"bb".into()), "n{server}");
     }
 }
+
+#[test]
+fn a_stalled_write_of_nfs_does_not_undo_what_follows_its_retry() {
+    let once = Action::Change { file: 0, change: Change::WriteOnce(0), letter: b'b', length: 2 };
+    let stalls: [fn(&str) -> bool; 2] = [
+        |packet| packet.starts_with("n2>") || packet.contains(">n2 "),
+        |packet| packet.contains("Push n2#"),
+    ];
+    for stall in stalls {
+        let mut network = Network::new(None);
+        network.call(2, write(0, b'a'));
+        network.holds = stall;
+        let stalled = network.begin(2, once);
+        assert_eq!(network.call(1, once), Answer::Written(0));
+        assert_eq!(network.call(1, write(0, b'c')), Answer::Written(0));
+        network.release();
+        network.finish(stalled);
+        assert_eq!(network.call(0, read(0, 0)), Answer::Read(b"cc".into()));
+    }
+}

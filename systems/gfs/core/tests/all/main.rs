@@ -1,6 +1,7 @@
 //! Tests of the master's state, of the files of replicas, and of whole nodes. They form one
 //! program, which is linked once.
 
+mod disks;
 mod late_messages;
 mod metadata;
 mod network;

@@ -1,9 +1,10 @@
-//! Three simulated nodes on a network that delays only the messages which a test names.
+//! Simulated nodes on a network that delays only the messages which a test names.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use exhibit::{Exhibit, Lab};
+use files::Image;
 use gfs::Mutant;
 use gfs::lab::{Action, Answer, Regions, Request, Server};
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
@@ -11,7 +12,10 @@ use monitors::Monitor;
 
 type Packet = (NodeId, NodeId, <Server as Process>::Message);
 
+type Record = <Server as Process>::Record;
+
 pub struct Network {
+    lab: Lab<Server>,
     nodes: Vec<Server>,
     out: Out<Server>,
     now: Moment,
@@ -29,11 +33,15 @@ pub struct Network {
 }
 
 impl Network {
-    /// Returns nodes whose leader is n0.
+    /// Returns three nodes whose leader is n0.
     pub fn new(mutant: Option<Mutant>) -> Network {
-        let lab = Lab::<Server> { mutant, ..Lab::new(3) };
+        Network::of(Lab { mutant, ..Lab::new(3) })
+    }
+
+    pub fn of(lab: Lab<Server>) -> Network {
         let mut network = Network {
-            nodes: NodeId::first(3).map(|node| Server::process(&lab, node)).collect(),
+            nodes: NodeId::first(lab.nodes).map(|node| Server::process(&lab, node)).collect(),
+            lab,
             out: Out::new(Choices::Seeded(Random::new(1))),
             now: Moment::ZERO,
             timers: BTreeMap::new(),
@@ -46,7 +54,7 @@ impl Network {
             last_id: 0,
             violation: None,
         };
-        NodeId::first(3).for_each(|node| network.step(node, Server::start));
+        NodeId::first(network.nodes.len()).for_each(|node| network.step(node, Server::start));
         network.run_for(1000);
         network
     }
@@ -85,6 +93,48 @@ impl Network {
     pub fn release(&mut self) {
         self.holds = |_| false;
         self.packets.extend(self.held.drain(..));
+    }
+
+    /// Runs until a condition holds.
+    #[track_caller]
+    pub fn run_until(&mut self, holds: impl Fn(&Network) -> bool) {
+        let limit = self.now + Duration::from_secs(20);
+        while !holds(self) {
+            assert!(self.now < limit, "the condition never holds");
+            self.next();
+        }
+    }
+
+    /// Returns the durable files of a node's replicas.
+    pub fn files(&self, node: u16) -> Image {
+        let file = |record| match record {
+            Record::File((name, bytes)) => Some((name, bytes?)),
+            Record::Node(_) => None,
+        };
+        self.nodes[usize::from(node)].records().into_iter().filter_map(file).collect()
+    }
+
+    /// Restarts a node with its log, and with these files of replicas.
+    pub fn restart(&mut self, node: u16, files: Image) {
+        let node = NodeId(node);
+        let mut records = self.nodes[node.index()].records();
+        records.retain(|record| matches!(record, Record::Node(_)));
+        records.extend(files.into_iter().map(|(name, bytes)| Record::File((name, Some(bytes)))));
+        let mut server = Server::process(&self.lab, node);
+        records.into_iter().for_each(|record| server.recover(record));
+        self.nodes[node.index()] = server;
+        self.timers.retain(|(owner, _), _| *owner != node);
+        self.packets.retain(|(_, to, _)| *to != node);
+        self.step(node, Server::start);
+    }
+
+    pub fn is_ready(&self, node: u16) -> bool {
+        self.nodes[usize::from(node)].status().problem.is_none()
+    }
+
+    pub fn gauge(&self, node: u16, name: &str) -> i64 {
+        let gauges = self.nodes[usize::from(node)].status().gauges;
+        gauges.into_iter().find(|gauge| gauge.0 == name).unwrap().2
     }
 
     fn next(&mut self) {

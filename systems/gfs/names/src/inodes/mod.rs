@@ -95,6 +95,11 @@ impl Namespace {
         Reply { result, own: Versions::after(own), other: Versions::after(other) }
     }
 
+    /// Returns whether the result of a request is recorded.
+    pub fn has_result(&self, id: &RequestId) -> bool {
+        self.recorded(id).is_some()
+    }
+
     fn view<'a>(&self, scope: &'a Scope, contents: &impl Lengths) -> Result<View<'a>> {
         if !self.is_upgraded || scope.volume != contents.volume() {
             return Err(Error::Stale);

@@ -10,11 +10,12 @@ use super::{
 use crate::acl::{EXECUTE, READ, WRITE};
 use crate::command::Caller;
 use crate::contents::{FileId, Layout, Lengths};
+use crate::cookies;
 use crate::inode::{Inode, Kind, NANOS, NO_PARENT};
 use crate::limits::{BATCH, MAX_NAME, MAX_SIZE};
 use crate::path::SNAPSHOTS;
 use crate::special::Special;
-use crate::store::{Namespace, Table, decode};
+use crate::store::{Namespace, Table};
 
 /// The number of symbolic links that a mount follows, as in Linux.
 const MAX_FOLLOWED: usize = 40;
@@ -42,6 +43,10 @@ impl Namespace {
             Read::Lookup(name) => self.look_up_in(view, inode, name).map(Outcome::Found),
             Read::List { after, count } => {
                 check_directory(caller, READ, inode)?;
+                // A listing after an unknown cookie would repeat or skip entries.
+                if (3..cookies::FIRST).contains(after) {
+                    return Err(Error::Invalid);
+                }
                 Ok(self.list_in(view, inode, (*after, *count), contents))
             }
             Read::Space => {
@@ -147,7 +152,7 @@ impl Namespace {
         found.ok_or(Error::NotFound)
     }
 
-    /// Lists entries. The cookie of each is its number, and those of `.` and `..` are 1 and 2.
+    /// Lists entries in the order of their cookies. Those of `.` and `..` are 1 and 2.
     fn list_in(
         &self,
         view: View<'_>,
@@ -163,16 +168,15 @@ impl Namespace {
         let mut snapshots = Vec::new();
         if id & SNAPSHOTS_BIT != 0 {
             let all = self.named::<FileId>(Table::Snapshots, directory.parent, "");
-            snapshots.extend(all.filter(|it| it.1 > after).map(|(name, top)| (top, name.into())));
+            snapshots.extend(all.map(|(name, top)| (cookies::hash(name), (name.into(), top))));
             snapshots.sort();
         }
-        let (prefix, last) = (Table::Listing.key(id, ""), Table::Listing.pair(id, after));
-        let digits = prefix.len() + 1;
-        let rows = self.scan(prefix, &last).filter(|row| row.name != last).map(|row| {
-            let bytes = row.name[digits..].iter();
-            (bytes.fold(0, |number, byte| number << 8 | u64::from(*byte)), decode(row.value))
+        let children = self.cookies.after(id, after).map(|(cookie, entry)| {
+            let name = self.get::<String>(&Table::Listing.pair(id, entry));
+            (cookie, (name.expect("every cookie has its row"), entry))
         });
-        let named = rows.chain(snapshots).map(|(entry, name)| (entry, name, self.inode(entry)));
+        let entries = children.chain(cookies::ranked_after(snapshots.into_iter(), after));
+        let named = entries.map(|(cookie, (name, entry))| (cookie, name, self.inode(entry)));
         let mut all = dots.chain(named).map(|(cookie, name, inode)| Entry {
             cookie,
             name,

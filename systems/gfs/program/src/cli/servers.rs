@@ -100,7 +100,7 @@ impl Drain {
         if others < USUAL_REPLICATION && !self.cancel {
             print_notice(format_args!(
                 "a chunk with more than {} has nowhere to go, because so few servers remain. The \
-                 drain then waits until a node joins",
+                 chunk has fewer until a node joins",
                 count(others, "replica")
             ));
         }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use gfs::metadata::{Applied, Command, Query};
 use gfs::task::{Outcome, Read, Task};
 use gfs_names::FileId;
-use gfs_names::inodes::{self, Access, Reply, Turns};
+use gfs_names::inodes::{self, Access, Reply, RequestId, Turns};
 use tokio::sync::oneshot;
 
 use super::{Failure, FileSystem, lock, unexpected};
@@ -55,6 +55,18 @@ impl FileSystem {
     /// Reads the attributes or the entries of a file.
     pub async fn read_inode(&self, query: inodes::Query) -> Result<Reply, Failure> {
         reply(self.ask(Query::Inodes(Box::new(query))).await?)
+    }
+
+    /// Writes at most one piece, unless a retry of the request at another node has finished first.
+    pub(crate) async fn write_once(
+        &self,
+        id: RequestId,
+        file: FileId,
+        offset: u64,
+        data: Bytes,
+    ) -> Result<(), Failure> {
+        let permit = self.reserve(&data).await;
+        self.begin(Task::WriteOnce(id, file, offset, data), permit).wait().await.map(drop)
     }
 
     /// Reads at most one piece. It is shorter if the file ends.

@@ -4,6 +4,7 @@ mod disk;
 mod inodes;
 mod links;
 mod reader;
+mod removals;
 mod uncached;
 mod writer;
 
@@ -60,7 +61,7 @@ pub struct FileSystem(Arc<Shared>);
 
 struct Shared {
     node: Handle<Process>,
-    me: NodeId,
+    config: Config,
     links: Arc<Links>,
     tasks: Arc<Mutex<Tasks>>,
     last_ticket: AtomicU64,
@@ -85,19 +86,30 @@ impl FileSystem {
         });
         let (writes, reads) =
             (Semaphore::new(WRITE_BUDGET).into(), Semaphore::new(READ_BUDGET).into());
-        let (me, last_ticket) = (config.me, AtomicU64::new(0));
+        let config = config.clone();
+        let last_ticket = AtomicU64::new(0);
         let queues = Mutex::default();
-        FileSystem(Arc::new(Shared { node, me, links, tasks, last_ticket, writes, reads, queues }))
+        FileSystem(Arc::new(Shared {
+            node,
+            config,
+            links,
+            tasks,
+            last_ticket,
+            writes,
+            reads,
+            queues,
+        }))
     }
 
-    /// Takes a connection on which another node sends bytes, and returns any other question.
+    /// Takes a connection on which another node sends bytes, or an operator removes a member.
+    /// Returns any other question.
     pub fn adopt(&self, question: Question) -> Option<Question> {
-        self.0.links.adopt(question)
+        self.adopt_removal(self.0.links.adopt(question)?)
     }
 
     /// Returns the number of this node.
     pub fn me(&self) -> NodeId {
-        self.0.me
+        self.0.config.me
     }
 
     /// Changes the namespace.
@@ -233,8 +245,13 @@ impl FileSystem {
         if data.len() > limit {
             return Err(Failure::TooLarge(format!("at most {limit} bytes fit here: split them")));
         }
-        let permit = self.0.writes.clone().acquire_many_owned(data.len() as u32).await.ok();
+        let permit = self.reserve(&data).await;
         Ok(self.begin(Task::Mutate(file, target, data), permit))
+    }
+
+    /// Waits until the budget for writes has room for these bytes.
+    async fn reserve(&self, data: &Bytes) -> Option<OwnedSemaphorePermit> {
+        self.0.writes.clone().acquire_many_owned(data.len() as u32).await.ok()
     }
 
     /// Begins a task. It runs to its end even if nobody waits for it.

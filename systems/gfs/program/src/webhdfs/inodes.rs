@@ -139,7 +139,7 @@ impl Target {
     }
 
     async fn write(&self, id: RequestId, offset: u64, data: Bytes) -> Result<Reply> {
-        match self.files.write_at(self.file, offset, data).await {
+        match self.files.write_once(id, self.file, offset, data).await {
             Ok(()) => self.change(id, Change::Wrote).await,
             Err(failure) => Ok(refusal(failure)?.into()),
         }

@@ -47,6 +47,54 @@ fn a_listing_fits_its_limit_and_has_every_entry_while_the_directory_changes() {
     assert_eq!(expected, BTreeSet::new());
 }
 
+/// Lists a directory of 100 files, and calls `visit` for each entry. Returns the names.
+fn list_while(visit: fn(&mut Loopback, Place)) -> Vec<String> {
+    let mut it = Loopback::new(Settings::default());
+    let root = mount(&mut it, "/").unwrap();
+    (0..100).for_each(|name| _ = create(&mut it, place(&root, name.to_string())).unwrap());
+    let mut names = Vec::new();
+    let mut cookie = 2;
+    loop {
+        let position = Position { directory: root.clone(), cookie, verifier: [0; 8] };
+        let arguments = ReaddirArguments { position, max_bytes: 400 };
+        let ReaddirResult::Ok(page) = call(&mut it, NFSPROC3_READDIR, &arguments) else { panic!() };
+        for entry in &page.entries {
+            visit(&mut it, place(&root, &*entry.name));
+            names.push(entry.name.to_string());
+            cookie = entry.cookie;
+        }
+        assert!(names.len() < 300, "the listing does not end");
+        if page.is_end {
+            return names;
+        }
+    }
+}
+
+#[test]
+fn a_listing_has_each_name_once_while_its_files_are_replaced() {
+    let renamed = list_while(|it, to| {
+        let from = place(&to.directory, "new");
+        create(it, from.clone()).unwrap();
+        let result: RenameResult = call(it, NFSPROC3_RENAME, &RenameArguments { from, to });
+        assert_eq!(result.status, Status::Ok);
+    });
+    let recreated = list_while(|it, place| {
+        call::<ChangeResult>(it, NFSPROC3_REMOVE, &place);
+        create(it, place).unwrap();
+    });
+    let unchanged = list_while(|_, _| {});
+    assert_eq!(unchanged.len(), 100);
+    assert_eq!([&renamed, &recreated], [&unchanged; 2]);
+}
+
+#[test]
+fn a_listing_ends_while_each_of_its_files_gets_a_copy() {
+    let names = list_while(|it, Place { directory, name }| {
+        create(it, place(&directory, format!("{name}~"))).unwrap();
+    });
+    assert_eq!(names.iter().filter(|name| !name.ends_with('~')).count(), 100);
+}
+
 #[test]
 fn any_name_is_listed_as_it_was_given() {
     let mut it = Loopback::new(Settings::default());
@@ -57,7 +105,7 @@ fn any_name_is_listed_as_it_was_given() {
     let position = Position { directory: root.clone(), cookie: 2, verifier: [0; 8] };
     let result = call(&mut it, NFSPROC3_READDIR, &ReaddirArguments { position, max_bytes: 4096 });
     let ReaddirResult::Ok(listing) = result else { panic!() };
-    assert_eq!(Vec::from_iter(listing.entries.iter().map(|entry| &*entry.name)), names);
+    assert_eq!(BTreeSet::from_iter(listing.entries.iter().map(|it| &*it.name)), names.into());
     for name in ["", "a/b", "a\0", ".snapshot"] {
         assert!(create(&mut it, place(&root, name)).is_err(), "{name:?}");
     }

@@ -70,6 +70,28 @@ fn a_node_joins_and_another_is_drained_and_removed() {
 }
 
 #[test]
+fn a_member_with_the_only_replica_is_drained_before_it_is_removed() {
+    let mut it = Shell::new(3);
+    let client = it.client();
+    client.write("/file", b"x", CreateOptions { replication: Some(1), ..SMALL_CHUNKS }).unwrap();
+    let holder = client.chunks("/file", 0..1).unwrap()[0].servers[0] as u16;
+    let peer = it.cluster.peer_endpoint((holder + 1) % 3);
+    let remove = format!("members {peer} --remove n{holder}");
+    it.cluster.kill(holder);
+    wait_until("refusal", || {
+        let (code, text) = it.run(&remove);
+        assert_eq!(code, 2, "{text}");
+        text.contains("it is down")
+    });
+    it.cluster.restart_with(holder, &["--trust-user-name".into()]).unwrap();
+    wait_until("removal", || {
+        it.run(&remove);
+        client.servers().unwrap().len() == 2
+    });
+    assert_eq!(client.read("/file").unwrap(), b"x");
+}
+
+#[test]
 fn acknowledged_records_survive_crashes_full_disks_and_flipped_bits() {
     let folder = tempfile::tempdir().unwrap();
     let mut chaos = Command::new(PROGRAM);

@@ -1,0 +1,55 @@
+//! Whether a member can be removed without the loss of a chunk.
+
+use model::NodeId;
+
+use super::Master;
+use crate::chunk::{ChunkId, Version};
+use crate::effects::Context;
+use crate::message::Removal;
+
+/// The pages of chunks that one check examines. The event loop waits for it.
+const PAGES_PER_CHECK: usize = 16;
+
+impl Master {
+    /// Returns whether any chunk from `first` on needs a member, or `None` until it can tell.
+    pub(super) fn check_removal(
+        &self,
+        node: NodeId,
+        first: ChunkId,
+        cx: &Context<'_>,
+    ) -> Option<Removal> {
+        let members = cx.members?;
+        let has_started = members.get(node).is_some_and(|member| !member.name.is_empty());
+        // The directory itself refuses to remove its last member.
+        if !has_started || members.members().count() == 1 {
+            return Some(Removal::Safe);
+        }
+        let server = self.servers.get(&node)?;
+        if !self.servers.values().all(|it| it.is_reported() || it.is_silent(cx)) {
+            return None;
+        }
+        if server.is_alive(cx) {
+            if !cx.metadata.is_draining(node) {
+                return Some(Removal::NeedsDrain);
+            }
+            let offered = self.offers.values().filter(|offer| offer.includes(node)).count();
+            // A late report can hide a new replica from the master, so the heartbeat counts too.
+            let stored = server.heartbeat.as_ref()?.replicas;
+            let left = stored.max((server.chunks.len() + offered) as u64);
+            return Some(if left == 0 { Removal::Safe } else { Removal::Draining(left) });
+        }
+        let table = &cx.metadata.table;
+        let mut chunks = table.chunks(first);
+        for (id, chunk) in chunks.by_ref().take(PAGES_PER_CHECK * cx.settings.page) {
+            let may_hold = server.chunks.contains(&id) || !server.is_reported();
+            if may_hold
+                && chunk.version > Version::NONE
+                && self.holders(id, cx).sound.is_empty()
+                && table.written(id) > 0
+            {
+                return Some(Removal::Loses(id));
+            }
+        }
+        Some(chunks.next().map_or(Removal::Safe, |(id, _)| Removal::SafeBefore(id)))
+    }
+}
