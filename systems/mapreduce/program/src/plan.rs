@@ -1,6 +1,7 @@
 //! What the tasks of a job do. The master stores it without reading it.
 
 use std::fmt::{self, Display};
+use std::io;
 use std::ops::Range;
 
 use mapreduce::names::AttemptId;
@@ -81,6 +82,10 @@ pub struct FileSplit {
     pub identity: Identity,
     /// The bytes in which its lines begin. Without it, the split is the whole file.
     pub range: Option<Range<u64>>,
+    /// The checksum of the ends of a local file then, which tells an append from a longer rewrite.
+    /// It follows the other fields as an optional trailer, so either side may be older.
+    #[serde(skip)]
+    pub ends: Option<u32>,
 }
 
 impl Plan {
@@ -114,11 +119,27 @@ impl Codec {
 
     /// Returns the compression that the name of a file shows.
     pub fn of(file: &Location) -> Option<Codec> {
-        [Codec::Gzip, Codec::Deflate].into_iter().find(|it| file.path.ends_with(it.ending()))
+        [Codec::Gzip, Codec::Deflate].into_iter().find(|it| file.has_ending(it.ending()))
     }
 }
 
 impl FileSplit {
+    pub fn encode(&self) -> Vec<u8> {
+        let mut bytes = postcard::to_allocvec(self).expect("Every split has an encoding.");
+        bytes.extend(self.ends.into_iter().flat_map(u32::to_le_bytes));
+        bytes
+    }
+
+    pub fn decode(bytes: &[u8]) -> io::Result<FileSplit> {
+        let (split, trailer) =
+            postcard::take_from_bytes::<FileSplit>(bytes).map_err(io::Error::other)?;
+        if split.range.is_some() && Codec::of(&split.file).is_some() {
+            let why = "an older client has taken it for text: submit the job with this version";
+            return Err(split.file.explain(io::Error::other(why)));
+        }
+        Ok(FileSplit { ends: trailer.first_chunk().copied().map(u32::from_le_bytes), ..split })
+    }
+
     pub fn bytes(&self) -> Range<u64> {
         self.range.clone().unwrap_or(0..self.file_length)
     }

@@ -82,9 +82,38 @@ impl SortBuffer {
     #[inline]
     pub fn each<E>(
         &self,
+        take: impl FnMut(u16, Record<'_>, &[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.visit(&self.entries, take)
+    }
+
+    /// Returns the partitions of a sorted buffer that have records.
+    pub fn partitions(&self) -> impl Iterator<Item = u16> {
+        self.entries.chunk_by(|a, b| a.partition == b.partition).map(|run| run[0].partition)
+    }
+
+    /// Passes each record of one partition of a sorted buffer to `take`.
+    ///
+    /// # Errors
+    /// Stops at the first error of `take`.
+    #[inline]
+    pub fn each_in<E>(
+        &self,
+        partition: u16,
+        mut take: impl FnMut(Record<'_>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let start = self.entries.partition_point(|it| it.partition < partition);
+        let end = self.entries.partition_point(|it| it.partition <= partition);
+        self.visit(&self.entries[start..end], |_, record, _| take(record))
+    }
+
+    #[inline]
+    fn visit<E>(
+        &self,
+        entries: &[Entry],
         mut take: impl FnMut(u16, Record<'_>, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        for entries in self.entries.chunks(LOADED_AT_ONCE) {
+        for entries in entries.chunks(LOADED_AT_ONCE) {
             // Sorted records are scattered. Independent loads wait for memory at the same time.
             let load = |sum, entry: &Entry| sum ^ self.bytes[entry.offset as usize];
             core::hint::black_box(entries.iter().fold(0, load));

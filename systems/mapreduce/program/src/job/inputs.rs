@@ -108,9 +108,7 @@ impl Search<'_> {
     fn add(&mut self, location: Location, depth: u32) -> io::Result<()> {
         let why = match self.storage.entry(&location)? {
             _ if self.files.len() == MAX_MAPS => &format!("a job has at most {MAX_MAPS} files"),
-            Some(Entry::File { .. })
-                if OTHER_CODECS.iter().any(|it| location.path.ends_with(it)) =>
-            {
+            Some(Entry::File { .. }) if OTHER_CODECS.iter().any(|it| location.has_ending(it)) => {
                 "only .gz and .deflate can be decompressed: convert this file"
             }
             Some(Entry::File { length, chunk_size, identity }) => {
@@ -199,6 +197,7 @@ pub fn divide(files: &[InputFile], how: &Division, storage: &Storage) -> io::Res
         let is_compressed = Codec::of(location).is_some();
         let size = if is_compressed { u64::MAX } else { size.max(how.min_size.unwrap_or(1)) };
         let chunks = storage.hosts(location, *length)?;
+        let ends = storage.checksum_ends(location, *length)?;
         // One split more than the limit is enough for the refusal.
         for range in splits(*length, size).take((MAX_MAPS + 1).saturating_sub(all.len())) {
             let before =
@@ -210,8 +209,9 @@ pub fn divide(files: &[InputFile], how: &Division, storage: &Storage) -> io::Res
                 file_length: *length,
                 identity: *identity,
                 range,
+                ends,
             };
-            let place = postcard::to_allocvec(&split).map_err(io::Error::other)?.into();
+            let place = split.encode().into();
             all.push(Split { place, hosts });
         }
     }

@@ -54,7 +54,7 @@ impl Token {
         let split = sealed.get(SPLIT_TAG..).unwrap_or_default();
         verify_slices_are_equal(sealed, &self.seal_split(plan, index, split))
             .map_err(|_| io::Error::other("its split was not signed for this job"))?;
-        postcard::from_bytes(split).map_err(io::Error::other)
+        FileSplit::decode(split)
     }
 
     /// Returns a plan that a holder of this token has sealed.

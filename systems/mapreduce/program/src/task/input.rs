@@ -78,7 +78,7 @@ fn check_unchanged(context: &Context<'_>, split: &FileSplit) -> io::Result<()> {
     let change = match context.job.storage.entry(&split.file)? {
         Some(Entry::File { length, identity, .. }) if identity.has_number_of(split.identity) => {
             match length.cmp(&split.file_length) {
-                Ordering::Greater => return Ok(()),
+                Ordering::Greater if has_same_ends(context, split)? => return Ok(()),
                 Ordering::Equal if identity == split.identity => return Ok(()),
                 _ => "was modified",
             }
@@ -90,6 +90,11 @@ fn check_unchanged(context: &Context<'_>, split: &FileSplit) -> io::Result<()> {
         "the input {} {change}: inputs must not change until their job ends",
         split.file
     )))
+}
+
+fn has_same_ends(context: &Context<'_>, split: &FileSplit) -> io::Result<bool> {
+    Ok(split.ends.is_none()
+        || split.ends == context.job.storage.checksum_ends(&split.file, split.file_length)?)
 }
 
 fn feed_lines(context: &Context<'_>, split: &FileSplit, feed: &mut Feed<'_>) -> io::Result<()> {

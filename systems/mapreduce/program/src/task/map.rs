@@ -47,7 +47,7 @@ pub fn run(context: &Context<'_>, split: &FileSplit) -> io::Result<()> {
             None => spills.write(context, full),
         }
     };
-    run_mapper(context, split, |pair| mapped.collect(plan, pair, &mut spill))?;
+    run_mapper(context, split, |pair| mapped.collect(plan, None, pair, &mut spill))?;
     spill(&mut mapped)?;
     let output = MapOutput::new(spills.writer.file(), spills.extents);
     lock(&context.job.outputs).insert(context.id, output.into());
@@ -64,8 +64,8 @@ pub fn run_mapper(
     program::run(context, ("mapper", &plan.mapper), fill, |line| take(plan.map_fields.divide(line)))
 }
 
-/// Runs the combiner on all partitions of a full buffer. Its output is sorted again, so it may
-/// print in any order.
+/// Runs the combiner on each partition of a full buffer. Its output stays in that partition,
+/// whatever keys it has, and is sorted again.
 fn combine(
     context: &Context<'_>,
     combiner: &[String],
@@ -78,16 +78,19 @@ fn combine(
         return Ok(());
     }
     full.buffer.sort();
-    let fill = |feed: &mut Feed<'_>| {
-        full.buffer.each(|_, it, _| feed.write(&[it.key, &plan.reduce_separator, it.value, b"\n"]))
-    };
     let mut spill = |it: &mut Collector| {
         context.tracker.count("Combine output records", it.count);
         spills.write(context, it)
     };
-    program::run(context, ("combiner", combiner), fill, |line| {
-        combined.collect(plan, plan.reduce_fields.divide(line), &mut spill)
-    })?;
+    for partition in full.buffer.partitions() {
+        let fill = |feed: &mut Feed<'_>| {
+            let separator = &plan.reduce_separator;
+            full.buffer.each_in(partition, |it| feed.write(&[it.key, separator, it.value, b"\n"]))
+        };
+        program::run(context, ("combiner", combiner), fill, |line| {
+            combined.collect(plan, Some(partition), plan.reduce_fields.divide(line), &mut spill)
+        })?;
+    }
     context.tracker.count("Combine input records", full.clear());
     spill(combined)
 }
@@ -97,11 +100,12 @@ impl Collector {
         Collector { buffer: SortBuffer::new(memory), rank: Vec::new(), count: 0 }
     }
 
-    /// Adds a record. `spill` empties the buffer if it has no room.
+    /// Adds a record to a partition, or else to that of its key. `spill` empties a full buffer.
     #[inline]
     fn collect(
         &mut self,
         plan: &Plan,
+        partition: Option<u16>,
         (key, value): (&[u8], &[u8]),
         spill: &mut impl FnMut(&mut Collector) -> io::Result<()>,
     ) -> io::Result<()> {
@@ -113,8 +117,10 @@ impl Collector {
             spill(self)?;
         }
         let record = Record { rank: &self.rank, key, value };
-        let partition = plan.partitioner.partition(key, record.order(), plan.reduces);
-        self.buffer.push(partition as u16, record);
+        let partition = partition.unwrap_or_else(|| {
+            plan.partitioner.partition(key, record.order(), plan.reduces) as u16
+        });
+        self.buffer.push(partition, record);
         self.count += 1;
         Ok(())
     }

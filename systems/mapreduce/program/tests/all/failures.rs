@@ -135,6 +135,7 @@ fn an_input_may_only_grow_during_its_job() {
         ("seq 5 > _new; mv _new text", "was replaced"),
         ("seq 2 > text; touch -t 200101010000 text", "was modified"),
         ("seq 1 > text", "was modified"),
+        ("seq 9 > text", "was modified"),
         ("rm text", "was removed"),
     ] {
         let error = folder().fail(1, &words(change));

@@ -169,3 +169,30 @@ fn a_mapper_may_find_nothing_in_a_sample() {
     folder.run("-input|in|-output|out|-mapper|grep yes|-numReduceTasks|2|-partitioner|range");
     assert_eq!(folder.read("out"), "yes\t\n");
 }
+
+#[test]
+fn the_output_of_a_combiner_stays_in_the_partition_of_its_input() {
+    let folder = Folder::new();
+    folder.write("in", "a\nb\nc\na\nb\na\n");
+    let job = "-input|in|-mapper|cat|-numReduceTasks|3";
+    let count = "awk '{ n[$1]++ } END { for (key in n) print key n[key] }'";
+    folder.run(&format!("{job}|-output|reduced|-reducer|{count}"));
+    folder.run(&format!("{job}|-output|combined|-combiner|{count}"));
+    for part in folder.list("reduced") {
+        let read = |output| std::fs::read_to_string(folder.path(output).join(&part)).unwrap();
+        assert_eq!(read("combined"), read("reduced"), "{part}");
+    }
+}
+
+#[test]
+fn the_ending_of_a_compressed_file_counts_in_any_case() {
+    let folder = Folder::new();
+    let mut encoder = ZlibEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(b"b\n").unwrap();
+    folder.write("in/A.GZ", gzip("a\n"));
+    folder.write("in/b.Deflate", encoder.finish().unwrap());
+    folder.run("-input|in|-output|out|-mapper|cat|-D|mapreduce.job.maps=9");
+    assert_eq!(folder.read("out"), "a\t\nb\t\n");
+    folder.write("in/C.BZ2", "BZh");
+    assert!(folder.fail(2, "-input|in|-output|other|-mapper|cat").contains("convert this file"));
+}
