@@ -26,7 +26,7 @@ n0 saves volume version=5 rows=19 blobs=1
 n0 waits to send n1 Staged 1
 n0 sends n1 Staged 1
 n1 sends n0 Commit #4
-n0 saves volume version=6 rows=19 blobs=1
+n0 saves volume version=6 rows=20 blobs=1
 n0 waits to send n1 Committed
 n0 sends n1 Committed
 n1 saves cache
@@ -40,11 +40,11 @@ n0 sends n2 Changes version=6 d/
 n2 saves cache
 n2 waits to send n0 Stage #1 1/1 / d/ e/
 n2 sends n0 Stage #1 1/1 / d/ e/
-n0 saves volume version=6 rows=21 blobs=1
+n0 saves volume version=6 rows=22 blobs=1
 n0 waits to send n2 Staged 1
 n0 sends n2 Staged 1
 n2 sends n0 Commit #1
-n0 saves volume version=9 rows=21 blobs=1
+n0 saves volume version=9 rows=22 blobs=1
 n0 waits to send n2 Committed
 n0 sends n2 Committed
 n2 saves cache

@@ -6,7 +6,7 @@ use model::named;
 use serde::{Deserialize, Serialize};
 
 use crate::object::{Access, Link, MAX_NAME_BYTES, Object};
-use crate::version::ClientId;
+use crate::version::{ClientId, Id};
 
 /// A conflict, as a flag on the object that preserves it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -57,6 +57,17 @@ impl Conflict {
             | ConflictKind::Cycle(link) => Some(link),
             _ => None,
         }
+    }
+
+    /// Returns the same conflict, after the directory that it mentions may have got another id.
+    pub(crate) fn with_parent(mut self, parent: impl Fn(Id) -> Id) -> Conflict {
+        if let ConflictKind::Displaced(link)
+        | ConflictKind::Moved(link)
+        | ConflictKind::Cycle(link) = &mut self.kind
+        {
+            link.parent = parent(link.parent);
+        }
+        self
     }
 
     /// Returns the name of its object that it concerns, unless that is ambiguous. A file with hard

@@ -23,13 +23,23 @@ pub enum Command {
         /// Its changes.
         changes: Vec<Change>,
     },
-    /// Merges a transaction whose parts are staged and whose blobs are in GFS.
+    /// Does what [`Command::Reintegrate`] does, by the rules of format 1: equal changes conflict.
     Commit(TransactionId),
     /// Forgets old tombstones, and releases old garbage for collection.
     Expire,
     /// Notes that GFS no longer has the garbage up to this sequence number.
     Collected(u64),
+    /// Merges a transaction whose parts are staged and whose blobs are in GFS.
+    Reintegrate {
+        /// The transaction.
+        id: TransactionId,
+        /// The pairs of the last [`Reply::Compare`], each with whether its bytes are equal.
+        comparisons: Vec<(BlobPair, bool)>,
+    },
 }
+
+/// Two blobs with one size and one checksum. A CRC does not prove that their bytes are equal.
+pub type BlobPair = [Blob; 2];
 
 /// The values with which a volume begins.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -103,6 +113,8 @@ pub enum Reply {
     Done,
     /// Nothing has changed.
     Refused(Refusal),
+    /// The transaction stays open until the client has compared these blobs.
+    Compare(Vec<BlobPair>),
 }
 
 /// The reason why the volume refuses a client.
@@ -147,7 +159,9 @@ impl Display for Command {
                     (before, None) => before.iter().try_for_each(|it| describe(f, "-", it)),
                 })
             }
-            Command::Commit(id) => write!(f, "Commit #{}", id.number),
+            Command::Commit(id) | Command::Reintegrate { id, .. } => {
+                write!(f, "Commit #{}", id.number)
+            }
             Command::Expire => f.write_str("Expire"),
             Command::Collected(number) => write!(f, "Collected {number}"),
         }
@@ -186,6 +200,7 @@ impl Display for Reply {
                 object.iter().try_for_each(|object| describe(f, "", object))
             }
             Reply::Garbage(_, blobs) => write!(f, "Garbage blobs={}", blobs.len()),
+            Reply::Compare(pairs) => write!(f, "Compare pairs={}", pairs.len()),
             Reply::Done => f.write_str("Done"),
             Reply::Refused(refusal) => write!(f, "Refused {refusal:?}"),
         }

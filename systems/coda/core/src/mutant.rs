@@ -31,5 +31,9 @@ named! {
         RebasesOpenFile,
         /// A client ignores writes that arrive after `close`, as those through `mmap` can.
         DropsLateWrites,
+        /// A removal counts as based on a version that an open file has hidden from programs.
+        RemovesUnseen,
+        /// A client shows the changes of others before it has their hoarded files.
+        ShowsBeforeDownload,
     }
 }

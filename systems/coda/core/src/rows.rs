@@ -35,6 +35,12 @@ pub enum Table {
     Parts = 11,
     /// From a sequence number to a time and a blob that nothing has needed since.
     Garbage = 12,
+    /// From a client and two blobs to whether their bytes are equal, while its transaction is open.
+    Comparisons = 13,
+    /// From a directory to the one that it has joined. The row goes with the tombstone.
+    Joined = 14,
+    /// The ids of the directories that no longer have their first name.
+    Renamed = 15,
 }
 
 /// The rows. A key has a table, a number and perhaps a name.
@@ -70,6 +76,13 @@ impl Rows {
 
     pub fn remove(&mut self, key: &[u8]) {
         self.0.remove(at(key));
+    }
+
+    pub fn remove_prefix(&mut self, prefix: &[u8]) {
+        let keys = self.from(prefix).map(|(key, _)| key).take_while(|key| key.starts_with(prefix));
+        for key in Vec::from_iter(keys.map(<[u8]>::to_vec)) {
+            self.remove(&key);
+        }
     }
 
     pub fn take<T: DeserializeOwned>(&mut self, key: &[u8]) -> Option<T> {

@@ -36,6 +36,16 @@ impl Id {
         Id(u64::from(client.0) << COUNTER_BITS | counter)
     }
 
+    /// Returns an id that no object has. It is in the upper half of the volume's own range.
+    pub fn spare(number: u64) -> Id {
+        Id(1 << (COUNTER_BITS - 1) | number)
+    }
+
+    /// Returns whether it is such an id.
+    pub fn is_spare(self) -> bool {
+        self.0 >> (COUNTER_BITS - 1) == 1
+    }
+
     /// Returns the client that has chosen it.
     pub fn client(self) -> ClientId {
         ClientId((self.0 >> COUNTER_BITS) as u32)

@@ -3,7 +3,7 @@
 //! Each blob belongs to one open transaction, one object or one tombstone, or it is garbage.
 //! Garbage never returns, so GFS may delete it without asking again.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
@@ -11,8 +11,8 @@ use bytes::Bytes;
 use replica::Machine;
 use serde::{Deserialize, Serialize};
 
-use crate::interface::{Command, Cursor, Founding, Page, Query, Refusal, Reply};
-use crate::merge::{Counters, Tombstone, merge};
+use crate::interface::{BlobPair, Command, Cursor, Founding, Page, Query, Refusal, Reply};
+use crate::merge::{Counters, Rules, Tombstone, comparison_key, merge};
 use crate::mutant::Mutant;
 use crate::namespace::Namespace;
 use crate::object::{Blob, Kind, Object};
@@ -21,7 +21,7 @@ use crate::transaction::{Change, Identity, PART_BYTES, TransactionId};
 use crate::version::{ClientId, Id};
 
 /// The version of the commands and the checkpoints.
-pub const FORMAT: u64 = 1;
+pub const FORMAT: u64 = 2;
 
 /// The number of objects beyond which a client creates none. Every client keeps all names, in
 /// about 200 bytes of memory each.
@@ -39,6 +39,9 @@ const MAX_PARTS: u32 = 16_384;
 
 /// The number of tombstones or blobs that one command cleans up.
 const CLEANED_AT_ONCE: usize = 1000;
+
+/// The number of pairs of blobs in one reply or command: below 1 MiB, at 43 bytes each.
+const COMPARED_AT_ONCE: usize = 20_000;
 
 /// Names, attributes, versions and conflicts.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -185,7 +188,13 @@ impl Volume {
         Ok(Reply::Staged(staged + 1))
     }
 
-    fn commit(&mut self, id: TransactionId, time: u64) -> Result<Reply, Refusal> {
+    fn commit(
+        &mut self,
+        id: TransactionId,
+        rules: Rules,
+        comparisons: &[(BlobPair, bool)],
+        time: u64,
+    ) -> Result<Reply, Refusal> {
         match self.progress(id)? {
             None => return Ok(Reply::Committed),
             Some(staged) if staged < id.parts.max(1) => return Ok(Reply::Staged(staged)),
@@ -199,15 +208,47 @@ impl Volume {
         if after > before && self.names.totals().objects + after - before > MAX_MERGED_OBJECTS {
             return Err(Refusal::Full);
         }
-        (0..id.parts)
-            .for_each(|it| self.rows().remove(&key(Table::Parts, part_number(client, it))));
+        for (pair, is_equal) in comparisons {
+            self.rows().put(&comparison_key(client, *pair), is_equal);
+        }
+        let uploaded = BTreeSet::from_iter(changes.iter().filter_map(Change::new_blob));
+        let mut names = self.names.clone();
+        let mut counters = self.header.counters.clone();
+        let mutant = self.policy.mutant;
+        let outcome = merge(&mut names, client, changes.into_iter(), &mut counters, rules, mutant);
+        if !outcome.uncompared.is_empty() {
+            let pairs = outcome.uncompared.into_iter().take(COMPARED_AT_ONCE);
+            return Ok(Reply::Compare(pairs.collect()));
+        }
+        self.names = names;
+        self.header.counters = counters;
+        self.close_transaction(id);
+        self.publish(client, outcome.former, uploaded, time);
+        Ok(Reply::Committed)
+    }
+
+    fn close_transaction(&mut self, id: TransactionId) {
+        let client = id.identity.client;
+        for index in 0..id.parts {
+            self.rows().remove(&key(Table::Parts, part_number(client, index)));
+        }
+        self.rows().remove_prefix(&key(Table::Comparisons, client.0.into()));
         self.rows()
             .put(&key(Table::Clients, client.0.into()), &Client { last: Some(id), open: None });
-        let mut unused = BTreeSet::from_iter(changes.iter().filter_map(Change::new_blob));
-        let (counters, mutant) = (&mut self.header.counters, self.policy.mutant);
-        let outcome = merge(&mut self.names, client, changes.into_iter(), counters, mutant);
+    }
+
+    /// Stamps the objects that a merge has touched, and discards the blobs that it leaves unused.
+    fn publish(
+        &mut self,
+        client: ClientId,
+        touched: BTreeMap<Id, Option<Object>>,
+        uploaded: BTreeSet<Blob>,
+        time: u64,
+    ) {
+        let mutant = self.policy.mutant;
+        let mut unused = uploaded;
         let mut used = BTreeSet::new();
-        for (id, former) in outcome.former {
+        for (id, former) in touched {
             let is_copy = former.is_none() && id.client() != client;
             let former = former.map(|it| Tombstone { contents: it.contents, remover: client });
             let former = self.take_tombstone(id).or(former).unwrap_or_default();
@@ -215,7 +256,10 @@ impl Volume {
             let version = self.stamp(id);
             match self.names.get(id) {
                 Some(_) if is_copy && mutant == Some(Mutant::CollectsCopies) => {}
-                Some(object) => used.extend(object.contents.blob()),
+                Some(object) => {
+                    used.extend(object.contents.blob());
+                    self.rows().remove(&key(Table::Joined, id.0));
+                }
                 None => {
                     used.extend(former.contents.blob());
                     self.rows().put(&key(Table::Tombstones, id.0), &former);
@@ -225,7 +269,6 @@ impl Volume {
             }
         }
         unused.difference(&used).for_each(|blob| self.discard(*blob, time));
-        Ok(Reply::Committed)
     }
 
     /// Makes an object the latest change, and returns the new version of the volume.
@@ -274,6 +317,8 @@ impl Volume {
                 let blob = self.take_tombstone(id).and_then(|it| it.contents.blob());
                 blob.into_iter().for_each(|blob| self.discard(blob, time));
                 self.unstamp(id);
+                self.rows().remove(&key(Table::Joined, id.0));
+                self.rows().remove(&key(Table::Renamed, id.0));
                 self.header.horizon = version;
             } else if self.next_release().is_some_and(|end| end <= time) {
                 self.header.released += 1;
@@ -334,7 +379,10 @@ impl Machine for Volume {
         let reply = match command {
             Command::Register(founding) => self.register(founding),
             Command::Stage { id, index, changes } => self.stage(id, index, &changes),
-            Command::Commit(id) => self.commit(id, time),
+            Command::Commit(id) => self.commit(id, Rules::Format1, &[], time),
+            Command::Reintegrate { id, comparisons } => {
+                self.commit(id, Rules::Current, &comparisons, time)
+            }
             Command::Expire => {
                 self.expire(time);
                 Ok(Reply::Done)
@@ -380,7 +428,7 @@ impl Machine for Volume {
     }
 
     fn is_long(&self, command: &Command) -> bool {
-        matches!(command, Command::Commit(id) if id.parts > 1)
+        matches!(command, Command::Commit(id) | Command::Reintegrate { id, .. } if id.parts > 1)
     }
 
     /// Waits a tenth of the grace longer than it must, so that one command serves many blobs.
@@ -390,8 +438,11 @@ impl Machine for Volume {
     }
 
     fn weight(command: &Command) -> usize {
-        let Command::Stage { changes, .. } = command else { return 32 };
-        encode(changes).len()
+        match command {
+            Command::Stage { changes, .. } => encode(changes).len(),
+            Command::Reintegrate { comparisons, .. } => 32 + encode(comparisons).len(),
+            _ => 32,
+        }
     }
 
     fn size(&self) -> u64 {

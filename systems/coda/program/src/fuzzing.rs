@@ -39,7 +39,8 @@ pub fn decode(input: &[u8]) {
     for changes in postcard::from_bytes::<Vec<Vec<Change>>>(input).unwrap_or_default() {
         let transaction = Transaction::new(identity, number, changes, usize::MAX);
         transaction.stage(0).into_iter().for_each(|stage| _ = volume.apply(stage, 0));
-        number += u64::from(volume.apply(Command::Commit(transaction.id), 0) == Reply::Committed);
+        let commit = Command::Reintegrate { id: transaction.id, comparisons: Vec::new() };
+        number += u64::from(volume.apply(commit, 0) == Reply::Committed);
         assert_eq!(volume.names().check(), Ok(()));
     }
 }

@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use coda::interface::{Command, Founding, Query, Reply};
+use coda::interface::{BlobPair, Command, Founding, Query, Reply};
 use coda::object::{Access, Piece, Time};
 use coda::transaction::{Identity, Transaction, TransactionId};
 use commands::failure::Failure;
@@ -163,6 +163,18 @@ impl Remote {
             Response::Missing => Ok(None),
             _ => Err(unexpected()),
         }
+    }
+
+    /// Returns whether two blobs have the same bytes. The servers read them.
+    pub fn compare(&self, volume: u64, [one, other]: BlobPair) -> Result<bool, String> {
+        for pieces in one.pieces().zip(other.pieces()) {
+            match self.send(&Request::Compare(volume, pieces.into()))? {
+                Response::Compared { is_equal: true } => {}
+                Response::Compared { is_equal: false } => return Ok(false),
+                _ => return Err(unexpected()),
+            }
+        }
+        Ok(true)
     }
 
     /// Stages a transaction, lets `upload` store its blobs, and commits it.

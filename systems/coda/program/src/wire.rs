@@ -23,6 +23,8 @@ pub enum Request {
     Upload(TransactionId, Piece, Option<Bytes>),
     /// Asks for a piece of the volume with this number.
     Download(u64, Piece),
+    /// Asks whether GFS has two pieces of that volume, with the same bytes.
+    Compare(u64, [Piece; 2]),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -33,4 +35,7 @@ pub enum Response {
     Piece(Bytes),
     /// GFS does not have the piece.
     Missing,
+    Compared {
+        is_equal: bool,
+    },
 }

@@ -11,9 +11,10 @@ use super::node::Node;
 use super::server::Server;
 use crate::conflict::{Conflict, ConflictKind};
 use crate::interface::Reply;
+use crate::merge::follow_joins;
 use crate::object::{Blob, Object};
 use crate::transaction::Change;
-use crate::version::ClientId;
+use crate::version::{ClientId, Id};
 use crate::{Mutant, Namespace, Volume};
 
 impl Protocol for Node {
@@ -80,10 +81,18 @@ pub fn check_merge(volume: &Volume, client: ClientId, merged: &Namespace) -> Res
     // The same contradiction may be flagged from an earlier merge.
     let (old, new) = (flags(names), flags(merged));
     let mut replayed = names.clone();
-    for change @ Change { before, after } in &changes {
+    let restated = Vec::from_iter(changes.iter().map(|it| follow_joins(merged, it.clone())));
+    let sides = Vec::from_iter(
+        names
+            .objects()
+            .chain(merged.objects())
+            .chain(restated.iter().filter_map(|it| it.after.clone())),
+    );
+    for change @ Change { before, after } in &restated {
         let Some(id) = change.id() else { continue };
         let has_flag = new.difference(&old).next().is_some() || new.iter().any(|it| it.0 == id);
         if !has_flag
+            && !has_twin(id, &sides)
             && before
                 .as_ref()
                 .is_some_and(|it| contradicts(it, after.as_ref(), names.get(id).as_ref()))
@@ -99,13 +108,29 @@ pub fn check_merge(volume: &Volume, client: ClientId, merged: &Namespace) -> Res
     }
 }
 
+/// Returns whether another file has had the name and the contents of this one, and stands for it.
+fn has_twin(id: Id, states: &[Object]) -> bool {
+    let names =
+        |id| BTreeSet::from_iter(states.iter().filter(|it| it.id == id).flat_map(|it| &it.links));
+    let files = || states.iter().filter(|it| !it.is_folder());
+    files().filter(|own| own.id == id).any(|own| {
+        files().any(|it| {
+            it.id != id
+                && it.contents.checksum == own.contents.checksum
+                && !names(id).is_disjoint(&names(it.id))
+        })
+    })
+}
+
 /// Returns whether two results of changing one object exclude each other.
 fn contradicts(before: &Object, one: Option<&Object>, other: Option<&Object>) -> bool {
     let is_written = |it: &Object| it.contents.checksum != before.contents.checksum;
     let is_moved = |it: &Object| it.links.is_disjoint(&before.links) && !it.links.is_empty();
     match (one, other) {
         (Some(one), Some(other)) => {
-            (is_written(one) && is_written(other))
+            (is_written(one)
+                && is_written(other)
+                && one.contents.checksum != other.contents.checksum)
                 || (is_moved(one) && is_moved(other) && one.links.is_disjoint(&other.links))
                 || BTreeSet::from([before.access, one.access, other.access]).len() == 3
         }

@@ -6,9 +6,9 @@ use files::{Files, Image, MemoryFiles};
 use model::Random;
 use replica::Operation;
 
-use super::interface::{Ledger, Message, Record, Request};
+use super::interface::{COMMON, Ledger, Message, Record, Request};
 use crate::interface::{Command, Founding, Reply};
-use crate::object::{Access, Kind, Link};
+use crate::object::{Access, Blob, Kind, Link};
 use crate::venus::{AttributeChange, Error, Keep, OpenMode, Replacement, Settings, Step, Venus};
 use crate::version::Id;
 
@@ -32,12 +32,24 @@ pub struct Client {
     calls: u64,
     /// The file that a program keeps open, and whether this client has removed it.
     held: Option<(Id, bool)>,
+    /// Whether a hoarded file has not fit into the cache.
+    has_forgone: bool,
 }
 
 impl Client {
     pub fn new(settings: Settings) -> Client {
         let (venus, ledger, failure, image, held) = Default::default();
-        Client { venus, ledger, failure, image, settings, starts: 0, calls: 0, held }
+        Client {
+            venus,
+            ledger,
+            failure,
+            image,
+            settings,
+            starts: 0,
+            calls: 0,
+            held,
+            has_forgone: false,
+        }
     }
 
     pub fn start(&mut self) {
@@ -61,6 +73,12 @@ impl Client {
         *self = Client { image, ledger, starts, ..Client::new(self.settings) };
     }
 
+    /// Gives up on the requests in flight, and returns the next one.
+    pub fn retry(&mut self) -> Option<Message> {
+        self.venus.as_mut()?.repeat_pull();
+        self.next_message()
+    }
+
     /// Returns the next request to the servers, if there is work.
     pub fn next_message(&mut self) -> Option<Message> {
         self.calls += 1;
@@ -80,6 +98,14 @@ impl Client {
                 Step::Upload(id, pieces) => {
                     Some(Message::Upload(call, id, pieces[0], venus.read_piece(pieces[0])?))
                 }
+                Step::Compare(_, pairs) => Some(Message::Compare(call, pairs[0])),
+                Step::Wait if venus.holds_pull() => {
+                    let Some((id, blob)) = venus.awaited().next() else {
+                        venus.resume_pull()?;
+                        continue;
+                    };
+                    Some(Message::Download(id, blob))
+                }
                 Step::Wait => None,
             });
         };
@@ -90,7 +116,13 @@ impl Client {
     pub fn handle(&mut self, message: Message) -> Option<Message> {
         let (latest, venus) = (self.starts << 32 | self.calls, self.venus.as_mut()?);
         let result = match message {
-            Message::Reply(call, reply) if call == latest => venus.receive(reply).map(drop),
+            Message::Reply(call, reply) if call == latest => {
+                receive(venus, reply, self.has_forgone)
+            }
+            Message::Compared(call, pair, is_equal) if call == latest => {
+                venus.note_compared(pair, is_equal);
+                Ok(())
+            }
             Message::Uploaded(call, piece) if call == latest => {
                 venus.note_uploaded(piece);
                 Ok(())
@@ -100,9 +132,17 @@ impl Client {
                 venus.receive(Reply::Version(version)).map(drop)
             }
             Message::Contents(id, blob, bytes) => {
-                let mut download = venus.begin_download(id, blob).ok()?;
-                let added = download.add(venus.files_mut(), &bytes);
-                return venus.end_download(download).and(added).err().and_then(|it| self.fail(&it));
+                let is_awaited = venus.holds_pull() && venus.awaited().any(|it| it.1 == blob);
+                match download(venus, id, blob, &bytes) {
+                    Err(error @ Error::Disk(_)) => Err(error),
+                    _ if !is_awaited => return None,
+                    Ok(()) => Ok(()),
+                    Err(_) => {
+                        venus.forgo(blob);
+                        self.has_forgone = true;
+                        Ok(())
+                    }
+                }
             }
             _ => return None,
         };
@@ -159,6 +199,7 @@ impl Client {
                 written?;
             }
             Request::List => return self.list().map(Some),
+            Request::Hoard(path) => self.venus()?.set_hoard([path.clone().into()].into())?,
             Request::Fsync => self.sync()?,
             Request::PowerCut { syncs, seed } => self.cut_power(*syncs, *seed)?,
             Request::Open(_) | Request::Disconnect => {}
@@ -169,6 +210,7 @@ impl Client {
 
     fn change_names(&mut self, request: &Request) -> Result<(), Error> {
         let before = self.venus()?.names().clone();
+        let held = self.held.and_then(|(id, _)| self.venus.as_ref()?.attributes(id));
         match request {
             Request::Mkdir(path) => {
                 let link = self.link(path)?;
@@ -177,6 +219,14 @@ impl Client {
             Request::Remove(path) => {
                 let (link, object) = (self.link(path)?, before.get(self.find(path)?));
                 self.venus()?.remove(&link, object.is_some_and(|it| it.is_folder()), 0)?;
+            }
+            Request::RemoveOutdated => {
+                let file = held.as_ref().ok_or(Error::NotFound)?;
+                if let Some(link) = file.links.first()
+                    && self.venus()?.is_outdated(file.id)
+                {
+                    self.venus()?.remove(link, false, 0)?;
+                }
             }
             Request::Move(from, to) => {
                 let (from, to) = (self.link(from)?, self.link(to)?);
@@ -206,7 +256,15 @@ impl Client {
         let after = self.venus()?.names().clone();
         for old in before.objects() {
             let links = after.get(old.id).map_or(0, |new| new.links.len());
-            self.ledger.replaced.extend((links < old.links.len()).then_some(old.contents.checksum));
+            // A program sees the version that is open. A repair discards a side as it is.
+            let is_removed = links == 0 && !matches!(request, Request::Repair(_));
+            let seen = match &held {
+                Some(held) if held.id == old.id && is_removed => held,
+                _ => &old,
+            };
+            if links < old.links.len() {
+                self.ledger.replaced.insert(seen.contents.checksum);
+            }
             if self.held.is_some_and(|(id, _)| id == old.id && links == 0) {
                 self.held = Some((old.id, true));
             }
@@ -226,8 +284,11 @@ impl Client {
         venus.close(id, OpenMode::Write)?;
         self.ledger.replaced.insert(old);
         written?;
-        self.ledger.closed.insert(new);
-        self.ledger.unsynced.insert(new);
+        // The ledger cannot tell equal contents apart.
+        if number != COMMON {
+            self.ledger.closed.insert(new);
+            self.ledger.unsynced.insert(new);
+        }
         Ok(())
     }
 
@@ -310,4 +371,23 @@ impl Client {
         self.failure.get_or_insert(error.to_string());
         None
     }
+}
+
+fn download(venus: &mut Venus<MemoryFiles>, id: Id, blob: Blob, bytes: &[u8]) -> Result<(), Error> {
+    let mut download = venus.begin_download(id, blob)?;
+    let added = download.add(venus.files_mut(), bytes);
+    venus.end_download(download).and(added)
+}
+
+/// Passes a reply on, and checks that a complete hoard stays so if the cache has room.
+fn receive(venus: &mut Venus<MemoryFiles>, reply: Reply, lacks_room: bool) -> Result<(), Error> {
+    let has_hoard = |venus: &Venus<MemoryFiles>| {
+        venus.names().blobs_below(venus.hoard()).iter().all(|(_, blob)| venus.is_cached(blob))
+    };
+    let had_hoard = has_hoard(venus);
+    venus.receive(reply)?;
+    if had_hoard && !lacks_room && !has_hoard(venus) {
+        return Err(Error::Disk("a hoarded file is not cached".into()));
+    }
+    Ok(())
 }

@@ -9,7 +9,7 @@ use replica::Operation;
 use serde::{Deserialize, Serialize};
 
 use crate::conflict::Side;
-use crate::interface::{Command, Query, Reply};
+use crate::interface::{BlobPair, Command, Query, Reply};
 use crate::object::{Blob, Piece};
 use crate::transaction::TransactionId;
 use crate::version::Id;
@@ -18,7 +18,10 @@ use crate::volume::Part;
 /// The files in GFS. Simulated files have one piece.
 pub type Blobs = BTreeMap<Blob, Vec<u8>>;
 
-/// Something that a program or a user does at a client. No two writes have the same number.
+/// The number that any client may write, so that contents are equal.
+pub const COMMON: u64 = 0;
+
+/// Something that a program or a user does at a client. Only [`COMMON`] is written twice.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Request {
     /// Creates or replaces a file, and closes it.
@@ -45,6 +48,9 @@ pub enum Request {
         syncs: u32,
         seed: u64,
     },
+    Hoard(String),
+    /// Removes the open file if a newer version has arrived, as a save by rename does.
+    RemoveOutdated,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -59,6 +65,8 @@ pub enum Message {
     Callback(u64),
     Download(Id, Blob),
     Contents(Id, Blob, Vec<u8>),
+    Compare(u64, BlobPair),
+    Compared(u64, BlobPair, bool),
 }
 
 /// The whole disk of a node.
@@ -103,6 +111,8 @@ impl Display for Request {
             Request::Chmod(path, mode) => write!(f, "chmod {path} {mode:o}"),
             Request::Repair(Some(side)) => write!(f, "repair {side}"),
             Request::Repair(None) => f.write_str("repair both"),
+            Request::Hoard(path) => write!(f, "hoard {path}"),
+            Request::RemoveOutdated => f.write_str("remove-outdated"),
             Request::List => f.write_str("list"),
             Request::Fsync => f.write_str("fsync"),
             Request::Disconnect => f.write_str("disconnect"),
@@ -119,6 +129,8 @@ impl Display for Message {
             Message::Upload(_, _, piece, _) => write!(f, "Upload {}", piece.blob.id),
             Message::Reply(_, reply) => reply.fmt(f),
             Message::Uploaded(_, piece) => write!(f, "Uploaded {}", piece.blob.id),
+            Message::Compare(_, [one, other]) => write!(f, "Compare {} {}", one.id, other.id),
+            Message::Compared(_, _, is_equal) => write!(f, "Compared equal={is_equal}"),
             Message::Watch(version) => write!(f, "Watch version={version}"),
             Message::Callback(version) => write!(f, "Callback version={version}"),
             Message::Download(_, blob) => write!(f, "Download {}", blob.id),

@@ -16,7 +16,7 @@ use crate::conflict::Side;
 use crate::venus::Settings;
 use crate::volume::Policy;
 use client::Client;
-use interface::Request;
+use interface::{COMMON, Request};
 use node::{Node, SERVER};
 use server::{Server, TICK};
 
@@ -104,7 +104,7 @@ impl Exhibit for Node {
             let mut client = Client::new(settings);
             client.start();
             let (d, e, f) = ("d".into(), "e".into(), String::from("f"));
-            let first = [Request::Mkdir(d), Request::Mkdir(e), Request::Write(f.clone(), 0)];
+            let first = [Request::Mkdir(d), Request::Mkdir(e), Request::Write(f.clone(), COMMON)];
             let requests = first.into_iter().filter(|_| index == 1).chain([Request::Read(f)]);
             for request in [Request::Fsync].into_iter().chain(requests).chain([Request::Fsync]) {
                 let mut next = client.serve(&request).1.or_else(|| client.next_message());
@@ -143,7 +143,7 @@ impl Exhibit for Node {
             |paths: &[&str]| paths[random.below(paths.len() as u64) as usize].to_string();
         let [file, other, folder, target] = [&FILES[..], &FILES, &FOLDERS, &FOLDERS].map(&mut pick);
         let number = count + 1;
-        let request = match random.below(40) {
+        let request = match random.below(50) {
             0..=7 => Request::Write(file, number),
             8..=10 => Request::Append(file, number),
             11..=12 => Request::Read(file),
@@ -163,6 +163,10 @@ impl Exhibit for Node {
             ),
             34 => Request::Fsync,
             35..=36 => Request::Disconnect,
+            37..=39 => Request::Write(file, COMMON),
+            40 => Request::Hoard(folder),
+            41..=42 => Request::Open("f".into()),
+            43..=46 => Request::RemoveOutdated,
             _ => Request::PowerCut {
                 syncs: random.below(8).saturating_sub(2) as u32,
                 seed: random.below(1000),

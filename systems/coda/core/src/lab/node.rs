@@ -113,9 +113,9 @@ impl Process for Node {
                 server.collect();
                 None
             }
-            Node::Client(client) => client
-                .next_message()
-                .or_else(|| Some(Message::Watch(client.venus.as_ref()?.version()))),
+            Node::Client(client) => {
+                client.retry().or_else(|| Some(Message::Watch(client.venus.as_ref()?.version())))
+            }
         });
         match timer {
             Timer::Connect => out.set(Timer::Connect, PAUSE),

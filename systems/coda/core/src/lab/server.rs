@@ -58,6 +58,10 @@ impl Server {
             Message::Download(id, blob) => {
                 Some(Message::Contents(id, blob, self.blobs.get(&blob)?.clone()))
             }
+            Message::Compare(call, pair) => {
+                let [one, other] = pair.map(|blob| self.blobs.get(&blob));
+                Some(Message::Compared(call, pair, one.is_some() && one == other))
+            }
             _ => None,
         }
     }
@@ -93,7 +97,9 @@ impl Server {
     }
 
     fn apply(&mut self, command: Command) -> Reply {
-        let Command::Commit(id) = command else { return self.volume.apply(command, self.time) };
+        let Command::Reintegrate { id, .. } = command else {
+            return self.volume.apply(command, self.time);
+        };
         let (before, version) = (self.volume.clone(), self.version());
         let reply = self.volume.apply(command, self.time);
         if self.version() != version && self.violation.is_none() {

@@ -3,8 +3,9 @@
 //! A merge never fails, so a conflict never blocks the changes after it. A change takes effect as
 //! its author saw it, which keeps the author's open files and later changes valid. Anything that it
 //! would destroy unseen stays, and is flagged. This file merges each object with its own past;
-//! `tree.rs` then makes one tree of the results.
+//! `tree.rs` then makes one tree of the results, and `equal.rs` unites what both sides made.
 
+mod equal;
 mod tree;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -13,12 +14,15 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use crate::conflict::{Conflict, ConflictKind, Side};
+use crate::interface::BlobPair;
 use crate::mutant::Mutant;
 use crate::namespace::Namespace;
 use crate::object::{Contents, Kind, Link, Object};
 use crate::rows::{Table, key};
 use crate::transaction::Change;
 use crate::version::{ClientId, Id};
+
+pub use equal::{comparison_key, follow_joins};
 
 /// The number of conflicts that one object keeps. Beyond it, the object is flagged already.
 const MAX_CONFLICTS: usize = 16;
@@ -39,12 +43,22 @@ pub struct Counters {
     names: u64,
 }
 
+/// The rules of a merge. An entry of the servers' log always replays by those of its format.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Rules {
+    /// Equal changes conflict, and times merge apart from contents.
+    Format1,
+    Current,
+}
+
 /// The result of a merge.
 pub struct Outcome {
     /// The former state of every object that the merge has touched.
     pub former: BTreeMap<Id, Option<Object>>,
-    /// Whether it has met a conflict.
-    pub has_conflicts: bool,
+    /// Whether it has met a conflict, or united two objects. Only the servers may do either.
+    pub is_contested: bool,
+    /// The blobs that it has taken for different, because nobody has compared them.
+    pub uncompared: BTreeSet<BlobPair>,
 }
 
 /// A merge in progress. The objects that it touches leave the namespace until its end.
@@ -60,6 +74,12 @@ struct Merge<'a> {
     /// The names that the client has chosen. Another object with such a name makes way.
     claims: BTreeSet<(Id, Link)>,
     found: BTreeMap<Id, BTreeSet<Conflict>>,
+    rules: Rules,
+    /// The directories that the client has made, or that return because it needs them. All their
+    /// entries are in `merged`.
+    new_directories: BTreeSet<Id>,
+    has_united: bool,
+    uncompared: BTreeSet<BlobPair>,
 }
 
 /// Merges valid changes. Of several changes of one object, the last one counts.
@@ -68,26 +88,46 @@ pub fn merge(
     client: ClientId,
     changes: impl Iterator<Item = Change>,
     counters: &mut Counters,
+    rules: Rules,
     mutant: Option<Mutant>,
 ) -> Outcome {
+    let changes = changes.map(|change| match rules {
+        Rules::Format1 => change,
+        Rules::Current => follow_joins(names, change),
+    });
     let changes = BTreeMap::from_iter(changes.filter_map(|change| Some((change.id()?, change))));
-    let (former, merged, removed, claims, found) = Default::default();
-    let mut merge =
-        Merge { names, client, counters, mutant, former, merged, removed, claims, found };
+    let mut merge = Merge {
+        names,
+        client,
+        counters,
+        mutant,
+        former: BTreeMap::new(),
+        merged: BTreeMap::new(),
+        removed: BTreeMap::new(),
+        claims: BTreeSet::new(),
+        found: BTreeMap::new(),
+        rules,
+        new_directories: BTreeSet::new(),
+        has_united: false,
+        uncompared: BTreeSet::new(),
+    };
     let copies =
         Vec::from_iter(changes.into_iter().filter_map(|(id, change)| merge.add(id, change)));
     copies.into_iter().for_each(|copy| merge.add_copy(copy));
     merge.connect_all();
+    if rules == Rules::Current {
+        merge.join_directories();
+    }
     merge.assign_names();
-    let Merge { names, former, merged, mut found, .. } = merge;
-    let has_conflicts = found.values().any(|conflicts| !conflicts.is_empty());
+    let Merge { names, former, merged, mut found, has_united, uncompared, .. } = merge;
+    let is_contested = has_united || found.values().any(|conflicts| !conflicts.is_empty());
     for (id, mut object) in merged {
         let new = found.remove(&id).filter(|_| mutant != Some(Mutant::SilentConflict));
         let room = MAX_CONFLICTS.saturating_sub(object.conflicts.len());
         object.conflicts.extend(new.into_iter().flatten().take(room));
         names.insert(&object);
     }
-    Outcome { former, has_conflicts }
+    Outcome { former, is_contested, uncompared }
 }
 
 impl Merge<'_> {
@@ -101,7 +141,7 @@ impl Merge<'_> {
             return None;
         }
         match (before, after, self.take(id)) {
-            (None, Some(after), None) => self.keep_with_names(after),
+            (None, Some(after), None) => self.keep_as_new(after),
             (Some(before), Some(after), None) => self.revive(&before, after),
             (_, None, None) | (None, None, _) => {}
             (Some(before), None, Some(current)) => {
@@ -177,17 +217,41 @@ impl Merge<'_> {
         merged.modified = choose(before.modified, after.modified, current.modified);
         merged.changed = choose(before.changed, after.changed, current.changed);
         merged.conflicts = combine_sets(&before.conflicts, &after.conflicts, &current.conflicts);
-        let is_written = after.contents != before.contents;
-        if is_written {
-            merged.contents = after.contents.clone();
-        }
-        let is_concurrent = is_written
-            && !after.contents.version.descends_from(&current.contents.version)
-            && self.mutant != Some(Mutant::LastWriterWins);
-        let link = merged.links.first().cloned().filter(|_| is_concurrent);
+        let is_concurrent = self.combine_contents(before, after, &current, &mut merged);
+        let link = if is_concurrent { merged.links.first().cloned() } else { None };
         self.merged.insert(id, merged);
         self.claims.extend(link.clone().map(|link| (id, link)));
         link.map(|link| Object { links: [link].into(), ..current })
+    }
+
+    /// Applies the client's write, if any. Returns whether the current version needs a copy.
+    fn combine_contents(
+        &mut self,
+        before: &Object,
+        after: &Object,
+        current: &Object,
+        merged: &mut Object,
+    ) -> bool {
+        if after.contents == before.contents {
+            // Programs such as rsync take the time for the name of a version.
+            if self.rules == Rules::Current && current.contents != before.contents {
+                merged.modified = current.modified;
+            }
+            return false;
+        }
+        merged.contents = after.contents.clone();
+        if self.rules == Rules::Current {
+            merged.modified = after.modified;
+            // Only an expired removal takes the version from a file. The write contradicts it.
+            if current.contents == Contents::default() && before.contents != current.contents {
+                merged.conflicts.retain(|it| it.kind != ConflictKind::Expired);
+                let kind = ConflictKind::Removed(Side::Earlier);
+                self.flag(merged.id, self.conflict(kind, ClientId::default()));
+            }
+        }
+        !after.contents.version.descends_from(&current.contents.version)
+            && self.mutant != Some(Mutant::LastWriterWins)
+            && !self.are_equal(&current.contents, &after.contents)
     }
 
     /// Applies the names that the client has added and removed.
@@ -233,6 +297,13 @@ impl Merge<'_> {
         self.merged.insert(id, Object { id, writer, conflicts: BTreeSet::new(), ..version });
     }
 
+    fn keep_as_new(&mut self, object: Object) {
+        if object.is_folder() {
+            self.new_directories.insert(object.id);
+        }
+        self.keep_with_names(object);
+    }
+
     fn keep_with_names(&mut self, object: Object) {
         self.claims.extend(object.links.iter().map(|link| (object.id, link.clone())));
         self.merged.insert(object.id, object);
@@ -242,6 +313,15 @@ impl Merge<'_> {
         let current = self.names.remove(id);
         self.former.entry(id).or_insert_with(|| current.clone());
         current
+    }
+
+    /// Withdraws the flags of removals that this merge has given to an object.
+    fn unflag_removal(&mut self, id: Id) {
+        self.found.entry(id).or_default().retain(|it| !is_removal(it));
+    }
+
+    fn get(&self, id: Id) -> Option<Object> {
+        self.merged.get(&id).cloned().or_else(|| self.names.get(id))
     }
 
     fn conflict(&self, kind: ConflictKind, earlier: ClientId) -> Conflict {
@@ -266,4 +346,8 @@ fn combine_sets<T: Ord + Clone>(
 ) -> BTreeSet<T> {
     let kept = current.iter().filter(|it| after.contains(it) || !before.contains(it));
     kept.chain(after.difference(before)).cloned().collect()
+}
+
+fn is_removal(conflict: &Conflict) -> bool {
+    matches!(conflict.kind, ConflictKind::Removed(_))
 }

@@ -4,10 +4,10 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use super::Merge;
+use super::{Merge, is_removal};
 use crate::conflict::{Conflict, ConflictKind, Side, beside};
 use crate::mutant::Mutant;
-use crate::object::{Link, Object};
+use crate::object::Link;
 use crate::version::{ClientId, Id};
 
 /// What the walks towards the root have found.
@@ -59,6 +59,9 @@ impl Merge<'_> {
             displaced.extend((holder != id).then(|| (id, link.clone(), holder)));
         }
         for (id, link, holder) in displaced {
+            if self.drop_duplicate(id, holder) {
+                continue;
+            }
             let free = loop {
                 self.counters.names += 1;
                 let free = beside(&link, self.counters.names);
@@ -69,7 +72,7 @@ impl Merge<'_> {
             self.relink(id, &link, free);
             // An editor replaces a file by a rename. That is one conflict, and not also a removal.
             for side in [id, holder] {
-                self.found.entry(side).or_default().retain(|it| !is_removal(it));
+                self.unflag_removal(side);
             }
             let former = self.former.get(&id).and_then(Option::as_ref);
             let earlier = former.unwrap_or(&self.merged[&id]).writer;
@@ -120,7 +123,7 @@ impl Merge<'_> {
         let Some((folder, conflict)) = self.removed.remove(&id) else { return };
         self.take(id);
         match conflict.kind {
-            ConflictKind::Removed(Side::Earlier) => self.keep_with_names(folder),
+            ConflictKind::Removed(Side::Earlier) => self.keep_as_new(folder),
             _ => _ = self.merged.insert(id, folder),
         }
         walks.restored.insert(id, conflict);
@@ -164,12 +167,4 @@ impl Merge<'_> {
             object.links.insert(to);
         }
     }
-
-    fn get(&self, id: Id) -> Option<Object> {
-        self.merged.get(&id).cloned().or_else(|| self.names.get(id))
-    }
-}
-
-fn is_removal(conflict: &Conflict) -> bool {
-    matches!(conflict.kind, ConflictKind::Removed(_))
 }

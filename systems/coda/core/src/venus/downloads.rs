@@ -1,23 +1,17 @@
-//! The ways in which blobs enter and leave the cache: downloads, the hoard and eviction.
+//! The ways in which blobs enter and leave the cache: downloads and eviction.
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use bytes::Bytes;
 use files::Files;
 
 use super::cache::{self, Prefix};
 use super::state::{Cached, Record};
 use super::{Error, Venus};
 use crate::mutant::Mutant;
-use crate::namespace::Namespace;
 use crate::object::{Blob, PIECE_BYTES, Piece};
 use crate::version::Id;
-
-/// The number of hoarded paths. Each eviction resolves them all.
-const MAX_HOARDED_PATHS: usize = 10_000;
 
 /// The share of the cache that an eviction frees beyond the need: one in this many bytes.
 const SPARE: u64 = 16;
@@ -81,7 +75,7 @@ impl<F: Files> Venus<F> {
             true if received.checksum != cached.blob.checksum => {
                 Err(Error::Disk("GFS has other bytes than were written".into()))
             }
-            true if !self.is_cached(&cached.blob) && self.state.needs(&cached) => {
+            true if !self.is_cached(&cached.blob) && self.needs(&cached) => {
                 self.record(Record::Downloaded(cached))
             }
             _ => Ok(()),
@@ -122,25 +116,6 @@ impl<F: Files> Venus<F> {
         self.read_exactly(entry.cached.file, piece.range().start, piece.size())
     }
 
-    /// Returns the paths of the trees that stay in the cache.
-    pub fn hoard(&self) -> &BTreeSet<Bytes> {
-        &self.state.hoard
-    }
-
-    /// Replaces those paths.
-    ///
-    /// # Errors
-    /// Fails if new paths do not fit into the cache.
-    pub fn set_hoard(&mut self, paths: BTreeSet<Bytes>) -> Result<(), Error> {
-        let bytes = || self.names().blobs_below(&paths).iter().map(|it| it.1.size).sum::<u64>();
-        if !paths.is_subset(self.hoard())
-            && (paths.len() > MAX_HOARDED_PATHS || bytes() > self.settings.limit)
-        {
-            return Err(Error::TooLarge);
-        }
-        self.record(Record::Hoard(paths))
-    }
-
     /// Checks a blob when it is first used after a start. A damaged one leaves the cache.
     pub(super) fn verify(&mut self, blob: Blob) -> Result<(), Error> {
         if self.is_intact(blob)? {
@@ -167,8 +142,7 @@ impl<F: Files> Venus<F> {
         if self.cache.bytes + bytes <= limit {
             return Ok(());
         }
-        let hoarded =
-            BTreeSet::from_iter(self.hoard().iter().filter_map(|it| self.names().resolve(it)));
+        let hoarded = self.names().resolve_all(self.hoard());
         let mut next = 0;
         while self.cache.bytes + bytes > limit - limit / SPARE
             && let Some((&used, &blob)) = self.cache.by_use.range(next..).next()
@@ -178,26 +152,12 @@ impl<F: Files> Venus<F> {
             let is_dirty = self.state.is_dirty(blob) && !self.has(Mutant::EvictsDirty);
             if entry.pins == 0
                 && !is_dirty
+                && !self.arrivals.wanted.contains_key(&entry.cached.blob)
                 && !self.names().is_within(entry.cached.object, &hoarded)
             {
                 self.cache.remove(blob);
             }
         }
         if self.cache.bytes + bytes <= limit || bytes == 0 { Ok(()) } else { Err(Error::NoSpace) }
-    }
-}
-
-impl Namespace {
-    /// Returns the files with contents at or below some paths.
-    pub fn blobs_below(&self, paths: &BTreeSet<Bytes>) -> BTreeSet<(Id, Blob)> {
-        let objects =
-            paths.iter().filter_map(|path| self.resolve(path)).flat_map(|top| self.tree(top));
-        objects.filter_map(|object| Some((object.id, object.contents.blob()?))).collect()
-    }
-
-    fn is_within(&self, id: Id, tops: &BTreeSet<Id>) -> bool {
-        let links = self.get(id).filter(|_| !tops.is_empty()).into_iter().flat_map(|it| it.links);
-        tops.contains(&id)
-            || links.flat_map(|it| self.ancestors(it.parent)).any(|it| tops.contains(&it.id))
     }
 }

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use files::Files;
 
 use super::cache::{self, Cache, Prefix};
+use super::hoard::Arrivals;
 use super::journal::{self, Journal};
 use super::reintegration::Progress;
 use super::state::{Record, State};
@@ -53,6 +54,8 @@ impl<F: Files> Venus<F> {
         };
         let (mut state, mut blobs) = (State::default(), Vec::new());
         let mut read = BTreeMap::<u64, Prefix>::new();
+        // A pull gives a blob to another object when it becomes a conflict copy.
+        let mut owners = BTreeMap::new();
         'records: for (record, is_durable) in records {
             let is_trusted = is_durable || settings.mutant == Some(Mutant::TrustsJournal);
             for cached in record.cached().iter().filter(|_| !is_trusted) {
@@ -61,7 +64,14 @@ impl<F: Files> Venus<F> {
                 }
             }
             blobs.extend_from_slice(record.cached());
+            if let Record::Pulled { objects, .. } = &record {
+                let pulled = objects.values().flatten();
+                owners.extend(pulled.filter_map(|it| Some((it.contents.blob()?.id, it.id))));
+            }
             state.apply(record);
+        }
+        for cached in &mut blobs {
+            cached.object = owners.get(&cached.blob.id).copied().unwrap_or(cached.object);
         }
         let mut cache = Cache::default();
         cache.last_file = present.last().copied().unwrap_or(0);
@@ -71,10 +81,21 @@ impl<F: Files> Venus<F> {
         cache.unsynced.retain(|file| read.contains_key(file));
         cache.unused =
             present.into_iter().filter(|it| !cache.uses(*it)).map(|it| (it, 0)).collect();
-        let (progress, journal) = (Progress::new(), Journal::default());
+        let (progress, journal) = (Progress::default(), Journal::default());
         let (open, rewritten, failure) = Default::default();
-        let mut venus =
-            Venus { files, settings, state, journal, cache, open, rewritten, progress, failure };
+        let mut venus = Venus {
+            files,
+            settings,
+            state,
+            journal,
+            cache,
+            open,
+            rewritten,
+            last_seen: BTreeMap::new(),
+            progress,
+            arrivals: Arrivals::default(),
+            failure,
+        };
         // The limit may be lower than before.
         _ = venus.make_room(0);
         venus.compact()?;

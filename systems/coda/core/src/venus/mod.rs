@@ -11,9 +11,11 @@ mod cache;
 mod downloads;
 mod durability;
 mod error;
+mod hoard;
 mod journal;
 mod names;
 mod open_files;
+mod outdated;
 mod reintegration;
 mod repair;
 mod state;
@@ -25,13 +27,15 @@ use files::Files;
 
 use crate::mutant::Mutant;
 use crate::namespace::Namespace;
+use crate::object::Contents;
 use crate::transaction::{Change, Identity, PART_BYTES};
 use crate::version::Id;
 use cache::Cache;
+use hoard::Arrivals;
 use journal::Journal;
 use open_files::OpenFile;
 use reintegration::Progress;
-use state::{Record, State};
+use state::{Cached, Record, State};
 
 pub use downloads::Download;
 pub use durability::SyncPlan;
@@ -53,7 +57,10 @@ pub struct Venus<F> {
     open: BTreeMap<Id, OpenFile>,
     /// The files that another client has written since they were last opened here.
     rewritten: BTreeSet<Id>,
+    /// The version that programs had open when a newer one arrived, until the next open.
+    last_seen: BTreeMap<Id, Contents>,
     progress: Progress,
+    arrivals: Arrivals,
     /// The error of a sync. Nobody knows what the disk has after it, so nothing more is written.
     failure: Option<String>,
 }
@@ -166,9 +173,13 @@ impl<F: Files> Venus<F> {
     /// Drops a blob from the cache, unless something needs it.
     fn release(&mut self, blob: Id) {
         let entry = self.cache.entries.get(&blob);
-        if entry.is_some_and(|it| it.pins == 0 && !self.state.needs(&it.cached)) {
+        if entry.is_some_and(|it| it.pins == 0 && !self.needs(&it.cached)) {
             self.cache.remove(blob);
         }
+    }
+
+    fn needs(&self, cached: &Cached) -> bool {
+        self.state.needs(cached) || self.arrivals.wanted.contains_key(&cached.blob)
     }
 
     fn has(&self, mutant: Mutant) -> bool {

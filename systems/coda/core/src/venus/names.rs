@@ -114,6 +114,7 @@ impl<F: Files> Venus<F> {
         let (mut edit, id) = (self.begin_edit(), self.lookup(link)?.ok_or(Error::NotFound)?);
         self.check_removable(id, is_folder)?;
         self.unlink(&mut edit, id, link, now)?;
+        self.base_removal(&mut edit, id);
         self.end_edit(edit)
     }
 
@@ -136,6 +137,7 @@ impl<F: Files> Venus<F> {
             (Some(other), Replacement::Replace) => {
                 self.check_removable(other, self.names().get(id).is_some_and(|it| it.is_folder()))?;
                 self.unlink(&mut edit, other, to, now)?;
+                self.base_removal(&mut edit, other);
             }
             (None, Replacement::Exchange) => return Err(Error::NotFound),
             (None, _) => {}
@@ -163,10 +165,23 @@ impl<F: Files> Venus<F> {
             object.modified = change.modified.unwrap_or(object.modified);
             object.changed = now;
         };
+        let file = self.open.get(&id).map_or(id, |open| open.object.id);
         let mut edit = self.begin_edit();
-        match self.change(&mut edit, id, now).map(set) {
-            Ok(()) => self.end_edit(edit)?,
-            Err(error) => set(&mut self.open.get_mut(&id).ok_or(error)?.object),
+        match self.change(&mut edit, file, now) {
+            Ok(object) => {
+                let modified = object.modified;
+                set(object);
+                // The time is meant for the version that the program sees.
+                if self.is_outdated(id) {
+                    object.modified = modified;
+                }
+                self.end_edit(edit)?;
+            }
+            Err(_) if self.open.contains_key(&id) => {}
+            Err(error) => return Err(error),
+        }
+        if let Some(open) = self.open.get_mut(&id) {
+            set(&mut open.object);
         }
         if let Some(draft) = self.open.get_mut(&id).and_then(|it| it.draft.as_mut()) {
             (draft.modified, draft.changed) = (change.modified.unwrap_or(draft.modified), now);

@@ -27,18 +27,22 @@ pub enum OpenMode {
     Truncate,
 }
 
-/// The state that all handles of one file share.
+/// The state that all handles of one version of a file share.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct OpenFile {
     handles: u32,
     writers: u32,
-    /// The file with the contents that the handles see. Its other fields count once it is removed.
+    /// The file with the contents that the handles see. Its times count once it is outdated, and
+    /// its other fields once it is removed.
     pub object: Object,
     pub draft: Option<Draft>,
     /// The blob that stays in the cache for the handles.
     pinned: Option<Id>,
     /// Whether this client has removed it, so that nobody wants its writes.
     is_unlinked: bool,
+    /// Whether the kernel may still have pages of another version. Only a close proves that an
+    /// open has ended, and has dropped them.
+    has_old_pages: bool,
 }
 
 /// Contents that are being written.
@@ -52,14 +56,24 @@ pub struct Draft {
     pub changed: Time,
 }
 
+impl OpenFile {
+    /// Returns whether a handle can write, or has left writes.
+    pub fn is_written(&self) -> bool {
+        self.writers > 0 || self.draft.is_some()
+    }
+}
+
 impl<F: Files> Venus<F> {
     /// Returns an object as `stat` shows it. One that is open and removed has no links.
     pub fn attributes(&self, id: Id) -> Option<Object> {
-        let (object, Some(open)) = (self.names().get(id), self.open.get(&id)) else {
-            return self.names().get(id);
-        };
+        let Some(open) = self.open.get(&id) else { return self.names().get(id) };
+        let object = self.names().get(open.object.id);
         let mut object = object.unwrap_or(Object { links: BTreeSet::new(), ..open.object.clone() });
-        object.contents = open.object.contents.clone();
+        if object.contents != open.object.contents {
+            object.contents = open.object.contents.clone();
+            object.modified = open.object.modified;
+            object.changed = open.object.changed;
+        }
         if let Some(draft) = &open.draft {
             (object.contents.size, object.modified) = (draft.size, draft.modified);
             object.changed = object.changed.max(draft.changed);
@@ -67,16 +81,20 @@ impl<F: Files> Venus<F> {
         Some(object)
     }
 
-    /// Adds a handle. All handles then see the newest version, unless one of the others can write.
+    /// Adds a handle. It shares the version of the others with this id, or else gets the newest.
     /// Returns whether that may be another version than programs have read before.
     ///
     /// # Errors
     /// Fails with [`Error::NotCached`] if the contents must be downloaded first.
     pub fn open(&mut self, id: Id, mode: OpenMode, now: Time) -> Result<bool, Error> {
-        let is_held = self.open.get(&id).is_some_and(|it| it.writers > 0 || it.draft.is_some());
+        let is_detached = self.open.get(&id).is_some_and(|it| it.object.id != id);
+        if is_detached && mode != OpenMode::Read {
+            return Err(Error::Stale);
+        }
+        let is_held = self.open.get(&id).is_some_and(OpenFile::is_written) || self.is_outdated(id);
         let newest = self.names().get(id).filter(|_| !is_held);
         let is_rewritten = newest.is_some() && self.rewritten.contains(&id);
-        let object =
+        let mut object =
             newest.or_else(|| Some(self.open.get(&id)?.object.clone())).ok_or(Error::Stale)?;
         if object.kind != Kind::File {
             return Err(if object.is_folder() { Error::IsFolder } else { Error::Invalid });
@@ -85,13 +103,28 @@ impl<F: Files> Venus<F> {
         blob.iter().try_for_each(|blob| self.verify(*blob))?;
         let empty =
             (mode == OpenMode::Truncate).then(|| self.cache.create(&mut self.files)).transpose()?;
+        // A program that empties the file does not see the newest version either.
+        if let Some(seen) = self.last_seen.remove(&id)
+            && mode == OpenMode::Truncate
+        {
+            object.contents = seen;
+        }
         let (draft, pinned, is_unlinked) = (None, None, false);
-        let new =
-            OpenFile { handles: 0, writers: 0, object: object.clone(), draft, pinned, is_unlinked };
+        let new = OpenFile {
+            handles: 0,
+            writers: 0,
+            object: object.clone(),
+            draft,
+            pinned,
+            is_unlinked,
+            has_old_pages: false,
+        };
         let open = self.open.entry(id).or_insert(new);
         open.object = object;
         open.handles += 1;
         open.writers += u32::from(mode != OpenMode::Read);
+        open.has_old_pages |= is_rewritten && self.rewritten.remove(&id);
+        let has_old_pages = open.has_old_pages;
         if let Some(file) = empty {
             self.set_draft(
                 id,
@@ -100,7 +133,7 @@ impl<F: Files> Venus<F> {
         } else if !is_held {
             self.pin(id, blob.map(|it| it.id));
         }
-        Ok(is_rewritten && self.rewritten.remove(&id))
+        Ok(has_old_pages)
     }
 
     /// Returns `length` bytes of an open file, or fewer at its end.
@@ -207,10 +240,12 @@ impl<F: Files> Venus<F> {
         let stored = if may_have_written { self.store(id) } else { Ok(false) };
         let open = self.open.get_mut(&id).ok_or(Error::Stale)?;
         open.handles -= 1;
+        open.has_old_pages = false;
         open.writers -= u32::from(mode != OpenMode::Read);
         if open.handles > 0 {
             return stored.map(|_| false);
         }
+        self.note_last_seen(id);
         self.pin(id, None);
         let draft = self.open.remove(&id).and_then(|it| it.draft);
         draft.iter().for_each(|draft| self.cache.end_writing(draft.file));
@@ -225,8 +260,11 @@ impl<F: Files> Venus<F> {
     /// Keeps the last attributes of a removed file for its handles.
     pub(super) fn note_removal(&mut self, object: Object, is_own: bool) {
         self.rewritten.remove(&object.id);
+        self.last_seen.remove(&object.id);
+        self.keep_times(&object);
         if let Some(open) = self.open.get_mut(&object.id) {
-            open.object = Object { contents: open.object.contents.clone(), ..object };
+            open.object.links = object.links;
+            open.object.access = object.access;
             open.is_unlinked = is_own;
         }
     }

@@ -3,7 +3,7 @@
 //! A driver asks for the next [`Step`], carries it out, and passes the result back. After a failure
 //! it simply asks again. It has one request in flight, and passes on no reply to an older one.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use files::Files;
@@ -11,9 +11,10 @@ use replica::Operation;
 
 use super::state::{Objects, Record};
 use super::{Error, Venus};
-use crate::interface::{Command, Cursor, Page, Query, Refusal, Reply};
-use crate::merge::{Counters, merge};
+use crate::interface::{BlobPair, Command, Cursor, Page, Query, Refusal, Reply};
+use crate::merge::{Counters, Rules, merge};
 use crate::mutant::Mutant;
+use crate::namespace::Namespace;
 use crate::object::{Blob, Link, Object, Piece};
 use crate::transaction::{Change, Identity, TransactionId};
 use crate::version::Id;
@@ -32,8 +33,10 @@ pub enum Step {
     Call(Operation<Command, Query>),
     /// Store these pieces in GFS in any order, and pass each to [`Venus::note_uploaded`].
     Upload(TransactionId, Vec<Piece>),
-    /// Wait for a change or a callback.
+    /// Wait for a change, a callback, or the downloads of a [held pull](Venus::holds_pull).
     Wait,
+    /// Compare the bytes of these blobs in GFS, and pass each result to [`Venus::note_compared`].
+    Compare(TransactionId, Vec<BlobPair>),
 }
 
 /// The names and attributes that a pull or a repair has changed, which the kernel must forget.
@@ -43,10 +46,12 @@ pub struct Invalidations {
     pub objects: Vec<Id>,
     /// The names that have come or gone.
     pub links: Vec<Link>,
+    /// The directories that have taken the place of one that this client made, each with that one.
+    pub joined: BTreeMap<Id, Id>,
 }
 
 /// The place in the work with the servers. A crash loses it, which only repeats some steps.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Progress {
     /// The length of the journal that must be durable before the sealed transaction may leave.
     unsynced_seal: Option<u64>,
@@ -54,9 +59,13 @@ pub struct Progress {
     staged: u32,
     /// Its pieces that GFS may lack, once they are listed.
     uploads: Option<BTreeSet<Piece>>,
+    /// The pairs of blobs about which the servers have asked, with the results so far.
+    comparisons: BTreeMap<BlobPair, Option<bool>>,
     /// The newest version that the volume is known to have, or `None` if it has to be asked.
     newest: Option<u64>,
     pull: Option<Pull>,
+    /// A pull that has all its pages, and waits for hoarded files. A transaction drops it.
+    held: Option<Pull>,
     /// Whether a pull has ended since the last transaction. The two take turns.
     has_pulled: bool,
     /// Whether that pull was dropped, because it conflicts with the log.
@@ -81,14 +90,23 @@ impl Invalidations {
 }
 
 impl Progress {
-    pub fn new() -> Progress {
-        let (unsynced_seal, staged, uploads, newest, pull, has_pulled, is_blocked) =
-            Default::default();
-        Progress { unsynced_seal, staged, uploads, newest, pull, has_pulled, is_blocked }
-    }
-
     pub fn note_durable(&mut self, length: u64) {
         self.unsynced_seal.take_if(|needed| *needed <= length);
+    }
+
+    fn commit_step(&self, id: TransactionId) -> Step {
+        let mut open = Vec::new();
+        let mut comparisons = Vec::new();
+        for (pair, result) in &self.comparisons {
+            match result {
+                Some(is_equal) => comparisons.push((*pair, *is_equal)),
+                None => open.push(*pair),
+            }
+        }
+        if !open.is_empty() {
+            return Step::Compare(id, open);
+        }
+        Step::Call(Operation::Update(Command::Reintegrate { id, comparisons }))
     }
 }
 
@@ -113,8 +131,8 @@ impl<F: Files> Venus<F> {
                 self.record(Record::Sealed(self.settings.part_bytes))?;
                 // A power cut must not make the client forget a transaction that the servers have.
                 let needed = Some(self.journal.length).filter(|_| !self.has(Mutant::SendsUnsynced));
-                self.progress = Progress { unsynced_seal: needed, ..Progress::new() };
-            } else if is_behind && !(is_blocked && has_log) {
+                self.progress = Progress { unsynced_seal: needed, ..Progress::default() };
+            } else if is_behind && !self.holds_pull() && !(is_blocked && has_log) {
                 self.progress.pull = Some(Pull::after(self.state.version));
             }
         }
@@ -139,6 +157,9 @@ impl<F: Files> Venus<F> {
                 self.progress.newest = self.progress.newest.map(|it| it.max(version))
             }
             Reply::Staged(parts) => self.progress.staged = parts,
+            Reply::Compare(pairs) => {
+                self.progress.comparisons = pairs.into_iter().map(|pair| (pair, None)).collect();
+            }
             Reply::Committed => self.acknowledge()?,
             Reply::TooOld => self.progress.pull = self.progress.pull.take().map(|_| Pull::after(0)),
             _ => {}
@@ -149,6 +170,35 @@ impl<F: Files> Venus<F> {
     /// Notes that GFS has a piece.
     pub fn note_uploaded(&mut self, piece: Piece) {
         self.progress.uploads.iter_mut().for_each(|uploads| _ = uploads.remove(&piece));
+    }
+
+    /// Notes whether two blobs have the same bytes. One that GFS lacks equals no other.
+    pub fn note_compared(&mut self, pair: BlobPair, is_equal: bool) {
+        if let Some(result) = self.progress.comparisons.get_mut(&pair) {
+            *result = Some(is_equal);
+        }
+    }
+
+    /// Returns whether a pull waits for the [awaited](Venus::awaited) downloads. A driver makes
+    /// them beside its steps, and then resumes or repeats the pull.
+    pub fn holds_pull(&self) -> bool {
+        self.progress.held.is_some()
+    }
+
+    /// Lets the held pull take effect, unless it still awaits a download.
+    ///
+    /// # Errors
+    /// Fails if the journal cannot be written.
+    pub fn resume_pull(&mut self) -> Result<Invalidations, Error> {
+        match (self.identity(), self.progress.held.take()) {
+            (Some(identity), Some(pull)) => self.conclude(identity, pull),
+            _ => Ok(Invalidations::default()),
+        }
+    }
+
+    /// Drops the held pull after a download has failed. The volume may have newer versions by now.
+    pub fn repeat_pull(&mut self) {
+        self.progress.held = None;
     }
 
     /// Notes that callbacks may have been lost, so that the next step asks the servers.
@@ -188,7 +238,7 @@ impl<F: Files> Venus<F> {
         let uploads = self.progress.uploads.get_or_insert_with(all);
         Some(match Vec::from_iter(uploads.iter().copied().take(UPLOADS_AT_ONCE)) {
             pieces if pieces.is_empty() || self.has(Mutant::CommitsEarly) => {
-                Step::Call(Operation::Update(Command::Commit(transaction.id)))
+                self.progress.commit_step(transaction.id)
             }
             pieces => Step::Upload(transaction.id, pieces),
         })
@@ -199,7 +249,7 @@ impl<F: Files> Venus<F> {
         let blobs = Vec::from_iter(transaction.changes().filter_map(Change::new_blob));
         self.record(Record::Acknowledged)?;
         blobs.iter().for_each(|blob| self.release(blob.id));
-        self.progress = Progress::new();
+        self.progress = Progress::default();
         Ok(())
     }
 
@@ -216,31 +266,50 @@ impl<F: Files> Venus<F> {
             self.progress.pull = Some(pull);
             return Ok(Invalidations::default());
         }
+        self.progress.newest = self.progress.newest.max(Some(pull.cursor.after));
+        self.progress.has_pulled = true;
+        self.conclude(identity, pull)
+    }
+
+    /// Installs, holds or drops a pull that has all its pages.
+    fn conclude(&mut self, identity: Identity, pull: Pull) -> Result<Invalidations, Error> {
         let version = pull.cursor.after;
-        let rebased = self.rebase(identity, pull);
-        self.progress.newest = self.progress.newest.max(Some(version));
-        (self.progress.has_pulled, self.progress.is_blocked) = (true, rebased.is_none());
-        match rebased.filter(|_| version != self.state.version) {
-            Some((objects, log)) => self.install(version, objects, log),
-            None => Ok(Invalidations::default()),
+        let rebased = self.rebase(identity, &pull);
+        self.progress.is_blocked = rebased.is_none();
+        if let Some((objects, log)) = rebased
+            && version != self.state.version
+        {
+            self.expect_arrivals(&objects);
+            if self.awaited().next().is_none() || self.has(Mutant::ShowsBeforeDownload) {
+                return self.install(version, objects, log);
+            }
+            self.progress.held = Some(pull);
         }
+        Ok(Invalidations::default())
     }
 
     /// Merges the log into the new state of the volume, as the servers would. Returns the objects
     /// that may change, and the new log. Only the servers handle conflicts, so with one it returns
     /// `None`, and the pull is repeated after the log has been sent.
-    fn rebase(&self, identity: Identity, pull: Pull) -> Option<(Objects, Objects)> {
+    fn rebase(&self, identity: Identity, pull: &Pull) -> Option<(Objects, Objects)> {
         let mut base = self.state.log.clone();
         if pull.is_complete {
             base.values_mut().for_each(|object| *object = None);
             base.extend(self.names().objects().map(|object| (object.id, None)));
         }
-        base.extend(pull.objects);
+        base.extend(pull.objects.iter().map(|(id, object)| (*id, object.clone())));
         let mut names = self.names().clone();
         names.update(base.iter().map(|(id, object)| (*id, object.as_ref())));
         let changes = self.state.changes();
-        let outcome = merge(&mut names, identity.client, changes, &mut Counters::default(), None);
-        if outcome.has_conflicts {
+        let outcome = merge(
+            &mut names,
+            identity.client,
+            changes,
+            &mut Counters::default(),
+            Rules::Current,
+            None,
+        );
+        if outcome.is_contested {
             return None;
         }
         let log = outcome.former.into_iter().filter(|(id, former)| names.get(*id) != *former);
@@ -266,6 +335,12 @@ impl<F: Files> Venus<F> {
                 entry.cached.object = id;
             }
             blobs.extend(blob(&old));
+            if self.is_outdated(id) {
+                // The next lookup of the file decides which version it leads to.
+                changed.links.extend(new.iter().flat_map(|it| it.links.iter().cloned()));
+                old.iter().for_each(|old| self.keep_times(old));
+            }
+            old.iter().for_each(|old| self.note_successors(old));
             match (old, new) {
                 (Some(old), None) => self.note_removal(old, false),
                 (Some(old), Some(new)) if old.contents == new.contents => {}
@@ -275,6 +350,39 @@ impl<F: Files> Venus<F> {
             }
         }
         blobs.iter().for_each(|blob| self.release(blob.id));
+        self.expect_arrivals(&Objects::new());
+        self.find_joins(&former, &mut changed);
         Ok(changed)
+    }
+
+    /// Finds the directories of this client that have joined others. Programs stay in them, so
+    /// the kernel keeps the names that lead to them and through them.
+    fn find_joins(&self, former: &Namespace, changed: &mut Invalidations) {
+        let names = self.names();
+        let own = self.identity().map(|it| it.client);
+        let gone = changed
+            .objects
+            .iter()
+            .filter(|id| Some(id.client()) == own && names.get(**id).is_none());
+        for old in gone.filter_map(|id| former.get(*id)).filter(Object::is_folder) {
+            if let Some(link) = old.links.first()
+                && let Some(new) = names.resolve(&former.path(link)).and_then(|id| names.get(id))
+                && new.is_folder()
+                && former.get(new.id).is_none()
+            {
+                changed.joined.insert(new.id, old.id);
+            }
+        }
+        if changed.joined.is_empty() {
+            return;
+        }
+        for (new, old) in &changed.joined {
+            changed.links.extend(former.entries(*old).map(|(name, _)| Link::new(*new, name)));
+        }
+        let before = |id| changed.joined.get(&id).copied().unwrap_or(id);
+        changed.links.retain(|link| {
+            let old = former.lookup(&Link { parent: before(link.parent), ..link.clone() });
+            names.lookup(link).is_none_or(|new| self.is_outdated(new) || old != Some(before(new)))
+        });
     }
 }

@@ -54,7 +54,7 @@ pub struct Edit {
     pub objects: Objects,
     pub counter: u64,
     pub written: Option<Cached>,
-    /// The contents on which a write is based, if newer ones have arrived while its file was open.
+    /// The contents on which a write or a removal is based, if programs have not seen the newest.
     pub seen: Option<(Id, Contents)>,
 }
 

@@ -3,7 +3,7 @@
 use coda::conflict::Side;
 use coda::venus::{Error, Keep, OpenMode};
 
-use crate::support::{Client, Servers, id, run};
+use crate::support::{Client, Servers, id, run, two_clients};
 
 /// The changes of the earlier and the later client, the merged volume, and that volume after a
 /// repair that keeps the earlier or the later side. At first it is `d/ d/g=g e/ f=f`.
@@ -66,15 +66,6 @@ const CASES: &[[&str; 5]] = &[
         "d/ d/g=g e/ f=2",
     ],
 ];
-
-fn two_clients() -> (Servers, Client, Client) {
-    let mut servers = Servers::default();
-    let mut earlier = servers.client();
-    run(&mut earlier, "mkdir d; mkdir e; write d/g g; write f f").unwrap();
-    servers.sync(&mut earlier).unwrap();
-    let later = servers.client();
-    (servers, earlier, later)
-}
 
 #[test]
 fn independent_changes_merge_and_conflicts_keep_both_sides_until_a_repair() {
@@ -150,12 +141,12 @@ fn a_conflict_leaves_the_other_names_of_a_file_alone() {
 fn a_repair_merges_two_folders_and_flags_the_files_that_both_have() {
     let (mut servers, mut later) = after_conflict(
         "mkdir n; mkdir n/s; mkdir n/t; write n/t/a 1; write n/s/a 1; write n/s/c 1; ln f n/f",
-        "mkdir n; mkdir n/s; write n/s/b 2; write n/s/c 2; write n/s/c.conflict-1 3; ln f n/f",
+        "mv e n; mkdir n/s; write n/s/b 2; write n/s/c 2; write n/s/c.conflict-1 3; ln f n/f",
     );
     repair(&mut later, "n", Keep::Merged).and(servers.sync(&mut later)).unwrap();
     assert_eq!(
         servers.describe(),
-        "d/ d/g=g e/ f=f n/ n/f=f n/s/ n/s/a=1 n/s/b=2 n/s/c.conflict-1=3 n/s/c.conflict-2=1! \
+        "d/ d/g=g f=f n/ n/f=f n/s/ n/s/a=1 n/s/b=2 n/s/c.conflict-1=3 n/s/c.conflict-2=1! \
          n/s/c=2 n/t/ n/t/a=1"
     );
     assert_eq!(repair(&mut later, "n/s/c", Keep::Merged), Err(Error::NotFolder));

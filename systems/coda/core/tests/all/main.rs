@@ -2,6 +2,9 @@
 
 mod cache;
 mod conflicts;
+mod equal;
+mod handles;
+mod hoard;
 mod support;
 mod volume;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use coda::interface::{Command, Founding};
-use coda::object::{Access, Kind, Link, Piece};
+use coda::object::{Access, Blob, Kind, Link, Piece};
 use coda::venus::{AttributeChange, Error, OpenMode, Replacement, Settings, Step};
 use coda::version::Id;
 use coda::{Venus, Volume};
@@ -41,6 +41,19 @@ impl Servers {
     /// Takes one step of a client. Returns whether there was one.
     pub fn step(&mut self, client: &mut Client) -> Result<bool, Error> {
         let reply = match client.step(true)? {
+            Step::Wait if client.holds_pull() => {
+                let awaited = client.awaited().next();
+                match awaited {
+                    Some((id, blob)) => self.fetch(client, id, blob)?,
+                    None => _ = client.resume_pull()?,
+                }
+                return Ok(true);
+            }
+            Step::Compare(_, pairs) => {
+                let [one, other] = pairs[0].map(|blob| blob.pieces().map(|it| &self.gfs[&it]));
+                client.note_compared(pairs[0], one.eq(other));
+                return Ok(true);
+            }
             Step::Wait => return Ok(false),
             Step::Sync => return client.sync().map(|()| true),
             Step::Upload(_, pieces) => {
@@ -82,6 +95,10 @@ impl Servers {
     pub fn download(&self, client: &mut Client, path: &str) -> Result<(), Error> {
         let id = id(client, path);
         let blob = client.names().get(id).unwrap().contents.blob().unwrap();
+        self.fetch(client, id, blob)
+    }
+
+    fn fetch(&self, client: &mut Client, id: Id, blob: Blob) -> Result<(), Error> {
         let mut download = client.begin_download(id, blob)?;
         while let Some(piece) = download.next_piece() {
             download.add(client.files_mut(), &self.gfs[&piece])?;
@@ -130,11 +147,33 @@ pub fn run(client: &mut Client, script: &str) -> Result<(), Error> {
             }
             ["ln", from, to] => client.link(id(client, from), link(client, to), 0)?,
             ["chmod", path, mode] => {
-                let change = AttributeChange { mode: mode.parse().ok(), ..Default::default() };
+                let change = AttributeChange {
+                    mode: u16::from_str_radix(mode, 8).ok(),
+                    ..Default::default()
+                };
                 client.set_attributes(id(client, path), change, 0)?;
+            }
+            ["touch", path, time] => {
+                let change = AttributeChange { modified: time.parse().ok(), ..Default::default() };
+                client.set_attributes(id(client, path), change, 0)?;
+            }
+            ["create", path] => _ = client.create(link(client, path), Kind::File, ACCESS, 0)?,
+            ["symlink", path, target] => {
+                let kind = Kind::Symlink(target.to_string().into());
+                client.create(link(client, path), kind, ACCESS, 0)?;
             }
             _ => panic!("{command} is no command"),
         }
     }
     Ok(())
+}
+
+/// Returns servers with `d/ d/g=g e/ f=f`, the client that has written that, and another one.
+pub fn two_clients() -> (Servers, Client, Client) {
+    let mut servers = Servers::default();
+    let mut earlier = servers.client();
+    run(&mut earlier, "mkdir d; mkdir e; write d/g g; write f f").unwrap();
+    servers.sync(&mut earlier).unwrap();
+    let later = servers.client();
+    (servers, earlier, later)
 }

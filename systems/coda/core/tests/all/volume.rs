@@ -1,6 +1,7 @@
 //! Transactions, and what the volume forgets.
 
 use coda::Venus;
+use coda::conflict::{ConflictKind, Side};
 use coda::interface::{Command, Query, Refusal, Reply};
 use coda::object::{Kind, Link, Object};
 use coda::transaction::{Change, Transaction};
@@ -10,7 +11,7 @@ use coda::volume::Policy;
 use model::Random;
 use replica::Machine;
 
-use crate::support::{ACCESS, Servers, run};
+use crate::support::{ACCESS, Servers, run, two_clients};
 
 #[test]
 fn a_log_of_many_parts_appears_at_once_whatever_step_a_crash_interrupts() {
@@ -68,6 +69,20 @@ fn garbage_and_tombstones_wait_for_their_times() {
 }
 
 #[test]
+fn a_write_conflicts_with_a_removal_whose_file_has_returned_empty() {
+    let (mut servers, mut remover, mut writer) = two_clients();
+    let mut absent = servers.client();
+    run(&mut remover, "rm f").and(servers.sync(&mut remover)).unwrap();
+    servers.volume.apply(Command::Expire, Policy::default().retention);
+    run(&mut absent, "chmod f 701").and(servers.sync(&mut absent)).unwrap();
+    run(&mut writer, "write f work").and(servers.sync(&mut writer)).unwrap();
+    assert_eq!(servers.describe(), "d/ d/g=g e/ f=work!");
+    let (_, conflict) = writer.conflicts_at(b"f").remove(0);
+    assert_eq!(conflict.kind, ConflictKind::Removed(Side::Earlier));
+    assert_eq!(conflict.later, writer.identity().unwrap().client);
+}
+
+#[test]
 fn any_changes_leave_a_tree() {
     let mut random = Random::new(1);
     for _ in 0..100 {
@@ -79,12 +94,29 @@ fn any_changes_leave_a_tree() {
             let transaction = Transaction::new(identity, number, changes, usize::MAX);
             servers.volume.apply(transaction.stage(0).unwrap(), 0);
             number += u64::from(
-                servers.volume.apply(Command::Commit(transaction.id), 0) == Reply::Committed,
+                servers
+                    .volume
+                    .apply(Command::Reintegrate { id: transaction.id, comparisons: Vec::new() }, 0)
+                    == Reply::Committed,
             );
             servers.volume.names().check().unwrap();
         }
         assert!(number > 1);
     }
+}
+
+#[test]
+fn a_commit_of_format_1_replays_by_its_own_rules() {
+    let mut servers = Servers::default();
+    for _ in 0..2 {
+        let identity = servers.client().identity().unwrap();
+        let link = Some(Link::new(Id::ROOT, b"n"));
+        let after = Some(Object::new(Id::new(identity.client, 1), Kind::Folder, link, ACCESS, 0));
+        let transaction = Transaction::new(identity, 1, [Change { before: None, after }], 1);
+        servers.volume.apply(transaction.stage(0).unwrap(), 0);
+        servers.volume.apply(Command::Commit(transaction.id), 0);
+    }
+    assert_eq!(servers.describe(), "n.conflict-1/! n/");
 }
 
 /// Draws a change that need not fit the volume or the other changes.

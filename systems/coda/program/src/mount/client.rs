@@ -15,6 +15,7 @@ use fuser::Notifier;
 use replica::Operation;
 
 use super::disk::Disk;
+use super::nodes::Nodes;
 use crate::remote::{Remote, in_parallel};
 
 /// The number of files that `status` lists as missed.
@@ -36,6 +37,7 @@ pub struct Client {
     pub disk: Disk,
     pub remote: Remote,
     pub kernel: OnceLock<Notifier>,
+    pub nodes: Nodes,
 }
 
 pub struct Shared {
@@ -61,6 +63,8 @@ pub struct Outage {
     pub why: String,
     /// Whether the attempt took long. A program does not try again by itself then.
     pub is_slow: bool,
+    /// Whether a download for a held pull has failed. A reply of the volume does not end that.
+    pub is_of_download: bool,
 }
 
 /// The reason why a call that may need the servers has failed.
@@ -76,7 +80,15 @@ impl Client {
         let shared =
             Shared { venus, outage, failures, pulls, stale, shown, waiting, misses, downloading };
         let (news, kernel) = Default::default();
-        Client { shared: shared.into(), news, syncer: disk.clone().into(), disk, remote, kernel }
+        Client {
+            shared: shared.into(),
+            news,
+            syncer: disk.clone().into(),
+            disk,
+            remote,
+            kernel,
+            nodes: Nodes::default(),
+        }
     }
 
     pub fn lock(&self) -> MutexGuard<'_, Shared> {
@@ -190,6 +202,28 @@ impl Client {
         })?;
         first_error.into_inner().map_or(Ok(()), Err)?;
         Ok((all.len(), all.iter().map(|(_, blob)| blob.size).sum()))
+    }
+
+    /// Downloads a blob for which a pull waits, or lets the pull go on without it.
+    pub fn download_awaited(&self, id: Id, blob: Blob) -> Result<(), String> {
+        self.check_connected(&self.lock())?;
+        match self.transfer(id, blob) {
+            Ok(true) => {}
+            // Usually a newer version has replaced it, and the next pull waits for that one.
+            Ok(false) => self.with(|venus| {
+                venus.forgo(blob);
+                venus.repeat_pull();
+            }),
+            Err(Failed::Local(error)) => {
+                print_notice(format_args!(
+                    "the hoard lacks the new version of inode {}: {error}",
+                    id.0
+                ));
+                self.with(|venus| venus.forgo(blob));
+            }
+            Err(Failed::Offline(why)) => return Err(why),
+        }
+        Ok(())
     }
 
     /// Makes a call, and again after the servers have taken the log if the cache is full.

@@ -31,7 +31,7 @@ impl Disk {
     pub fn open(root: &Path) -> io::Result<Disk> {
         private::create_dir_all(root)?;
         // Recovery deletes the files that it does not know.
-        if !root.join("lock").exists() && fs::read_dir(root)?.next().is_some() {
+        if !is_cache_or_empty(root)? {
             return Err(io::Error::other("it has other files: name an empty folder with --cache"));
         }
         let lock = private::options().create(true).write(true).open(root.join("lock"))?;
@@ -117,6 +117,16 @@ impl Files for Disk {
         let disk = rustix::fs::statvfs(&self.root).map_err(|error| translate(error.into()))?;
         Ok(Space { capacity: disk.f_blocks * disk.f_frsize, free: disk.f_bavail * disk.f_frsize })
     }
+}
+
+/// Returns whether a directory has a cache, or only what a first mount creates, in its order.
+fn is_cache_or_empty(root: &Path) -> io::Result<bool> {
+    let has = |name: &&str| root.join(name).exists();
+    if ["lock", CONTENTS, "journal"].iter().all(has) {
+        return Ok(true);
+    }
+    let own = ["lock", CONTENTS, "journal.new"].into_iter().take_while(has).count();
+    Ok(fs::read_dir(root)?.count() == own)
 }
 
 /// Locks a cache. It waits for a process that holds the lock without a mount.

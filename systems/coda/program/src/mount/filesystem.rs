@@ -29,6 +29,7 @@ use node::request_queue::lock;
 use super::client::{Client, Failed};
 use super::disk::Disk;
 use super::posix::{self, BLOCK, TTL, errno, stat};
+use super::replies::{confirm, describe, enter, forget_attributes};
 use crate::remote::{now, to_time};
 
 /// The kinds of handles of files. The cache manager counts the handles of each file.
@@ -56,7 +57,7 @@ pub struct Mount {
     on_close: OnClose,
     listings: Mutex<BTreeMap<u64, Listing>>,
     /// The files that are being executed, once for each handle.
-    running: Arc<Mutex<Vec<Id>>>,
+    running: Arc<Mutex<Vec<INodeNo>>>,
     /// The attributes of removed objects, until the kernel forgets them. A pipe or a folder can be
     /// in use without a handle of ours.
     removed: Mutex<BTreeMap<u64, FileAttr>>,
@@ -71,10 +72,14 @@ impl Mount {
     /// Makes a call that may lack contents or room, and passes its result on.
     fn attempt<T>(
         &self,
-        id: Id,
-        call: impl Fn(&mut Venus<Disk>) -> Result<T, Error> + Send + 'static,
+        node: INodeNo,
+        call: impl Fn(&mut Venus<Disk>, Id) -> Result<T, Error> + Send + 'static,
         finish: impl FnOnce(&Client, Result<T, Failed>) + Send + 'static,
     ) {
+        let id = self.id(node);
+        // The node may pass to detached readers while the call waits.
+        let client = self.client.clone();
+        let call = move |venus: &mut Venus<Disk>| call(venus, client.nodes.id(node));
         match self.client.with(&call) {
             Err(Error::NotCached(_) | Error::NoSpace) => {
                 self.aside(move |it| finish(it, it.insist(id, call)))
@@ -90,11 +95,18 @@ impl Mount {
     }
 
     fn make(&self, link: Link, kind: Kind, mode: u32, owner: Owner, reply: ReplyEntry) {
-        let create = |venus: &mut Venus<Disk>| {
-            let id = venus.create(link, kind, access(mode, owner), now())?;
-            stat(venus, id)
-        };
-        enter(reply, self.client.with(create));
+        self.client.with(|venus| {
+            let created = venus.create(link, kind, access(mode, owner), now());
+            enter(&self.client, venus, reply, created);
+        });
+    }
+
+    fn id(&self, node: INodeNo) -> Id {
+        self.client.nodes.id(node)
+    }
+
+    fn name(&self, parent: INodeNo, name: &OsStr) -> Link {
+        Link::new(self.id(parent), name.as_bytes())
     }
 
     fn remove(&self, link: &Link, is_folder: bool) -> Result<(), Error> {
@@ -112,7 +124,8 @@ impl Mount {
             call(venus).map(|()| last.filter(|it| venus.names().get(Id(it.ino.0)).is_none()))
         })?;
         if let Some(last) = last {
-            lock(&self.removed).insert(last.ino.0, FileAttr { nlink: 0, ..last });
+            lock(&self.removed)
+                .insert(self.client.nodes.node(Id(last.ino.0)).0, FileAttr { nlink: 0, ..last });
         }
         Ok(())
     }
@@ -144,15 +157,15 @@ impl Filesystem for Mount {
 
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         // The reply leaves under the lock, so that it is not older than an invalidation before it.
-        self.client.with(|venus| {
-            let found = venus.lookup(&link(parent, name));
-            enter(reply, found.and_then(|id| id.map_or(Ok(posix::ABSENT), |id| stat(venus, id))));
+        self.client.with(|venus| match venus.lookup(&self.name(parent, name)).transpose() {
+            Some(found) => enter(&self.client, venus, reply, found),
+            None => reply.entry(&TTL, &posix::ABSENT, Generation(0)),
         });
     }
 
     fn getattr(&self, _: &Request, ino: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
         let last = |error| lock(&self.removed).get(&ino.0).copied().ok_or(Failed::Local(error));
-        self.client.with(|venus| describe(reply, stat(venus, Id(ino.0)).or_else(last)));
+        self.client.with(|venus| describe(reply, stat(venus, self.id(ino)).or_else(last)));
     }
 
     fn forget(&self, _: &Request, ino: INodeNo, _: u64) {
@@ -178,13 +191,13 @@ impl Filesystem for Mount {
         _: bool,
         reply: ReplyAttr,
     ) {
-        let (id, now) = (Id(ino.0), now());
+        let now = now();
         let time =
             |time| if let TimeOrNow::SpecificTime(time) = time { to_time(time) } else { now };
         let (mode, accessed, modified) =
             (mode.map(|it| it as u16), accessed.map(time), modified.map(time));
         let change = AttributeChange { mode, owner, group, accessed, modified };
-        let set = move |venus: &mut Venus<Disk>| {
+        let set = move |venus: &mut Venus<Disk>, id| {
             match size {
                 Some(size) if handle == Some(WRITER) => venus.truncate(id, size, now)?,
                 Some(size) => {
@@ -201,11 +214,11 @@ impl Filesystem for Mount {
             }
             stat(venus, id)
         };
-        self.attempt(id, set, |_, result| describe(reply, result));
+        self.attempt(ino, set, |_, result| describe(reply, result));
     }
 
     fn readlink(&self, _: &Request, ino: INodeNo, reply: ReplyData) {
-        match self.client.with(|venus| venus.names().get(Id(ino.0))).map(|it| it.kind) {
+        match self.client.with(|venus| venus.names().get(self.id(ino))).map(|it| it.kind) {
             Some(Kind::Symlink(target)) => reply.data(&target),
             Some(_) => reply.error(Errno::EINVAL),
             None => reply.error(Errno::ESTALE),
@@ -224,7 +237,7 @@ impl Filesystem for Mount {
         reply: ReplyEntry,
     ) {
         match posix::kind(mode, device) {
-            Some(kind) => self.make(link(parent, name), kind, mode, owner, reply),
+            Some(kind) => self.make(self.name(parent, name), kind, mode, owner, reply),
             None => reply.error(Errno::EINVAL),
         }
     }
@@ -239,7 +252,7 @@ impl Filesystem for Mount {
         owner: Owner,
         reply: ReplyEntry,
     ) {
-        self.make(link(parent, name), Kind::Folder, mode, owner, reply);
+        self.make(self.name(parent, name), Kind::Folder, mode, owner, reply);
     }
 
     fn symlink(
@@ -252,15 +265,15 @@ impl Filesystem for Mount {
         reply: ReplyEntry,
     ) {
         let kind = Kind::Symlink(Bytes::copy_from_slice(target.as_os_str().as_bytes()));
-        self.make(link(parent, name), kind, 0o777, owner, reply);
+        self.make(self.name(parent, name), kind, 0o777, owner, reply);
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        confirm(reply, self.remove(&link(parent, name), false));
+        confirm(reply, self.remove(&self.name(parent, name), false));
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        confirm(reply, self.remove(&link(parent, name), true));
+        confirm(reply, self.remove(&self.name(parent, name), true));
     }
 
     fn rename(
@@ -280,24 +293,24 @@ impl Filesystem for Mount {
             2 => Replacement::Exchange,
             _ => return reply.error(Errno::EINVAL),
         };
-        let (from, to) = (link(parent, name), link(new_parent, new_name));
+        let (from, to) = (self.name(parent, name), self.name(new_parent, new_name));
         confirm(reply, self.unname(&to, |venus| venus.rename(&from, &to, how, now())));
     }
 
     fn link(&self, _: &Request, ino: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        let id = Id(ino.0);
-        enter(
-            reply,
-            self.client
-                .with(|it| it.link(id, link(parent, name), now()).and_then(|()| stat(it, id))),
-        );
+        self.client.with(|venus| {
+            // The node of detached readers has a spare id, and cannot get a name.
+            let id = self.id(ino);
+            let linked = venus.link(id, self.name(parent, name), now());
+            enter(&self.client, venus, reply, linked.map(|()| id));
+        });
     }
 
     fn open(&self, _: &Request, ino: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
-        let (id, mode) = (Id(ino.0), posix::open_mode(flags.0));
+        let mode = posix::open_mode(flags.0);
         // Without write access, the kernel notices a running program only after the truncation.
         let only_truncates = flags.0 & (libc::O_ACCMODE | libc::O_TRUNC) == libc::O_TRUNC;
-        if only_truncates && lock(&self.running).contains(&id) {
+        if only_truncates && lock(&self.running).contains(&ino) {
             return reply.error(Errno::ETXTBSY);
         }
         let running = self.running.clone();
@@ -307,15 +320,15 @@ impl Filesystem for Mount {
             _ => WRITER,
         };
         self.attempt(
-            id,
-            move |venus| venus.open(id, mode, now()),
+            ino,
+            move |venus, id| venus.open(id, mode, now()),
             move |client, result| match result {
                 Ok(is_rewritten) => {
                     let mut flags = FopenFlags::empty();
                     flags.set(FopenFlags::FOPEN_KEEP_CACHE, !is_rewritten);
                     flags.set(FopenFlags::FOPEN_NOFLUSH, mode == OpenMode::Read);
-                    forget_attributes(client, id, is_rewritten);
-                    lock(&running).extend((handle == EXECUTOR).then_some(id));
+                    forget_attributes(client, ino, is_rewritten);
+                    lock(&running).extend((handle == EXECUTOR).then_some(ino));
                     reply.opened(handle, flags);
                 }
                 Err(failed) => reply.error(errno(failed)),
@@ -336,7 +349,8 @@ impl Filesystem for Mount {
         reply: ReplyCreate,
     ) {
         let create = |venus: &mut Venus<Disk>| {
-            let id = venus.create(link(parent, name), Kind::File, access(mode, owner), now())?;
+            let id =
+                venus.create(self.name(parent, name), Kind::File, access(mode, owner), now())?;
             venus.open(id, OpenMode::Write, now()).and_then(|_| stat(venus, id))
         };
         match self.client.with(create) {
@@ -358,7 +372,7 @@ impl Filesystem for Mount {
         _: Option<LockOwner>,
         reply: ReplyData,
     ) {
-        match self.client.with(|venus| venus.read(Id(ino.0), offset, size as usize)) {
+        match self.client.with(|venus| venus.read(self.id(ino), offset, size as usize)) {
             Ok(bytes) => reply.data(&bytes),
             Err(error) => reply.error(errno(error)),
         }
@@ -378,7 +392,7 @@ impl Filesystem for Mount {
     ) {
         // The kernel appends at the size that it remembers, which may be that of an older version.
         let appends = flags.0 & libc::O_APPEND != 0 && !how.contains(WriteFlags::FUSE_WRITE_CACHE);
-        let (id, at, length) = (Id(ino.0), (!appends).then_some(offset), bytes.len() as u32);
+        let (id, at, length) = (self.id(ino), (!appends).then_some(offset), bytes.len() as u32);
         let write = move |venus: &mut Venus<Disk>, bytes: &[u8]| {
             venus
                 .write(id, at, bytes, now())
@@ -405,7 +419,7 @@ impl Filesystem for Mount {
         _: LockOwner,
         reply: ReplyEmpty,
     ) {
-        match (handle == WRITER).then(|| self.client.with(|venus| venus.store(Id(ino.0)))) {
+        match (handle == WRITER).then(|| self.client.with(|venus| venus.store(self.id(ino)))) {
             Some(Ok(_)) if self.on_close != OnClose::Journal => self.sync(reply),
             stored => confirm(reply, stored.transpose().map(drop)),
         }
@@ -424,17 +438,24 @@ impl Filesystem for Mount {
         let mode = if handle == WRITER { OpenMode::Write } else { OpenMode::Read };
         if handle == EXECUTOR {
             let mut running = lock(&self.running);
-            _ = running.iter().position(|id| id.0 == ino.0).map(|index| running.swap_remove(index));
+            _ = running.iter().position(|it| *it == ino).map(|index| running.swap_remove(index));
         }
-        let closed = self.client.with(|venus| venus.close(Id(ino.0), mode));
+        let closed = self.client.with(|venus| {
+            let id = self.id(ino);
+            let closed = venus.close(id, mode);
+            if id.is_spare() && venus.attributes(id).is_none() {
+                self.client.nodes.remove(id);
+            }
+            closed
+        });
         confirm(
             reply,
-            closed.map(|is_rewritten| forget_attributes(&self.client, Id(ino.0), is_rewritten)),
+            closed.map(|is_rewritten| forget_attributes(&self.client, ino, is_rewritten)),
         );
     }
 
     fn fsync(&self, _: &Request, ino: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        match self.client.with(|venus| venus.store(Id(ino.0))) {
+        match self.client.with(|venus| venus.store(self.id(ino))) {
             Ok(_) => self.sync(reply),
             Err(error) => reply.error(errno(error)),
         }
@@ -458,8 +479,8 @@ impl Filesystem for Mount {
         let mut listings = lock(&self.listings);
         let listing = listings.entry(handle.0).or_default();
         if offset == 0 || listing.is_empty() {
-            let names = self.client.with(|venus| venus.names().clone());
-            let Some(folder) = names.get(Id(ino.0)) else { return reply.error(Errno::ENOENT) };
+            let (names, id) = self.client.with(|venus| (venus.names().clone(), self.id(ino)));
+            let Some(folder) = names.get(id) else { return reply.error(Errno::ENOENT) };
             let dots = [
                 (&b"."[..], folder.id),
                 (b"..", folder.links.first().map_or(Id::ROOT, |it| it.parent)),
@@ -505,38 +526,7 @@ impl Filesystem for Mount {
     }
 }
 
-fn link(parent: INodeNo, name: &OsStr) -> Link {
-    Link::new(Id(parent.0), name.as_bytes())
-}
-
 /// Returns the access of a new object. The kernel has applied the umask.
 fn access(mode: u32, owner: Owner) -> Access {
     Access { mode: mode as u16, owner: owner.uid, group: owner.gid }
-}
-
-fn forget_attributes(client: &Client, id: Id, are_stale: bool) {
-    if let Some(kernel) = client.kernel.get().filter(|_| are_stale) {
-        _ = kernel.inval_inode(INodeNo(id.0), -1, 0);
-    }
-}
-
-fn confirm(reply: ReplyEmpty, result: Result<(), Error>) {
-    match result {
-        Ok(()) => reply.ok(),
-        Err(error) => reply.error(errno(error)),
-    }
-}
-
-fn enter(reply: ReplyEntry, result: Result<FileAttr, Error>) {
-    match result {
-        Ok(attributes) => reply.entry(&TTL, &attributes, Generation(0)),
-        Err(error) => reply.error(errno(error)),
-    }
-}
-
-fn describe(reply: ReplyAttr, result: Result<FileAttr, Failed>) {
-    match result {
-        Ok(attributes) => reply.attr(&TTL, &attributes),
-        Err(failed) => reply.error(errno(failed)),
-    }
 }

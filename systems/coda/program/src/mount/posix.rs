@@ -49,7 +49,7 @@ pub fn stat(venus: &Venus<Disk>, id: Id) -> Result<FileAttr, Error> {
         _ => (object.contents.size, 0),
     };
     Ok(FileAttr {
-        ino: INodeNo(id.0),
+        ino: INodeNo(object.id.0),
         size,
         blocks: size.div_ceil(512),
         atime: system_time(object.accessed),

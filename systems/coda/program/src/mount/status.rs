@@ -32,7 +32,7 @@ pub struct Status {
     pub changes: usize,
     pub bytes_to_upload: u64,
     hoard: Vec<String>,
-    /// The number of hoarded files that are not cached.
+    /// The number of hoarded files whose newest known version is not cached.
     pub hoard_missing: usize,
     misses: Vec<String>,
     conflict_count: u64,
@@ -82,7 +82,8 @@ impl Status {
             changes: usage.changes,
             bytes_to_upload: venus.bytes_to_upload(),
             hoard: hoard.iter().map(|path| text(path)).collect(),
-            hoard_missing: hoarded.iter().filter(|(_, blob)| !venus.is_cached(blob)).count(),
+            hoard_missing: hoarded.iter().filter(|(_, blob)| !venus.is_cached(blob)).count()
+                + venus.awaited().count(),
             misses: shared.misses.iter().cloned().collect(),
             conflict_count: totals.conflicts,
             conflicts: names.in_conflict().flat_map(list).take(MAX_LISTED).collect(),
@@ -124,7 +125,10 @@ fn list(names: &Namespace, object: &Object, conflict: &Conflict, own: ClientId) 
         }
         ConflictKind::Expired => (
             "expired",
-            format!("{later} renamed or changed it over a week after its removal. It is empty"),
+            format!(
+                "{later} renamed or changed it over a week after its removal. \
+                 It came back empty"
+            ),
         ),
         ConflictKind::Moved(link) => (
             "moved-twice",

@@ -2,7 +2,7 @@
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
-use std::sync::Arc;
+use std::sync::{Arc, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -11,10 +11,9 @@ use coda::object::Piece;
 use coda::transaction::TransactionId;
 use coda::venus::{Invalidations, Step};
 use commands::print::{print_notice, print_or_continue};
-use fuser::INodeNo;
 use replica::Operation;
 
-use super::client::{Client, Outage};
+use super::client::{Client, Outage, Shared};
 use crate::remote::in_parallel;
 use crate::wire::Request;
 
@@ -40,7 +39,8 @@ const SLOW: Duration = Duration::from_secs(1);
 
 /// Starts the threads. They end with the process.
 pub fn start(client: &Arc<Client>) {
-    let all: [fn(&Client); 5] = [reintegrate, await_callbacks, show_changes, sync_disk, keep_hoard];
+    let all: [fn(&Client); 6] =
+        [reintegrate, complete_pulls, await_callbacks, show_changes, sync_disk, keep_hoard];
     for work in all {
         let client = client.clone();
         thread::spawn(move || work(&client));
@@ -86,7 +86,7 @@ fn reintegrate(client: &Client) {
         if let Err(why) =
             step.map_err(|it| it.to_string()).and_then(|it| take(client, it, &mut pace))
         {
-            note_failure(client, why, began);
+            note_failure(client, outage(why, began));
         }
     }
 }
@@ -96,6 +96,13 @@ fn take(client: &Client, step: Step, pace: &mut Pace) -> Result<(), String> {
         Step::Wait => return Ok(()),
         Step::Sync => return client.sync_disk().map_err(|error| error.to_string()),
         Step::Upload(id, pieces) => return in_parallel(&pieces, |it| upload(client, id, *it)),
+        Step::Compare(id, pairs) => {
+            return in_parallel(&pairs, |pair| {
+                let is_equal = client.remote.compare(id.identity.volume, *pair)?;
+                client.with(|venus| venus.note_compared(*pair, is_equal));
+                Ok(())
+            });
+        }
         Step::Register => Reply::Registered(client.remote.register()?),
         Step::Call(operation) => client.remote.call(operation)?,
     };
@@ -107,12 +114,54 @@ fn take(client: &Client, step: Step, pace: &mut Pace) -> Result<(), String> {
     let (ends_pull, mut shared) = (matches!(&reply, Reply::Page(it) if it.is_last), client.lock());
     let known = shared.venus.names().totals().conflicts;
     let changed = shared.venus.receive(reply).map_err(|error| error.to_string())?;
-    let (version, conflicts) = (shared.venus.version(), shared.venus.names().totals().conflicts);
     if ends_pull {
-        shared.pulls += 1;
-        shared.stale.push_back((version, changed));
+        end_pull(client, &mut shared, changed);
     }
-    let has_returned = shared.outage.take_if(|_| is_success).is_some();
+    if is_success {
+        note_success(client, shared, known);
+    } else {
+        client.notify();
+    }
+    Ok(())
+}
+
+/// Downloads the hoarded files for which a pull waits. The log does not wait for this thread.
+fn complete_pulls(client: &Client) {
+    loop {
+        let mut shared = client.lock();
+        while !shared.venus.holds_pull() || shared.venus.is_disconnected() {
+            shared = client.wait(shared, Duration::MAX);
+        }
+        let awaited = Vec::from_iter(shared.venus.awaited());
+        drop(shared);
+        let downloaded = in_parallel(&awaited, |(id, blob)| client.download_awaited(*id, *blob));
+        if let Err(why) = downloaded.and_then(|()| resume_pull(client)) {
+            client.with(|venus| venus.repeat_pull());
+            note_failure(client, Outage { why, is_slow: false, is_of_download: true });
+        }
+    }
+}
+
+fn resume_pull(client: &Client) -> Result<(), String> {
+    let mut shared = client.lock();
+    let known = shared.venus.names().totals().conflicts;
+    let changed = shared.venus.resume_pull().map_err(|error| error.to_string())?;
+    end_pull(client, &mut shared, changed);
+    note_success(client, shared, known);
+    Ok(())
+}
+
+fn end_pull(client: &Client, shared: &mut Shared, changed: Invalidations) {
+    changed.joined.iter().for_each(|(new, old)| client.nodes.join(*old, *new));
+    shared.pulls += 1;
+    shared.stale.push_back((shared.venus.version(), changed));
+}
+
+/// Ends an outage, and announces the conflicts if there are more than `known`.
+fn note_success(client: &Client, mut shared: MutexGuard<'_, Shared>, known: u64) {
+    let conflicts = shared.venus.names().totals().conflicts;
+    let holds_pull = shared.venus.holds_pull();
+    let has_returned = shared.outage.take_if(|it| !(it.is_of_download && holds_pull)).is_some();
     drop(shared);
     client.notify();
     if has_returned {
@@ -121,7 +170,6 @@ fn take(client: &Client, step: Step, pace: &mut Pace) -> Result<(), String> {
     if conflicts > known {
         print_or_continue(format_args!("conflicts: {conflicts}. `synod-coda status` lists them"));
     }
-    Ok(())
 }
 
 fn upload(client: &Client, id: TransactionId, piece: Piece) -> Result<(), String> {
@@ -157,9 +205,9 @@ fn show_changes(client: &Client) {
 pub fn invalidate(client: &Client, changed: &Invalidations) {
     let Some(kernel) = client.kernel.get() else { return };
     // An error means that the kernel does not know the object.
-    changed.objects.iter().for_each(|id| _ = kernel.inval_inode(INodeNo(id.0), -1, 0));
+    changed.objects.iter().for_each(|id| _ = kernel.inval_inode(client.nodes.node(*id), -1, 0));
     for link in &changed.links {
-        _ = kernel.inval_entry(INodeNo(link.parent.0), OsStr::from_bytes(&link.name));
+        _ = kernel.inval_entry(client.nodes.node(link.parent), OsStr::from_bytes(&link.name));
     }
 }
 
@@ -181,14 +229,18 @@ fn await_callbacks(client: &Client) {
                 client.notify();
             }
             // The wait for a callback does not make a failure slow.
-            Err(why) => note_failure(client, why, began + 2 * SLOW),
+            Err(why) => note_failure(client, outage(why, began + 2 * SLOW)),
         }
     }
 }
 
-fn note_failure(client: &Client, why: String, began: Instant) {
+fn outage(why: String, began: Instant) -> Outage {
+    Outage { why, is_slow: began.elapsed() > SLOW, is_of_download: false }
+}
+
+fn note_failure(client: &Client, outage: Outage) {
     let mut shared = client.lock();
-    let outage = Outage { why: why.clone(), is_slow: began.elapsed() > SLOW };
+    let why = outage.why.clone();
     let is_new = shared.outage.replace(outage).is_none();
     shared.failures += 1;
     drop(shared);

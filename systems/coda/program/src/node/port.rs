@@ -107,6 +107,11 @@ impl Port {
                 .read(volume, piece)
                 .map_err(explain)?
                 .map_or(Response::Missing, Response::Piece)),
+            Request::Compare(volume, [one, other]) => {
+                let one = self.blobs.read(volume, one).map_err(explain)?;
+                let other = self.blobs.read(volume, other).map_err(explain)?;
+                Ok(Response::Compared { is_equal: one.is_some() && one == other })
+            }
         }
     }
 
@@ -165,6 +170,7 @@ fn begin_span(request: &Request) -> Span {
         // It lasts until another client writes, which is no latency.
         Request::Watch(_) => Span::default(),
         Request::Upload(..) => Span::server("Upload", None),
+        Request::Compare(..) => Span::server("Compare", None),
         Request::Download(..) => Span::server("Download", None),
     }
 }

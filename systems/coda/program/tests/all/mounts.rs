@@ -104,7 +104,7 @@ fn status_lists_a_conflict_and_repair_resolves_it() {
     assert_eq!(site.shell("coda repair a/f --keep mine; cat a/f*"), "repaired\nA");
     site.sync("a b");
     assert_eq!(site.shell("cat b/f*"), "A");
-    site.shell("coda disconnect b; mkdir a/n b/n; touch a/n/x b/n/y");
+    site.shell("coda disconnect b; mkdir -m 755 a/n; mkdir -m 700 b/n; touch a/n/x b/n/y");
     site.sync("a b");
     assert!(site.shell("coda status b").contains("--keep merged"));
     assert_eq!(site.shell("coda repair b/n --keep merged; ls b/n*"), "repaired\nx\ny");
@@ -133,6 +133,7 @@ fn a_small_cache_passes_more_than_it_holds_and_refuses_what_cannot_fit() {
     site.fails("coda mount c --cache a.cache", "another mount uses it");
     site.fails("ln -s . here; coda mount here/c --cache here/c/cache", "outside the mount");
     site.fails("mkdir own; touch own/file; coda mount c --cache own", "it has other files");
+    site.fails("touch own/lock own/control; coda mount c --cache own", "it has other files");
 }
 
 #[test]
@@ -173,4 +174,30 @@ fn with_write_through_a_close_waits_for_the_servers_unless_they_are_gone() {
     });
     site.servers.kill(0);
     assert_eq!(site.shell("echo offline > a/f; cat a/f"), "offline");
+}
+
+#[test]
+fn handles_keep_their_versions_and_equal_work_merges() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    let _mounts = [site.mount("a", &[]), site.mount("b", &[])];
+    let shell = |script: &str| {
+        let settle = r#"for it in a b; do coda reconnect "$top/$it" --patience 50; done"#;
+        site.shell(&format!("top=$PWD; settle() {{ {settle} >/dev/null; }}\n{script}"))
+    };
+    let readers = "put() { echo $1 > a/f; touch -d @$2 a/f; settle; }
+        put first 1; exec 3<b/f; put 2 2; exec 4<b/f; put the-third 3
+        stat -L -c '%s %Y' /dev/fd/3 /dev/fd/4 b/f; echo more >> b/f; cat b/f - <&3; cat <&4
+        stat -L -c %i a/f b/f /dev/fd/3 /dev/fd/4 | uniq | wc -l; settle";
+    assert_eq!(shell(readers), "6 1\n2 2\n10 3\nthe-third\nmore\nfirst\n2\n1");
+    let lock = "echo 1 > a/lock; settle; flock b/lock sh -ec 'echo 2 > a/lock
+        for it in a b; do \"$CODA\" sync $it --patience 50 >/dev/null; done
+        flock -n b/lock echo granted || echo refused'";
+    assert_eq!(shell(lock), "refused");
+    let join = "coda disconnect b >/dev/null; mkdir a/n b/n; echo same | tee a/n/s > b/n/s
+        touch a/n/x b/n/y; cd b/n; settle; touch z; ls; basename $(env pwd -P)";
+    assert_eq!(shell(join), "s\nx\ny\nz\nn");
+    assert_eq!(site.status("b")["conflict_count"], 0);
 }

@@ -32,6 +32,19 @@ fn a_server_with_the_kept_log_takes_the_changes_in_the_kept_cache() {
 }
 
 #[test]
+fn the_kept_log_of_format_2_has_a_joined_directory_and_equal_files() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::prepared(1, &[], |data| {
+        let copied = Command::new("cp").arg("-r").arg(sample("../v2/servers/.")).arg(data).status();
+        assert!(copied.unwrap().success());
+    });
+    let _mount = site.mount("a", &[]);
+    assert_eq!(site.shell("cd a; echo * */*"), "n n/a n/b n/same");
+}
+
+#[test]
 fn the_kept_backup_is_restored_whole_or_not_at_all() {
     let site = Site::new(1);
     let mut bytes = fs::read(sample("backup")).unwrap();

@@ -1,0 +1,98 @@
+//! Files that another client writes while they are open.
+
+use coda::venus::OpenMode;
+use coda::version::Id;
+
+use crate::support::{Client, Servers, id, read, run, two_clients};
+
+/// Returns a client that has opened `f`, and then pulled the version `new` with the time 9.
+fn outdated(mode: OpenMode) -> (Servers, Client, Id) {
+    let (mut servers, mut other, mut client) = two_clients();
+    let file = id(&client, "f");
+    servers.download(&mut client, "f").and(client.open(file, mode, 0)).unwrap();
+    run(&mut other, "write f new; touch f 9").and(servers.sync(&mut other)).unwrap();
+    servers.sync(&mut client).and(servers.download(&mut client, "f")).unwrap();
+    (servers, client, file)
+}
+
+#[test]
+fn a_version_that_a_handle_has_hidden_survives_every_way_to_save() {
+    for (script, expected) in [
+        ("write t 2; mv t f", "f.conflict-1=new! f=2"),
+        ("mv f old; write f 2; rm old", "f.conflict-1=new! f=2"),
+        ("write f 2", "f.conflict-1=new! f=2"),
+        ("rm f", "f=new!"),
+    ] {
+        for mode in [OpenMode::Write, OpenMode::Read] {
+            for closes_first in [false, true] {
+                let (mut servers, mut client, file) = outdated(mode);
+                if closes_first {
+                    client.close(file, mode).unwrap();
+                }
+                run(&mut client, script).and(servers.sync(&mut client)).unwrap();
+                assert_eq!(servers.describe(), format!("d/ d/g=g e/ {expected}"), "{script}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_file_that_has_replaced_an_open_one_survives_a_save() {
+    for script in ["write t 2; mv t f", "write f 2"] {
+        let (mut servers, mut client, mut other) = two_clients();
+        client.open(id(&client, "f"), OpenMode::Write, 0).unwrap();
+        run(&mut other, "write t 1; mv t f").and(servers.sync(&mut other)).unwrap();
+        servers.sync(&mut client).unwrap();
+        run(&mut client, script).and(servers.sync(&mut client)).unwrap();
+        assert_eq!(servers.describe(), "d/ d/g=g e/ f.conflict-1=1! f=2", "{script}");
+    }
+}
+
+#[test]
+fn a_version_that_was_read_is_replaced_without_a_conflict() {
+    let (mut servers, mut client, file) = outdated(OpenMode::Write);
+    client.close(file, OpenMode::Write).unwrap();
+    assert_eq!(read(&mut client, "f").unwrap(), "new");
+    run(&mut client, "write t 2; mv t f").and(servers.sync(&mut client)).unwrap();
+    assert_eq!(servers.describe(), "d/ d/g=g e/ f=2");
+}
+
+#[test]
+fn another_open_leaves_a_reader_its_version() {
+    let (_, mut client, file) = outdated(OpenMode::Read);
+    read(&mut client, "f").unwrap();
+    assert_eq!(client.read(file, 0, 10).unwrap(), b"f");
+}
+
+#[test]
+fn each_version_has_its_own_time() {
+    let (_, mut client, file) = outdated(OpenMode::Write);
+    assert_eq!(client.attributes(file).unwrap().modified, 0);
+    run(&mut client, "touch f 5").unwrap();
+    assert_eq!(client.attributes(file).unwrap().modified, 5);
+    client.close(file, OpenMode::Write).unwrap();
+    assert_eq!(client.attributes(file).unwrap().modified, 9);
+}
+
+#[test]
+fn a_merge_does_not_give_new_contents_the_time_of_old_ones() {
+    let (mut servers, mut earlier, mut later) = two_clients();
+    run(&mut earlier, "write f 1; touch f 9").and(run(&mut later, "touch f 5")).unwrap();
+    servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+    assert_eq!(later.attributes(id(&later, "f")).unwrap().modified, 9);
+}
+
+#[test]
+fn detached_readers_keep_their_version_while_others_use_the_newest() {
+    let (_, mut client, file) = outdated(OpenMode::Write);
+    let old = Id::spare(0);
+    client.open(file, OpenMode::Read, 0).unwrap();
+    assert!(!client.detach_readers(file, old));
+    client.close(file, OpenMode::Write).unwrap();
+    assert!(client.detach_readers(file, old));
+    run(&mut client, "append f er").unwrap();
+    assert_eq!(read(&mut client, "f").unwrap(), "newer");
+    assert_eq!(client.read(old, 0, 10).unwrap(), b"f");
+    client.close(old, OpenMode::Read).unwrap();
+    assert_eq!(client.usage().bytes, 5);
+}
