@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use bayou::{Guarantee, Session, Storage, View, WriteId};
+use bayou::{Action, Guarantee, Session, Storage, View, WriteId};
 use model::Named;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
@@ -14,13 +14,17 @@ use crate::encoding::{seal, unseal};
 use crate::error::{Result, invalid};
 use crate::folder::{Folder, Replica};
 use crate::sql::database::KEPT_OUTCOMES;
-use crate::sql::operation::Document;
+use crate::sql::history;
+use crate::sql::operation::{Document, Operation};
 use crate::sql::outcome::Outcome;
 use crate::sql::reader::Table;
 use crate::sql::value::{Parameters, Value};
 
 /// The beginning of a session's token. Its number is the version of the format.
 const TOKEN: &str = "s1.";
+
+/// The failed writes that a status names.
+const LAST_FAILED: usize = 10;
 
 /// The session of a request as text, if it has one. It is a token, `new`, or a list of guarantees.
 /// A request that succeeds replaces it with the next token.
@@ -35,6 +39,9 @@ pub struct Fate {
     pub commit: Option<u64>,
     #[serde(flatten)]
     pub outcome: Option<Outcome>,
+    /// The write itself, if it has failed or met a conflict.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub content: Option<Json>,
 }
 
 /// What a replica knows.
@@ -48,16 +55,21 @@ pub struct Status {
     pub commit: u64,
     pub omitted: u64,
     pub tentative: usize,
+    /// The number of accepted writes that have since failed or met a conflict.
+    pub failed: usize,
+    /// The names of the last of them, the newest first.
+    pub last_failed: Vec<String>,
     /// The highest known stamp of each active replica.
     pub vector: BTreeMap<String, u64>,
 }
 
 pub fn write(folder: &Folder, document: Document, session: &mut SessionText) -> Result<Fate> {
-    let operation = document.compile()?;
+    let mut operation = document.compile()?;
     in_session(folder, session, |replica, session| {
         replica.check_write(session)?;
         replica.catch_up()?;
-        replica.storage_mut().tentative.try_out(&operation)?;
+        let is_final = replica.state().id.is_primary();
+        replica.storage_mut().tentative.try_out(&mut operation, is_final)?;
         let id = replica.update(operation, session)?;
         look_up(replica, &id)
     })
@@ -78,7 +90,13 @@ pub fn read(
 
 pub fn fate(folder: &Folder, write: &str) -> Result<Fate> {
     let id = write.parse().map_err(invalid)?;
-    folder.with(|replica| look_up(replica, &id))
+    folder.with(|replica| {
+        let mut fate = look_up(replica, &id)?;
+        if fate.outcome.as_ref().is_some_and(Outcome::is_failure) {
+            fate.content = content(replica, &id, &fate)?.as_ref().map(Operation::to_json);
+        }
+        Ok(fate)
+    })
 }
 
 pub fn status(folder: &Folder) -> Result<Status> {
@@ -92,6 +110,7 @@ pub fn status(folder: &Folder) -> Result<Status> {
             id if vector.is_retired(id) => "retired",
             _ => "incomplete",
         };
+        let failed = history::failed_writes(&files.tentative.connection)?;
         Ok(Status {
             database: format!("{:016x}", files.identity.database),
             replica: state.id.to_string(),
@@ -100,6 +119,8 @@ pub fn status(folder: &Folder) -> Result<Status> {
             commit: state.known.commit,
             omitted: state.omitted,
             tentative: files.tentative_writes()?.len(),
+            failed: failed.len(),
+            last_failed: failed.iter().rev().take(LAST_FAILED).map(WriteId::to_string).collect(),
             vector: vector.stamps().map(|(id, stamp)| (id.to_string(), stamp)).collect(),
         })
     })
@@ -157,16 +178,36 @@ fn look_up(replica: &mut Replica, id: &WriteId) -> Result<Fate> {
         None if committed.commit > KEPT_OUTCOMES && committed.vector.contains(id) => "forgotten",
         None => "unknown",
     };
-    let (commit, outcome) = found.unzip();
-    Ok(Fate { write: id.to_string(), state, commit: commit.flatten(), outcome })
+    let (commit, outcome) = match found {
+        Some((commit, outcome)) => (commit, Some(outcome)),
+        None => (None, history::deviation(&replica.storage().tentative.connection, id)?),
+    };
+    Ok(Fate { write: id.to_string(), state, commit, outcome, content: None })
+}
+
+/// Returns the content of a write, from the log or else from the history.
+fn content(replica: &Replica, id: &WriteId, fate: &Fate) -> Result<Option<Operation>> {
+    let files = replica.storage();
+    let write = match fate.commit {
+        Some(number) if number > replica.state().omitted => files.committed_write(number)?,
+        None if fate.state == "tentative" => files.write(id)?,
+        _ => return Ok(history::content(&files.tentative.connection, id)?),
+    };
+    Ok(match write.action {
+        Action::Update(operation) => Some(operation),
+        Action::Create | Action::Retire => None,
+    })
 }
 
 impl Display for Fate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Fate { write, state, commit, outcome } = self;
+        let Fate { write, state, commit, outcome, .. } = self;
         match (commit, outcome) {
             (Some(number), Some(outcome)) => write!(f, "{write} is commit {number}: {outcome}"),
-            (None, Some(outcome)) => write!(f, "{write} is tentative: {outcome}"),
+            (None, Some(outcome)) if *state == "tentative" => {
+                write!(f, "{write} is tentative: {outcome}")
+            }
+            (None, Some(outcome)) => write!(f, "{write} is committed: {outcome}"),
             _ if *state == "unknown" => write!(f, "{write} is unknown to this replica"),
             _ => {
                 write!(f, "{write} is not among the last {KEPT_OUTCOMES} commits, but before them")
@@ -177,10 +218,16 @@ impl Display for Fate {
 
 impl Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Status { database, replica, role, sqlite, commit, omitted, tentative, vector } = self;
+        let Status { database, replica, role, sqlite, commit, omitted, tentative, vector, .. } =
+            self;
         let vector = Vec::from_iter(vector.iter().map(|(id, stamp)| format!("{stamp}@{id}")));
         writeln!(f, "replica    {replica} ({role}) of the database {database}, SQLite {sqlite}")?;
         writeln!(f, "committed  {commit}, of which the log has {}", commit - omitted)?;
-        write!(f, "tentative  {tentative}\nvector     {}", vector.join(" "))
+        writeln!(f, "tentative  {tentative}")?;
+        if self.failed > 0 {
+            let more = if self.failed > LAST_FAILED { " …" } else { "" };
+            writeln!(f, "failed     {}: {}{more}", self.failed, self.last_failed.join(" "))?;
+        }
+        write!(f, "vector     {}", vector.join(" "))
     }
 }

@@ -19,8 +19,9 @@ pub const LOG: &str = "log.db";
 /// The copy of another replica's committed database, until it is installed.
 const STAGED: &str = "staged.db";
 
-/// The beginning of the names of temporary files.
-pub const TEMPORARY: &str = "partial-";
+/// The beginning of the names of temporary files. Old ones are deleted, so no other program must
+/// choose it.
+pub const TEMPORARY: &str = "synod-bayou-partial-";
 
 pub struct Files {
     /// They close first, because only a connection that can write merges SQLite's log into a file.

@@ -9,8 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::encoding::{seal, unseal};
 use crate::error::{Error, Result};
-use crate::sql::connection::{self, own};
-use crate::sql::database::{key, write_ids};
+use crate::sql::connection::{self, key, own, write_ids};
 use crate::sql::operation::Operation;
 
 const SCHEMA: &str = "\

@@ -20,12 +20,16 @@ use crate::log::Identity;
 use crate::sql::operation::{MAX_WRITE_BYTES, Operation};
 
 /// The first line. Its number is the version of the format.
-const MAGIC: &[u8] = b"synod-bayou transfer 1\n";
+const MAGIC: &[u8] = b"synod-bayou transfer 2\n";
+
+/// That of format 1, which differs only in that its writes have no premises.
+const MAGIC_1: &[u8] = b"synod-bayou transfer 1\n";
 
 /// The default number of items in a batch. An interruption loses at most one batch.
 pub const BATCH_ITEMS: u32 = 1_000;
 
-/// The maximum size of a frame: 2 MiB of writes, and two summaries of 10,000 replicas.
+/// The maximum size of a frame: 2 MiB of writes, 8 MiB of premises, and two summaries of 10,000
+/// replicas.
 const MAX_FRAME_BYTES: usize = 16 << 20;
 
 const CHUNK_BYTES: u64 = 1 << 20;
@@ -97,8 +101,8 @@ pub fn read_header(input: &mut dyn Read) -> Result<Header> {
     let mut magic = Vec::new();
     input.take(MAGIC.len() as u64).read_to_end(&mut magic)?;
     match magic.starts_with(&MAGIC[..MAGIC.len() - 2]) {
-        true if magic == MAGIC => read_frame(input),
-        true => Err(invalid("the transfer has another format than 1: use a newer program")),
+        true if magic == MAGIC || magic == MAGIC_1 => read_frame(input),
+        true => Err(invalid("the transfer has another format than 1 or 2: use a newer program")),
         false => {
             Err(invalid("this is no transfer: the commands export, invite and backup make one"))
         }

@@ -113,7 +113,10 @@ impl Status {
     pub fn run(self) -> Result<()> {
         let (target, folder) = (&self.target, self.target.open()?);
         match &self.write {
-            Some(write) => api::fate(&folder, write).map(|fate| target.print(&fate, &fate)),
+            Some(write) => api::fate(&folder, write).map(|fate| match &fate.content {
+                Some(content) => target.print(&fate, format_args!("{fate}\n{content}")),
+                None => target.print(&fate, &fate),
+            }),
             None => api::status(&folder).map(|status| target.print(&status, &status)),
         }
     }

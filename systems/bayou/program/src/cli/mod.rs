@@ -3,6 +3,7 @@
 mod application;
 mod bench;
 mod chaos;
+mod failures;
 mod flags;
 mod replicas;
 mod serve;

@@ -18,6 +18,7 @@ use node::Url;
 use node::tls::{Credentials, TlsFiles};
 use serde_json::json;
 
+use super::failures::Failures;
 use super::flags::{Secrets, Target};
 use crate::api;
 use crate::error::{Result, invalid};
@@ -132,6 +133,13 @@ impl Up {
         let flags = &self.cluster;
         flags.check_ports()?;
         flags.check_ports_are_free()?;
+        let is_node = Folder::has_replica(&flags.data) || node::log::has_log(&flags.data);
+        if is_node || flags.data.join("cluster.json").exists() {
+            return Err(invalid(format!(
+                "{} belongs to a single node or to another system: name another with --data",
+                flags.data.display()
+            )));
+        }
         let path = |node: u16| flags.data.join(format!("n{node}"));
         if Folder::has_replica(&path(flags.nodes)) {
             return Err(invalid(format!(
@@ -186,6 +194,12 @@ fn open_or_create(path: PathBuf, node: u16, primary: SocketAddr) -> Result<Folde
     let peer = Peer::plain(primary)?;
     let folder = match node {
         _ if Folder::has_replica(&path) => Folder::open(&path)?,
+        0 if Folder::has_replica(&path.with_file_name("n1")) => {
+            return Err(invalid(format!(
+                "the primary {} is gone: back up another replica, and restore that file",
+                path.display()
+            )));
+        }
         0 => Folder::create(&path, &new_identity(MAX_STEPS)?, ReplicaId::PRIMARY)?,
         _ => peer.create_replica(&path)?,
     };
@@ -207,17 +221,19 @@ impl Chores {
             })?;
         }
         let folder = folder.clone();
+        let mut failures = Failures::of(&folder)?;
         repeat(TRUNCATION_PERIOD, move || {
             folder.remove_leftovers()?;
             // This also executes what an interrupted synchronisation has left.
             folder.catch_up()?;
+            failures.announce(&folder)?;
             folder.with(|replica| Ok(replica.truncate(self.keep).map(drop)?))
         })
     }
 }
 
 /// Does a chore again and again. Peers are mostly offline, so an error is printed once.
-fn repeat(period: Duration, chore: impl Fn() -> Result<()> + Send + 'static) -> Result<()> {
+fn repeat(period: Duration, mut chore: impl FnMut() -> Result<()> + Send + 'static) -> Result<()> {
     let mut last_error = None;
     thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
         loop {

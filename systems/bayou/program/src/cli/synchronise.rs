@@ -10,6 +10,7 @@ use commands::file;
 use commands::watch::ProgressLine;
 use node::Url;
 
+use super::failures::Failures;
 use super::flags::{Secrets, Target, path};
 use crate::error::{Result, invalid};
 use crate::files;
@@ -61,11 +62,12 @@ impl Sync {
     pub fn run(self) -> Result<()> {
         let (folder, peer) = (self.target.open()?, self.secrets.peer(&self.url)?);
         let print = |exchange: &Exchange| self.target.print(exchange, exchange);
-        print(&match self.verbose {
-            true => peer.synchronise(&folder, self.batch, print)?,
-            false => with_progress(&peer, &folder, self.batch)?,
-        });
-        Ok(())
+        let mut failures = Failures::of(&folder)?;
+        let result = match self.verbose {
+            true => peer.synchronise(&folder, self.batch, print),
+            false => with_progress(&peer, &folder, self.batch),
+        };
+        result.inspect(print).and(failures.announce(&folder))
     }
 }
 
@@ -87,9 +89,9 @@ impl Export {
 impl Import {
     pub fn run(self) -> Result<()> {
         let (folder, (header, mut input)) = (self.target.open()?, open(&self.file)?);
-        let counts = import(&folder, &header, &mut input)?;
-        self.target.print(counts, format_args!("received {counts}"));
-        Ok(())
+        let mut failures = Failures::of(&folder)?;
+        let print = |counts: &Counts| self.target.print(counts, format_args!("received {counts}"));
+        import(&folder, &header, &mut input).inspect(print).and(failures.announce(&folder))
     }
 }
 
@@ -124,9 +126,14 @@ pub fn export(
     extent: Extent,
     invite: impl FnOnce() -> Result<Option<ReplicaId>>,
 ) -> Result<Counts> {
-    if path.exists() && open(path).is_err() {
-        let path = path.display();
-        return Err(invalid(format!("{path} exists and is no transfer: choose another name")));
+    if path.symlink_metadata().is_ok() {
+        let database = folder.with(|replica| Ok(replica.storage().identity.database))?;
+        if !path.is_file() || !open(path).is_ok_and(|it| it.0.identity.database == database) {
+            return Err(invalid(format!(
+                "{} exists and is no transfer of this database: choose another name",
+                path.display()
+            )));
+        }
     }
     let file = files::temporary_file(files::parent(path));
     let mut file = file.map_err(|why| file::fail(path, format!("cannot be written: {why}")))?;

@@ -31,6 +31,7 @@ pub fn metrics(folder: &Folder) -> Result<String> {
         ("commit", "The highest commit number", status.commit),
         ("omitted", "The commits that the log no longer has", status.omitted),
         ("tentative_writes", "The writes that are not committed", status.tentative as u64),
+        ("failed_writes", "The accepted writes that have had no effect", status.failed as u64),
         ("replicas", "The active replicas that this one knows", status.vector.len() as u64),
         ("is_primary", "Whether this replica commits writes", (status.role == "primary").into()),
     ] {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Read;
 
-use bayou::{Summary, View};
+use bayou::{Refusal, Summary, View};
 use hyper::header::CONTENT_TYPE;
 use hyper::http::request::Parts;
 use hyper::{Response, StatusCode};
@@ -22,7 +22,7 @@ use crate::sql::value::parameters_from_json;
 use crate::transfer::{self, BATCH_ITEMS, Counts, Extent};
 
 const PATHS: &str = "POST /write, POST /read, GET /writes/NAME, GET /status, GET /health, \
-    GET /metrics, and GET / for the console";
+    GET /readyz, GET /metrics, and GET / for the console";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "an object with the field \"query\"")]
@@ -53,6 +53,13 @@ pub fn respond(folder: &Folder, request: &Parts, body: &mut dyn Read) -> Result<
         ("GET", "/") => return Ok(text("text/html; charset=utf-8", &console::page(folder)?)),
         ("GET", "/metrics") => return Ok(text(console::METRICS, &console::metrics(folder)?)),
         ("GET", "/health") => folder.with(|_| Ok(json!({ "health": "true" })))?,
+        ("GET", "/readyz") => match api::status(folder)?.role {
+            "incomplete" => {
+                let why = Refusal::NotYetCreated.to_string();
+                return Ok(refuse(StatusCode::SERVICE_UNAVAILABLE, &why));
+            }
+            _ => json!({ "ready": true }),
+        },
         ("GET", "/status") => json!(api::status(folder)?),
         ("GET", _) if path.starts_with("/writes/") => {
             json!(api::fate(folder, &path["/writes/".len()..].replace("%40", "@"))?)

@@ -126,7 +126,10 @@ impl Server {
             let why = "web pages cannot use a replica, and without a token its host is localhost";
             return Some(routes::refuse(StatusCode::FORBIDDEN, why));
         }
-        let token = self.access.token.as_ref().filter(|_| request.uri.path() != "/health")?;
+        if matches!(request.uri.path(), "/health" | "/readyz") {
+            return None;
+        }
+        let token = self.access.token.as_ref()?;
         let given = header(AUTHORIZATION).and_then(secret).unwrap_or_default();
         verify_slices_are_equal(&given, token.as_bytes()).is_err().then(|| {
             let why = "the token is missing or wrong: send `Authorization: Bearer TOKEN`, or give \

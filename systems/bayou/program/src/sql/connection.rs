@@ -3,13 +3,14 @@
 use std::path::Path;
 use std::time::Duration;
 
+use bayou::WriteId;
 use rusqlite::backup::{Backup, StepResult};
 use rusqlite::{CachedStatement, Connection, OpenFlags};
 
 use crate::error::{Error, Result};
 
 /// The version of the log and of a replica's tables in both databases.
-pub const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 2;
 
 /// Marks the files of a replica: "BAYU".
 const APPLICATION_ID: u32 = 0x4241_5955;
@@ -21,25 +22,28 @@ pub fn open(file: &Path, schema: &str, synchronous: &str) -> Result<Connection> 
         node::private::create(file)?;
     }
     let connection = open_existing(file, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
-    connection.execute_batch(&format!(
-        "PRAGMA journal_mode = WAL; PRAGMA synchronous = {synchronous}; PRAGMA fullfsync = ON;
-         PRAGMA journal_size_limit = 16777216"
-    ))?;
-    let marks = "SELECT * FROM pragma_application_id, pragma_user_version";
-    match connection.query_row(marks, [], |row| row.try_into())? {
-        (APPLICATION_ID, FORMAT) => {}
-        (0, 0) => connection.execute_batch(&format!(
+    let marks = "SELECT *, EXISTS (SELECT 1 FROM sqlite_schema)
+        FROM pragma_application_id, pragma_user_version";
+    let setup = match connection.query_row(marks, [], |row| row.try_into())? {
+        (APPLICATION_ID, FORMAT, _) => String::new(),
+        // The content stays. The number keeps out programs that would ignore the premises of writes.
+        (APPLICATION_ID, 1, _) => format!("PRAGMA user_version = {FORMAT}"),
+        (0, 0, false) => format!(
             "BEGIN; {schema}; PRAGMA application_id = {APPLICATION_ID};
              PRAGMA user_version = {FORMAT}; COMMIT"
-        ))?,
-        (APPLICATION_ID, other) => {
+        ),
+        (APPLICATION_ID, other, _) => {
             return Err(Error::Failed(format!(
                 "{} has the format {other}, and this program reads {FORMAT}: use a newer program",
                 file.display()
             )));
         }
         _ => return Err(Error::Damaged(format!("{} belongs to no replica", file.display()))),
-    }
+    };
+    connection.execute_batch(&format!(
+        "PRAGMA journal_mode = WAL; PRAGMA synchronous = {synchronous}; PRAGMA fullfsync = ON;
+         PRAGMA journal_size_limit = 16777216; {setup}"
+    ))?;
     Ok(connection)
 }
 
@@ -69,4 +73,25 @@ pub fn data_version(connection: &Connection) -> Result<i64> {
 /// write's statement with the same text, which must pass the authorizer.
 pub fn own<'a>(connection: &'a Connection, sql: &str) -> rusqlite::Result<CachedStatement<'a>> {
     connection.prepare_cached(&["/**/", sql].concat())
+}
+
+/// Returns the columns `stamp` and `replica` of a write.
+pub fn key(id: &WriteId) -> (i64, String) {
+    (id.stamp as i64, id.replica.to_string())
+}
+
+/// Returns the write that those columns name.
+pub fn write_id(stamp: i64, replica: &str) -> Result<WriteId> {
+    Ok(WriteId { stamp: stamp as u64, replica: replica.parse().map_err(Error::Damaged)? })
+}
+
+/// Returns the writes whose columns `stamp` and `replica` a query selects, in order.
+pub fn write_ids(connection: &Connection, query: &str) -> Result<Vec<WriteId>> {
+    let mut ids = Vec::new();
+    for row in own(connection, query)?.query_map([], |row| row.try_into())? {
+        let (stamp, replica): (i64, String) = row?;
+        ids.push(write_id(stamp, &replica)?);
+    }
+    ids.sort();
+    Ok(ids)
 }

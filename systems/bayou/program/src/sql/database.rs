@@ -3,20 +3,25 @@
 //! Beside the application's tables it has two that list the writes which it has executed. They
 //! change in the same transaction as the data, so after a crash the file says where it stands.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use bayou::{Action, Execution, Write, WriteId};
+use rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY;
 use rusqlite::{Connection, OptionalExtension, Row, Rows, params};
 
-use super::connection::{self, own};
+use super::connection::{self, key, own, write_ids};
+use super::intent::{Executed, Intent};
+use super::journal::Keys;
+use super::migration::{self, Migration};
 use super::operation::{Alternative, Check, Operation, changes_schema, has_prefix};
 use super::outcome::Outcome;
 use super::sandbox::{Sandbox, Stop, classify};
-use super::undo::{self, Keys, Tracker};
+use super::tentative::{self, TentativeIndex};
+use super::undo::{self, Tracker};
 use super::value::Parameters;
-use crate::encoding::{seal, unseal};
-use crate::error::{Error, Result, invalid};
+use super::{history, inference, mentions};
+use crate::error::{Result, invalid};
 
 /// The number of commits whose outcomes are kept. They take about 5 MB.
 pub const KEPT_OUTCOMES: u64 = 100_000;
@@ -36,7 +41,21 @@ pub struct Database {
     tracker: Tracker,
     /// The outcomes of the writes whose failure has rolled back the open transaction.
     aborted: BTreeMap<WriteId, Outcome>,
+    index: TentativeIndex,
 }
+
+/// The way in which an operation is executed.
+enum Mode<'a> {
+    /// By the rules of format 1: it has no premises, and `DROP TABLE` cascades.
+    Format1,
+    /// With a check of its premises.
+    Checked(&'a Intent),
+    /// Without effect, to find its intent. A write that is committed at once needs no premises.
+    Trial { intent: &'a mut Intent, is_final: bool },
+}
+
+/// The result of a part of a write.
+type Part<T> = std::result::Result<T, Stop>;
 
 impl Database {
     pub fn open(file: &Path, max_steps: u32) -> Result<Database> {
@@ -44,7 +63,13 @@ impl Database {
         let mut connection = connection::open(file, SCHEMA, "NORMAL")?;
         let sandbox = Sandbox::new(&mut connection, max_steps)?;
         let tracker = Tracker::new(&connection)?;
-        Ok(Database { connection, sandbox, tracker, aborted: BTreeMap::new() })
+        Ok(Database {
+            connection,
+            sandbox,
+            tracker,
+            aborted: BTreeMap::new(),
+            index: TentativeIndex::default(),
+        })
     }
 
     /// Returns the tentative writes that are executed, in order.
@@ -67,11 +92,10 @@ impl Database {
 
     pub fn execute(&mut self, write: &Write<Operation>, number: Option<u64>) -> Result<Execution> {
         self.begin()?;
-        self.tracker.take();
-        let result = match (&write.action, self.aborted.get(&write.id)) {
-            (_, Some(outcome)) => outcome.clone(),
-            (Action::Update(operation), None) => self.attempt(operation, false)?,
-            (Action::Create | Action::Retire, None) => Outcome::of(Some(0)),
+        self.tracker.forget_write();
+        let (result, inserted) = match &write.action {
+            Action::Update(operation) => self.apply(&write.id, operation)?,
+            Action::Create | Action::Retire => (Outcome::of(Some(0)), None),
         };
         // SQLite too rolls everything back: after an interruption, and for ON CONFLICT ROLLBACK.
         if self.connection.is_autocommit() {
@@ -85,7 +109,7 @@ impl Database {
                     .execute(params![number as i64, stamp, replica, outcome, alternative, error])?
             }
             None => {
-                let touched = self.tracker.take().map(|keys| seal(&keys));
+                let touched = tentative::record(self.tracker.take(), inserted);
                 own(&self.connection, "INSERT INTO bayou_tentative VALUES (?,?,?,?,?,?)")?
                     .execute(params![stamp, replica, outcome, alternative, error, touched])?
             }
@@ -94,16 +118,24 @@ impl Database {
     }
 
     /// Refuses an operation that would fail now, or that has an alternative which does not compile.
-    pub fn try_out(&mut self, operation: &Operation) -> Result<()> {
+    /// Otherwise adds its intent to it. `is_final` says that no write can come before it any more.
+    pub fn try_out(&mut self, operation: &mut Operation, is_final: bool) -> Result<()> {
         self.begin()?;
-        let outcome = self.attempt(operation, true)?;
+        let is_first = self.create_history()?;
+        let mut intent = Intent::default();
+        let outcome = self.attempt(operation, Mode::Trial { intent: &mut intent, is_final })?;
+        if is_first && !self.connection.is_autocommit() {
+            self.connection.execute_batch("ROLLBACK")?;
+            self.tracker.unwatch(&self.connection)?;
+        }
         self.publish()?;
-        outcome.error.map_or(Ok(()), |why| Err(invalid(why)))
+        outcome.error.map_or_else(|| intent.attach(operation), |why| Err(invalid(why)))
     }
 
     /// Marks an executed write as committed.
     pub fn confirm(&mut self, id: &WriteId, number: u64) -> Result<()> {
         self.begin()?;
+        self.index = TentativeIndex::default();
         let (stamp, replica) = key(id);
         let insert = "INSERT INTO bayou_committed SELECT ?, stamp, replica, outcome, alternative,
             error FROM bayou_tentative WHERE stamp = ? AND replica = ?";
@@ -115,7 +147,10 @@ impl Database {
 
     /// Undoes all tentative writes. `committed` has the same position.
     pub fn undo(&mut self, committed: &Connection) -> Result<()> {
-        let Some(keys) = self.touched()? else { return self.replace(committed) };
+        self.index = TentativeIndex::default();
+        let Some(keys) = tentative::touched(&self.connection)? else {
+            return self.replace(committed);
+        };
         self.begin()?;
         self.tracker.unwatch(&self.connection)?;
         // One transaction for all rows takes the file's lock once.
@@ -137,6 +172,7 @@ impl Database {
     /// Replaces all content with that of another database.
     pub fn replace(&mut self, source: &Connection) -> Result<()> {
         self.tracker.unwatch(&self.connection)?;
+        self.index = TentativeIndex::default();
         connection::copy(source, &mut self.connection)
     }
 
@@ -159,21 +195,51 @@ impl Database {
         Ok(())
     }
 
-    /// Returns the keys that the tentative writes have touched, unless one has touched everything.
-    fn touched(&self) -> Result<Option<Keys>> {
-        let mut all = Keys::new();
-        let mut statement = own(&self.connection, "SELECT touched FROM bayou_tentative")?;
-        for bytes in statement.query_map([], |row| row.get::<_, Option<Vec<u8>>>(0))? {
-            let Some(keys) = bytes?.and_then(|it| unseal::<Keys>(&it)) else { return Ok(None) };
-            keys.into_iter().for_each(|(table, keys)| all.entry(table).or_default().extend(keys));
+    /// Creates the tables of the history, and returns whether they are new.
+    fn create_history(&mut self) -> Result<bool> {
+        if history::exists(&self.connection)? {
+            return Ok(false);
         }
-        Ok(Some(all))
+        self.tracker.unwatch(&self.connection)?;
+        history::create(&self.connection)?;
+        Ok(true)
+    }
+
+    /// Executes an update, and adds it to the history. Returns its outcome, and unless it has
+    /// format 1, the rows that it has inserted.
+    fn apply(&mut self, id: &WriteId, operation: &Operation) -> Result<(Outcome, Option<Keys>)> {
+        let intent = Intent::of(operation)?;
+        let is_first = intent.is_some() && self.create_history()?;
+        let outcome = match self.aborted.get(id) {
+            Some(outcome) => outcome.clone(),
+            None => {
+                self.attempt(operation, intent.as_ref().map_or(Mode::Format1, Mode::Checked))?
+            }
+        };
+        if self.connection.is_autocommit() {
+            return Ok((outcome, None));
+        }
+        if is_first {
+            self.tracker.touch_everything();
+        }
+        let journal = std::mem::take(&mut *self.tracker.journal());
+        for (table, changes) in &journal.tables {
+            for rowids in &changes.chosen {
+                history::add_origin(&self.connection, &self.tracker, table, rowids, id)?;
+            }
+        }
+        let seen = Outcome::of(intent.as_ref().map_or(Some(0), |it| it.alternative));
+        if outcome != seen && history::exists(&self.connection)? {
+            history::add_deviation(&self.connection, &self.tracker, id, &outcome, operation)?;
+        }
+        Ok((outcome, intent.is_some().then(|| journal.into_inserted())))
     }
 
     /// Executes an operation. Its changes stay unless it fails or this is a trial.
-    fn attempt(&mut self, operation: &Operation, is_trial: bool) -> Result<Outcome> {
-        let mut statements = operation.alternatives.iter().flat_map(|it| &it.statements);
-        let has_schema = statements.any(|statement| changes_schema(statement));
+    fn attempt(&mut self, operation: &Operation, mode: Mode<'_>) -> Result<Outcome> {
+        let is_trial = matches!(mode, Mode::Trial { .. });
+        self.tracker.begin_write(&self.connection, !matches!(mode, Mode::Format1))?;
+        let has_schema = operation.statements().any(changes_schema);
         if !has_schema {
             self.tracker.watch(&self.connection)?;
         }
@@ -184,15 +250,19 @@ impl Database {
             own(&self.connection, "SAVEPOINT write")?.execute([])?;
         }
         self.sandbox.begin_write(is_trial);
-        let compiled = if is_trial { self.compile(operation) } else { Ok(()) };
-        let outcome = match compiled.and_then(|()| self.choose_and_update(operation)) {
+        let result = match mode {
+            Mode::Format1 => self.run_format_1(operation),
+            Mode::Checked(intent) => self.run_checked(operation, intent),
+            Mode::Trial { intent, is_final } => self.run_trial(operation, intent, is_final),
+        };
+        let outcome = match result {
             Ok(passed) => Outcome::of(passed),
             Err(Stop::Fails(why)) => Outcome::failed(&why),
             Err(Stop::Fault(error)) => return Err(error),
         };
         let is_undone = is_trial || outcome.error.is_some();
         if is_undone {
-            self.tracker.take();
+            self.tracker.forget_write();
         }
         match (has_savepoint, is_undone) {
             _ if self.connection.is_autocommit() => {}
@@ -209,7 +279,7 @@ impl Database {
     }
 
     /// Compiles the statements that need no earlier change of the schema.
-    fn compile(&self, operation: &Operation) -> std::result::Result<(), Stop> {
+    fn compile(&self, operation: &Operation) -> Part<()> {
         for Alternative { check, statements } in &operation.alternatives {
             let before_schema = statements.iter().take_while(|it| !changes_schema(it));
             for sql in check.iter().map(|check| &check.query).chain(before_schema) {
@@ -219,20 +289,96 @@ impl Database {
         Ok(())
     }
 
-    /// Runs the first alternative whose check passes, and returns its index (Terry 1995, fig. 2).
-    fn choose_and_update(&mut self, it: &Operation) -> std::result::Result<Option<usize>, Stop> {
-        for (index, Alternative { check, statements }) in it.alternatives.iter().enumerate() {
+    fn run_format_1(&mut self, operation: &Operation) -> Part<Option<usize>> {
+        let Some(index) = self.choose(operation)? else { return Ok(None) };
+        for sql in &operation.alternatives[index].statements {
+            self.update(sql, &operation.parameters)?;
+        }
+        self.tracker.watch(&self.connection).map_err(classify)?;
+        Ok(Some(index))
+    }
+
+    fn run_checked(&mut self, operation: &Operation, intent: &Intent) -> Part<Option<usize>> {
+        let Some(index) = self.choose(operation)? else { return Ok(None) };
+        intent.check_definitions(&self.connection)?;
+        self.run_alternative(operation, index)?;
+        self.inspect(|executed| intent.check_premises(index, executed))?;
+        Ok(Some(index))
+    }
+
+    fn run_trial(
+        &mut self,
+        operation: &Operation,
+        intent: &mut Intent,
+        is_final: bool,
+    ) -> Part<Option<usize>> {
+        self.compile(operation)?;
+        let definitions = inference::definitions(&self.connection, operation)?;
+        intent.alternative = self.choose(operation)?;
+        if let Some(index) = intent.alternative {
+            self.run_alternative(operation, index)?;
+        }
+        if !is_final {
+            self.tracker.watch(&self.connection)?;
+            self.index.refresh(&self.connection)?;
+            let premises = self.inspect(|it| inference::premises(it, &self.index, operation));
+            intent.premises = premises.map_err(classify)?;
+            intent.definitions = definitions;
+        }
+        Ok(intent.alternative)
+    }
+
+    fn inspect<T>(&self, look: impl FnOnce(Executed<'_>) -> T) -> T {
+        let journal = &self.tracker.journal();
+        look(Executed { connection: &self.connection, tables: &self.tracker.tables, journal })
+    }
+
+    /// Returns the index of the first alternative whose check passes (Terry 1995, fig. 2).
+    fn choose(&mut self, it: &Operation) -> Part<Option<usize>> {
+        for (index, Alternative { check, .. }) in it.alternatives.iter().enumerate() {
             if check.as_ref().map_or(Ok(true), |check| self.passes(check, &it.parameters))? {
-                statements.iter().try_for_each(|sql| self.update(sql, &it.parameters))?;
-                // A table that cannot have triggers must fail this write, and not all later ones.
-                self.tracker.watch(&self.connection).map_err(classify)?;
                 return Ok(Some(index));
             }
         }
         Ok(None)
     }
 
-    fn passes(&mut self, check: &Check, values: &Parameters) -> std::result::Result<bool, Stop> {
+    fn run_alternative(&mut self, operation: &Operation, index: usize) -> Part<()> {
+        let mut dropped = Vec::new();
+        for sql in &operation.alternatives[index].statements {
+            match Migration::parse(sql) {
+                Some(Migration::DropTable(table)) => {
+                    self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
+                    let result = self.update(sql, &operation.parameters);
+                    self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, true)?;
+                    result?;
+                    self.tracker.journal().tables.remove(&table);
+                    history::add_drop(&self.connection, &table)?;
+                    dropped.push(table);
+                }
+                Some(Migration::RenameTable { from, to }) => {
+                    self.update(sql, &operation.parameters)?;
+                    history::copy_origins(&self.connection, &from, &to)?;
+                    history::add_drop(&self.connection, &from)?;
+                    self.tracker.journal().rename(&from, &to);
+                    // The children of a dropped table follow its successor to a new name.
+                    if dropped.contains(&from) {
+                        dropped.push(to);
+                    }
+                }
+                Some(Migration::DropColumn { table }) => {
+                    self.update(sql, &operation.parameters)?;
+                    history::add_drop(&self.connection, &table)?;
+                }
+                None => self.update(sql, &operation.parameters)?,
+            }
+        }
+        dropped.iter().try_for_each(|table| migration::check_children(&self.connection, table))?;
+        // A table that cannot have triggers must fail this write, and not all later ones.
+        self.tracker.watch(&self.connection).map_err(classify)
+    }
+
+    fn passes(&mut self, check: &Check, values: &Parameters) -> Part<bool> {
         let mut statement = self.sandbox.prepare(&self.connection, &check.query, values)?;
         let columns = statement.column_count();
         if !statement.readonly() || columns == 0 {
@@ -252,17 +398,24 @@ impl Database {
         })
     }
 
-    fn update(&mut self, sql: &str, values: &Parameters) -> std::result::Result<(), Stop> {
+    fn update(&mut self, sql: &str, values: &Parameters) -> Part<()> {
         let is_schema = changes_schema(sql);
         if is_schema {
             self.tracker.touch_everything();
         }
-        // DROP TABLE changes rows too, through foreign keys.
+        // In format 1, DROP TABLE changes rows too, through foreign keys.
         if is_schema && !has_prefix(sql, "DROP") {
             self.tracker.unwatch(&self.connection)?;
         } else {
             self.tracker.watch(&self.connection).map_err(classify)?;
         }
+        let mut counting = BTreeSet::new();
+        for column in mentions::maximised_columns(sql) {
+            let tables = self.tracker.tables.values();
+            let numbered = tables.filter(|table| table.rowid_names().any(|name| name == column));
+            counting.extend(numbered.map(|table| table.name.clone()));
+        }
+        self.tracker.journal().counting = counting;
         let mut statement = self.sandbox.prepare(&self.connection, sql, values)?;
         self.sandbox.run(&mut statement, sql, |mut rows: Rows<'_>| {
             while rows.next()?.is_some() {}
@@ -282,23 +435,4 @@ impl Database {
 pub fn position(connection: &Connection) -> Result<u64> {
     let query = "SELECT coalesce(max(number), 0) FROM bayou_committed";
     Ok(own(connection, query)?.query_row([], |row| row.get::<_, i64>(0))? as u64)
-}
-
-/// Returns the columns `stamp` and `replica` of a write.
-pub fn key(id: &WriteId) -> (i64, String) {
-    (id.stamp as i64, id.replica.to_string())
-}
-
-/// Returns the writes whose columns `stamp` and `replica` a query selects, in order.
-pub fn write_ids(connection: &Connection, query: &str) -> Result<Vec<WriteId>> {
-    let mut ids = Vec::new();
-    for row in own(connection, query)?.query_map([], |row| row.try_into())? {
-        let (stamp, replica): (i64, String) = row?;
-        ids.push(WriteId {
-            stamp: stamp as u64,
-            replica: replica.parse().map_err(Error::Damaged)?,
-        });
-    }
-    ids.sort();
-    Ok(ids)
 }

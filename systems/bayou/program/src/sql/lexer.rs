@@ -20,6 +20,7 @@ pub struct Token<'a> {
     pub kind: Kind,
     /// The text without quotes.
     pub text: &'a str,
+    closing_quote: Option<char>,
 }
 
 pub struct Statement<'a> {
@@ -34,6 +35,24 @@ impl Token<'_> {
     pub fn is(&self, text: &str) -> bool {
         matches!(self.kind, Kind::Word | Kind::Symbol) && self.text.eq_ignore_ascii_case(text)
     }
+
+    pub fn is_any(&self, texts: &[&str]) -> bool {
+        texts.iter().any(|text| self.is(text))
+    }
+
+    /// Returns the name that this stands for, in lower case.
+    pub fn name(&self) -> String {
+        let name = self.text.to_ascii_lowercase();
+        match self.closing_quote {
+            None | Some(']') => name,
+            Some(quote) => name.replace(&format!("{quote}{quote}"), &quote.to_string()),
+        }
+    }
+}
+
+/// Returns the tokens of a statement that [`statements`] has returned.
+pub fn tokens(sql: &str) -> Vec<Token<'_>> {
+    statements(sql).unwrap_or_default().pop().map_or(Vec::new(), |statement| statement.tokens)
 }
 
 pub fn statements(sql: &str) -> Result<Vec<Statement<'_>>, String> {
@@ -78,7 +97,9 @@ fn next_token(sql: &str) -> Result<(Option<Token<'_>>, usize), String> {
     let is_word = |it: char| it.is_ascii_alphanumeric() || "_$".contains(it) || !it.is_ascii();
     let word_from = |start| sql[start..].find(|it| !is_word(it)).map_or(sql.len(), |it| it + start);
     let through = |end: &str| sql[2..].find(end).map_or(sql.len(), |it| 2 + it + end.len());
-    let token = |kind, length| Ok((Some(Token { kind, text: &sql[..length] }), length));
+    let token = |kind, length| {
+        Ok((Some(Token { kind, text: &sql[..length], closing_quote: None }), length))
+    };
     match sql.chars().next().unwrap_or(' ') {
         _ if sql.starts_with("--") => Ok((None, through("\n"))),
         _ if sql.starts_with("/*") => Ok((None, through("*/"))),
@@ -99,7 +120,7 @@ fn quoted(sql: &str, end: char, kind: Kind) -> Result<(Option<Token<'_>>, usize)
             1 + sql[at..].find(end).ok_or_else(|| format!("{sql:.30} lacks its closing {end}"))?;
         // A doubled quote stands for itself.
         if end == ']' || !sql[at..].starts_with(end) {
-            return Ok((Some(Token { kind, text: &sql[1..at - 1] }), at));
+            return Ok((Some(Token { kind, text: &sql[1..at - 1], closing_quote: Some(end) }), at));
         }
         at += 1;
     }

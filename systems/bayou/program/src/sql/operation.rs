@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use super::functions;
 use super::lexer::{self, Kind, Statement, Token};
 use super::value::{Parameters, Value, parameters_from_json};
 use crate::error::{Result, invalid};
 
-/// The maximum size of a write. A batch ends after 1 MiB, so none is much above 2 MiB.
+/// The maximum size of a write, without its premises. A batch ends after as many bytes.
 pub const MAX_WRITE_BYTES: usize = 1 << 20;
 
 /// The size from which SQL is refused unread. It leaves room for comments, which are not stored.
@@ -18,6 +18,9 @@ const MAX_TEXT_BYTES: usize = 4 * MAX_WRITE_BYTES;
 
 /// The beginnings of the names that belong to SQLite and to a replica.
 const RESERVED: [&str; 3] = ["bayou_", "sqlite_", "pragma_"];
+
+/// The parameter that holds the intent of a write of format 2. No statement can use that name.
+pub const INTENT: &str = "";
 
 #[derive(Clone, Hash, Debug, Serialize, Deserialize)]
 pub struct Operation {
@@ -62,6 +65,39 @@ struct AlternativeDocument {
 struct CheckDocument {
     query: String,
     expect: Vec<Vec<Json>>,
+}
+
+impl Operation {
+    /// Returns the statements of all alternatives.
+    pub fn statements(&self) -> impl DoubleEndedIterator<Item = &str> {
+        self.alternatives.iter().flat_map(|it| &it.statements).map(String::as_str)
+    }
+
+    pub fn without_intent(&self) -> Operation {
+        let mut operation = self.clone();
+        operation.parameters.remove(INTENT);
+        operation
+    }
+
+    /// Returns the operation as an application would send it.
+    pub fn to_json(&self) -> Json {
+        let mut alternatives = self.alternatives.iter().map(|Alternative { check, statements }| {
+            let mut json = json!({ "update": statements.join("; ") });
+            if let Some(Check { query, expected }) = check {
+                let rows = expected.iter().map(|it| Json::from_iter(it.iter().map(Value::to_json)));
+                json["check"] = json!({ "query": query, "expect": Json::from_iter(rows) });
+            }
+            json
+        });
+        let mut json = alternatives.next().unwrap_or_default();
+        if alternatives.len() > 0 {
+            json["merge"] = alternatives.collect();
+        }
+        for (name, value) in self.parameters.iter().filter(|(name, _)| *name != INTENT) {
+            json["params"][name] = value.to_json();
+        }
+        json
+    }
 }
 
 impl Document {

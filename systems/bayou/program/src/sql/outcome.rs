@@ -2,10 +2,10 @@
 
 use std::fmt::{self, Display};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The outcome of a write. Its fields are columns of both databases.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Outcome {
     /// One of `applied`, `merged`, `conflict` and `failed`.
     pub outcome: String,
@@ -24,6 +24,11 @@ impl Outcome {
             None => ("conflict", None),
         };
         Outcome { outcome: outcome.into(), alternative, error: None }
+    }
+
+    /// Returns whether no alternative has taken effect.
+    pub fn is_failure(&self) -> bool {
+        self.error.is_some() || self.outcome == "conflict"
     }
 
     pub fn failed(why: &str) -> Outcome {

@@ -2,10 +2,10 @@
 //!
 //! Temporary triggers note the key of every row that a write inserts, changes or deletes. All other
 //! rows are the same in both databases, so undoing copies just these from the committed one. The
-//! same triggers enforce the limits on rowids and on the bytes of rows.
+//! same triggers enforce the limits on rowids and on the bytes of rows, and fill the journal.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use rusqlite::config::DbConfig;
 use rusqlite::functions::{Context, FunctionFlags};
@@ -13,7 +13,9 @@ use rusqlite::{Connection, params_from_iter};
 
 use super::connection::own;
 use super::functions;
+use super::journal::{CHANGED, INSERTED, INSERTING, Journal, Key, Keys};
 use super::sandbox::{COUNT_BYTES, lock};
+use super::table::{Table, Tables, condition, list, quote};
 use super::value::Value;
 use crate::error::Result;
 
@@ -32,30 +34,21 @@ const COLUMNS_PER_CALL: usize = 500;
 /// copy of the whole database.
 const MAX_KEY_BYTES: usize = 2 << 20;
 
-/// The keys of rows, by table.
-pub type Keys = BTreeMap<String, BTreeSet<Vec<Value>>>;
-
 /// Notes the rows that a write touches.
 pub struct Tracker {
     touched: Arc<Mutex<Touched>>,
+    journal: Arc<Mutex<Journal>>,
+    /// Whether the triggers fill the journal. That takes steps, which writes of format 1 did not.
+    has_journal: bool,
     has_triggers: bool,
+    /// The tables that have the triggers.
+    pub tables: Tables,
 }
 
 #[derive(Default)]
 struct Touched {
     keys: Keys,
     bytes: usize,
-}
-
-/// The quoted names of a table and its columns.
-struct Table {
-    name: String,
-    has_rowid: bool,
-    key: Vec<String>,
-    /// The rowid if there is one, and all columns that are not generated.
-    columns: Vec<String>,
-    /// All columns that a row stores.
-    stored: Vec<String>,
 }
 
 impl Tracker {
@@ -71,7 +64,33 @@ impl Tracker {
                 move |call: &mut Context<'_>| lock(&touched).note(call, max_rowid).map(|()| 0);
             connection.create_scalar_function(name, -1, FunctionFlags::SQLITE_UTF8, note)?;
         }
-        Ok(Tracker { touched, has_triggers: false })
+        let journal = Journal::attach(connection)?;
+        let tables = Tables::new();
+        Ok(Tracker { touched, journal, has_journal: true, has_triggers: false, tables })
+    }
+
+    /// Begins a write with an empty journal, which it fills or not.
+    pub fn begin_write(&mut self, connection: &Connection, has_journal: bool) -> Result<()> {
+        self.forget_write();
+        if self.has_journal != has_journal {
+            self.has_journal = has_journal;
+            self.unwatch(connection)?;
+        }
+        Ok(())
+    }
+
+    pub fn forget_write(&self) {
+        self.take();
+        *self.journal() = Journal::default();
+    }
+
+    pub fn journal(&self) -> MutexGuard<'_, Journal> {
+        lock(&self.journal)
+    }
+
+    /// Notes a row of one of the replica's own tables, which have no triggers.
+    pub fn touch(&self, table: &str, key: Key) {
+        lock(&self.touched).add(table.into(), key);
     }
 
     /// Returns the keys since the last call, unless there are too many or the schema has changed.
@@ -96,32 +115,15 @@ impl Tracker {
             own(connection, tables)?.query_map([], |row| row.try_into())?.collect();
         for (number, (name, counts_up)) in tables?.iter().enumerate() {
             let table = Table::describe(connection, name)?;
-            let function = match (table.has_rowid, counts_up) {
-                (true, true) => "bayou_counted_rowid",
-                (true, false) => "bayou_rowid",
-                (false, _) => "bayou_key",
-            };
-            let note = |row: &str| {
-                let key = Vec::from_iter(table.key.iter().map(|it| format!("{row}.{it}")));
-                format!("{function}('{}', {})", name.replace('\'', "''"), key.join(", "))
-            };
-            let count =
-                |columns: &[String]| format!(", {COUNT_BYTES}(new.{})", columns.join(", new."));
-            let counts = String::from_iter(table.stored.chunks(COLUMNS_PER_CALL).map(count));
-            let mut events = vec![
-                ("AFTER INSERT", note("new") + &counts),
-                ("AFTER DELETE", note("old")),
-                ("AFTER UPDATE", format!("{}, {}{counts}", note("old"), note("new"))),
-            ];
-            // AUTOINCREMENT remembers a rowid even if a conflict then skips its row.
-            events.extend((*counts_up && table.has_rowid).then(|| ("BEFORE INSERT", note("new"))));
-            for (index, (event, calls)) in events.iter().enumerate() {
+            for (index, (event, calls)) in self.triggers(&table, *counts_up).iter().enumerate() {
                 connection.execute_batch(&format!(
                     "CREATE TEMP TRIGGER bayou_{number}_{index} {event} ON main.{}
-                     BEGIN SELECT {calls}; END",
-                    table.name
+                     BEGIN SELECT {}; END",
+                    quote(name),
+                    calls.join(", ")
                 ))?;
             }
+            self.tables.insert(table.name.clone(), table);
         }
         self.has_triggers = true;
         Ok(())
@@ -130,6 +132,7 @@ impl Tracker {
     /// Drops the triggers. The schema may then change.
     pub fn unwatch(&mut self, connection: &Connection) -> Result<()> {
         self.has_triggers = false;
+        self.tables.clear();
         let names: rusqlite::Result<Vec<String>> =
             own(connection, "SELECT name FROM sqlite_temp_schema")?
                 .query_map([], |row| row.get(0))?
@@ -139,6 +142,41 @@ impl Tracker {
         }
         connection.flush_prepared_statement_cache();
         Ok(())
+    }
+
+    /// Returns the event of each trigger of a table, and the functions that it calls.
+    fn triggers(&self, table: &Table, counts_up: bool) -> Vec<(&'static str, Vec<String>)> {
+        let name = table.name.replace('\'', "''");
+        let call = |function, row| format!("{function}('{name}', {})", list(row, &table.key));
+        let note = match (table.has_rowid, counts_up) {
+            (true, true) => "bayou_counted_rowid",
+            (true, false) => "bayou_rowid",
+            (false, _) => "bayou_key",
+        };
+        let count = |columns| format!("{COUNT_BYTES}({})", list("new.", columns));
+        let mut inserted = vec![call(note, "new.")];
+        inserted.extend(table.stored.chunks(COLUMNS_PER_CALL).map(count));
+        let mut deleted = vec![call(note, "old.")];
+        let mut updated = [&deleted[..], &inserted].concat();
+        let mut inserting = Vec::new();
+        // AUTOINCREMENT remembers a rowid even if a conflict then skips its row.
+        if counts_up && table.has_rowid {
+            inserting.push(call(note, "new."));
+        }
+        if self.has_journal {
+            inserted.push(call(INSERTED, "new."));
+            deleted.push(call(CHANGED, "old."));
+            updated.push(call(CHANGED, "old."));
+            if table.has_rowid {
+                inserting.push(call(INSERTING, "new."));
+            }
+        }
+        let mut triggers =
+            vec![("AFTER INSERT", inserted), ("AFTER DELETE", deleted), ("AFTER UPDATE", updated)];
+        if !inserting.is_empty() {
+            triggers.push(("BEFORE INSERT", inserting));
+        }
+        triggers
     }
 }
 
@@ -159,12 +197,11 @@ pub fn restore(keys: &Keys, from: &Connection, to: &Connection) -> Result<()> {
 fn copy_rows(keys: &Keys, from: &Connection, to: &Connection) -> Result<()> {
     for (name, keys) in keys {
         let table = Table::describe(to, name)?;
-        let condition = Vec::from_iter(table.key.iter().map(|it| format!("{it} = ?")));
-        table.restore(&condition.join(" AND "), keys, from, to)?;
+        restore_table(&table, &condition(&table.key), keys, from, to)?;
     }
     if to.table_exists(None, "sqlite_sequence")? {
         let all = BTreeSet::from([Vec::new()]);
-        Table::describe(to, "sqlite_sequence")?.restore("1", &all, from, to)?;
+        restore_table(&Table::describe(to, "sqlite_sequence")?, "1", &all, from, to)?;
     }
     Ok(())
 }
@@ -177,59 +214,43 @@ impl Touched {
         {
             return Err(functions::failure(format!("a rowid of this table cannot be above {max}")));
         }
+        self.add(call.get(0)?, key);
+        Ok(())
+    }
+
+    fn add(&mut self, table: String, key: Key) {
         if self.bytes <= MAX_KEY_BYTES && !key.is_empty() {
             let bytes = size_of::<Vec<Value>>() + key.iter().map(Value::size).sum::<usize>();
-            let table: String = call.get(0)?;
             self.bytes += if self.keys.contains_key(&table) { 0 } else { table.len() };
             self.bytes += bytes * usize::from(self.keys.entry(table).or_default().insert(key));
         }
-        Ok(())
     }
 }
 
-impl Table {
-    fn describe(connection: &Connection, name: &str) -> rusqlite::Result<Table> {
-        let quote = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
-        let query = "SELECT NOT wr FROM pragma_table_list(?) WHERE schema = 'main'";
-        let has_rowid = own(connection, query)?.query_row([name], |row| row.get(0))?;
-        let rowid = Vec::from_iter(bool::then(has_rowid, || "_rowid_".to_string()));
-        let (key, stored) = (rowid.clone(), Vec::new());
-        let mut table = Table { name: quote(name), has_rowid, key, columns: rowid, stored };
-        // `hidden` is 2 for a generated column that is virtual, and 3 for one that is stored.
-        let query = "SELECT name, pk > 0, hidden = 0 FROM pragma_table_xinfo(?) WHERE hidden != 2";
-        for column in own(connection, query)?.query_map([name], |row| row.try_into())? {
-            let (column, is_key, is_plain): (String, bool, bool) = column?;
-            table.key.extend((is_key && !has_rowid).then(|| quote(&column)));
-            table.columns.extend(is_plain.then(|| quote(&column)));
-            table.stored.push(quote(&column));
+fn restore_table(
+    table: &Table,
+    condition: &str,
+    keys: &BTreeSet<Vec<Value>>,
+    from: &Connection,
+    to: &Connection,
+) -> Result<()> {
+    let name = quote(&table.name);
+    let rowid = if table.has_rowid { &table.key[..] } else { &[] };
+    let width = rowid.len() + table.columns.len();
+    let columns = list("", &[rowid, &table.columns].concat());
+    // All rows go first, because an old row may collide with a new one in a unique index.
+    let mut delete = to.prepare(&format!("DELETE FROM {name} WHERE {condition}"))?;
+    keys.iter().try_for_each(|key| delete.execute(params_from_iter(key)).map(drop))?;
+    let mut select = from.prepare(&format!("SELECT {columns} FROM {name} WHERE {condition}"))?;
+    // Under a collation, two keys can find the same row.
+    let marks = vec!["?"; width].join(", ");
+    let mut insert = to.prepare(&format!("REPLACE INTO {name} ({columns}) VALUES ({marks})"))?;
+    for key in keys {
+        let mut rows = select.query(params_from_iter(key))?;
+        while let Some(row) = rows.next()? {
+            let values = (0..width).map(|at| Value::from(row.get_ref_unwrap(at)));
+            insert.execute(params_from_iter(values))?;
         }
-        Ok(table)
     }
-
-    fn restore(
-        &self,
-        condition: &str,
-        keys: &BTreeSet<Vec<Value>>,
-        from: &Connection,
-        to: &Connection,
-    ) -> Result<()> {
-        let (name, columns) = (&self.name, self.columns.join(", "));
-        // All rows go first, because an old row may collide with a new one in a unique index.
-        let mut delete = to.prepare(&format!("DELETE FROM {name} WHERE {condition}"))?;
-        keys.iter().try_for_each(|key| delete.execute(params_from_iter(key)).map(drop))?;
-        let mut select =
-            from.prepare(&format!("SELECT {columns} FROM {name} WHERE {condition}"))?;
-        // Under a collation, two keys can find the same row.
-        let marks = vec!["?"; self.columns.len()].join(", ");
-        let mut insert =
-            to.prepare(&format!("REPLACE INTO {name} ({columns}) VALUES ({marks})"))?;
-        for key in keys {
-            let mut rows = select.query(params_from_iter(key))?;
-            while let Some(row) = rows.next()? {
-                let values = (0..self.columns.len()).map(|at| Value::from(row.get_ref_unwrap(at)));
-                insert.execute(params_from_iter(values))?;
-            }
-        }
-        Ok(())
-    }
+    Ok(())
 }

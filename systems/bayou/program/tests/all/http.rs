@@ -70,3 +70,24 @@ fn a_token_and_tls_protect_a_replica() {
     it.refuses("a", &["sync", &url, &trusted], "cannot reach");
     it.ok("a", &["sync", &url, &trusted, &flags[1], &flags[2]]);
 }
+
+#[test]
+fn a_new_replica_is_ready_once_it_has_the_database() {
+    let it = Workspace::new(&[]);
+    it.ok("p", &["invite", "invitation"]);
+    let bytes = fs::read(it.path("invitation")).unwrap();
+    fs::write(it.path("cut"), &bytes[..bytes.len() - 20]).unwrap();
+    it.refuses("a", &["create", "--from=cut"], "The replica exists");
+    let (_server, url) = it.serve("a", &[]);
+    assert_eq!(call(&url, "GET /readyz", "", "").0, 503);
+    it.carry("p", "a");
+    assert_eq!(call(&url, "GET /readyz", "", "").0, 200);
+}
+
+#[test]
+fn up_founds_no_database_among_the_files_of_another() {
+    let it = Workspace::new(&["all/n1"]);
+    let up = ["up", "--with-parent", &format!("--base-port={}", free_ports(3))];
+    it.refuses("all", &up, "is gone");
+    it.refuses("p", &up, "a single node");
+}

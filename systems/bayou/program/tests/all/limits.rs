@@ -4,16 +4,6 @@ use crate::workspace::Workspace;
 
 const NUMBERS: &str = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 300)";
 
-/// Returns the replicas `p` and `a`, which have both executed these writes.
-fn with_writes(writes: &[&str]) -> Workspace {
-    let it = Workspace::empty();
-    it.ok("p", &["create"]);
-    writes.iter().for_each(|sql| _ = it.ok("p", &["write", sql]));
-    it.ok("p", &["invite", "invitation"]);
-    it.ok("a", &["create", "--from=invitation"]);
-    it
-}
-
 fn columns(count: usize) -> String {
     Vec::from_iter((0..count).map(|number| format!("c{number}"))).join(",")
 }
@@ -30,7 +20,7 @@ fn rows_that_sql_cannot_insert_again_are_restored() {
         let cascade = "CREATE TABLE parent (id INTEGER PRIMARY KEY); INSERT INTO parent VALUES (1);
             CREATE TABLE child (id REFERENCES parent ON DELETE CASCADE);
             INSERT INTO child VALUES (1)";
-        let it = with_writes(&[schema, cascade]);
+        let it = Workspace::with_writes(&[schema, cascade]);
         it.ok("a", &["write", "DELETE FROM t"]);
         it.ok(
             "p",
@@ -56,7 +46,7 @@ fn a_table_whose_rows_cannot_be_tracked_is_refused() {
 
 #[test]
 fn no_write_reaches_the_highest_rowid() {
-    let it = with_writes(&[
+    let it = Workspace::with_writes(&[
         "CREATE TABLE counted (id INTEGER PRIMARY KEY AUTOINCREMENT, name UNIQUE)",
         "CREATE TABLE parent (id INTEGER PRIMARY KEY); INSERT INTO parent VALUES (1);
          CREATE TABLE child (id REFERENCES parent ON DELETE CASCADE); INSERT INTO child VALUES (1);
@@ -66,7 +56,7 @@ fn no_write_reaches_the_highest_rowid() {
     let exhaust = "INSERT INTO counted VALUES (9223372036854775806, 'a');
         INSERT OR IGNORE INTO counted (name) VALUES ('a')";
     it.refuses("p", &["write", exhaust], "rowid");
-    it.refuses("p", &["write", "DROP TABLE parent"], "rowid");
+    it.refuses("p", &["write", "DELETE FROM parent"], "rowid");
     it.ok("p", &["write", "DROP TABLE t; DROP TABLE child; DROP TABLE parent"]);
 }
 

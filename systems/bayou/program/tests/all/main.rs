@@ -2,6 +2,7 @@
 
 mod http;
 mod limits;
+mod meaning;
 mod parsers;
 mod replicas;
 mod sql;

@@ -97,6 +97,7 @@ fn a_backup_founds_a_new_database() {
     assert!(it.ok("new", &["restore", "backup"]).contains("(primary)"));
     it.reserve("new", "Design");
     assert_eq!(it.rows("new", &[MEETINGS, "--committed"]), "10:Budget 11:Design");
+    it.refuses("new", &["backup", "backup"], "no transfer of this database");
     it.refuses("new", &["import", "backup"], "different databases");
 }
 
@@ -120,7 +121,11 @@ fn the_log_restores_databases_that_have_lost_writes() {
 #[test]
 fn old_leftovers_of_killed_processes_are_removed() {
     let it = Workspace::new(&[]);
-    let names = ["p/partial-restore", "p/partial-image", "p/partial-in-use"];
+    let names = [
+        "p/synod-bayou-partial-restore",
+        "p/synod-bayou-partial-image",
+        "p/synod-bayou-partial-in-use",
+    ];
     it.copy("p", "copy");
     fs::rename(it.path("copy"), it.path(names[0])).unwrap();
     names[1..].iter().for_each(|name| fs::write(it.path(name), "").unwrap());
@@ -129,6 +134,20 @@ fn old_leftovers_of_killed_processes_are_removed() {
     }
     it.ok("p", &["status"]);
     assert_eq!(names.map(|name| it.path(name).exists()), [false, false, true]);
+}
+
+#[test]
+fn files_of_other_programs_stay_as_they_are() {
+    let it = Workspace::new(&[]);
+    let report = fs::File::create(it.path("p/partial-report")).unwrap();
+    report.set_modified(std::time::UNIX_EPOCH).unwrap();
+    it.ok("p", &["status"]);
+    assert!(it.path("p/partial-report").exists());
+    let other = rusqlite::Connection::open(it.path("log.db")).unwrap();
+    other.execute_batch("CREATE TABLE events (text)").unwrap();
+    let before = fs::read(it.path("log.db")).unwrap();
+    assert!(it.run(&["status", "--data=."]).1.contains("belongs to no replica"));
+    assert!(fs::read(it.path("log.db")).unwrap() == before);
 }
 
 #[test]

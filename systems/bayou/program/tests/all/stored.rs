@@ -1,4 +1,4 @@
-//! Files of format 1, which every later release must open.
+//! Files of formats 1 and 2, which every later release must open.
 //!
 //! The replica `r0.2` has a truncated log and one tentative write. The transfer is its backup, and
 //! the session has made that write.
@@ -8,6 +8,7 @@ use std::fs;
 use crate::workspace::{Workspace, source};
 
 const MEETINGS: &str = "SELECT * FROM meetings";
+const NOTES_AND_POSTS: &str = "SELECT text, (SELECT count(*) FROM posts) FROM notes";
 
 fn sample() -> Workspace {
     let it = Workspace::empty();
@@ -25,6 +26,28 @@ fn a_replica_a_session_and_a_backup_of_format_1_are_read() {
     assert_eq!(it.rows("old", &[MEETINGS]), "10:Board 11:Budget");
     it.ok("new", &["restore", &source("program/tests/samples/v1.transfer")]);
     assert_eq!(it.rows("new", &[MEETINGS, "--committed"]), "10:Board 11:Budget");
+}
+
+#[test]
+fn writes_of_format_1_keep_their_effects_and_their_failures_are_shown() {
+    // A dropped table has deleted its children, a deletion has hit another row, and 5@r0.2 failed.
+    let it = Workspace::empty();
+    it.ok("p", &["restore", &source("program/tests/samples/v1-conflicts.transfer")]);
+    assert_eq!(it.rows("p", &[NOTES_AND_POSTS]), "draft:0");
+    for _ in 0..2 {
+        assert!(it.ok("p", &["status"]).contains("failed     1: 5@r0.2"));
+        assert!(it.ok("p", &["status", "5@r0.2"]).contains("INSERT INTO tags"));
+        it.ok("p", &["write", "DELETE FROM tags"]);
+    }
+}
+
+#[test]
+fn a_backup_of_format_2_is_read() {
+    // It has the same writes after a snapshot, and further ones with each kind of premise.
+    let it = Workspace::empty();
+    let status = it.ok("p", &["restore", &source("program/tests/samples/v2.transfer")]);
+    assert!(status.contains("failed     7:"), "{status}");
+    assert_eq!(it.rows("p", &[NOTES_AND_POSTS]), "contract:1 draft:1");
 }
 
 #[test]

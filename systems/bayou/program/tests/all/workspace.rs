@@ -32,6 +32,16 @@ impl Workspace {
         it
     }
 
+    /// Returns the replicas `p` and `a`, which have both executed these writes.
+    pub fn with_writes(writes: &[&str]) -> Workspace {
+        let it = Workspace::empty();
+        it.ok("p", &["create"]);
+        writes.iter().for_each(|sql| _ = it.ok("p", &["write", sql]));
+        it.ok("p", &["invite", "invitation"]);
+        it.ok("a", &["create", "--from=invitation"]);
+        it
+    }
+
     pub fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
     }

@@ -1,0 +1,160 @@
+//! The tables that remember writes beyond the log.
+//!
+//! `bayou_origins` has the write for which SQLite last chose each rowid. `bayou_deviations` has the
+//! writes whose outcomes are not those that their authors saw, with the content of the failed ones.
+//! `bayou_drops` counts how often each table has lost a column or its name.
+//!
+//! Outcomes depend on them, so they are the same on all replicas: the first write of format 2
+//! creates them, and not an upgrade.
+
+use std::ops::RangeInclusive;
+
+use bayou::WriteId;
+use rusqlite::{Connection, OptionalExtension, Result, params};
+use serde::{Deserialize, Serialize};
+
+use super::connection::{key, own, write_ids};
+use super::operation::Operation;
+use super::outcome::Outcome;
+use super::undo::Tracker;
+use super::value::Value;
+use crate::encoding::{seal, unseal};
+
+const SCHEMA: &str = "\
+CREATE TABLE bayou_origins (
+  name TEXT, first INTEGER, last INTEGER, write TEXT, PRIMARY KEY (name, first)) WITHOUT ROWID;
+CREATE TABLE bayou_drops (name TEXT PRIMARY KEY, count INTEGER) WITHOUT ROWID;
+CREATE TABLE bayou_deviations (
+  stamp INTEGER, replica TEXT, outcome TEXT, alternative INTEGER, error TEXT, content BLOB,
+  PRIMARY KEY (stamp, replica)) WITHOUT ROWID";
+
+/// What a database knows about deviations while it has only writes of format 1.
+const LISTED_DEVIATIONS: &str = "(SELECT *, NULL FROM (
+    SELECT stamp, replica, outcome, alternative, error FROM bayou_committed UNION ALL
+    SELECT stamp, replica, outcome, alternative, error FROM bayou_tentative)
+    WHERE outcome != 'applied')";
+
+/// Consecutive rowids that SQLite has chosen for one write.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Origin {
+    write: String,
+    first: i64,
+    last: i64,
+}
+
+pub fn exists(connection: &Connection) -> Result<bool> {
+    connection.table_exists(None, "bayou_deviations")
+}
+
+pub fn create(connection: &Connection) -> Result<()> {
+    connection.execute_batch(&format!(
+        "{SCHEMA}; INSERT INTO bayou_deviations SELECT * FROM {LISTED_DEVIATIONS}"
+    ))
+}
+
+/// Returns the origin of a rowid, if SQLite has chosen it.
+pub fn origin(connection: &Connection, table: &str, rowid: i64) -> Result<Option<Origin>> {
+    let query = "SELECT write, first, last FROM bayou_origins WHERE name = ? AND first <= ?
+        ORDER BY first DESC LIMIT 1";
+    let found = own(connection, query)?.query_row((table, rowid), |row| {
+        Ok(Origin { write: row.get(0)?, first: row.get(1)?, last: row.get(2)? })
+    });
+    Ok(found.optional()?.filter(|origin| rowid <= origin.last))
+}
+
+pub fn add_origin(
+    connection: &Connection,
+    tracker: &Tracker,
+    table: &str,
+    rowids: &RangeInclusive<i64>,
+    write: &WriteId,
+) -> Result<()> {
+    let touch = |first| {
+        tracker.touch("bayou_origins", vec![Value::Text(table.into()), Value::Integer(first)]);
+    };
+    if rowids.start() < rowids.end() {
+        let delete = "DELETE FROM bayou_origins WHERE name = ? AND first BETWEEN ? AND ?
+            RETURNING first";
+        let range = (table, rowids.start(), rowids.end());
+        for first in own(connection, delete)?.query_map(range, |row| row.get(0))? {
+            touch(first?);
+        }
+    }
+    touch(*rowids.start());
+    let row = (table, rowids.start(), rowids.end(), write.to_string());
+    own(connection, "REPLACE INTO bayou_origins VALUES (?, ?, ?, ?)")?.execute(row).map(drop)
+}
+
+/// Copies the origins of a renamed table. Those of both names stay, as do those of a dropped
+/// table, because a rebuild brings the same rows back under the old name.
+pub fn copy_origins(connection: &Connection, from: &str, to: &str) -> Result<()> {
+    let clear = "DELETE FROM bayou_origins AS old WHERE name = ? AND first <= (SELECT last
+        FROM bayou_origins WHERE name = ? AND first <= old.first ORDER BY first DESC LIMIT 1)";
+    own(connection, clear)?.execute([to, from])?;
+    let copy = "REPLACE INTO bayou_origins
+        SELECT ?, first, last, write FROM bayou_origins WHERE name = ?";
+    own(connection, copy)?.execute([to, from]).map(drop)
+}
+
+pub fn drops(connection: &Connection, table: &str) -> Result<i64> {
+    let query = "SELECT ifnull((SELECT count FROM bayou_drops WHERE name = ?), 0)";
+    own(connection, query)?.query_row([table], |row| row.get(0))
+}
+
+pub fn add_drop(connection: &Connection, table: &str) -> Result<()> {
+    let add = "INSERT INTO bayou_drops VALUES (?, 1) ON CONFLICT DO UPDATE SET count = count + 1";
+    own(connection, add)?.execute([table]).map(drop)
+}
+
+/// Returns the outcome of a write, unless its author saw the same.
+pub fn deviation(connection: &Connection, id: &WriteId) -> Result<Option<Outcome>> {
+    if !exists(connection)? {
+        return Ok(None);
+    }
+    let query = "SELECT outcome, alternative, error FROM bayou_deviations
+        WHERE stamp = ? AND replica = ?";
+    let found = own(connection, query)?.query_row(key(id), |row| {
+        Ok(Outcome { outcome: row.get(0)?, alternative: row.get(1)?, error: row.get(2)? })
+    });
+    found.optional()
+}
+
+pub fn add_deviation(
+    connection: &Connection,
+    tracker: &Tracker,
+    id: &WriteId,
+    result: &Outcome,
+    operation: &Operation,
+) -> Result<()> {
+    let content = result.is_failure().then(|| seal(&operation.without_intent()));
+    let Outcome { outcome, alternative, error } = result;
+    let (stamp, replica) = key(id);
+    own(connection, "INSERT INTO bayou_deviations VALUES (?, ?, ?, ?, ?, ?)")?.execute(params![
+        stamp,
+        replica,
+        outcome,
+        alternative,
+        error,
+        content
+    ])?;
+    tracker.touch("bayou_deviations", vec![Value::Integer(stamp), Value::Text(replica.into())]);
+    Ok(())
+}
+
+/// Returns the writes that were accepted, and have since failed or met a conflict, in order.
+pub fn failed_writes(connection: &Connection) -> crate::error::Result<Vec<WriteId>> {
+    let table = if exists(connection)? { "bayou_deviations" } else { LISTED_DEVIATIONS };
+    let failed = "outcome IN ('failed', 'conflict')";
+    write_ids(connection, &format!("SELECT stamp, replica FROM {table} WHERE {failed}"))
+}
+
+/// Returns the content of one of those writes.
+pub fn content(connection: &Connection, id: &WriteId) -> Result<Option<Operation>> {
+    if !exists(connection)? {
+        return Ok(None);
+    }
+    let query = "SELECT content FROM bayou_deviations
+        WHERE stamp = ? AND replica = ? AND content IS NOT NULL";
+    let found = own(connection, query)?.query_row(key(id), |row| row.get::<_, Vec<u8>>(0));
+    Ok(found.optional()?.and_then(|bytes| unseal(&bytes)))
+}

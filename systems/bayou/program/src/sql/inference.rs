@@ -1,0 +1,287 @@
+//! Infers the premises of a new write from its text, and from what its trial has done.
+//!
+//! Only the replica that accepts a write does this, so these rules can change between releases.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
+
+use rusqlite::{Connection, Result};
+
+use super::connection::own;
+use super::history;
+use super::intent::{Executed, Premise};
+use super::journal::{Changes, Key, rowid_of};
+use super::mentions::Mentions;
+use super::migration::{self, Migration};
+use super::operation::{Operation, changes_schema};
+use super::table::Table;
+use super::tentative::TentativeIndex;
+use super::value::Value;
+
+/// The foreign keys that are followed from a column to a rowid. They can form a circle.
+const MAX_HOPS: usize = 4;
+
+struct Inference<'a> {
+    executed: Executed<'a>,
+    tentative: &'a TentativeIndex,
+    /// The statements and checks of all alternatives.
+    statements: &'a [Mentions],
+    views: BTreeSet<String>,
+    premises: BTreeSet<Premise>,
+}
+
+/// A column that holds the rowids of a table.
+struct Link<'a> {
+    column: String,
+    parent: &'a Table,
+}
+
+/// Returns the definitions of the tables that an operation drops, also under a new name.
+pub fn definitions(
+    connection: &Connection,
+    operation: &Operation,
+) -> Result<BTreeMap<String, Vec<String>>> {
+    let mut dropped = BTreeMap::new();
+    for migration in operation.statements().rev().filter_map(Migration::parse) {
+        let table = match migration {
+            Migration::DropTable(table) => table,
+            Migration::RenameTable { from, to } if dropped.contains_key(&to) => from,
+            _ => continue,
+        };
+        let definition = migration::definition(connection, &table)?;
+        dropped.insert(table, definition);
+    }
+    Ok(dropped)
+}
+
+/// Returns the premises of an operation that has just been tried out.
+pub fn premises(
+    executed: Executed<'_>,
+    tentative: &TentativeIndex,
+    operation: &Operation,
+) -> Result<BTreeSet<Premise>> {
+    let checks = Vec::from_iter(operation.alternatives.iter().flat_map(|it| &it.check));
+    let texts = operation.statements().chain(checks.iter().map(|check| check.query.as_str()));
+    let texts = texts.filter(|sql| !changes_schema(sql));
+    let statements = &Vec::from_iter(texts.map(|sql| Mentions::find(sql, &operation.parameters)));
+    let query = "SELECT lower(name) FROM sqlite_schema WHERE type = 'view'";
+    let mut query = own(executed.connection, query)?;
+    let views = query.query_map([], |row| row.get(0))?.collect::<Result<_>>()?;
+    let mut it = Inference { executed, tentative, statements, views, premises: BTreeSet::new() };
+    let unchanged = Changes::default();
+    for table in executed.tables.values() {
+        let changes = executed.journal.tables.get(&table.name).unwrap_or(&unchanged);
+        it.find_named_rows(table, changes)?;
+        // A write with a check says itself which rows it needs.
+        if checks.is_empty() {
+            it.find_updated_rows(table, changes)?;
+            it.find_inserters(table, changes)?;
+        }
+        if statements.iter().any(|it| it.filled_by_position.as_ref() == Some(&table.name)) {
+            let columns = table.columns.clone();
+            let drops = history::drops(executed.connection, &table.name)?;
+            it.premises.insert(Premise::SameOrder { table: table.name.clone(), columns, drops });
+        }
+    }
+    // Earlier writes of the same migration may have copied what this one destroys.
+    let mut migrations = operation.statements().filter_map(Migration::parse);
+    if migrations.any(|it| matches!(it, Migration::DropTable(_) | Migration::DropColumn { .. })) {
+        for write in &tentative.since_migration {
+            let seen = history::deviation(executed.connection, write)?;
+            it.premises.insert(Premise::SameOutcome(write.clone(), seen));
+        }
+    }
+    Ok(it.premises)
+}
+
+impl<'a> Inference<'a> {
+    /// Adds the rows whose rowids the write gives as constants, for a column of this table.
+    fn find_named_rows(&mut self, table: &'a Table, changes: &Changes) -> Result<()> {
+        let uses_view = |it: &Mentions| !it.names.is_disjoint(&self.views);
+        let concerns = |it: &&Mentions| it.names.contains(&table.name) || uses_view(it);
+        let statements = Vec::from_iter(self.statements.iter().filter(concerns));
+        if statements.is_empty() {
+            return Ok(());
+        }
+        let mut named = Vec::new();
+        let changed = || changes.changed.iter().filter_map(|key| rowid_of(key));
+        for column in table.rowid_names() {
+            let mut rowids = compared(&statements, column);
+            let has_range =
+                |it: &&Mentions| it.comparisons.get(column).is_some_and(|it| it.is_range);
+            let is_range = statements.iter().any(has_range);
+            let indirect = integers(&statements, |it| {
+                uses_view(it) || (it.is_indirect && it.names.contains(column))
+            });
+            rowids.extend(changed().filter(|rowid| is_range || indirect.contains(rowid)));
+            named.push((table, rowids));
+        }
+        named.push((table, &changes.overwritten & &integers(&statements, |_| true)));
+        for Link { column, parent } in self.links(table)? {
+            let mut rowids = compared(&statements, &column);
+            // A statement that selects the parent's key gets the right one on every replica.
+            let given = integers(&statements, |it| {
+                let has_key = parent.rowid_names().any(|name| it.names.contains(name));
+                !(has_key && it.names.contains("select") && it.names.contains(&parent.name))
+            });
+            for key in &changes.inserted {
+                let values = self.read(table, slice::from_ref(&column), key)?;
+                let rowid = values.and_then(|it| it[0].to_string().parse::<i64>().ok());
+                rowids.extend(rowid.filter(|rowid| given.contains(rowid)));
+            }
+            named.push((parent, rowids));
+        }
+        for (table, rowids) in named {
+            rowids.into_iter().try_for_each(|rowid| self.add_row(table, rowid))?;
+        }
+        Ok(())
+    }
+
+    fn add_row(&mut self, table: &Table, rowid: i64) -> Result<()> {
+        let Executed { connection, journal, .. } = self.executed;
+        let key = vec![Value::Integer(rowid)];
+        let changes = journal.tables.get(&table.name);
+        let is_changed = changes.is_some_and(|it| it.changed.contains(&key));
+        if !is_changed && changes.is_some_and(|it| it.inserted.contains(&key)) {
+            if let Some(rowids) = journal.chosen_with(&table.name, rowid) {
+                let first = *rowids.start();
+                self.premises.insert(Premise::NewRow { table: table.name.clone(), rowid, first });
+            }
+            return Ok(());
+        }
+        let origin = history::origin(connection, &table.name, rowid)?;
+        if origin.is_some() || is_changed || self.read(table, &table.key, &key)?.is_some() {
+            self.premises.insert(Premise::SameRow { table: table.name.clone(), rowid, origin });
+        }
+        Ok(())
+    }
+
+    /// Returns the columns of a table that hold rowids: those with a foreign key, and those with a
+    /// name such as `note` or `note_id` for the table `notes`.
+    fn links(&self, table: &'a Table) -> Result<Vec<Link<'a>>> {
+        let mut links = Vec::new();
+        let declared = table.foreign_keys(self.executed.connection, self.executed.tables)?;
+        for key in &declared {
+            for (column, target) in key.from.iter().zip(&key.to) {
+                for parent in self.follow(key.parent, target, MAX_HOPS)? {
+                    links.push(Link { column: column.clone(), parent });
+                }
+            }
+        }
+        let parents = || self.executed.tables.values().filter(|parent| parent.has_rowid);
+        for column in &table.columns {
+            let is_declared = declared.iter().any(|key| key.from.contains(column));
+            if is_declared || table.rowid_alias.as_ref() == Some(column) {
+                continue;
+            }
+            let has_suffix = column.ends_with("_id");
+            let stem = column.strip_suffix("id").unwrap_or(column).trim_end_matches('_');
+            let mut found = Vec::from_iter(parents().filter(|parent| {
+                let is_named = matches!(parent.name.strip_prefix(stem), Some("" | "s" | "es"));
+                is_named && (parent.rowid_alias.is_some() || has_suffix)
+            }));
+            if found.is_empty() && has_suffix {
+                found.extend(parents().filter(|parent| parent.rowid_alias.is_some()));
+            }
+            links.extend(found.into_iter().map(|parent| Link { column: column.clone(), parent }));
+        }
+        Ok(links)
+    }
+
+    /// Returns the tables whose rowids a column holds, by itself or through its foreign keys.
+    fn follow(&self, table: &'a Table, column: &String, hops: usize) -> Result<Vec<&'a Table>> {
+        let mut found = Vec::new();
+        if table.rowid_alias.as_ref() == Some(column) {
+            found.push(table);
+        }
+        if hops > 0 {
+            for key in table.foreign_keys(self.executed.connection, self.executed.tables)? {
+                if let Some(index) = key.from.iter().position(|from| from == column) {
+                    found.extend(self.follow(key.parent, &key.to[index], hops - 1)?);
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// Adds the rows that the write updates by their primary keys.
+    fn find_updated_rows(&mut self, table: &Table, changes: &Changes) -> Result<()> {
+        if changes.changed.is_empty() || table.primary_key.is_empty() {
+            return Ok(());
+        }
+        let mut given = BTreeSet::new();
+        for statement in self.statements.iter().filter(|it| it.names.contains(&table.name)) {
+            for (column, comparison) in statement.comparisons.iter().filter(|it| !it.1.is_range) {
+                given.extend(comparison.constants.iter().map(|it| (column, it.clone())));
+            }
+        }
+        for row in changes.changed.difference(&changes.inserted) {
+            let Some(key) = self.read(table, &table.primary_key, row)? else { continue };
+            let mut parts = table.primary_key.iter().zip(key.iter().map(Value::to_string));
+            if parts.all(|part| given.contains(&part)) && !key.contains(&Value::Null) {
+                let columns = table.primary_key.clone();
+                self.premises.insert(Premise::RowExists {
+                    table: table.name.clone(),
+                    columns,
+                    key,
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the tentative writes that have inserted the rows which this one changes or refers to.
+    fn find_inserters(&mut self, table: &Table, changes: &Changes) -> Result<()> {
+        let Executed { connection, tables, .. } = self.executed;
+        if changes.changed.is_empty() && changes.inserted.is_empty() {
+            return Ok(());
+        }
+        let mut rows = Vec::from_iter(changes.changed.iter().map(|key| (table, key.clone())));
+        for foreign in table.foreign_keys(connection, tables)? {
+            let parent = foreign.parent;
+            if !self.tentative.inserters.contains_key(&parent.name) {
+                continue;
+            }
+            for row in changes.changed.union(&changes.inserted) {
+                let Some(values) = self.read(table, &foreign.from, row)? else { continue };
+                let key = parent.look_up(connection, &parent.key, &foreign.to, &values)?;
+                rows.extend(key.map(|key| (parent, key)));
+            }
+        }
+        let constants = integers(&Vec::from_iter(self.statements), |_| true);
+        for (table, key) in rows {
+            let inserters = self.tentative.inserters.get(&table.name);
+            let Some(write) = inserters.and_then(|it| it.get(&key)).cloned() else { continue };
+            // A merge procedure may give the row another key. That does no harm if the application
+            // chooses integer keys, and this write has found the row without one.
+            let follows_row = match rowid_of(&key) {
+                Some(rowid) if !constants.contains(&rowid) => {
+                    history::origin(connection, &table.name, rowid)?.is_none()
+                }
+                _ => false,
+            };
+            let seen = history::deviation(connection, &write)?;
+            self.premises.insert(match follows_row {
+                true => Premise::HasRun(write),
+                false => Premise::SameOutcome(write, seen),
+            });
+        }
+        Ok(())
+    }
+
+    fn read(&self, table: &Table, columns: &[String], key: &Key) -> Result<Option<Vec<Value>>> {
+        table.look_up(self.executed.connection, columns, &table.key, key)
+    }
+}
+
+/// Returns the integers with which statements compare a column.
+fn compared(statements: &[&Mentions], column: &str) -> BTreeSet<i64> {
+    let comparisons = statements.iter().filter_map(|it| it.comparisons.get(column));
+    comparisons.flat_map(|it| &it.constants).filter_map(|it| it.trim().parse().ok()).collect()
+}
+
+/// Returns the integers in those statements that meet a condition.
+fn integers(statements: &[&Mentions], counts: impl Fn(&Mentions) -> bool) -> BTreeSet<i64> {
+    let constants = statements.iter().filter(|it| counts(it)).flat_map(|it| &it.constants);
+    constants.filter_map(|it| it.trim().parse().ok()).collect()
+}

@@ -1,0 +1,144 @@
+//! What a write meant to its author.
+//!
+//! The same SQL can mean something else after other writes: `WHERE id = 7` finds another row once
+//! SQLite has given that rowid away. So the replica that accepts a write adds its *premises*: the
+//! facts on which its meaning rests. Every replica checks them, and fails the write if one is false.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bayou::WriteId;
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use super::history::{self, Origin};
+use super::journal::{Journal, Key};
+use super::migration;
+use super::operation::{INTENT, Operation};
+use super::outcome::Outcome;
+use super::sandbox::{Stop, classify};
+use super::table::Tables;
+use super::value::Value;
+use crate::encoding::{seal, unseal};
+use crate::error::{Error, invalid};
+
+/// The maximum size of an intent: half a frame of a transfer, and enough for 200,000 rows.
+const MAX_INTENT_BYTES: usize = 8 << 20;
+
+#[derive(Default, Serialize, Deserialize)]
+pub struct Intent {
+    /// The alternative that ran for the author, counted from 0, unless no check passed.
+    pub alternative: Option<usize>,
+    /// The definitions that the tables which the write drops must have before it.
+    pub definitions: BTreeMap<String, Vec<String>>,
+    /// These are checked after the statements, before the history learns of them.
+    pub premises: BTreeSet<Premise>,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Premise {
+    /// A rowid that the write names belongs to the same row.
+    SameRow { table: String, rowid: i64, origin: Option<Origin> },
+    /// The write names a rowid that SQLite chooses for the write itself, from `first` on.
+    NewRow { table: String, rowid: i64, first: i64 },
+    /// A row that the write updates by its key still exists.
+    RowExists { table: String, columns: Vec<String>, key: Key },
+    /// An earlier write has not failed.
+    HasRun(WriteId),
+    /// An earlier write has the same outcome. That is none if its own author saw it too.
+    SameOutcome(WriteId, Option<Outcome>),
+    /// A table that the write fills by position has the same columns, perhaps renamed.
+    SameOrder { table: String, columns: Vec<String>, drops: i64 },
+}
+
+/// A database just after the statements of a write.
+#[derive(Clone, Copy)]
+pub struct Executed<'a> {
+    pub connection: &'a Connection,
+    pub tables: &'a Tables,
+    pub journal: &'a Journal,
+}
+
+impl Intent {
+    /// Returns the intent of an operation. One of format 1 has none.
+    pub fn of(operation: &Operation) -> Result<Option<Intent>, Error> {
+        let Some(Value::Blob(bytes)) = operation.parameters.get(INTENT) else { return Ok(None) };
+        let damaged = || Error::Damaged("the premises of a write cannot be read".into());
+        unseal(bytes).map(Some).ok_or_else(damaged)
+    }
+
+    pub fn attach(&self, operation: &mut Operation) -> Result<(), Error> {
+        let bytes = seal(self);
+        if bytes.len() > MAX_INTENT_BYTES {
+            return Err(invalid("the write names too many rows: split it"));
+        }
+        operation.parameters.insert(INTENT.into(), Value::Blob(bytes));
+        Ok(())
+    }
+
+    pub fn check_definitions(&self, connection: &Connection) -> Result<(), Stop> {
+        for (table, definition) in &self.definitions {
+            if migration::definition(connection, table)? != *definition {
+                return Err(Stop::Fails(format!(
+                    "it drops the table {table:.60}, whose definition another write has changed"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the premises, after this alternative has run.
+    pub fn check_premises(&self, alternative: usize, executed: Executed<'_>) -> Result<(), Stop> {
+        for premise in &self.premises {
+            // The others describe what the author's alternative has done.
+            let is_general = matches!(premise, Premise::SameRow { .. } | Premise::SameOrder { .. });
+            let applies = is_general || self.alternative == Some(alternative);
+            if applies && !premise.holds(executed).map_err(classify)? {
+                return Err(Stop::Fails(premise.explain_failure()));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Premise {
+    fn holds(&self, executed: Executed<'_>) -> rusqlite::Result<bool> {
+        let Executed { connection, tables, journal } = executed;
+        Ok(match self {
+            Premise::SameRow { table, rowid, origin } => {
+                history::origin(connection, table, *rowid)? == *origin
+            }
+            Premise::NewRow { table, rowid, first } => {
+                journal.chosen_with(table, *rowid).is_some_and(|rowids| rowids.start() == first)
+            }
+            Premise::RowExists { table, columns, key } => match tables.get(table) {
+                Some(table) => table.look_up(connection, columns, columns, key)?.is_some(),
+                None => false,
+            },
+            Premise::HasRun(write) => {
+                !history::deviation(connection, write)?.is_some_and(|it| it.is_failure())
+            }
+            Premise::SameOutcome(write, seen) => history::deviation(connection, write)? == *seen,
+            Premise::SameOrder { table, columns, drops } => {
+                tables.get(table).is_none_or(|table| table.columns == *columns)
+                    || history::drops(connection, table)? == *drops
+            }
+        })
+    }
+
+    fn explain_failure(&self) -> String {
+        match self {
+            Premise::SameRow { table, rowid, .. } | Premise::NewRow { table, rowid, .. } => {
+                format!("the key {rowid} of {table:.60} no longer names the row that was meant")
+            }
+            Premise::RowExists { table, .. } => {
+                format!("the row of {table:.60} that it updates no longer exists")
+            }
+            Premise::HasRun(write) | Premise::SameOutcome(write, _) => {
+                format!("it builds on the write {write}, whose outcome has changed")
+            }
+            Premise::SameOrder { table, .. } => {
+                format!("the columns of {table:.60} have changed: name them in the INSERT")
+            }
+        }
+    }
+}

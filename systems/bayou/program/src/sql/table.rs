@@ -1,0 +1,130 @@
+//! The columns and keys of a table.
+
+use std::collections::BTreeMap;
+
+use rusqlite::{Connection, OptionalExtension, Result, params_from_iter};
+
+use super::connection::own;
+use super::value::Value;
+
+/// The application's tables, by their names in lower case.
+pub type Tables = BTreeMap<String, Table>;
+
+/// The names that SQL has for every rowid. No column can have the first one.
+pub const ROWID: [&str; 3] = ["_rowid_", "rowid", "oid"];
+
+/// A table. All names are in lower case, and without quotes.
+#[derive(Default)]
+pub struct Table {
+    pub name: String,
+    pub has_rowid: bool,
+    /// The column that is declared as `INTEGER PRIMARY KEY`, and so is the rowid.
+    pub rowid_alias: Option<String>,
+    /// The declared primary key, in its order.
+    pub primary_key: Vec<String>,
+    /// What locates a row: the rowid, or else the primary key in the order of the columns.
+    pub key: Vec<String>,
+    /// The columns that are not generated.
+    pub columns: Vec<String>,
+    /// All columns that a row stores.
+    pub stored: Vec<String>,
+}
+
+/// Columns whose values are those of a row in another table.
+pub struct ForeignKey<'a> {
+    pub from: Vec<String>,
+    pub parent: &'a Table,
+    pub to: Vec<String>,
+}
+
+impl Table {
+    pub fn describe(connection: &Connection, name: &str) -> Result<Table> {
+        let query = "SELECT NOT wr FROM pragma_table_list(?) WHERE schema = 'main'";
+        let has_rowid = own(connection, query)?.query_row([name], |row| row.get(0))?;
+        let mut table = Table { name: name.to_ascii_lowercase(), has_rowid, ..Table::default() };
+        let mut primary_key = BTreeMap::new();
+        let mut has_integer_key = false;
+        // `hidden` is 2 for a generated column that is virtual, and 3 for one that is stored.
+        let query = "SELECT lower(name), pk, hidden = 0, lower(type) = 'integer'
+            FROM pragma_table_xinfo(?) WHERE hidden != 2";
+        for column in own(connection, query)?.query_map([name], |row| row.try_into())? {
+            let (column, place_in_key, is_plain, is_integer): (String, u32, bool, bool) = column?;
+            if place_in_key > 0 {
+                primary_key.insert(place_in_key, column.clone());
+                table.key.push(column.clone());
+                has_integer_key = is_integer;
+            }
+            if is_plain {
+                table.columns.push(column.clone());
+            }
+            table.stored.push(column);
+        }
+        table.primary_key.extend(primary_key.into_values());
+        if has_rowid {
+            if has_integer_key && table.key.len() == 1 {
+                table.rowid_alias = table.key.pop();
+            }
+            table.key = vec![ROWID[0].into()];
+        }
+        Ok(table)
+    }
+
+    /// Returns the names under which SQL reads the rowid.
+    pub fn rowid_names(&self) -> impl Iterator<Item = &str> {
+        let is_free = |name: &&str| self.has_rowid && !self.stored.iter().any(|it| it == name);
+        ROWID.into_iter().filter(is_free).chain(self.rowid_alias.as_deref())
+    }
+
+    /// Returns the declared foreign keys whose parents exist.
+    pub fn foreign_keys<'a>(
+        &self,
+        connection: &Connection,
+        tables: &'a Tables,
+    ) -> Result<Vec<ForeignKey<'a>>> {
+        let query = r#"SELECT id, lower("table"), lower("from"), lower("to")
+            FROM pragma_foreign_key_list(?) ORDER BY id, seq"#;
+        let mut keys = BTreeMap::new();
+        for part in own(connection, query)?.query_map([&self.name], |row| row.try_into())? {
+            let (id, parent, from, to): (u32, String, String, Option<String>) = part?;
+            let Some(parent) = tables.get(&parent) else { continue };
+            let key = keys.entry(id).or_insert(ForeignKey { from: vec![], parent, to: vec![] });
+            key.to.extend(to.or_else(|| parent.primary_key.get(key.from.len()).cloned()));
+            key.from.push(from);
+        }
+        Ok(keys.into_values().filter(|key| key.from.len() == key.to.len()).collect())
+    }
+
+    /// Returns the columns `wanted` of a row in which the columns `given` have these values.
+    pub fn look_up(
+        &self,
+        connection: &Connection,
+        wanted: &[String],
+        given: &[String],
+        values: &[Value],
+    ) -> Result<Option<Vec<Value>>> {
+        let query = format!(
+            "SELECT {} FROM {} WHERE {}",
+            list("", wanted),
+            quote(&self.name),
+            condition(given)
+        );
+        let read = |row: &rusqlite::Row<'_>| {
+            (0..wanted.len()).map(|index| row.get_ref(index).map(Value::from)).collect()
+        };
+        own(connection, &query)?.query_row(params_from_iter(values), read).optional()
+    }
+}
+
+pub fn quote(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// Returns columns as SQL, each after a prefix such as `new.`.
+pub fn list(prefix: &str, columns: &[String]) -> String {
+    Vec::from_iter(columns.iter().map(|column| format!("{prefix}{}", quote(column)))).join(", ")
+}
+
+/// Returns the SQL that compares each column with a parameter.
+pub fn condition(columns: &[String]) -> String {
+    Vec::from_iter(columns.iter().map(|column| format!("{} = ?", quote(column)))).join(" AND ")
+}

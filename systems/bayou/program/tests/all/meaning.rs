@@ -1,0 +1,205 @@
+//! A write does on every replica what it did for its author, or it is reported and kept.
+
+use std::fs;
+
+use crate::workspace::Workspace;
+
+const NOTES: &str = "
+    CREATE TABLE notes (id INTEGER PRIMARY KEY, text, done DEFAULT 0);
+    CREATE TABLE comments (about REFERENCES notes, text);
+    CREATE TABLE links (note_id, url)";
+const CONTRACT: &str = "INSERT INTO notes (text) VALUES ('contract')";
+const DRAFT: &str = "INSERT INTO notes (text) VALUES ('draft')";
+
+const USERS: &str = "
+    CREATE TABLE users (id INTEGER PRIMARY KEY, name); INSERT INTO users (name) VALUES ('a');
+    CREATE TABLE posts (author REFERENCES users ON DELETE CASCADE); INSERT INTO posts VALUES (1);
+    CREATE TABLE likes (fan REFERENCES users ON DELETE SET NULL); INSERT INTO likes VALUES (1)";
+const COPY: &str = "CREATE TABLE next (id INTEGER PRIMARY KEY, name NOT NULL);
+    INSERT INTO next SELECT id, name FROM users";
+const SWAP: &str = "DROP TABLE \"Users\"; ALTER TABLE next RENAME TO users";
+
+/// Lets the primary `p` and the replica `a` write apart from each other, and then meet.
+fn meet(schema: &str, at_primary: &[&str], offline: &[&str]) -> Workspace {
+    let it = Workspace::with_writes(&[schema]);
+    for (replica, writes) in [("p", at_primary), ("a", offline)] {
+        writes.iter().for_each(|sql| _ = it.ok(replica, &["write", sql]));
+    }
+    for (from, to) in [("p", "a"), ("a", "p")] {
+        it.ok(from, &["export", "transfer"]);
+        it.ok(to, &["import", "transfer"]);
+    }
+    it
+}
+
+#[track_caller]
+fn expect(it: &Workspace, query: &str, rows: &str, failed: usize) {
+    for replica in ["p", "a"] {
+        assert_eq!(it.rows(replica, &[query]), rows, "{replica}");
+    }
+    let status: serde_json::Value = it.ok("a", &["status", "--json"]).parse().unwrap();
+    assert_eq!(status["failed"], failed, "{status}");
+}
+
+#[test]
+fn a_key_that_has_gone_to_another_row_fails_every_write_that_names_it() {
+    let schema = format!(
+        "{NOTES}; CREATE VIEW open AS SELECT id AS number FROM notes;
+         CREATE TRIGGER close INSTEAD OF DELETE ON open BEGIN
+            UPDATE notes SET done = 9 WHERE id = old.number; END"
+    );
+    let offline = [
+        DRAFT,
+        "UPDATE notes SET done = 2 WHERE id = 1",
+        "UPDATE notes SET done = 3 WHERE '1' = notes.rowid",
+        "UPDATE notes SET done = 4 WHERE id BETWEEN 0 AND 7",
+        "UPDATE notes SET done = 5 WHERE id IN (SELECT value FROM json_each('[1]'))",
+        "DELETE FROM open WHERE number = 1",
+        "REPLACE INTO notes VALUES (1, 'edited', 0)",
+        "INSERT INTO notes (id) VALUES (1) ON CONFLICT DO UPDATE SET done = 6",
+        "INSERT INTO comments VALUES (1, 'mine')",
+        "INSERT INTO comments SELECT id, text FROM notes WHERE id IN (8, 1)",
+        "INSERT INTO links VALUES (1, 'mine')",
+        "DELETE FROM comments WHERE about = 1",
+        "DELETE FROM notes WHERE id = 1",
+        "INSERT INTO notes (text) VALUES ('guess'); INSERT INTO comments VALUES (1, 'guess')",
+    ];
+    let it = meet(&schema, &[CONTRACT, "INSERT INTO comments VALUES (1, 'theirs')"], &offline);
+    let all = "SELECT notes.*, comments.text, (SELECT count(*) FROM links) FROM notes, comments";
+    expect(&it, all, "1:contract:0:theirs:0 2:draft:0:theirs:0", offline.len() - 1);
+}
+
+#[test]
+fn writes_that_name_no_moved_key_apply() {
+    let count = "INSERT INTO counts VALUES (1, 1) ON CONFLICT DO UPDATE SET n = n + 1";
+    let offline = [
+        DRAFT,
+        "UPDATE notes SET done = 1 WHERE text = 'draft'",
+        "INSERT INTO comments VALUES ((SELECT max(id) FROM notes), 1)",
+        count,
+        count,
+        "INSERT INTO links (url) VALUES ('old')",
+        "UPDATE links SET url = 'new' WHERE rowid = 1",
+    ];
+    let schema = format!("{NOTES}; CREATE TABLE counts (id INTEGER PRIMARY KEY, n)");
+    let it = meet(&schema, &[CONTRACT, count], &offline);
+    let all = "SELECT notes.*, about, n, url FROM notes, comments, counts, links";
+    expect(&it, all, "1:contract:0:2:3:new 2:draft:1:2:3:new", 0);
+}
+
+#[test]
+fn no_kind_of_key_lets_a_deletion_hit_the_row_of_another_replica() {
+    for (columns, insert, condition, failed) in [
+        ("id INTEGER PRIMARY KEY AUTOINCREMENT", "VALUES (NULL, '#')", "id = 1", 1),
+        ("id", "VALUES (NULL, '#')", "oid = 1", 1),
+        ("id INTEGER PRIMARY KEY", "SELECT ifnull(max(id), 0) + 1, '#' FROM t", "id = 1", 1),
+        ("id INTEGER PRIMARY KEY", "VALUES (7, '#')", "id = 7", 2),
+        ("id TEXT PRIMARY KEY", "VALUES ('todo', '#')", "id = 'todo'", 2),
+    ] {
+        let insert = |text| format!("INSERT INTO t {}", insert.replace('#', text));
+        let schema = format!("CREATE TABLE t ({columns}, text)");
+        let delete = format!("DELETE FROM t WHERE {condition}");
+        let it = meet(&schema, &[&insert("theirs")], &[&insert("mine"), &delete]);
+        expect(&it, "SELECT count(*) FROM t WHERE text = 'theirs'", "1", failed);
+    }
+}
+
+#[test]
+fn a_row_that_another_replica_has_deleted_is_not_taken_for_its_successor() {
+    let schema = format!(
+        "{NOTES}; {DRAFT}; CREATE TABLE tags (tag PRIMARY KEY, n); INSERT INTO tags VALUES ('x', 0)"
+    );
+    let offline = ["DELETE FROM notes WHERE id = 1", "UPDATE tags SET n = 5 WHERE tag = 'x'"];
+    let it = meet(&schema, &["DELETE FROM notes; DELETE FROM tags", CONTRACT], &offline);
+    expect(&it, "SELECT id, text FROM notes", "1:contract", 2);
+}
+
+#[test]
+fn a_child_does_not_move_to_another_parent_of_the_same_name() {
+    let schema = "CREATE TABLE lists (name PRIMARY KEY) WITHOUT ROWID;
+        CREATE TABLE items (within REFERENCES lists)";
+    let list = "INSERT INTO lists VALUES ('todo')";
+    let it = meet(schema, &[list], &[list, "INSERT INTO items VALUES ('todo')"]);
+    expect(&it, "SELECT * FROM items", "", 2);
+}
+
+#[test]
+fn cancelling_a_reservation_that_has_moved_spares_the_one_in_its_place() {
+    let it = Workspace::new(&["a"]);
+    it.reserve("p", "Board");
+    it.reserve("a", "Budget");
+    it.ok("a", &["write", "UPDATE meetings SET title = 'Costs' WHERE title = 'Budget'"]);
+    it.ok("a", &["write", "DELETE FROM meetings WHERE hour = :hour", "--param=hour:=10"]);
+    it.carry("a", "p");
+    it.carry("p", "a");
+    expect(&it, "SELECT * FROM meetings", "10:Board 11:Costs", 1);
+}
+
+#[test]
+fn a_rebuilt_table_keeps_its_children_and_the_meaning_of_its_keys() {
+    let offline = ["UPDATE users SET name = 'b' WHERE id = 1"];
+    let it = meet(USERS, &[&format!("{COPY}; {SWAP}")], &offline);
+    for sql in [
+        "DROP TABLE users",
+        &format!("{COPY} WHERE id > 1; {SWAP}"),
+        "ALTER TABLE users RENAME TO old; CREATE TABLE users (id PRIMARY KEY, name);
+         INSERT INTO users SELECT * FROM old; DROP TABLE old",
+    ] {
+        it.refuses("p", &["write", sql], "refer to");
+    }
+    expect(&it, "SELECT * FROM users, posts, likes", "1:b:1:1", 0);
+    it.ok("p", &["write", &format!("{COPY}; {SWAP}; DELETE FROM users")]);
+    assert_eq!(it.rows("p", &["SELECT count(*) FROM posts"]), "0");
+}
+
+#[test]
+fn a_rebuild_drops_nothing_that_its_author_has_not_copied() {
+    let schema = "CREATE TABLE users (id INTEGER PRIMARY KEY, name)";
+    let widen = "ALTER TABLE users ADD phone; INSERT INTO users VALUES (1, 'a', 555)";
+    let it = meet(schema, &[widen], &[&format!("{COPY}; {SWAP}")]);
+    expect(&it, "SELECT * FROM users", "1:a:555", 1);
+    let (create, fill) = COPY.split_once(';').unwrap();
+    let it = meet(schema, &["INSERT INTO users VALUES (1, NULL)"], &[create, fill, SWAP]);
+    expect(&it, "SELECT * FROM users", "1:NULL", 2);
+}
+
+#[test]
+fn values_without_names_do_not_land_in_other_columns() {
+    let offline = ["INSERT INTO t VALUES (1, 2)", "INSERT INTO t (a, b) VALUES (3, 4)"];
+    let it =
+        meet("CREATE TABLE t (a, b)", &["ALTER TABLE t DROP a; ALTER TABLE t ADD a"], &offline);
+    expect(&it, "SELECT a, b FROM t", "3:4", 1);
+    let schema = "CREATE TABLE t (a, b); CREATE TABLE u (a)";
+    let change = "ALTER TABLE t DROP b; ALTER TABLE t ADD c; ALTER TABLE u RENAME a TO z";
+    let it = meet(schema, &[change], &[offline[0], "INSERT INTO u VALUES (5)"]);
+    expect(&it, "SELECT z, (SELECT count(*) FROM t) FROM u", "5:0", 1);
+}
+
+#[test]
+fn a_failed_write_is_announced_once_and_outlasts_the_log() {
+    let it = Workspace::with_writes(&["CREATE TABLE visits (note)"]);
+    it.ok("a", &["write", "INSERT INTO visits (note) VALUES (:note)", "--param=note=a week"]);
+    it.ok("p", &["write", "ALTER TABLE visits RENAME note TO report"]);
+    assert!(it.carry("a", "p").contains("3@r0.2 is commit 4: failed"));
+    it.ok("p", &["truncate"]);
+    let (_server, url) = it.serve("p", &[]);
+    assert!(it.ok("a", &["sync", &url]).contains("3@r0.2 is commit 4: failed"));
+    assert!(!it.ok("a", &["sync", &url]).contains("failed"));
+    assert!(it.ok("a", &["status"]).contains("failed     1: 3@r0.2"));
+    let fate: serde_json::Value = it.ok("a", &["status", "3@r0.2", "--json"]).parse().unwrap();
+    fs::write(it.path("again.json"), fate["content"].to_string().replace("(note)", "")).unwrap();
+    it.ok("a", &["write", "--file=again.json"]);
+    assert_eq!(it.rows("a", &["SELECT report FROM visits"]), "a week");
+}
+
+#[test]
+fn a_conflict_is_announced_unless_its_author_has_seen_it() {
+    let it = Workspace::new(&["a"]);
+    let write = r#"{"check": {"query": "SELECT * FROM unscheduled", "expect": []},
+        "update": "INSERT INTO unscheduled VALUES ('x')"}"#;
+    fs::write(it.path("write.json"), write).unwrap();
+    for replica in ["p", "a", "a"] {
+        it.ok(replica, &["write", "--file=write.json"]);
+    }
+    assert_eq!(it.carry("p", "a").matches("is tentative: conflict").count(), 1);
+}
