@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::job::{Done, Fault, Job, JobId};
 use crate::overview::{Member, Overview};
 
-/// The most bytes that one row takes in a request or a response. A message between nodes has at
-/// most 64 MiB, and a page can have 1 MiB of other rows.
+/// The most bytes that one row takes in a write, and so the most of one cell. A message between
+/// nodes has at most 64 MiB. A larger row of a read travels in several.
 pub const MAX_ROW_BYTES: usize = 48 << 20;
 
 /// The number of tablets beyond which neither a new table nor an operator adds any. The master and

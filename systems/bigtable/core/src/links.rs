@@ -1,13 +1,16 @@
 //! Flow control for large messages, so that they never overflow the 8 MiB that a node queues for
-//! a peer. It repeats nothing.
+//! a peer. It repeats nothing. A row that is too large for one message travels in parts.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
+use bigtable_rows::Cell;
 use model::{Moment, NodeId};
 use serde::{Deserialize, Serialize};
 
+use crate::interface::MAX_ROW_BYTES;
 use crate::message::Message;
 
 /// A message below this size need not wait. A thousand of them fill half of the peer's queue.
@@ -15,6 +18,9 @@ const SMALL_BYTES: usize = 4 << 10;
 
 /// The bytes in flight below which another large message may leave.
 const WINDOW_BYTES: usize = 3 << 20;
+
+/// The most bytes of a part, unless it is a single cell.
+const PART_BYTES: usize = 1 << 20;
 
 /// What one node sends to another.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -26,6 +32,20 @@ pub(crate) enum Content {
     /// A message. A large one has a number, which the receiver acknowledges.
     Message(Option<u64>, Message),
     Received(u64),
+    /// A part of a message, with a number like that of a large message.
+    Part(u64, Part),
+}
+
+/// A part of a page with a large last row. Parts leave in order, and a gap loses the whole page.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub(crate) struct Part {
+    /// The number that all parts of the page share.
+    page: u64,
+    /// The cells in the earlier parts.
+    offset: usize,
+    cells: Vec<Cell>,
+    /// In the last part, the message without the cells of that row.
+    rest: Option<Box<Message>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -40,12 +60,21 @@ pub(crate) struct Links {
 struct Link {
     /// The size of each message in flight, and the time at which it counts as lost.
     in_flight: BTreeMap<u64, (usize, Moment)>,
-    queue: VecDeque<(usize, Moment, Message)>,
+    queue: VecDeque<(usize, Moment, Queued)>,
+    /// The page that is arriving in parts, with its cells so far.
+    arriving: Option<(u64, Vec<Cell>)>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[allow(clippy::large_enum_variant)] // Most values are of the large variant.
+enum Queued {
+    Whole(Message),
+    Part(Part),
 }
 
 impl Links {
     /// Sends a message, or queues it until the deadline.
-    pub fn send(&mut self, to: NodeId, message: Message, deadline: Moment) {
+    pub fn send(&mut self, to: NodeId, mut message: Message, deadline: Moment) {
         // The platform drops what follows a message that fills the peer's queue by itself.
         let is_full = self.links.get(&to).is_some_and(|link| link.bytes() >= 2 * WINDOW_BYTES);
         match message.size() {
@@ -53,7 +82,19 @@ impl Links {
                 self.ready.push((to, Packet(Content::Message(None, message))))
             }
             size => {
-                self.links.entry(to).or_default().queue.push_back((size, deadline, message));
+                let link = self.links.entry(to).or_default();
+                match message.last_cells() {
+                    Some(cells) if size > MAX_ROW_BYTES => {
+                        self.last_number += 1;
+                        link.queue_parts(
+                            self.last_number,
+                            core::mem::take(cells),
+                            message,
+                            deadline,
+                        );
+                    }
+                    _ => link.queue.push_back((size, deadline, Queued::Whole(message))),
+                }
                 self.pump(to);
             }
         }
@@ -65,6 +106,10 @@ impl Links {
             Content::Message(number, message) => {
                 self.ready.extend(number.map(|number| (from, Packet(Content::Received(number)))));
                 Some(message)
+            }
+            Content::Part(number, part) => {
+                self.ready.push((from, Packet(Content::Received(number))));
+                self.links.entry(from).or_default().assemble(part)
             }
             Content::Received(number) => {
                 // A connection keeps the order, so all earlier messages have arrived or are lost.
@@ -89,16 +134,55 @@ impl Links {
     fn pump(&mut self, to: NodeId) {
         let Some(link) = self.links.get_mut(&to) else { return };
         while link.bytes() < WINDOW_BYTES
-            && let Some((size, deadline, message)) = link.queue.pop_front()
+            && let Some((size, deadline, queued)) = link.queue.pop_front()
         {
             self.last_number += 1;
             link.in_flight.insert(self.last_number, (size, deadline));
-            self.ready.push((to, Packet(Content::Message(Some(self.last_number), message))));
+            let content = match queued {
+                Queued::Whole(message) => Content::Message(Some(self.last_number), message),
+                Queued::Part(part) => Content::Part(self.last_number, part),
+            };
+            self.ready.push((to, Packet(content)));
         }
     }
 }
 
 impl Link {
+    fn queue_parts(&mut self, page: u64, cells: Vec<Cell>, rest: Message, deadline: Moment) {
+        let part_at = |offset| Part { page, offset, cells: Vec::new(), rest: None };
+        let mut part = part_at(0);
+        let mut bytes = 0;
+        for (offset, cell) in cells.into_iter().enumerate() {
+            let size = size_of::<Cell>() + cell.qualifier.len() + cell.value.len();
+            if bytes > 0 && bytes + size > PART_BYTES {
+                self.queue.push_back((bytes, deadline, Queued::Part(part)));
+                part = part_at(offset);
+                bytes = 0;
+            }
+            bytes += size;
+            part.cells.push(cell);
+        }
+        bytes += rest.size();
+        part.rest = Some(Box::new(rest));
+        self.queue.push_back((bytes, deadline, Queued::Part(part)));
+    }
+
+    /// Takes a part, and returns the message that it completes.
+    fn assemble(&mut self, part: Part) -> Option<Message> {
+        let mut cells = match self.arriving.take() {
+            _ if part.offset == 0 => Vec::new(),
+            Some((page, cells)) if page == part.page && cells.len() == part.offset => cells,
+            _ => return None,
+        };
+        cells.extend(part.cells);
+        let Some(mut message) = part.rest else {
+            self.arriving = Some((part.page, cells));
+            return None;
+        };
+        *message.last_cells()? = cells;
+        Some(*message)
+    }
+
     fn bytes(&self) -> usize {
         self.in_flight.values().map(|(size, _)| size).sum()
     }
@@ -108,6 +192,7 @@ impl Display for Packet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Content::Message(_, message) => message.fmt(f),
+            Content::Part(_, part) => write!(f, "Part from cell {}", part.offset),
             Content::Received(_) => f.write_str("Received"),
         }
     }

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use bigtable_rows::{ByteRange, Mutation, Name, Request, Response, Row, RowMutation, Rule};
+use bigtable_rows::{ByteRange, Cell, Mutation, Name, Request, Response, Row, RowMutation, Rule};
 use bytes::Bytes;
 use model::NodeId;
 use serde::{Deserialize, Serialize};
@@ -109,6 +109,20 @@ pub struct Usage {
 }
 
 impl Message {
+    /// Returns the cells of the last row of a page. Only that row can be larger than a page.
+    pub fn last_cells(&mut self) -> Option<&mut Vec<Cell>> {
+        let reply = match self {
+            Message::Answer(_, reply) => reply,
+            Message::Relay(relay) => match &mut relay.errand {
+                Errand::Answer(reply) => reply,
+                Errand::Ask(..) => return None,
+            },
+            _ => return None,
+        };
+        let Reply::Response(Ok(Response::Page(page))) = reply else { return None };
+        page.rows.last_mut().map(|row| &mut row.cells)
+    }
+
     /// Returns about as many bytes as the message takes.
     pub fn size(&self) -> usize {
         let files = |list: &[Descriptor]| list.iter().map(|it| it.files().count() + 1).sum();

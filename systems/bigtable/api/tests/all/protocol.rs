@@ -1,4 +1,4 @@
-//! Calls that our client does not make, with messages that are written by hand.
+//! Calls that our client does not make, with messages that the tests encode field by field.
 
 use std::future::pending;
 use std::io::Write;

@@ -149,10 +149,6 @@ impl Attempt<'_> {
                 Ok(None)
             })?;
         let page = scan.finish(boundary);
-        if page.rows.last().is_some_and(|row| row.size() > MAX_ROW_BYTES) {
-            let text = "A row has more than 48 MiB. Read it in parts, with a filter.";
-            return Err(Error::new(Code::FailedPrecondition, text).into());
-        }
         if let Place::At(key) | Place::Before(Some(key)) = &place {
             self.server.count(&id, key);
         }

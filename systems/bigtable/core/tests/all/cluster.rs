@@ -18,6 +18,8 @@ pub struct Cluster {
     pub nodes: BTreeMap<NodeId, Node>,
     /// The node whose jobs for the lock service are lost.
     pub isolated: Option<NodeId>,
+    /// The next packet that prints as this is lost.
+    pub lost: Option<&'static str>,
     /// The senders and receivers that have no connection.
     cuts: Vec<(NodeId, NodeId)>,
     /// Whether jobs for GFS are lost.
@@ -65,6 +67,7 @@ impl Cluster {
             warnings,
             nodes: all,
             isolated: None,
+            lost: None,
             cuts: Vec::new(),
             has_no_files: false,
             crash: None,
@@ -235,6 +238,9 @@ impl Cluster {
         for effect in out.drain() {
             match effect {
                 Effect::Send(to, _) if self.cuts.contains(&(id, to)) => {}
+                Effect::Send(_, packet) if self.lost.is_some_and(|it| packet.to_string() == it) => {
+                    self.lost = None
+                }
                 Effect::Send(to, packet) => {
                     self.packets.push((id, to, packet.clone()));
                     self.deliver(id, to, packet);

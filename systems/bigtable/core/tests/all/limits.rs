@@ -1,7 +1,7 @@
 //! The limits of rows and tablets, and of what waits during an outage.
 
-use bigtable::{Call, MAX_TABLETS, Settings};
-use bigtable_rows::{Code, Filter, Mutation, Read, Request, Schema, TimeRange};
+use bigtable::{Call, MAX_TABLETS, Reply, Settings};
+use bigtable_rows::{Code, Filter, Mutation, Read, Request, Response, Schema, TimeRange};
 use model::NodeId;
 
 use crate::cluster::{Cluster, tiny, write};
@@ -97,4 +97,23 @@ fn responses_do_not_pile_up_during_an_outage_of_gfs() {
     let sent = Vec::from_iter(cluster.packets.iter().map(|(.., packet)| packet.to_string()));
     assert!(sent.iter().any(|it| it == "ok"), "The write has become durable.");
     assert!(!sent.iter().any(|it| it.starts_with("a f:") || it.ends_with("tablets")), "{sent:?}");
+}
+
+#[test]
+fn a_row_that_is_larger_than_a_message_is_read_at_every_node() {
+    let mut cluster = Cluster::with_table(2, Settings::default());
+    cluster.put("a", b"small");
+    cluster.put("b", &vec![7; 1 << 20]);
+    // Copies make the response large, without the cost of storing as much.
+    let filter = Filter::Interleave(vec![Filter::PassAll; 65]);
+    let read = Read { filter, ..Read::new("t", bigtable_rows::RowSet::all()) };
+    cluster.lost = Some("Part from cell 30");
+    let [one, other] = [0, 1]
+        .map(|node| cluster.call_at(NodeId(node), Call::Request(Request::ReadRows(read.clone()))));
+    let Reply::Response(Ok(Response::Page(page))) = &one else { panic!("{one}") };
+    assert_eq!(Vec::from_iter(page.rows.iter().map(|row| row.cells.len())), [65, 65]);
+    assert!(one == other && cluster.lost.is_none());
+    for (.., packet) in &cluster.packets {
+        assert!(postcard::to_allocvec(packet).unwrap().len() < 8 << 20);
+    }
 }

@@ -2,6 +2,7 @@
 //! ordinary clients.
 
 pub mod file;
+mod pages;
 mod restore;
 mod save;
 

@@ -14,7 +14,7 @@ use commands::watch::{ProgressLine, interrupt};
 use gfs_beside::address;
 
 use super::file::{Entry, Writer};
-use super::{PATIENCE, USUAL_ADDRESS};
+use super::{PATIENCE, USUAL_ADDRESS, pages};
 use crate::login::Login;
 use crate::operator::{find_table, table_id};
 
@@ -111,10 +111,8 @@ impl Saving<'_> {
         self.writer.add(&Entry::Table { name: name.clone(), schema: schema.clone(), splits })?;
         let (mut read, mut size, mut has_more) = (Read::new(name.clone(), RowSet::all()), 0, true);
         while has_more {
-            let Response::Page(page) = call(self.client, Request::ReadRows(read.clone())).await?
-            else {
-                return Err(unexpected());
-            };
+            check_interrupt()?;
+            let page = pages::next(self.client, &read).await.map_err(io::Error::other)?;
             has_more = read.advance(&page);
             size += page.rows.iter().map(|row| row.size() as u64).sum::<u64>();
             self.rows += page.rows.len() as u64;
@@ -130,10 +128,15 @@ impl Saving<'_> {
 }
 
 async fn call(client: &Client, request: Request) -> io::Result<Response> {
+    check_interrupt()?;
+    client.execute(request).await.map_err(io::Error::other)
+}
+
+fn check_interrupt() -> io::Result<()> {
     if interrupt().load(std::sync::atomic::Ordering::Relaxed) {
         return Err(io::Error::other("stopped by Ctrl-C"));
     }
-    client.execute(request).await.map_err(io::Error::other)
+    Ok(())
 }
 
 fn unexpected() -> io::Error {

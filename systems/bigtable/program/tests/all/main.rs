@@ -4,6 +4,7 @@
 mod access;
 mod backups;
 mod failures;
+mod large_rows;
 mod recovery;
 mod services;
 mod stored;
