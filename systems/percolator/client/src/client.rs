@@ -11,7 +11,7 @@ use percolator::cleanup::{Decision, Patience};
 use percolator::collection::{Collection, LockListing};
 use percolator::observer::{ObserverListing, Registration, Removal};
 use percolator::oracle::{Grant, Oracle};
-use percolator::tables::{Creation, TableCheck, TableListing};
+use percolator::tables::{Creation, Deletion, TableCheck, TableListing};
 use percolator::{Answer, Call, Context, Replies, Reply, Step, Task};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
@@ -130,6 +130,12 @@ impl Client {
     /// Creates the tables that do not exist yet, and returns their names.
     pub async fn create_tables(&self, names: &[&str]) -> Result<Vec<Name>, Error> {
         self.run(Creation::new(names)?).await
+    }
+
+    /// Deletes a table, after it has finished or undone the commits that the table decides. Stop its
+    /// writers first.
+    pub async fn delete_table(&self, name: &str) -> Result<(), Error> {
+        self.run(Deletion::new(name)).await
     }
 
     /// Returns the tables with transactions.

@@ -3,16 +3,21 @@
 //! The primary decides: a transaction commits when its primary lock becomes a write record, and is
 //! rolled back when that lock is removed. Both are conditional on the lock, in one row, so exactly
 //! one of them happens. A time to live only says when a client tries the second.
+//!
+//! If the primary's table is deleted, the remaining cells decide: the transaction has committed if
+//! one of them has.
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bigtable_rows::{Filter, Mutation, Read, Row};
+use bigtable_rows::{Code, Filter, Mutation, Read, Row};
 use bytes::Bytes;
 
 use crate::layout::{self, LOCK, Lock, LockedCell, ROLLBACK, TransactionId, WRITE, Write};
 use crate::limits::PARALLEL_REQUESTS;
+use crate::survey::{Survey, Traces};
 use crate::task::finish;
 use crate::{Call, Context, Error, Mutant, Operation, Purpose, Replies, Step, Task, Timestamp};
 
@@ -69,8 +74,10 @@ pub struct Cleanup {
     locks: Vec<LockedCell>,
     patience: Patience,
     decision: Option<Decision>,
+    /// The search that takes the place of that decision, if its primary is gone.
+    survey: Option<Box<Survey>>,
     /// The last transaction that was decided, and its commit.
-    decided: Option<(Timestamp, Option<Timestamp>)>,
+    decided: Option<(TransactionId, Option<Timestamp>)>,
 }
 
 impl Decision {
@@ -84,7 +91,7 @@ impl Decision {
         let filter = Filter::Interleave(vec![
             layout::lock_of(&primary.column, *start),
             layout::versions(ROLLBACK, &primary.column, start.only()),
-            Write::filter(&primary.column, *start),
+            Write::filter(Filter::column(WRITE, &primary.column), *start),
         ]);
         self.phase = DecisionPhase::Checking;
         let read = Read::row(primary.table.clone(), &primary.row, filter);
@@ -155,16 +162,16 @@ impl Cleanup {
     /// Returns the task for some locks.
     pub fn new(mut locks: Vec<LockedCell>, patience: Patience) -> Cleanup {
         locks.sort_by_key(|lock| lock.start);
-        Cleanup { locks, patience, decision: None, decided: None }
+        Cleanup { locks, patience, decision: None, survey: None, decided: None }
     }
 
     /// Returns the requests that resolve some locks of the decided transaction.
     fn resolve(&mut self) -> Vec<Operation> {
         let mut operations = Vec::new();
-        while let Some((start, commit)) = self.decided
+        while let Some((TransactionId { start, ref primary }, commit)) = self.decided
             && operations.len() < PARALLEL_REQUESTS
             && let Some(LockedCell { address, lock, .. }) =
-                self.locks.pop_if(|lock| lock.start == start)
+                self.locks.pop_if(|it| it.start == start && it.lock.primary == *primary)
         {
             let write = Write { start, is_deletion: lock.is_deletion };
             let (purpose, mutations) = match commit {
@@ -185,18 +192,33 @@ impl Task for Cleanup {
     type Output = bool;
 
     fn step(&mut self, replies: Replies, context: Context) -> Result<Step<bool>, Error> {
-        match &mut self.decision {
-            None => replies.check()?,
-            Some(decision) => {
-                let commit = match finish!(decision, replies, context)? {
-                    Fate::Running => return Ok(Step::Done(false)),
-                    Fate::Committed(commit) => Some(commit),
-                    Fate::RolledBack | Fate::Forgotten => None,
+        match (&mut self.decision, &mut self.survey) {
+            (None, _) => replies.check()?,
+            (Some(decision), None) => {
+                let commit = match finish!(decision, replies, context) {
+                    Ok(Fate::Running) => return Ok(Step::Done(false)),
+                    Ok(Fate::Committed(commit)) => Some(commit),
+                    Ok(Fate::RolledBack | Fate::Forgotten) => None,
+                    Err(Error::Bigtable(error)) if error.code == Code::NotFound => {
+                        let TransactionId { start, primary } = decision.transaction.clone();
+                        self.survey = Some(Box::new(Survey::of_transaction(start, primary.table)));
+                        return self.step(Replies::default(), context);
+                    }
+                    Err(error) => return Err(error),
                 };
-                self.decided = Some((decision.transaction.start, commit));
-                self.decision = None;
+                self.decided = Some((decision.transaction.clone(), commit));
+            }
+            (Some(decision), Some(survey)) => {
+                // All its locks go now, so that no further page needs another search.
+                let Traces { locks, commit } = finish!(survey, replies, context)?;
+                self.locks.retain(|lock| lock.owner() != decision.transaction);
+                self.locks
+                    .extend(locks.into_iter().filter(|it| it.owner() == decision.transaction));
+                self.decided = Some((decision.transaction.clone(), commit));
             }
         }
+        self.decision = None;
+        self.survey = None;
         let operations = self.resolve();
         match self.locks.last() {
             _ if !operations.is_empty() => Ok(Step::calls(operations)),

@@ -14,7 +14,8 @@ pub enum Error {
     Conflict(Box<Address>),
     /// The transaction has lost its primary lock, because it was too slow.
     RolledBack,
-    /// The transaction began before a collection that has reached one of its rows.
+    /// The transaction began before a collection that has reached one of its rows, or before the
+    /// oracle caught up with a restored table.
     TooOld,
     /// The transaction may have committed, and the error says why the client cannot tell.
     Unknown(Box<(TransactionId, Error)>),
@@ -49,7 +50,8 @@ impl Display for Error {
                 "The transaction was rolled back, because its commit took too long. Try again.",
             ),
             Error::TooOld => f.write_str(
-                "The transaction is older than the last collection of old versions. Try again.",
+                "The transaction is older than the last collection of old versions, or than the \
+                 cells of a restored table. Try again.",
             ),
             Error::Unknown(unknown) => {
                 write!(f, "Transaction {} may or may not have committed. ", unknown.0.start)?;

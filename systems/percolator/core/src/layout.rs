@@ -205,11 +205,11 @@ impl Write {
         Ok(Write { start, is_deletion })
     }
 
-    /// Returns the filter that passes the record of one transaction's commit of a column.
-    pub(crate) fn filter(column: &[u8], start: Timestamp) -> Filter {
+    /// Returns the filter that passes the records of one transaction's commit in some columns.
+    pub(crate) fn filter(columns: Filter, start: Timestamp) -> Filter {
         let first = |start| Write { start, is_deletion: false }.encode();
         let value = Filter::ValueRange(ByteRange::new(first(start), first(start.next())));
-        Filter::Chain(vec![Filter::column(WRITE, column), Filter::TimeRange(start.later()), value])
+        Filter::Chain(vec![columns, Filter::TimeRange(start.later()), value])
     }
 
     /// Returns the mutations that replace a column's lock by this record.

@@ -14,7 +14,7 @@
 //! | [`cleanup`] | what a client does with the lock of another one |
 //! | [`collection`] | the deletion of old versions |
 //! | [`observer`], [`worker`] | observed columns, and the runs of observers |
-//! | [`tables`] | the creation of tables |
+//! | [`tables`] | the creation and deletion of tables |
 
 #![cfg_attr(not(feature = "lab"), no_std)]
 
@@ -28,11 +28,15 @@ mod error;
 pub mod lab;
 pub mod layout;
 pub mod limits;
+mod listing;
 mod mutant;
 pub mod observer;
 pub mod oracle;
 mod purge;
 pub mod read;
+mod restored;
+mod settlement;
+mod survey;
 pub mod tables;
 mod task;
 pub mod transaction;

@@ -29,9 +29,13 @@ pub(crate) fn check(amount: usize, limit: usize, what: &str) -> Result<(), Error
     bigtable_rows::limits::check(amount, limit, what).map_err(|it| Error::Invalid(it.message))
 }
 
+pub(crate) fn is_own_table(name: &str) -> bool {
+    [oracle::TABLE, observer::TABLE].contains(&name)
+}
+
 /// Refuses a name that a table with transactions cannot have.
 pub(crate) fn check_table(name: &str) -> Result<(), Error> {
-    if [oracle::TABLE, observer::TABLE].contains(&name) {
+    if is_own_table(name) {
         return Err(Error::Invalid(format!("{name} is Percolator's own table. Use another one.")));
     }
     check_name(name, "a table")

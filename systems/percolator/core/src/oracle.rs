@@ -31,8 +31,8 @@ use crate::{Error, Mutant, Operation, Purpose, Replies, Reply, Timestamp};
 pub const TABLE: &str = "percolator-oracle";
 
 pub(crate) const COUNTERS: &str = "counters";
-const ROW: &[u8] = b"oracle";
-const TIMESTAMP: &[u8] = b"timestamp";
+pub(crate) const ROW: &[u8] = b"oracle";
+pub(crate) const TIMESTAMP: &[u8] = b"timestamp";
 /// Counts the changes to the list of observers.
 const GENERATION: &[u8] = b"generation";
 
@@ -123,7 +123,7 @@ impl<Waiter> Oracle<Waiter> {
         }
         self.batch = take(&mut self.waiting);
         let operation = match self.is_for_commits {
-            true => Purpose::CommitTime.read(Read::row(TABLE, ROW, Filter::CellsPerColumnLimit(1))),
+            true => Purpose::CommitTime.read(read_counters()),
             false => increment(Purpose::Timestamps, self.amount(), 0),
         };
         Progress { granted, operation: Some(operation) }
@@ -170,6 +170,10 @@ pub(crate) fn announce_observers() -> Operation {
     increment(Purpose::Register, 0, 1)
 }
 
+pub(crate) fn read_counters() -> Read {
+    Read::row(TABLE, ROW, Filter::CellsPerColumnLimit(1))
+}
+
 /// Returns the last timestamp of a batch, given the row with which the oracle responds.
 pub fn last_timestamp(row: &Row) -> Option<Timestamp> {
     counter(row, TIMESTAMP).ok().map(Timestamp)
@@ -191,7 +195,7 @@ fn increment(purpose: Purpose, timestamps: u64, generations: u64) -> Operation {
     purpose.send(Request::ReadModifyWriteRow { table: TABLE.into(), key, rules })
 }
 
-fn counter(row: &Row, qualifier: &[u8]) -> Result<u64, Error> {
+pub(crate) fn counter(row: &Row, qualifier: &[u8]) -> Result<u64, Error> {
     let cell = row.column(COUNTERS, qualifier).first().ok_or_else(unexpected)?;
     Ok(u64::from_be_bytes(cell.value[..].try_into().map_err(|_| unexpected())?))
 }

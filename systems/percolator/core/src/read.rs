@@ -3,14 +3,16 @@
 //! A transaction takes its commit timestamp after it has locked all its cells. So a commit at or
 //! below a snapshot has left a lock or a write record in each of them before the snapshot began.
 
+use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bigtable_rows::{ByteRange, Cell, Filter, Name, Read, Row};
+use bigtable_rows::{ByteRange, Cell, Filter, Name, Page, Read, Row};
 use bytes::Bytes;
 
 use crate::cleanup::{Cleanup, Patience};
 use crate::layout::{self, COLLECTED, DATA, LOCK, LockedCell, WRITE, Write};
+use crate::restored::OracleCheck;
 use crate::task::finish;
 use crate::{Address, Context, Error, Mutant, Purpose, Replies, Step, Task, Timestamp, limits};
 
@@ -64,6 +66,8 @@ pub struct Reading {
 enum Phase {
     Idle,
     Fetching,
+    /// This page has cells after the snapshot.
+    Comparing(Box<Page>, OracleCheck),
     Cleaning(Cleanup),
 }
 
@@ -110,10 +114,18 @@ impl Reading {
         };
         let visible = Filter::Chain(vec![
             Filter::TimeRange(self.snapshot.next().earlier()),
-            Filter::Interleave(columns.iter().flat_map(in_families).collect()),
             Filter::CellsPerColumnLimit(self.versions),
         ]);
-        let filter = Filter::Interleave(vec![visible, layout::collected_since(self.snapshot)]);
+        let later = Filter::Chain(vec![
+            Filter::TimeRange(self.snapshot.later()),
+            Filter::CellsPerColumnLimit(1),
+            Filter::Interleave([LOCK, WRITE].map(Filter::family).into()),
+        ]);
+        let cells = Filter::Chain(vec![
+            Filter::Interleave(columns.iter().flat_map(in_families).collect()),
+            Filter::Interleave(vec![visible, later]),
+        ]);
+        let filter = Filter::Interleave(vec![cells, layout::collected_since(self.snapshot)]);
         self.phase = Phase::Fetching;
         let read = Read { filter, limit: *page_rows, ..Read::new(table.clone(), rows.clone()) };
         Step::call(Purpose::Read.read(read).at(self.snapshot))
@@ -121,8 +133,19 @@ impl Reading {
 
     fn receive(&mut self, mut replies: Replies, context: Context) -> Result<Step<Entries>, Error> {
         let page = replies.page(self.query.page_rows)?;
+        let Some(check) = OracleCheck::of(&page.rows, self.snapshot) else {
+            return self.interpret(page, context);
+        };
+        self.phase = Phase::Comparing(Box::new(page), check);
+        self.step(Replies::default(), context)
+    }
+
+    fn interpret(&mut self, mut page: Page, context: Context) -> Result<Step<Entries>, Error> {
         if page.rows.iter().any(|row| !layout::family(row, COLLECTED).is_empty()) {
             return Err(Error::TooOld);
+        }
+        for row in &mut page.rows {
+            row.cells.retain(|cell| Timestamp::of(cell) <= self.snapshot);
         }
         let locks = LockedCell::all(&self.query.table, &page.rows)?;
         if !locks.is_empty() && !context.has(Mutant::IgnoresLocks) {
@@ -154,6 +177,11 @@ impl Task for Reading {
             Phase::Idle if self.query.rows.is_empty() => return Ok(Step::Done(Entries::default())),
             Phase::Idle => limits::check_table(&self.query.table)?,
             Phase::Fetching => return self.receive(replies, context),
+            Phase::Comparing(page, check) => {
+                finish!(check, replies, context)?;
+                let page = core::mem::take(&mut **page);
+                return self.interpret(page, context);
+            }
             Phase::Cleaning(cleanup) => _ = finish!(cleanup, replies, context)?,
         }
         Ok(self.fetch())

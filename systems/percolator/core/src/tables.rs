@@ -1,4 +1,4 @@
-//! Lists and creates tables.
+//! Lists, creates and deletes tables.
 
 use alloc::format;
 use alloc::vec;
@@ -7,28 +7,12 @@ use alloc::vec::Vec;
 use bigtable_rows::{Code, FamilyChange, GcRule, Name, Request, Response, Schema};
 
 use crate::layout::FAMILIES;
-use crate::limits::{self, PARALLEL_REQUESTS};
+use crate::limits;
+use crate::listing::has_families;
+pub use crate::listing::{TableListing, TableNames};
+use crate::settlement::Settlement;
 use crate::task::{finish, unexpected};
 use crate::{Context, Error, Operation, Purpose, Replies, Step, Task, observer, oracle};
-
-/// The tables of an instance.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct TableNames {
-    /// The tables that have Percolator's families.
-    pub transactional: Vec<Name>,
-    /// All others.
-    pub others: Vec<Name>,
-}
-
-/// Lists the tables, and reads their families.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct TableListing {
-    has_begun: bool,
-    /// The tables whose families are not requested yet, once the list has arrived.
-    unread: Option<Vec<Name>>,
-    requested: Vec<Name>,
-    names: TableNames,
-}
 
 /// Creates the tables that do not exist yet, and Percolator's own. Returns the new ones of the
 /// former.
@@ -36,6 +20,8 @@ pub struct TableListing {
 pub struct Creation {
     wanted: Vec<Name>,
     listing: Option<TableListing>,
+    /// A new table would deny the commits whose primaries were in a deleted one of its name.
+    settlement: Option<Settlement>,
     /// The requests that are not sent yet. The last is next.
     unsent: Vec<Operation>,
 }
@@ -46,6 +32,14 @@ pub struct Creation {
 pub struct TableCheck {
     table: Name,
     has_begun: bool,
+}
+
+/// Deletes a table, after it has resolved the locks that the table decides.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Deletion {
+    table: Name,
+    check: Option<TableCheck>,
+    settlement: Option<Settlement>,
 }
 
 impl TableCheck {
@@ -78,46 +72,17 @@ impl Task for TableCheck {
     }
 }
 
-impl Task for TableListing {
-    type Output = TableNames;
-
-    fn step(&mut self, mut replies: Replies, _: Context) -> Result<Step<TableNames>, Error> {
-        if !core::mem::replace(&mut self.has_begun, true) {
-            let list = Request::ListTables { prefix: "".into() };
-            return Ok(Step::call(Purpose::Administer.send(list)));
-        }
-        if self.unread.is_none() {
-            let Response::Tables(names) = replies.response()? else { return Err(unexpected()) };
-            let is_own = |name: &Name| [oracle::TABLE, observer::TABLE].contains(&&**name);
-            let (own, others) = names.into_iter().partition(is_own);
-            (self.names.others, self.unread) = (own, Some(others));
-        }
-        for name in self.requested.drain(..) {
-            match replies.response() {
-                Ok(Response::Table(schema)) if has_families(&schema) => {
-                    self.names.transactional.push(name);
-                }
-                Ok(_) => self.names.others.push(name),
-                Err(Error::Bigtable(error)) if error.code == Code::NotFound => {}
-                Err(error) => return Err(error),
-            }
-        }
-        let unread = self.unread.get_or_insert_default();
-        self.requested.extend(unread.drain(..unread.len().min(PARALLEL_REQUESTS)));
-        if self.requested.is_empty() {
-            return Ok(Step::Done(core::mem::take(&mut self.names)));
-        }
-        let describe = |table: &Name| Request::GetTable { table: table.clone() };
-        Ok(Step::calls(self.requested.iter().map(|it| Purpose::Administer.send(describe(it)))))
-    }
-}
-
 impl Creation {
     /// Returns the task for some names.
     pub fn new(names: &[&str]) -> Result<Creation, Error> {
         names.iter().try_for_each(|name| limits::check_table(name))?;
         let wanted = names.iter().map(|&name| name.into()).collect();
-        Ok(Creation { wanted, listing: Some(TableListing::default()), unsent: Vec::new() })
+        Ok(Creation {
+            wanted,
+            listing: Some(TableListing::default()),
+            settlement: None,
+            unsent: Vec::new(),
+        })
     }
 
     fn plan(&mut self, names: &TableNames) -> Result<(), Error> {
@@ -157,6 +122,13 @@ impl Task for Creation {
             let names = finish!(listing, replies, context)?;
             self.listing = None;
             self.plan(&names)?;
+            if !self.wanted.is_empty() && !names.transactional.is_empty() {
+                self.settlement = Some(Settlement::new(self.wanted.clone()));
+                return self.step(Replies::default(), context);
+            }
+        } else if let Some(settlement) = &mut self.settlement {
+            finish!(settlement, replies, context)?;
+            self.settlement = None;
         } else {
             match replies.check() {
                 // Another client, or an earlier copy of the request, was faster.
@@ -168,12 +140,39 @@ impl Task for Creation {
     }
 }
 
-fn foreign_table(name: &str) -> Error {
-    Error::Invalid(format!("The table {name} exists without Percolator's families. Use another."))
+impl Deletion {
+    /// Returns the task for a table that no client writes any more.
+    pub fn new(table: &str) -> Deletion {
+        let settlement = Some(Settlement::new(vec![table.into()]));
+        Deletion { table: table.into(), check: Some(TableCheck::new(table)), settlement }
+    }
 }
 
-fn has_families(schema: &Schema) -> bool {
-    FAMILIES.iter().all(|family| schema.families().contains_key(*family))
+impl Task for Deletion {
+    type Output = ();
+
+    fn step(&mut self, replies: Replies, context: Context) -> Result<Step<()>, Error> {
+        if let Some(check) = &mut self.check {
+            finish!(check, replies, context)?;
+            self.check = None;
+            return self.step(Replies::default(), context);
+        }
+        if let Some(settlement) = &mut self.settlement {
+            finish!(settlement, replies, context)?;
+            self.settlement = None;
+            let table = self.table.clone();
+            return Ok(Step::call(Purpose::Administer.send(Request::DeleteTable { table })));
+        }
+        match replies.check() {
+            // An earlier copy of the request was faster.
+            Err(Error::Bigtable(error)) if error.code == Code::NotFound => Ok(Step::Done(())),
+            result => result.map(Step::Done),
+        }
+    }
+}
+
+fn foreign_table(name: &str) -> Error {
+    Error::Invalid(format!("The table {name} exists without Percolator's families. Use another."))
 }
 
 fn newest_only(families: &[&str]) -> Result<Schema, Error> {

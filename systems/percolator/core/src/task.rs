@@ -81,7 +81,7 @@ named! {
         PrewritePrimary,
         /// Locks other cells, and writes their values.
         PrewriteSecondary,
-        /// Finds out what has stopped a prewrite.
+        /// Finds out what has stopped a prewrite, or whether a cell is ahead of the oracle.
         Inspect,
         /// Renews the primary lock.
         Renew,
@@ -115,7 +115,7 @@ named! {
         Claim,
         /// Deletes a lease, and the notifications that were handled.
         Clear,
-        /// Lists, describes or creates tables.
+        /// Lists, describes, creates or deletes tables, or advances the oracle past a restored one.
         Administer,
     }
 }

@@ -19,6 +19,7 @@ use crate::cleanup::{Cleanup, Decision, Fate, Patience};
 use crate::layout::{LockedCell, TransactionId};
 use crate::limits::PARALLEL_REQUESTS;
 use crate::oracle::Grant;
+use crate::restored::OracleCheck;
 use crate::task::finish;
 use crate::transaction::Transaction;
 use crate::{
@@ -48,6 +49,8 @@ enum Phase {
     Inspecting(Vec<usize>),
     /// These groups wait for the clean-up of these locks.
     Cleaning(Vec<usize>, Vec<LockedCell>, Cleanup),
+    /// A later cell has stopped a prewrite. If it is ahead of the oracle, it would stop every retry.
+    Comparing(Error, OracleCheck),
     Stamping,
     /// These notifications are not sent yet.
     Notifying(Timestamp, Vec<Operation>),
@@ -110,6 +113,10 @@ impl Commit {
                 self.phase = Phase::Aborting(error, take(locks));
                 self.step(Replies::default(), context)
             }
+            Phase::Comparing(error, check) => {
+                let _: Result<(), Error> = finish!(check, replies, context);
+                Err(error.clone())
+            }
             Phase::Stamping => {
                 let Grant { timestamp, observers } = replies.grant()?;
                 if timestamp <= self.start {
@@ -161,9 +168,19 @@ impl Commit {
     fn remove_obstacles(&mut self, refused: &[usize], mut rows: Replies, context: Context) -> Next {
         let (id, mut blocked, mut locks) = (self.id(), Vec::new(), Vec::new());
         for &index in refused {
-            if let Obstacle::Locks(found) = self.groups[index].obstacle(&id, rows.row()?)? {
-                blocked.push(index);
-                locks.extend(found);
+            let row = rows.row()?;
+            let check = OracleCheck::of(core::slice::from_ref(&row), self.start);
+            match (self.groups[index].obstacle(&id, row), check) {
+                (Ok(Obstacle::OwnLock), _) => {}
+                (Ok(Obstacle::Locks(found)), _) => {
+                    blocked.push(index);
+                    locks.extend(found);
+                }
+                (Err(error), None) => return Err(error),
+                (Err(error), Some(check)) => {
+                    self.phase = Phase::Comparing(error, check);
+                    return self.prepare(Replies::default(), context);
+                }
             }
         }
         if blocked.is_empty() {

@@ -77,8 +77,8 @@ impl Exhibit for Node {
     };
     const PINNED: Pinned = Pinned {
         states: &[
-            state_space!(nodes = 3, settings = "timeouts=0", states = 2_652),
-            state_space!(nodes = 3, settings = "timeouts=0 scenario=conflict", states = 8_104),
+            state_space!(nodes = 3, settings = "timeouts=0", states = 3_096),
+            state_space!(nodes = 3, settings = "timeouts=0 scenario=conflict", states = 10_306),
         ],
         steps: &[shortest!(
             mutant = "trusts-expiry",
@@ -88,7 +88,7 @@ impl Exhibit for Node {
         )],
         runs: &[
             ("keeps-timestamps", 20),
-            ("commits-in-the-past", 10),
+            ("commits-in-the-past", 50),
             ("ignores-locks", 50),
             ("ignores-newer-writes", 10),
             ("commits-without-lock", 10),

@@ -4,6 +4,7 @@ mod format;
 mod observers;
 mod reports;
 mod support;
+mod tables;
 mod transactions;
 
 pinned::tests!(percolator::lab::entries());

@@ -83,13 +83,22 @@ impl Scan {
         if let Some(column) = self.column {
             query = query.column(&column)?;
         }
-        let (transaction, mut next) = (client.begin().await?, Some(query));
-        while let Some(query) = next.filter(|_| !is_output_closed()) {
-            let page = transaction.page(&query).await?;
+        let mut transaction = client.begin().await?;
+        let mut page = match transaction.page(&query).await {
+            // The first read of a restored table has advanced the oracle.
+            Err(Error::TooOld) => {
+                transaction = client.begin().await?;
+                transaction.page(&query).await?
+            }
+            page => page?,
+        };
+        loop {
             page.cells.iter().map(describe).for_each(print_line);
-            next = page.rest;
+            match page.rest {
+                Some(rest) if !is_output_closed() => page = transaction.page(&rest).await?,
+                _ => return Ok(()),
+            }
         }
-        Ok(())
     }
 }
 

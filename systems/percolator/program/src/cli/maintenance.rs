@@ -1,4 +1,4 @@
-//! `create`, `observers`, `locks`, `resolve` and `collect`.
+//! `create`, `delete-table`, `observers`, `locks`, `resolve` and `collect`.
 
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
@@ -20,6 +20,12 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 pub struct Create {
     /// The tables; those that exist stay as they are. Without any, all are listed
     tables: Vec<String>,
+}
+
+#[derive(Args)]
+pub struct DeleteTable {
+    /// The table. Stop its writers first
+    table: String,
 }
 
 #[derive(Args)]
@@ -74,6 +80,14 @@ impl Create {
             let is_new = created.iter().any(|new| **new == *name);
             print_line(format!("{name} {}", if is_new { "created" } else { "exists" }));
         }
+        Ok(())
+    }
+}
+
+impl DeleteTable {
+    pub async fn run(self, client: Client) -> Result<(), Error> {
+        client.delete_table(&self.table).await?;
+        print_line(format!("{} deleted", self.table));
         Ok(())
     }
 }

@@ -19,6 +19,8 @@ pub use up::{LocalBigtable, Up};
 pub enum ClientCommand {
     /// Create tables with transactions, or list them
     Create(Connected<maintenance::Create>),
+    /// Delete a table, without harm to the commits that span other tables
+    DeleteTable(Connected<maintenance::DeleteTable>),
     /// Print the value of a cell; the exit code is 1 if it has none
     Get(Connected<cells::Get>),
     /// Print the cells of one snapshot of a table
@@ -53,6 +55,9 @@ impl ClientCommand {
         runtime()?.block_on(async {
             match self {
                 ClientCommand::Create(it) => {
+                    it.own.run(it.connection.client()?).await.map_err(fail)
+                }
+                ClientCommand::DeleteTable(it) => {
                     it.own.run(it.connection.client()?).await.map_err(fail)
                 }
                 ClientCommand::Get(it) => it.own.run(it.connection.client()?).await,

@@ -22,6 +22,8 @@ fn transactions_write_any_bytes_and_concurrent_ones_lose_no_update() {
     assert!(bigtable.run("collect|--grace=0").ends_with("0 locks resolved, 2 rows cleaned\n"));
     assert_eq!(bigtable.run("scan|accounts|--column=n"), "bob n -42\njoe n 42\n");
     assert_eq!(bigtable.run("scan|accounts|--from=b|--before=c"), "bob n -42\n");
+    bigtable.run("delete-table|accounts");
+    assert_eq!(bigtable.run("create"), "documents\nduplicates\n");
 }
 
 #[test]

@@ -1,0 +1,107 @@
+//! Tables that an operator deletes, or restores from a backup.
+
+use bigtable_rows::{ByteRange, Mutation, Read, Request, Response, RowMutation};
+use percolator::commit::Commit;
+use percolator::lab::Bigtable;
+use percolator::read::{Query, Reading};
+use percolator::tables::{Creation, Deletion};
+use percolator::{Error, Purpose};
+
+use crate::support::{begin, bigtable, collect, commit, read, read_at, run_until};
+
+/// Returns a new database with a copy of the table `t`.
+fn restore(source: &mut Bigtable) -> Bigtable {
+    let all = Request::ReadRows(Read::new("t", ByteRange::default()));
+    let Ok(Response::Page(page)) = source.tables.execute(&all, 0) else { panic!() };
+    let mut target = bigtable();
+    for row in page.rows {
+        let cells = row.cells.into_iter();
+        let sets = cells.map(|it| Mutation::set(&it.family, it.qualifier, it.timestamp, it.value));
+        let entries = vec![RowMutation { key: row.key, mutations: sets.collect() }];
+        target.tables.execute(&Request::MutateRows { table: "t".into(), entries }, 0).unwrap();
+    }
+    target
+}
+
+fn with_commits(count: usize) -> Bigtable {
+    let mut source = bigtable();
+    (1..=count).for_each(|value| _ = commit(&mut source, &format!("t/a/x={value}")));
+    source
+}
+
+#[test]
+fn a_restored_table_never_shows_old_values_wherever_the_oracle_stands() {
+    for is_collected in [false, true] {
+        for handed_out in 0..8 {
+            let mut source = with_commits(5);
+            if is_collected {
+                collect(&mut source);
+            }
+            let mut target = restore(&mut source);
+            (0..handed_out).for_each(|_| _ = target.timestamp());
+            let snapshot = target.timestamp();
+            // The second read finds an oracle that the first one has advanced.
+            for _ in 0..2 {
+                let seen = read_at(&mut target, snapshot);
+                assert!(seen == Err(Error::TooOld) || seen == Ok("t/a/x=5".into()), "{seen:?}");
+            }
+            assert_eq!(read(&mut target), "t/a/x=5");
+        }
+    }
+}
+
+#[test]
+fn a_restored_table_takes_a_blind_write_at_the_second_attempt() {
+    let mut target = restore(&mut with_commits(9));
+    let first = begin(&mut target, "t/a/x=new");
+    assert!(target.run(Commit::new(first)).unwrap_err().is_retryable());
+    commit(&mut target, "t/a/x=new");
+    assert_eq!(read(&mut target), "t/a/x=new");
+}
+
+#[test]
+fn a_restored_lock_of_a_committed_transaction_is_not_overlooked() {
+    let mut source = with_commits(3);
+    let transaction = begin(&mut source, "t/a/x=4 t/b/x=4");
+    run_until(&mut source, Commit::new(transaction), 4);
+    let mut target = restore(&mut source);
+    let reading = Reading::new(Query::rows("t", ByteRange::single(b"b")), target.timestamp());
+    assert_eq!(target.run(reading), Err(Error::TooOld));
+    assert_eq!(read(&mut target), "t/a/x=4 t/b/x=4");
+}
+
+#[test]
+fn a_commit_whose_primary_is_deleted_with_its_table_is_atomic_in_the_others() {
+    let first_uses: [fn(&mut Bigtable); 4] = [
+        |_| {},
+        collect,
+        |it| _ = commit(it, "u/c/y"),
+        |it| _ = it.run(Creation::new(&["s"]).unwrap()).unwrap(),
+    ];
+    for calls in 0..9 {
+        for first_use in first_uses {
+            let mut bigtable = bigtable();
+            bigtable.run(Creation::new(&["s"]).unwrap()).unwrap();
+            let transaction = begin(&mut bigtable, "s/a/x=1 t/b/x=1 u/c/x=1 u/c/y");
+            let (sent, _) = run_until(&mut bigtable, Commit::new(transaction), calls);
+            bigtable.tables.execute(&Request::DeleteTable { table: "s".into() }, 0).unwrap();
+            first_use(&mut bigtable);
+            let is_visible = sent.iter().any(|it| it.purpose == Purpose::CommitSecondary);
+            assert_eq!(read(&mut bigtable), if is_visible { "t/b/x=1 u/c/x=1" } else { "" });
+        }
+    }
+}
+
+#[test]
+fn a_deletion_first_finishes_the_commits_that_its_table_decides() {
+    for calls in 0..8 {
+        let mut bigtable = bigtable();
+        bigtable.run(Creation::new(&["s"]).unwrap()).unwrap();
+        let transaction = begin(&mut bigtable, "s/a/x=1 t/b/x=1 u/c/x=1");
+        let (sent, _) = run_until(&mut bigtable, Commit::new(transaction), calls);
+        bigtable.run(Deletion::new("s")).unwrap();
+        assert!(bigtable.run(Deletion::new("s")).is_err());
+        let has_committed = sent.iter().any(|it| it.purpose == Purpose::CommitPrimary);
+        assert_eq!(read(&mut bigtable), if has_committed { "t/b/x=1 u/c/x=1" } else { "" });
+    }
+}
