@@ -132,7 +132,7 @@ impl Client {
         self.run(Creation::new(names)?).await
     }
 
-    /// Deletes a table, after it has finished or undone the commits that the table decides. Stop its
+    /// Deletes a table, after it has finished or undone the commits that it decides. Stop its
     /// writers first.
     pub async fn delete_table(&self, name: &str) -> Result<(), Error> {
         self.run(Deletion::new(name)).await

@@ -77,7 +77,7 @@ pub struct Cleanup {
     /// The search that takes the place of that decision, if its primary is gone.
     survey: Option<Box<Survey>>,
     /// The last transaction that was decided, and its commit.
-    decided: Option<(TransactionId, Option<Timestamp>)>,
+    decided: Option<(Box<TransactionId>, Option<Timestamp>)>,
 }
 
 impl Decision {
@@ -168,7 +168,8 @@ impl Cleanup {
     /// Returns the requests that resolve some locks of the decided transaction.
     fn resolve(&mut self) -> Vec<Operation> {
         let mut operations = Vec::new();
-        while let Some((TransactionId { start, ref primary }, commit)) = self.decided
+        while let Some((ref transaction, commit)) = self.decided
+            && let TransactionId { start, ref primary } = **transaction
             && operations.len() < PARALLEL_REQUESTS
             && let Some(LockedCell { address, lock, .. }) =
                 self.locks.pop_if(|it| it.start == start && it.lock.primary == *primary)
@@ -206,7 +207,7 @@ impl Task for Cleanup {
                     }
                     Err(error) => return Err(error),
                 };
-                self.decided = Some((decision.transaction.clone(), commit));
+                self.decided = Some((Box::new(decision.transaction.clone()), commit));
             }
             (Some(decision), Some(survey)) => {
                 // All its locks go now, so that no further page needs another search.
@@ -214,7 +215,7 @@ impl Task for Cleanup {
                 self.locks.retain(|lock| lock.owner() != decision.transaction);
                 self.locks
                     .extend(locks.into_iter().filter(|it| it.owner() == decision.transaction));
-                self.decided = Some((decision.transaction.clone(), commit));
+                self.decided = Some((Box::new(decision.transaction.clone()), commit));
             }
         }
         self.decision = None;

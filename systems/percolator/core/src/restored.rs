@@ -1,6 +1,6 @@
 //! Cells that are ahead of the oracle, because their table comes from a backup.
 //!
-//! To a snapshot, such a cell looks like a concurrent commit, which it must ignore. So a client that
+//! To a snapshot, such a cell looks like a concurrent commit, which it must ignore. A client that
 //! meets a later cell reads the counter: no commit of this oracle is more than 1 above that. If the
 //! cell is, the client advances the counter, and its transaction begins again.
 //!

@@ -28,7 +28,7 @@ impl Failures {
         }
         if let Some(first) = new.first() {
             print_notice(format!(
-                "writes that have newly failed in {}: {}. They are kept: `status {first}` shows one",
+                "newly failed writes in {}: {}. They are kept: `status {first}` shows one",
                 folder.path.display(),
                 new.len()
             ));

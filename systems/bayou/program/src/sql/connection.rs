@@ -26,7 +26,7 @@ pub fn open(file: &Path, schema: &str, synchronous: &str) -> Result<Connection> 
         FROM pragma_application_id, pragma_user_version";
     let setup = match connection.query_row(marks, [], |row| row.try_into())? {
         (APPLICATION_ID, FORMAT, _) => String::new(),
-        // The content stays. The number keeps out programs that would ignore the premises of writes.
+        // The content stays. The number keeps out programs that would ignore premises.
         (APPLICATION_ID, 1, _) => format!("PRAGMA user_version = {FORMAT}"),
         (0, 0, false) => format!(
             "BEGIN; {schema}; PRAGMA application_id = {APPLICATION_ID};

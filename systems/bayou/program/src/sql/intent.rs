@@ -2,7 +2,7 @@
 //!
 //! The same SQL can mean something else after other writes: `WHERE id = 7` finds another row once
 //! SQLite has given that rowid away. So the replica that accepts a write adds its *premises*: the
-//! facts on which its meaning rests. Every replica checks them, and fails the write if one is false.
+//! facts on which its meaning rests. Every replica fails the write if one is false.
 
 use std::collections::{BTreeMap, BTreeSet};
 

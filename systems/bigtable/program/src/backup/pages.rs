@@ -41,7 +41,7 @@ pub async fn next(client: &Client, read: &Read) -> Result<Page, Error> {
     }
 }
 
-/// Returns a row as of one moment. Parts are not atomic, so they count only if a second pass agrees.
+/// Returns a row as of one moment. Parts are not atomic, so two passes must agree.
 async fn read_row(client: &Client, read: &Read, key: &Bytes) -> Result<Row, Error> {
     let whole = Read::row(read.table.clone(), key, Filter::PassAll);
     match client.read_rows(whole.clone()).await {

@@ -49,7 +49,7 @@ enum Phase {
     Inspecting(Vec<usize>),
     /// These groups wait for the clean-up of these locks.
     Cleaning(Vec<usize>, Vec<LockedCell>, Cleanup),
-    /// A later cell has stopped a prewrite. If it is ahead of the oracle, it would stop every retry.
+    /// A later cell has stopped a prewrite. One ahead of the oracle would stop every retry.
     Comparing(Error, OracleCheck),
     Stamping,
     /// These notifications are not sent yet.
