@@ -39,7 +39,8 @@ pub struct Principal {
     pub rights: Rights,
     /// The digests of the wrong guesses since its last login. A retransmission adds none.
     pub failures: Vec<u64>,
-    /// The time at which those are forgotten, in seconds since 1970.
+    /// The time at which those are forgotten, in seconds since 1970. With `i64::MAX`, the database
+    /// forgets them by the time of its log.
     pub failures_until: i64,
     /// Whether they have reached the limit.
     pub has_too_many_failures: bool,

@@ -1,8 +1,8 @@
 //! What the core cannot get by itself: the master key, random bytes and the time of day.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown, symlink};
+use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -40,26 +40,17 @@ pub fn read_master_key(file: &Path) -> Result<MasterKey, String> {
     }
 }
 
-/// Replaces a file atomically and durably with a private one. It keeps the owner and the rights of
-/// the group, so that a service can still read its keytab.
+/// Replaces a file atomically and durably with a private one.
 pub fn write_private(file: &Path, content: &[u8]) -> io::Result<()> {
     let file = fs::canonicalize(file).or_else(|_| std::path::absolute(file))?;
-    let old = fs::metadata(&file).ok();
-    if old.as_ref().is_some_and(|old| !old.is_file()) {
+    if fs::metadata(&file).is_ok_and(|old| !old.is_file()) {
         return Err(io::Error::other("it is not a regular file"));
     }
     let folder = file.parent().ok_or(ErrorKind::InvalidFilename)?;
-    // In a folder such as `/tmp`, another user may have made the file in order to get the keys.
-    let is_shared = fs::metadata(folder)?.mode() & 0o002 != 0;
-    let old = old.filter(|old| old.len() > 0 && (old.uid() == getuid().as_raw() || !is_shared));
-    // That user could also have put a link at a name that is known in advance.
+    // Another user could have put a link at a name that is known in advance.
     let temporary = folder.join(format!(".synod-{}", hexadecimal(&entropy().bytes::<8>())));
     let mut new = node::private::options().write(true).create_new(true).open(&temporary)?;
     let mut replace = || {
-        if let Some(old) = &old {
-            fchown(&new, Some(old.uid()), Some(old.gid()))?;
-            new.set_permissions(Permissions::from_mode(old.mode() & 0o660))?;
-        }
         new.write_all(content)?;
         new.sync_all()?;
         fs::rename(&temporary, &file)

@@ -62,6 +62,10 @@ pub enum Command {
     },
     /// Changes principals on behalf of a client, at most once.
     Change(Identity, Proof, Change),
+    /// Moves a realm from format 1 to format 2. Every member must know that format.
+    Upgrade,
+    /// Forgets the wrong passwords whose time is over, and so ends their locks.
+    Expire,
 }
 
 /// What a client changes. Only [`Change::OwnKeys`] needs no administrator.
@@ -147,6 +151,8 @@ impl Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Command::Found(realm, _) => write!(f, "found {}", realm.name),
+            Command::Upgrade => f.write_str("upgrade"),
+            Command::Expire => f.write_str("expire"),
             Command::Login(client, _) => write!(f, "login {} v{}", client.name, client.version),
             Command::Fail { client, guess, .. } => {
                 write!(f, "fail {} v{} #{:02x}", client.name, client.version, *guess as u8)

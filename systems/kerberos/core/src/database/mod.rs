@@ -4,7 +4,12 @@
 //! it, and then logs what it has found. The command takes effect only if the keys are still those
 //! that the node has read. Right and wrong passwords both pass through the log before the client
 //! learns which it was, so concurrent guesses at many nodes get no more answers than the limit.
+//!
+//! A node's time of day decides only about that node's own requests. Locks end by the time of the
+//! log, and proofs stay until their room is needed. In format 1, any node's clock ends both. A log
+//! replays under those rules up to its [`Command::Upgrade`].
 
+mod expiries;
 mod interface;
 mod recent;
 
@@ -17,11 +22,15 @@ use serde::{Deserialize, Serialize};
 use storage::tree::{NewEntry, Position, Tree};
 
 use crate::principal::Principal;
+use expiries::{Expiries, UNTIL_EXPIRED};
 pub use interface::{Change, Command, Identity, Lockout, Outcome, Query, Realm, Reply};
 pub use recent::{MAX_PROOFS, MAX_SKEW, Proof, Recent};
 
 /// The version of the commands and records.
-pub const FORMAT: u8 = 1;
+pub const FORMAT: u8 = 2;
+
+/// The number of principals that one [`Command::Expire`] changes at most, so that it is short.
+const EXPIRED_AT_ONCE: usize = 256;
 
 /// The maximum number of principals. One with two versions of four keys has about 450 bytes.
 pub const MAX_PRINCIPALS: u64 = 4_000_000;
@@ -41,6 +50,7 @@ pub struct Database {
     realm: Option<Realm>,
     principals: Table,
     count: u64,
+    expiries: Expiries,
     recent: Recent,
     counts: Counts,
 }
@@ -70,9 +80,7 @@ impl Machine for Database {
     type Reply = Reply;
     type Part = Part;
 
-    /// Ignores the time of the log, which stands still while no leader runs. Tickets and locks
-    /// need the time of day, so commands carry it.
-    fn apply(&mut self, command: Command, _: u64) -> Reply {
+    fn apply(&mut self, command: Command, log_time: u64) -> Reply {
         let (outcome, time) = match command {
             Command::Found(realm, principals) => {
                 if self.realm.is_none() {
@@ -82,18 +90,30 @@ impl Machine for Database {
             }
             Command::Login(client, proof) => self.login(&client, &proof),
             Command::Fail { client, guess, now, lockout } => {
-                (self.fail(&client, guess, now, lockout), now)
+                (self.fail(&client, guess, now, lockout, log_time), now)
             }
-            Command::Change(author, proof, change) => {
-                self.recent.screen(&proof).unwrap_or_else(|| {
-                    let outcome = self.change(&author, change).err().unwrap_or(Outcome::Done);
-                    self.recent.remember(&proof, outcome);
-                    (outcome, proof.now.into())
-                })
+            Command::Change(author, proof, change) => self.screen(&proof).unwrap_or_else(|| {
+                let outcome = self.change(&author, change).err().unwrap_or(Outcome::Done);
+                self.recent.remember(&proof, outcome);
+                (outcome, proof.now.into())
+            }),
+            Command::Upgrade => {
+                if let Some(realm) = &mut self.realm {
+                    realm.format = realm.format.max(2);
+                }
+                (Outcome::Done, 0)
+            }
+            Command::Expire => {
+                self.expire(log_time);
+                (Outcome::Done, 0)
             }
         };
         self.counts.replays += i64::from(outcome == Outcome::Replay);
         Reply::Outcome(outcome, time)
+    }
+
+    fn due(&self) -> Option<(u64, Command)> {
+        self.expiries.first().map(|(time, _)| (time, Command::Expire))
     }
 
     fn query(&self, query: &Query) -> Reply {
@@ -127,11 +147,13 @@ impl Machine for Database {
 
     fn add_part(&mut self, part: Part) {
         (self.realm, self.counts, self.recent.floor) = (part.realm, part.counts, part.floor);
-        let (table, count) = match part.has_proofs {
-            true => (&mut self.recent.table, &mut self.recent.count),
-            false => (&mut self.principals, &mut self.count),
-        };
-        part.entries.iter().for_each(|(name, value)| *count += u64::from(put(table, name, value)));
+        for (name, value) in &part.entries {
+            if part.has_proofs {
+                self.recent.count += u64::from(put(&mut self.recent.table, name, value));
+            } else {
+                self.store_record(name, value);
+            }
+        }
     }
 
     fn weight(command: &Command) -> usize {
@@ -148,6 +170,7 @@ impl Machine for Database {
     fn gauges(&self) -> Vec<(&'static str, &'static str, i64)> {
         let Counts { logins, failures, lockouts, replays } = self.counts;
         Vec::from([
+            ("kerberos_format", "The format of the database.", self.format().into()),
             ("kerberos_principals", "The principals of the realm.", self.count as i64),
             ("kerberos_logins", "The logins so far.", logins),
             ("kerberos_wrong_passwords", "The wrong passwords that were counted.", failures),
@@ -159,6 +182,29 @@ impl Machine for Database {
 }
 
 impl Database {
+    fn format(&self) -> u8 {
+        self.realm.as_ref().map_or(1, |realm| realm.format)
+    }
+
+    fn screen(&mut self, proof: &Proof) -> Option<(Outcome, i64)> {
+        match self.format() {
+            1 => self.recent.screen(proof),
+            _ => self.recent.screen_shared(proof, MAX_PROOFS),
+        }
+    }
+
+    fn expire(&mut self, log_time: u64) {
+        for _ in 0..EXPIRED_AT_ONCE {
+            let Some((_, name)) = self.expiries.first().filter(|(time, _)| *time <= log_time)
+            else {
+                return;
+            };
+            let mut principal = self.load(&name).expect("The index has only stored principals.");
+            principal.forget_failures();
+            self.store(&name, &principal);
+        }
+    }
+
     fn login(&mut self, client: &Identity, proof: &Proof) -> (Outcome, i64) {
         let now = proof.now.into();
         let mut principal = match self.load_unlocked(client, now) {
@@ -166,7 +212,7 @@ impl Database {
             Err(outcome) => return (outcome, now),
         };
         // A retransmission forgets no failures, or an eavesdropper could guess without end.
-        if let Some(earlier) = self.recent.screen(proof) {
+        if let Some(earlier) = self.screen(proof) {
             return earlier;
         }
         self.recent.remember(proof, Outcome::Done);
@@ -178,7 +224,14 @@ impl Database {
         (Outcome::Done, now)
     }
 
-    fn fail(&mut self, client: &Identity, guess: u64, now: i64, lockout: Lockout) -> Outcome {
+    fn fail(
+        &mut self,
+        client: &Identity,
+        guess: u64,
+        now: i64,
+        lockout: Lockout,
+        log_time: u64,
+    ) -> Outcome {
         let mut principal = match self.load_unlocked(client, now) {
             Ok(principal) => principal,
             Err(outcome) => return outcome,
@@ -188,11 +241,17 @@ impl Database {
         }
         if !principal.failures.contains(&guess) {
             principal.failures.push(guess);
-            principal.failures_until = now.saturating_add(lockout.seconds.into());
             principal.has_too_many_failures = principal.failures.len() >= lockout.failures.into();
             self.counts.failures += 1;
             self.counts.lockouts += i64::from(principal.has_too_many_failures);
-            self.store(&client.name, &principal);
+            if self.format() == 1 {
+                principal.failures_until = now.saturating_add(lockout.seconds.into());
+                self.store(&client.name, &principal);
+            } else {
+                principal.failures_until = UNTIL_EXPIRED;
+                let expiry = log_time.saturating_add(1000 * u64::from(lockout.seconds));
+                self.store_record(client.name.as_bytes(), &crate::pack(&(principal, expiry)));
+            }
         }
         Outcome::Done
     }
@@ -210,13 +269,22 @@ impl Database {
                 return Err(Outcome::Full);
             }
             Change::Add(name, principal) => self.store(&name, &principal),
-            Change::Restore(page) => page.iter().for_each(|(name, it)| self.store(name, it)),
+            Change::Restore(page) => {
+                for (name, mut principal) in page {
+                    // A backup has no expiries, so this lock would never end.
+                    if principal.failures_until == UNTIL_EXPIRED {
+                        principal.forget_failures();
+                    }
+                    self.store(&name, &principal);
+                }
+            }
             Change::Keys { name, keys, has_password } => {
                 self.set_keys(&name, keys, has_password)?
             }
             Change::Remove(name) => {
-                let position = Position { name: name.as_bytes(), revision: 0 };
-                self.principals.remove(position).then_some(()).ok_or(Outcome::Unknown)?;
+                let name = name.as_bytes();
+                self.expiries.remove(name, get(&self.principals, name).ok_or(Outcome::Unknown)?);
+                self.principals.remove(Position { name, revision: 0 });
                 self.count -= 1;
             }
             Change::Unlock(name) => {
@@ -251,8 +319,15 @@ impl Database {
     }
 
     fn store(&mut self, name: &str, principal: &Principal) {
-        self.count +=
-            u64::from(put(&mut self.principals, name.as_bytes(), &crate::pack(principal)));
+        self.store_record(name.as_bytes(), &crate::pack(principal));
+    }
+
+    fn store_record(&mut self, name: &[u8], record: &[u8]) {
+        if let Some(old) = get(&self.principals, name) {
+            self.expiries.remove(name, old);
+        }
+        self.expiries.add(name, record);
+        self.count += u64::from(put(&mut self.principals, name, record));
     }
 }
 

@@ -4,6 +4,9 @@
 //! request it is a replay (RFC 4120, 3.1.2). Old proofs are forgotten, and the time of the last
 //! forgotten one is a floor below which none is accepted. So neither a slow clock nor a late
 //! command brings one back.
+//!
+//! One node cannot tell that a proof is too old for the others, because its own clock may be fast.
+//! A cache that nodes share therefore forgets nothing until it is full.
 
 use model::Named;
 use serde::{Deserialize, Serialize};
@@ -61,7 +64,34 @@ impl Proof {
 impl Recent {
     /// Returns the outcome of a request that must not be executed, with the time of its first
     /// arrival. A request that gets `None` is executed, and then passed to [`Recent::remember`].
+    /// All proofs must have been verified under one clock.
     pub fn screen(&mut self, proof: &Proof) -> Option<(Outcome, i64)> {
+        if let Some(known) = self.look_up(proof) {
+            return Some(known);
+        }
+        let now = i64::from(proof.now);
+        // Each new proof removes up to two old ones, so the cache shrinks after a burst.
+        self.forget_one(now - MAX_SKEW);
+        self.forget_one(now - if self.count < MAX_PROOFS { MAX_SKEW } else { MIN_MEMORY });
+        (self.count >= MAX_PROOFS).then_some((Outcome::Busy, now))
+    }
+
+    /// Screens a proof for nodes whose clocks may differ.
+    pub(super) fn screen_shared(&mut self, proof: &Proof, capacity: u64) -> Option<(Outcome, i64)> {
+        if let Some(known) = self.look_up(proof) {
+            return Some(known);
+        }
+        let now = i64::from(proof.now);
+        if self.count >= capacity {
+            self.forget_one(now - MIN_MEMORY);
+        }
+        if self.count >= capacity {
+            self.forget_one_from_future(proof.now);
+        }
+        (self.count >= capacity).then_some((Outcome::Busy, now))
+    }
+
+    fn look_up(&self, proof: &Proof) -> Option<(Outcome, i64)> {
         let now = i64::from(proof.now);
         if (i64::from(proof.time) - now).abs() > MAX_SKEW {
             return Some((Outcome::Skew, now));
@@ -78,16 +108,24 @@ impl Recent {
         if proof.time <= self.floor && i64::from(self.floor) <= now + MAX_SKEW {
             return Some((Outcome::Skew, now));
         }
-        // Each new proof removes up to two old ones, so the cache shrinks after a burst.
-        self.forget_one(now - MAX_SKEW);
-        self.forget_one(now - if self.count < MAX_PROOFS { MAX_SKEW } else { MIN_MEMORY });
-        (self.count >= MAX_PROOFS).then_some((Outcome::Busy, now))
+        None
     }
 
     /// Notes the outcome of a request.
     pub fn remember(&mut self, proof: &Proof, outcome: Outcome) {
         let value = [&proof.request[..], &proof.now.to_be_bytes(), &[outcome as u8]].concat();
         self.count += u64::from(put(&mut self.table, &proof.name(), &value));
+    }
+
+    /// Forgets a proof that no clock near this one has accepted. A clock that was a year fast could
+    /// otherwise keep the cache full for a year.
+    fn forget_one_from_future(&mut self, now: u32) {
+        let future = now.saturating_add(2 * MAX_SKEW as u32).to_be_bytes();
+        let found = self.table.from(Position { name: &future, revision: 0 }).next();
+        if let Some(&name) = found.and_then(|it| it.name.first_chunk::<12>()) {
+            self.table.remove(Position { name: &name, revision: 0 });
+            self.count -= 1;
+        }
     }
 
     /// Forgets the oldest proof if it is from before a time.
@@ -99,5 +137,41 @@ impl Recent {
             self.table.remove(Position { name: &name, revision: 0 });
             (self.floor, self.count) = (time, self.count - 1);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CAPACITY: u64 = 20;
+
+    fn admit(recent: &mut Recent, time: u32) -> Option<Outcome> {
+        let proof = Proof { time, id: [0; 8], request: [0; 12], now: time };
+        let screened = recent.screen_shared(&proof, CAPACITY);
+        if screened.is_none() {
+            recent.remember(&proof, Outcome::Done);
+        }
+        screened.map(|(outcome, _)| outcome)
+    }
+
+    #[test]
+    fn a_full_cache_serves_two_clocks_and_refuses_what_it_has_forgotten() {
+        let recent = &mut Recent::default();
+        for time in (1000..9000).step_by(60) {
+            assert_eq!([time + 541, time].map(|it| admit(recent, it)), [None; 2]);
+        }
+        assert_eq!(recent.count, CAPACITY);
+        let forgotten = recent.floor;
+        assert_eq!(admit(recent, forgotten), Some(Outcome::Skew));
+    }
+
+    #[test]
+    fn a_cache_that_is_full_of_the_future_makes_room() {
+        let recent = &mut Recent::default();
+        for time in (9_000_000..9_000_100).chain(1000..1100) {
+            assert_eq!(admit(recent, time), None);
+        }
+        assert_eq!(recent.count, CAPACITY);
     }
 }

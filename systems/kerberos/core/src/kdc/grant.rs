@@ -6,7 +6,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::issue::{Issue, identity_item, session_kind, take_identity};
+use super::issue::{IF_RELEVANT, Issue, is_exchangeable, session_kind, take_identity};
 use super::login::{LOGIN_ONLY, is_management};
 use super::terms::Terms;
 use super::{Kdc, Request, Step, get, principals, unknown_service};
@@ -25,9 +25,6 @@ use crate::refusal::{Refusal, code, require};
 /// The number of arrivals in a generation: a second at full speed. A later retransmission gets a
 /// new ticket, which is as good.
 const ARRIVALS: usize = 32_768;
-
-/// The type of authorization data that holds further items.
-const IF_RELEVANT: i64 = 1;
 
 /// The types that a service believes because a KDC has written them, or that a KDC must understand:
 /// KDC-ISSUED, MANDATORY-FOR-KDC, CAMMAC, the authentication indicator, the PAC and SIGNTICKET.
@@ -96,14 +93,16 @@ impl Grant {
             return Ok(self.read());
         };
         let is_granting = self.issuer == kdc.ticket_service;
-        let identity = is_granting.then(|| take_identity(&mut ticket)).transpose()?;
+        let text = "the ticket is neither renewable nor postdated";
+        require(is_granting || is_exchangeable(ticket.flags), code::BADOPTION, text)?;
+        let identity = take_identity(&mut ticket)?;
         let acceptor = kdc.acceptor(request, usage::TGS_AUTHENTICATOR);
         let is_validating = self.body.options.has(VALIDATE);
         let accepted = Acceptor { is_validating, ..acceptor }.accept(&self.presented, ticket)?;
         if kdc.mutant != Some(Mutant::NoChecksum) {
             self.check_body(&accepted)?;
         }
-        let exists = client.is_some_and(|it| identity.as_ref().is_none_or(|own| own.id == it.id));
+        let exists = client.is_some_and(|it| it.id == identity.id);
         require(exists, code::TGT_REVOKED, "the client of the ticket has been removed")?;
         let service = service.ok_or_else(unknown_service)?;
         let name = self.service.text();
@@ -114,8 +113,7 @@ impl Grant {
             require(!service.rights.is_login_only, code::MUST_USE_USER2USER, LOGIN_ONLY)?;
             (kdc.keys(&name, &service)?, Some(service.version))
         };
-        let identity = identity.filter(|_| name == kdc.ticket_service);
-        self.respond(kdc, request, &accepted, identity, (&keys, version))
+        self.respond(kdc, request, &accepted, &identity, (&keys, version))
     }
 
     fn respond(
@@ -123,16 +121,15 @@ impl Grant {
         kdc: &mut Kdc,
         request: &Request,
         accepted: &Accepted,
-        identity: Option<Identity>,
+        identity: &Identity,
         (keys, version): (&[Key], Option<u32>),
     ) -> Result<Step, Refusal> {
         let (body, ticket) = (&self.body, &accepted.ticket);
-        let is_proxy = identity.is_some() && body.options.has(PROXY);
+        let is_proxy = body.options.has(PROXY) && self.service.text() == kdc.ticket_service;
         require(!is_proxy, code::BADOPTION, "a ticket-granting ticket cannot be a proxy")?;
         let time = first_arrival(kdc, request);
         let (key, offset) = accepted.subkey.map_or((accepted.key, 0), |subkey| (subkey, 1));
-        let mut authorization = Vec::from_iter(identity.as_ref().map(identity_item));
-        authorization.extend(ticket.authorization.iter().flatten().cloned());
+        let mut authorization = ticket.authorization.clone().unwrap_or_default();
         if let Some(encrypted) = &body.authorization {
             let plain = key.decrypt(usage::AUTHORIZATION + offset, encrypted);
             let plain = plain.or_else(|| accepted.key.decrypt(usage::AUTHORIZATION, encrypted));
@@ -146,6 +143,7 @@ impl Grant {
         let issue = Issue {
             body,
             client: &ticket.client,
+            identity,
             service: &self.service,
             terms: Terms::of_grant(body, &kdc.policy, ticket, time)?,
             addresses: if moves { body.addresses.clone() } else { ticket.addresses.clone() },

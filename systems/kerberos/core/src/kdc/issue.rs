@@ -14,18 +14,23 @@ use crate::crypto::{Key, KeyKind, usage};
 use crate::database::Identity;
 use crate::messages::{
     Constant, Der, Encrypted, Flags, KdcReply, LastRequest, Name, Preauthentication, ReplyContent,
-    RequestBody, Ticket, TicketContent, Time, Typed, tag,
+    RequestBody, Ticket, TicketContent, Time, Typed, flag, tag,
 };
+use crate::principal::is_built_in;
 use crate::refusal::{Refusal, code};
 
-/// The type of the first item of authorization data in every ticket for a built-in service. It has
-/// the client's id and key version. Negative types are for local use (RFC 4120, 5.2.6).
+/// The type of the first item of authorization data in every ticket that can come back. It has the
+/// client's id and key version. Negative types are for local use (RFC 4120, 5.2.6).
 const IDENTITY: i64 = -5301;
+
+/// The type of authorization data that holds further items.
+pub const IF_RELEVANT: i64 = 1;
 
 /// Everything that a response says.
 pub struct Issue<'a> {
     pub body: &'a RequestBody,
     pub client: &'a Name,
+    pub identity: &'a Identity,
     pub service: &'a Name,
     pub terms: Terms,
     pub addresses: Option<Vec<Typed>>,
@@ -46,6 +51,8 @@ impl Issue<'_> {
         let ((service_key, version), (reply_key, reply_usage)) = (self.service_key, self.reply_key);
         let inputs = (terms.start, terms.end, terms.renew_until, service_key, reply_key);
         let entropy = &mut kdc.sessions.child(&[&request.digest, &crate::pack(&inputs)]);
+        let identity = identity_item(self.identity, service, Flags(terms.flags));
+        let authorization = Vec::from_iter(identity.into_iter().chain(self.authorization));
         let ticket = TicketContent {
             flags: Flags(terms.flags),
             key: entropy.key(self.session_kind).to_wire(),
@@ -57,7 +64,7 @@ impl Issue<'_> {
             end: Time(terms.end),
             renew_until: terms.renew_until.map(Time),
             addresses: addresses.filter(|all| !all.is_empty()),
-            authorization: Some(self.authorization).filter(|all| !all.is_empty()),
+            authorization: Some(authorization).filter(|all| !all.is_empty()),
         };
         let sealed = service_key.encrypt(usage::TICKET, &ticket.encode(), entropy);
         let (outer, inner) = match self.login {
@@ -112,16 +119,31 @@ pub fn no_common_kind() -> Refusal {
     Refusal::new(code::ETYPE_NOSUPP, text)
 }
 
-/// Returns the item that names a client in a ticket for a built-in service.
-pub fn identity_item(client: &Identity) -> Typed {
-    Typed { kind: IDENTITY, value: crate::pack(&(client.id, client.version)).into() }
+/// Returns whether a service ticket with these flags can be exchanged for another one.
+pub fn is_exchangeable(flags: Flags) -> bool {
+    flags.has(flag::RENEWABLE | flag::INVALID)
+}
+
+/// Returns the item that names the client, if its ticket can come back to the KDC.
+fn identity_item(client: &Identity, service: &Name, flags: Flags) -> Option<Typed> {
+    let item = Typed { kind: IDENTITY, value: crate::pack(&(client.id, client.version)).into() };
+    if is_built_in(&service.text()) {
+        return Some(item);
+    }
+    // A service must reject an unknown item outside this container (RFC 4120, 5.2.6).
+    is_exchangeable(flags).then(|| Typed { kind: IF_RELEVANT, value: vec![item].encode().into() })
 }
 
 /// Removes that item from such a ticket, and returns the client.
 pub fn take_identity(ticket: &mut TicketContent) -> Result<Identity, Refusal> {
-    let items = ticket.authorization.as_mut();
-    let item = items.filter(|all| all.first().is_some_and(|it| it.kind == IDENTITY));
-    let identity = item.and_then(|all| postcard::from_bytes(&all.remove(0).value).ok());
-    let (id, version) = identity.ok_or_else(|| Refusal::malformed("the ticket"))?;
+    let mut take = || {
+        let mut item = ticket.authorization.as_mut().filter(|all| !all.is_empty())?.remove(0);
+        if item.kind == IF_RELEVANT {
+            item = Vec::<Typed>::decode(&item.value)?.pop()?;
+        }
+        if item.kind == IDENTITY { postcard::from_bytes(&item.value).ok() } else { None }
+    };
+    let text = "the ticket does not identify its client: ask for a new one";
+    let (id, version) = take().ok_or_else(|| Refusal::new(code::TGT_REVOKED, text))?;
     Ok(Identity { name: ticket.client.text(), id, version })
 }

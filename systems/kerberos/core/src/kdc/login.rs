@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use replica::Operation;
 
-use super::issue::{Issue, identity_item, no_common_kind, session_kind};
+use super::issue::{Issue, no_common_kind, session_kind};
 use super::terms::Terms;
 use super::{Kdc, Request, Step, get, out_of_order, principals, unknown_service};
 use crate::Mutant;
@@ -141,14 +141,14 @@ impl Login {
             }
         };
         let terms = self.terms(kdc, time)?;
-        let is_built_in = principal::is_built_in(&self.service.text());
         let issue = Issue {
             body: &self.body,
             client: &self.client,
+            identity: &client,
             service: &self.service,
             terms,
             addresses: self.body.addresses.clone(),
-            authorization: is_built_in.then(|| identity_item(&client)).into_iter().collect(),
+            authorization: Vec::new(),
             session_kind,
             service_key,
             reply_key: (key, usage::AS_REPLY),

@@ -31,6 +31,8 @@ pub struct Centre {
     pub kdc: Kdc,
     /// The database.
     pub database: Database,
+    /// The time of the log in milliseconds, which no node's time of day affects.
+    pub log_time: u64,
 }
 
 /// Returns the stream of random bytes with this name.
@@ -100,7 +102,7 @@ pub fn execute(database: &mut Database, operation: Operation<Command, Query>) ->
 impl Centre {
     /// Returns the centre of the realm.
     pub fn new(policy: Policy, mutant: Option<Mutant>) -> Centre {
-        Centre { kdc: Kdc::new(REALM, master(), policy, mutant), database: database() }
+        Centre { kdc: Kdc::new(REALM, master(), policy, mutant), database: database(), log_time: 0 }
     }
 
     /// Returns the response to a request, if it gets one.
@@ -111,10 +113,18 @@ impl Centre {
 
     /// Carries out the remaining steps of an exchange.
     pub fn finish(&mut self, exchange: &mut Exchange, mut step: Step) -> Option<Vec<u8>> {
+        if let Some((time, command)) = self.database.due()
+            && time <= self.log_time
+        {
+            self.database.apply(command, self.log_time);
+        }
         loop {
             let input = match step {
                 Step::Respond(response) => return Some(response),
                 Step::Ignore => return None,
+                Step::Execute(Operation::Update(command)) => {
+                    Input::Reply(self.database.apply(command, self.log_time))
+                }
                 Step::Execute(operation) => Input::Reply(execute(&mut self.database, operation)),
                 Step::Derive(it) => Input::Keys(vec![key(&String::from_utf8_lossy(&it.password))]),
             };

@@ -1,7 +1,9 @@
 //! The replay cache, pages and checkpoints.
 
 use bytes::Bytes;
-use kerberos::database::{Command, Database, Identity, Outcome, Proof, Query, Recent, Reply};
+use kerberos::database::{
+    Command, Database, Identity, Lockout, Outcome, Proof, Query, Realm, Recent, Reply,
+};
 use kerberos::lab::realm;
 use kerberos::principal::{Principal, Rights};
 use replica::Machine;
@@ -46,12 +48,17 @@ fn pages_and_the_parts_of_a_checkpoint_have_every_principal_once() {
         database
             .apply(Command::Login(Identity::of("user0007", &principal), proof(id, time, time)), 0);
     }
+    let client = Identity::of("user0009", &principal);
+    let lockout = Lockout { failures: 1, seconds: 3 };
+    database.apply(Command::Fail { client, guess: 0, now: 0, lockout }, 500);
     let (mut copy, mut place, mut parts) = (Database::default(), Some(Bytes::new()), 0);
     while let Some((part, next)) = place.map(|place| database.part(&place)) {
         copy.add_part(postcard::from_bytes(&kerberos::pack(&part)).unwrap());
         (place, parts) = (next, parts + 1);
     }
     assert!(copy == database && parts == 4, "{parts} parts");
+    assert_eq!(copy.due(), Some((3500, Command::Expire)));
+    copy.apply(Command::Expire, 3500);
     let mut listed: Vec<(String, Principal)> = Vec::new();
     loop {
         let after = listed.last().map(|(name, _)| name.clone()).unwrap_or_default();
@@ -71,4 +78,20 @@ fn the_database_has_no_key_in_the_clear_and_sealed_keys_fit_only_their_owner() {
     assert_eq!(realm::master().open("alice", &sealed), Some(vec![key]));
     assert_eq!(realm::master().open("mallory", &sealed), None);
     assert_eq!(kerberos::MasterKey::new(b"another").open("alice", &sealed), None);
+}
+
+#[test]
+fn a_log_replays_in_format_1_until_its_upgrade() {
+    let principal = Principal::new(1, Bytes::new(), true, Rights::default());
+    let alice = Identity::of("alice", &principal);
+    let realm = Realm { format: 1, ..realm::master().realm("LAB") };
+    let mut database = Database::default();
+    database.apply(Command::Found(realm, vec![("alice".into(), principal)]), 0);
+    database.apply(realm::found(), 0);
+    for (time, expected) in [(1000, Outcome::Skew), (2000, Outcome::Done)] {
+        let [.., last] = [(1, time), (2, time + 540), (3, time)]
+            .map(|(id, now)| database.apply(Command::Login(alice.clone(), proof(id, now, now)), 0));
+        assert_eq!(last, Reply::Outcome(expected, time.into()));
+        database.apply(Command::Upgrade, 0);
+    }
 }

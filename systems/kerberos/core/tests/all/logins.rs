@@ -120,7 +120,7 @@ fn a_right_password_that_was_read_before_the_lock_reveals_nothing() {
     let body = alice.body(TICKETS);
     // The error for its wrong time would tell a guesser that the password is right.
     let login = alice.log_in(&body, key, after(-1000));
-    let Centre { kdc, database } = &mut site.centre;
+    let Centre { kdc, database, .. } = &mut site.centre;
     let (mut exchange, Step::Execute(read)) = kdc.begin(login.bytes, arrival(0)) else { panic!() };
     let step = kdc.advance(&mut exchange, Input::Reply(realm::execute(database, read)));
     (0..5).for_each(|_| assert!(site.log_in("alice", "guess", TICKETS).is_err()));

@@ -1,5 +1,6 @@
 //! Tests of the core. They form one program, which is linked once.
 
+mod clocks;
 mod database;
 mod formats;
 mod logins;

@@ -15,6 +15,8 @@ pub struct Site {
     pub centre: Centre,
     /// The seconds since the start.
     pub time: i64,
+    /// The seconds by which the clocks of the node and its clients are ahead.
+    pub skew: i64,
     clients: BTreeMap<String, Client>,
 }
 
@@ -27,7 +29,12 @@ pub fn options(bits: u32) -> impl FnOnce(&mut RequestBody) {
 
 impl Site {
     pub fn new() -> Site {
-        Site { centre: Centre::new(Policy::USUAL, None), time: 0, clients: BTreeMap::new() }
+        Site {
+            centre: Centre::new(Policy::USUAL, None),
+            time: 0,
+            skew: 0,
+            clients: BTreeMap::new(),
+        }
     }
 
     pub fn client(&mut self, name: &str) -> &mut Client {
@@ -35,7 +42,8 @@ impl Site {
     }
 
     pub fn send(&mut self, request: &[u8]) -> Vec<u8> {
-        self.centre.serve(request, arrival(self.time)).unwrap()
+        self.centre.log_time = self.centre.log_time.max(1000 * self.time.max(0) as u64);
+        self.centre.serve(request, arrival(self.time + self.skew)).unwrap()
     }
 
     pub fn fetch(&mut self, request: &TicketRequest) -> Fetched {
@@ -44,7 +52,7 @@ impl Site {
 
     /// Returns a login that has not been sent.
     pub fn attempt(&mut self, name: &str, password: &str, service: &str) -> TicketRequest {
-        let (now, client) = (after(self.time), self.client(name));
+        let (now, client) = (after(self.time + self.skew), self.client(name));
         let body = client.body(service);
         client.log_in(&body, realm::key(password), now)
     }
@@ -56,7 +64,7 @@ impl Site {
 
     /// Logs Alice in, with a changed request.
     pub fn log_in_with(&mut self, change: impl FnOnce(&mut RequestBody)) -> Fetched {
-        let (now, client) = (after(self.time), self.client("alice"));
+        let (now, client) = (after(self.time + self.skew), self.client("alice"));
         let mut body = client.body(TICKETS);
         change(&mut body);
         let request = client.log_in(&body, realm::key("alice"), now);
@@ -70,7 +78,7 @@ impl Site {
         with: &Credential,
         change: impl FnOnce(&mut RequestBody),
     ) -> Fetched {
-        let (now, client) = (after(self.time), self.client("alice"));
+        let (now, client) = (after(self.time + self.skew), self.client("alice"));
         let mut body = client.body(service);
         change(&mut body);
         let request = client.ask(&body, with, now);
@@ -79,7 +87,7 @@ impl Site {
 
     /// Returns the result of a call, and its payload.
     pub fn call(&mut self, name: &str, with: &Credential, version: u16, it: &[u8]) -> (u8, Bytes) {
-        let now = after(self.time);
+        let now = after(self.time + self.skew);
         let call = self.client(name).call(version, it.to_vec().into(), with, now);
         call.finish(&self.send(&call.bytes)).unwrap()
     }

@@ -10,7 +10,7 @@ use kerberos::messages::flag::{
     ENC_TKT_IN_SKEY, FORWARDABLE, FORWARDED, INITIAL, INVALID, MAY_POSTDATE, POSTDATED, PROXIABLE,
     PROXY, RENEW, RENEWABLE, VALIDATE,
 };
-use kerberos::messages::{Der, Flags, RequestBody, Time, Typed};
+use kerberos::messages::{Der, Flags, Name, RequestBody, Time, Typed};
 use kerberos::principal::{PASSWORD_SERVICE, ROOT, Rights};
 
 use crate::support::{Site, options};
@@ -177,4 +177,36 @@ fn a_client_adds_authorization_data_but_none_that_a_kdc_writes() {
     assert_eq!(content.authorization.unwrap(), [own]);
     let pac = vec![Typed { kind: 128, value: "groups".into() }];
     assert_eq!(ask(&Typed { kind: 1, value: pac.encode().into() }).err(), Some(code::POLICY));
+}
+
+#[test]
+fn a_removed_client_renews_and_validates_no_service_ticket_under_its_reused_name() {
+    let mut site = Site::new();
+    site.administer(Request::Add("www".into(), new_keys("www"), Rights::default())).unwrap();
+    let tickets = site.log_in_with(options(RENEWABLE | MAY_POSTDATE)).unwrap();
+    let mut held = Vec::new();
+    for (flag, option) in [(RENEWABLE, RENEW), (POSTDATED, VALIDATE)] {
+        let direct = site.log_in_with(|body| {
+            body.options = Flags(flag);
+            body.service = Some(Name::new("www"));
+        });
+        held.push((direct.unwrap(), option));
+        held.push((site.ask("www", &tickets, options(flag)).unwrap(), option));
+    }
+    let renewed = site.ask("www", &held[0].0, options(RENEW)).unwrap();
+    let content = open_ticket(&renewed.ticket, &[realm::key("www")]).unwrap();
+    held.push((renewed, RENEW));
+    let expect = |site: &mut Site, error| {
+        for (ticket, option) in &held {
+            assert_eq!(site.ask("www", ticket, options(*option)).err(), error);
+        }
+    };
+    site.administer(Request::SetKeys("alice".into(), new_keys("second"))).unwrap();
+    expect(&mut site, None);
+    site.administer(Request::Remove("alice".into())).unwrap();
+    expect(&mut site, Some(code::TGT_REVOKED));
+    site.administer(Request::Add("alice".into(), new_keys("alice"), Rights::default())).unwrap();
+    expect(&mut site, Some(code::TGT_REVOKED));
+    let kinds = Vec::from_iter(content.authorization.unwrap().iter().map(|item| item.kind));
+    assert_eq!(kinds, [1], "A service may ignore only AD-IF-RELEVANT.");
 }

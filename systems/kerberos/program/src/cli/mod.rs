@@ -2,6 +2,7 @@
 
 mod access;
 mod backups;
+mod keytab_file;
 mod load;
 mod principals;
 

@@ -1,6 +1,5 @@
 //! The commands that add, change, list and remove principals.
 
-use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -11,13 +10,14 @@ use commands::print::{check_output, print_json, print_line};
 use kerberos::admin::{Description, NewKeys, Request, Response};
 use kerberos::crypto::KeyKind;
 use kerberos::kdc::Derivation;
-use kerberos::keytab::{self, Entry};
+use kerberos::keytab::Entry;
 use kerberos::principal::{Rights, check_name, check_password, is_built_in, salt};
 use serde_json::json;
 use table::{Column, Table};
 
 use super::access::{Access, Admin, unexpected};
-use crate::secrets::{entropy, now, write_private};
+use super::keytab_file;
+use crate::secrets::entropy;
 
 /// The arguments of a command that concerns one principal.
 #[derive(Args)]
@@ -164,16 +164,6 @@ impl Rekey {
 impl Keytab {
     pub fn run(self) -> Result<(), Failure> {
         let path = &self.file;
-        let mut bytes = match std::fs::read(path) {
-            Ok(bytes) if !bytes.is_empty() => bytes,
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                return Err(file::fail(path, error));
-            }
-            _ => keytab::EMPTY.into(),
-        };
-        let decoded = keytab::decode(&bytes);
-        let (old, end) = decoded.ok_or_else(|| file::fail(path, "it exists, and is no keytab"))?;
-        bytes.truncate(end);
         let mut admin = self.access.connect()?;
         let name = admin.local_name(&self.name)?;
         let Response::Keys(version, keys) = admin.call(&Request::Export(name.clone()))? else {
@@ -182,17 +172,7 @@ impl Keytab {
         let realm = admin.realm();
         let entry = |&key| Entry { realm: realm.into(), name: name.clone(), version, key };
         let new = Vec::from_iter(keys.iter().map(entry));
-        // Programs use the highest version, so the keys of a removed principal would hide the new.
-        let hides = |it: &Entry| it.name == name && it.realm == realm && it.version >= version;
-        if old.iter().any(|it| hides(it) && !new.contains(it)) {
-            let why =
-                format!("it has the keys of an earlier {name}: delete it, or name a new file");
-            return Err(file::fail(path, why));
-        }
-        for entry in new.iter().filter(|entry| !old.contains(entry)) {
-            entry.append(now().seconds as u32, &mut bytes);
-        }
-        write_private(path, &bytes).map_err(|error| file::fail(path, error))?;
+        keytab_file::add(path, &new).map_err(|error| file::fail(path, error))?;
         print_line(format_args!("{} has version {version} of {name}@{realm}.", path.display()));
         Ok(())
     }

@@ -5,6 +5,7 @@ mod ports;
 mod replication;
 pub mod simulation;
 mod surroundings;
+mod upgrade;
 mod workload;
 
 use std::io;

@@ -11,7 +11,7 @@ use commands::system::{
     MemberProcess, Ordered, OverRaft, ReplicatedState, Replication, answer_member_question,
     change_members,
 };
-use kerberos::database::{Database, Reply};
+use kerberos::database::{Database, FORMAT, Reply};
 use kerberos::kdc::{Arrival, Derivation, Input, Kdc, Step};
 use node::data_folder::set_mark;
 use node::request_queue::lock;
@@ -23,7 +23,7 @@ use tokio::sync::{Semaphore, SetOnce};
 use tokio::time::{sleep, timeout};
 
 use super::flags::Settings;
-use super::ports;
+use super::{ports, upgrade};
 use crate::secrets::entropy;
 
 /// The time for which a request waits until a new node has compared its realm with the cluster's.
@@ -88,6 +88,9 @@ impl Replication for Replicas {
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
+        if question == upgrade::QUESTION {
+            return vec![FORMAT];
+        }
         answer_member_question::<Database, _>(question, config, node).await
     }
 }
@@ -140,8 +143,8 @@ async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings, c
         }
     };
     let is_new = !config.data.join(CHECKED_MARK).exists();
-    let why = if known.format != own.format {
-        "the database has the format of another version of this program".into()
+    let why = if known.format > own.format {
+        "the database has the format of a later version of this program".into()
     } else if known.name != own.name {
         format!("this cluster has the realm {0}: start it with --realm {0}", known.name)
     } else if known.key_check != own.key_check {
@@ -153,6 +156,9 @@ async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings, c
             give_up(format!("cannot write to {}: {error}", config.data.display()));
         }
         _ = centre.is_founded.set(());
+        if known.format < own.format {
+            upgrade::run(&node, &centre.database, &config).await;
+        }
         return;
     };
     if !is_new {

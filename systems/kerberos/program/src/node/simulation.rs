@@ -10,7 +10,8 @@ use protocols_order::raft::Raft;
 use replica::lab::servers::{Application, Server};
 use replica::{Operation, Replicated, ReplicatedCommand, ReplicatedQuery};
 
-/// The seconds that pass with each operation, so that locks end and proofs are forgotten.
+/// The seconds that pass with each operation, so that format 1 ends locks and forgets proofs. The
+/// time of the log ends no lock within a run.
 const PACE: u32 = 20;
 
 named! {
@@ -66,7 +67,8 @@ impl Application for Replicas {
         let command = match small(16) {
             0..=5 => return Operation::Read(Self::read()),
             6..=7 => {
-                let realm = Realm { format: 1, name: "LAB".into(), key_check: [small(2); 16] };
+                let realm =
+                    Realm { format: 1 + small(2), name: "LAB".into(), key_check: [small(2); 16] };
                 Command::Found(realm, vec![(admin.name, principal(true)), (name, principal(false))])
             }
             8..=9 => Command::Login(client, proof),
@@ -76,6 +78,7 @@ impl Application for Replicas {
             }
             12 => Command::Change(client, proof, Change::OwnKeys(keys)),
             13 => Command::Change(admin, proof, Change::Remove(name)),
+            14 if small(4) == 0 => Command::Upgrade,
             _ => Command::Change(admin, proof, Change::Add(name, principal(false))),
         };
         Operation::Update(ReplicatedCommand::Machine(command))

@@ -52,12 +52,28 @@ pub fn create(flags: &Kerberos, data: &Path, port: Option<u16>) -> Result<Surrou
             serde_json::from_str(&file::read(&data.join("cluster.json"))?).ok();
         let nodes = cluster.and_then(|cluster| cluster["nodes"].as_u64()).unwrap_or(1) as u16;
         let text = configuration(&flags.realm, (0..nodes).map(|it| port + PORTS_PER_NODE * it));
-        let path = absolute(data).map_err(|error| file::fail(data, error))?.join("krb5.conf");
+        let path = configuration_path(&absolute(data).map_err(|error| file::fail(data, error))?);
         file::write(&path, &text)?;
         _ = CONFIGURATION.set((path, text));
     }
     _ = OWN_MASTER_KEY.set(key);
     Ok(around)
+}
+
+/// Returns `krb5.conf`, or the next name if a user has written or changed that file.
+fn configuration_path(data: &Path) -> PathBuf {
+    let further = (2_u64..).map(|number| format!("krb5-{number}.conf"));
+    let mut paths = ["krb5.conf".into()].into_iter().chain(further).map(|name| data.join(name));
+    let is_free =
+        |path: &PathBuf| !path.exists() || file::read(path).is_ok_and(|it| is_generated(&it));
+    paths.find(is_free).expect("There are more numbers than files.")
+}
+
+/// Returns whether a text is the [`configuration`] of some realm and ports.
+fn is_generated(text: &str) -> bool {
+    let values = |key: &'static str| text.lines().filter_map(move |it| it.trim().strip_prefix(key));
+    let realm = values("default_realm = ").next().unwrap_or_default();
+    text == configuration(realm, values("kdc = 127.0.0.1:").filter_map(|port| port.parse().ok()))
 }
 
 /// Returns a `krb5.conf` with which a client asks no name server.

@@ -76,3 +76,18 @@ fn a_command_uses_only_the_master_key_that_up_has_announced() {
     fs::rename(link, format!("{links}/{}-of-another-key", site.0.base_port())).unwrap();
     assert!(site.run(0, "list").unwrap_err().contains("needs the credential"));
 }
+
+#[test]
+fn up_keeps_a_krb5_conf_that_a_user_has_changed() {
+    let mut cluster = Cluster::new(PROGRAM, 1);
+    let [first, second, third] =
+        ["krb5.conf", "krb5-2.conf", "krb5-3.conf"].map(|name| cluster.data().join(name));
+    let changed = fs::read_to_string(&first).unwrap() + "[domain_realm]\n";
+    fs::write(&first, &changed).unwrap();
+    for _ in 0..2 {
+        cluster.stop();
+        cluster.start().unwrap();
+    }
+    assert_eq!(fs::read_to_string(first).unwrap(), changed);
+    assert!(second.exists() && !third.exists());
+}

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod commands;
+mod keytabs;
 mod stored;
 mod support;
 

@@ -1,16 +1,19 @@
 //! What is kept in files: the samples of a log and of a backup, and the stories.
 
 use std::fs;
+use std::io::{self, Write};
+use std::net::TcpStream;
 
 use kerberos::code;
-use testkit::Cluster;
+use testkit::{Cluster, wait_for};
 
 use crate::support::{PROGRAM, Site, key, run, source};
 
 /// Starts a node with the files of the sample whose names pass a test.
-fn start(is_wanted: fn(&str) -> bool) -> Site {
+fn start(sample: &str, is_wanted: fn(&str) -> bool) -> Site {
     Site(Cluster::prepared(PROGRAM, 1, &[], |data| {
-        for file in fs::read_dir(source("tests/samples/v1")).unwrap().map(Result::unwrap) {
+        for file in fs::read_dir(source("tests/samples").join(sample)).unwrap().map(Result::unwrap)
+        {
             let name = file.file_name().into_string().unwrap();
             let is_of_node = name.starts_with('0');
             let folder = if is_of_node { data.join("n0") } else { data.into() };
@@ -32,13 +35,27 @@ fn assert_has_the_sample(site: &Site) {
 }
 
 #[test]
-fn a_node_serves_the_kept_log() {
-    assert_has_the_sample(&start(|_| true));
+fn a_node_serves_and_upgrades_the_log_of_format_1() {
+    let site = start("v1", |_| true);
+    wait_for("format 2", || {
+        let mut admin = TcpStream::connect(("127.0.0.1", site.0.base_port() + 2)).ok()?;
+        admin.write_all(b"GET /metrics HTTP/1.1\r\nhost: localhost\r\n\r\n").ok()?;
+        io::read_to_string(admin).ok().filter(|text| text.contains("synod_kerberos_format 2"))
+    });
+    assert_has_the_sample(&site);
+}
+
+/// It continues the first sample. Carol's lock lasts for years, and Alice's has expired.
+#[test]
+fn a_node_serves_the_log_of_format_2() {
+    let site = start("v2", |_| true);
+    assert_has_the_sample(&site);
+    assert_eq!(site.log_in(0, "carol", key("carol", "third")).err(), Some(code::CLIENT_REVOKED));
 }
 
 #[test]
 fn a_new_cluster_restores_the_kept_backup_and_its_own() {
-    let site = start(|name| name == "master.key" || name == "backup");
+    let site = start("v1", |name| name == "master.key" || name == "backup");
     site.run(0, "restore data/backup").unwrap();
     assert!(site.run(0, "backup own").unwrap().contains("6 principals"));
     site.run(0, "remove alice").unwrap();

@@ -6,11 +6,12 @@ use checker::{Bounds, Flushing, Network};
 use exhibit::{Card, Exhibit, Lab, Pinned, Standalone, parameters, shortest, state_space};
 use model::{Event, Mark, NodeId, NodeSet, Protocol, Random};
 use monitors::Monitor;
+use replica::Machine;
 use simulator::timed::{MILLIS, SECONDS};
 use simulator::{Scale, SystemModel};
 
 use super::{Answer, DATABASE, Front, Message, Mutant, Node, Password, Request, Response};
-use crate::database::{Lockout, Outcome, Reply};
+use crate::database::{Command, Database, Lockout, Outcome, Reply};
 use crate::kdc::{Kdc, Policy};
 use crate::lab::realm::{self, REALM};
 
@@ -26,6 +27,8 @@ parameters! {
         retransmission: bool = false,
         /// Whether the password changes, while clients log in with the old and the new one.
         change: bool = true,
+        /// Whether the last login meets a clock that is nine minutes fast.
+        skew: bool = false,
     }
 }
 
@@ -46,7 +49,7 @@ pub struct Guarantees {
 impl Monitor<Request, Response> for Guarantees {
     fn requested(&mut self, _: NodeId, request: &Request) {
         self.has_changed |= *request == Request::SetPassword;
-        if let Request::Login { id, attempt, password } = *request {
+        if let Request::Login { id, attempt, password, .. } = *request {
             self.open.insert(id, (attempt, password, self.has_changed));
         }
         let is_guess = matches!(request, Request::Login { password: Password::Guess, .. });
@@ -133,6 +136,12 @@ impl Exhibit for Node {
                 settings = "retransmission=true",
                 steps = 11
             ),
+            shortest!(
+                mutant = "trusts-clocks",
+                nodes = 3,
+                settings = "guesses=3 change=false skew=true",
+                steps = 15
+            ),
         ],
         runs: &[("*", 600)],
         sizes: &[3],
@@ -142,7 +151,14 @@ impl Exhibit for Node {
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Node {
         if node == DATABASE {
-            return Node::Database(realm::database(), 0);
+            let mut found = realm::found();
+            if let (Some(Mutant::TrustsClocks), Command::Found(realm, _)) = (lab.mutant, &mut found)
+            {
+                realm.format = 1;
+            }
+            let mut database = Database::default();
+            database.apply(found, 0);
+            return Node::Database(database, 0);
         }
         let lockout = Lockout { failures: LIMIT as u8, ..Policy::USUAL.lockout };
         let kdc = Kdc::new(REALM, realm::master(), Policy { lockout, ..Policy::USUAL }, None);
@@ -154,7 +170,7 @@ impl Exhibit for Node {
     }
 
     fn requests(lab: &Lab<Self>, node: NodeId) -> Vec<Request> {
-        let Settings { guesses, retransmission, change } = lab.own;
+        let Settings { guesses, retransmission, change, skew } = lab.own;
         if node == DATABASE {
             return Vec::from_iter(change.then_some(Request::SetPassword));
         }
@@ -162,7 +178,13 @@ impl Exhibit for Node {
         let logins = [(101, Password::Old), (102, Password::New)].into_iter().filter(|_| change);
         let all = (1..).zip(copies.map(|attempt| (attempt, Password::Guess)).chain(logins));
         let is_here = |id: u64| (id - 1) % (lab.nodes as u64 - 1) + 1 == u64::from(node.0);
-        let login = |(id, (attempt, password))| Request::Login { id, attempt, password };
+        let last = all.clone().last().map(|(_, (attempt, _))| attempt);
+        let login = |(id, (attempt, password))| Request::Login {
+            id,
+            attempt,
+            password,
+            is_fast: skew && Some(attempt) == last,
+        };
         all.filter(|(id, _)| is_here(*id)).map(login).collect()
     }
 
@@ -178,6 +200,7 @@ impl Exhibit for Node {
             id: count + 1,
             attempt,
             password: *password.unwrap_or(&Password::Guess),
+            is_fast: attempt % 2 == 1,
         })
     }
 

@@ -20,6 +20,9 @@ use crate::kdc::{Exchange, Input, Kdc, Step};
 
 const DATABASE: NodeId = NodeId(0);
 
+/// The seconds by which a fast clock is ahead: more than a lock lasts.
+const FAST: i64 = 540;
+
 named! {
     /// A bug in the way in which a node uses the database.
     pub enum Mutant {
@@ -29,6 +32,8 @@ named! {
         RespondsEarly,
         /// Each copy of a request with a wrong password counts.
         CountsRetransmissions,
+        /// Any node's clock ends locks and evicts proofs, as in format 1.
+        TrustsClocks,
     }
 }
 
@@ -50,6 +55,9 @@ pub enum Request {
         id: u64,
         attempt: u64,
         password: Password,
+        /// Whether the node's clock is [`FAST`] meanwhile. Its client adopts that time.
+        #[serde(default)]
+        is_fast: bool,
     },
     SetPassword,
     Unlock,
@@ -92,13 +100,14 @@ impl Process for Node {
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
         match (self, request) {
-            (Node::Front(front), Request::Login { id, attempt, password }) => {
+            (Node::Front(front), Request::Login { id, attempt, password, is_fast }) => {
+                let time = if is_fast { FAST } else { 0 };
                 let mut alice = realm::client("alice");
                 alice.entropy = alice.entropy.child(&[&attempt.to_be_bytes()]);
                 let (body, key) =
                     (alice.body(TICKETS), ["alice", "new", "guess"][password as usize]);
-                let login = alice.log_in(&body, realm::key(key), after(0));
-                let (exchange, step) = front.kdc.begin(login.bytes.clone(), arrival(0));
+                let login = alice.log_in(&body, realm::key(key), after(time));
+                let (exchange, step) = front.kdc.begin(login.bytes.clone(), arrival(time));
                 front.open.insert(id, (exchange, login));
                 front.take(id, step, out);
             }
@@ -177,7 +186,9 @@ impl Front {
 impl Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Request::Login { id, attempt, password } => write!(f, "#{id} {password} a{attempt}"),
+            Request::Login { id, attempt, password, is_fast } => {
+                write!(f, "#{id} {password} a{attempt}{}", if *is_fast { " fast" } else { "" })
+            }
             Request::SetPassword => f.write_str("set-password"),
             Request::Unlock => f.write_str("unlock"),
         }
