@@ -9,7 +9,7 @@
 //! the messages between peers; see [`open_channel`].
 
 use std::io::{self, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
 use rustls::pki_types::ServerName;
@@ -36,6 +36,19 @@ pub struct Question {
 impl Question {
     pub(super) fn new(bytes: Vec<u8>, stream: PeerStream) -> Question {
         Question { bytes, stream }
+    }
+
+    /// Returns this node's end of the connection, and the sender's.
+    ///
+    /// # Errors
+    /// Fails if the connection has broken.
+    pub fn addresses(&self) -> io::Result<(SocketAddr, SocketAddr)> {
+        self.stream.addresses()
+    }
+
+    /// Returns whether the sender has presented a certificate that this node accepts.
+    pub fn has_certificate(&self) -> bool {
+        self.stream.certificate().is_some()
     }
 
     /// Sends the answer without blocking, and closes the connection. The empty buffer of a new

@@ -5,6 +5,7 @@
 //! them.
 
 use std::io::{self, ErrorKind, Read, Write};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use mio::event::Source;
@@ -97,6 +98,11 @@ impl PeerStream {
         }
         socket::configure(&self.socket, min_timeout)?;
         Ok(true)
+    }
+
+    /// Returns the local and the remote address.
+    pub fn addresses(&self) -> io::Result<(SocketAddr, SocketAddr)> {
+        Ok((self.socket.local_addr()?, self.socket.peer_addr()?))
     }
 
     /// Returns whether the connection is encrypted.

@@ -6,6 +6,7 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::net::SocketAddr;
 
 use model::NodeId;
 use replica::joiner::MemberCall;
@@ -96,6 +97,20 @@ pub fn line(number: NodeId, member: &Member) -> Option<String> {
     let (id, election) = (id(number, member), port.parse::<u16>().ok()?.wrapping_add(1));
     let role = if member.is_learner { "observer" } else { "participant" };
     Some(format!("server.{id}={host}:{port}:{election}:{role};{clients}\n"))
+}
+
+/// Returns whether a client that connects to this `HOST:PORT` reaches its own machine.
+pub fn is_loopback(address: &str) -> bool {
+    match address.parse::<SocketAddr>() {
+        Ok(address) => address.ip().is_loopback() || address.ip().is_unspecified(),
+        Err(_) => address.to_ascii_lowercase().starts_with("localhost:"),
+    }
+}
+
+/// Returns whether a configuration has exactly these members, with their peer addresses and roles.
+pub(crate) fn lists(configuration: &str, members: &Directory) -> bool {
+    let lines = String::from_iter(members.members().filter_map(|(number, it)| line(number, it)));
+    lines.lines().filter_map(parse).eq(configuration.lines().filter_map(parse))
 }
 
 fn items(list: &str) -> impl Iterator<Item = &str> {

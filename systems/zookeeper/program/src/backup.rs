@@ -23,7 +23,7 @@ use crate::front::Process;
 
 /// The first byte of a question for a backup. The rest is the zxid and the place of a part, and an
 /// offset in its bytes. Without them, the node begins a new export.
-const QUESTION: u8 = 2;
+pub const QUESTION: u8 = 2;
 
 /// The bytes of a part that one answer carries. A shorter answer is the last of its part.
 const SLICE: usize = MAX_QUESTION - 16;

@@ -32,6 +32,18 @@ pub struct ZooKeeper {
     /// Let clients that may write /zookeeper/config promote observers and remove members
     #[arg(long)]
     pub reconfig_enabled: bool,
+    /// While this node is the only member, list nobody in /zookeeper/config, and answer only its
+    /// own user and root on the peer port
+    #[arg(long)]
+    pub standalone: bool,
+    /// Leave the client addresses out of /zookeeper/config, so that clients behind a proxy or NAT
+    /// keep their connection strings
+    #[arg(long)]
+    pub hide_client_addresses: bool,
+    /// Let other users back up, import and change the members through a peer port that is on
+    /// loopback or standalone. They can then read every znode
+    #[arg(long)]
+    pub open_peer_port: bool,
     /// Refuse clients until `migrate` has loaded the data into this cluster
     #[arg(long)]
     pub await_import: bool,

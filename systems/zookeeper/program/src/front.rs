@@ -15,6 +15,7 @@ use zookeeper::Server;
 use zookeeper::server::{Call, ConnectionId, Ordered, Reply};
 
 use crate::outbox::{Item, Outbox};
+use crate::peer_port;
 
 /// The process that a node serves.
 pub type Process = Server<Zab<Ordered>>;
@@ -33,6 +34,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(10);
 pub struct Front {
     pub node: Handle<Process>,
     pub config: Config,
+    pub peer_port: peer_port::Policy,
     pub room: Arc<Semaphore>,
     pub started: Instant,
     pub traffic: Traffic,
@@ -85,7 +87,7 @@ impl Drop for Place<'_> {
 
 impl Front {
     /// Creates the front of a node, which then gets that node's notices.
-    pub fn new(node: Handle<Process>, config: Config) -> Front {
+    pub fn new(node: Handle<Process>, config: Config, peer_port: peer_port::Policy) -> Front {
         let clients: Arc<Mutex<HashMap<ConnectionId, Client>>> = Arc::default();
         let known = clients.clone();
         node.queue().listen(move |notice| {
@@ -108,6 +110,7 @@ impl Front {
             clients,
             last_connection: Cell::new(0),
             config,
+            peer_port,
             by_address: RefCell::default(),
             last_refusal: Cell::new(None),
         }

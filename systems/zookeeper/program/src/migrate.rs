@@ -20,7 +20,7 @@ use crate::apache::{self, Tree};
 use crate::front::Process;
 
 /// The first byte of a question with a step of an import. Other questions are JSON.
-const QUESTION: u8 = 1;
+pub const QUESTION: u8 = 1;
 
 /// The answer to a step that was executed. Any other one is the reason why it was not.
 const DONE: &[u8] = b"done";

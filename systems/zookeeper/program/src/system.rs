@@ -7,12 +7,14 @@ use commands::failure::Failure;
 use commands::system::{OverZab, Replication, System, answer_member_question};
 use exhibit::Entry;
 use node::admin::Page;
+use node::peers::Question;
 use node::{Config, Handle, Protocol};
 use replica::Member;
-use replica::joiner::Place;
+use replica::joiner::{Place, Response};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use zookeeper::acl::Identity;
+use zookeeper::reconfiguration::is_loopback;
 use zookeeper::server::Settings;
 use zookeeper::{Database, Server};
 
@@ -21,10 +23,13 @@ use crate::client::Session;
 use crate::connection::{self, HANDSHAKE_TIMEOUT, Socket};
 use crate::flags::ZooKeeper;
 use crate::front::{Front, Process};
-use crate::{backup, browser, migrate};
+use crate::{backup, browser, migrate, peer_port};
 
 /// The database of ZooKeeper on every node, with that node's connections.
-pub struct Ensemble(Settings);
+pub struct Ensemble {
+    settings: Settings,
+    peer_port: peer_port::Policy,
+}
 
 impl System for ZooKeeper {
     const NAME: &str = "zookeeper";
@@ -48,15 +53,21 @@ impl System for ZooKeeper {
     }
 
     fn replication(&self) -> Ensemble {
-        Ensemble(Settings {
+        let settings = Settings {
             min_timeout: self.min_session_timeout,
             max_timeout: self.max_session_timeout,
             max_size: self.max_data_bytes,
             has_linearizable_reads: self.linearizable_reads,
             has_read_only_mode: self.read_only_mode,
             awaits_import: self.await_import,
+            // A client's `reconfig` begins with the line of the first server.
+            is_standalone: self.standalone && !self.reconfig_enabled,
+            hides_client_addresses: self.hide_client_addresses,
             ..Settings::default()
-        })
+        };
+        let peer_port =
+            peer_port::Policy { is_open: self.open_peer_port, is_standalone: self.standalone };
+        Ensemble { settings, peer_port }
     }
 
     async fn serve(&self, stream: TcpStream, front: &Front) -> io::Result<()> {
@@ -123,13 +134,36 @@ impl Replication for Ensemble {
     fn process(&self, place: &Place, own: &Member, config: &Config) -> Process {
         // Slower timers mean longer elections, which connections should survive.
         let election = config.timing.map(|timing| timing.election_timeout().end);
-        let patience = self.0.patience.max(2 * election.unwrap_or_default());
+        let patience = self.settings.patience.max(2 * election.unwrap_or_default());
         let member = OverZab::<Database>::member(place, own, config);
-        Server::new(member, Settings { patience, ..self.0.clone() })
+        let mut settings = Settings { patience, ..self.settings.clone() };
+        let has_remote_clients = own
+            .clients
+            .iter()
+            .filter_map(|it| it.parse().ok())
+            .any(|address| !config.listen_for_clients(&address).ip().is_loopback());
+        if has_remote_clients && own.clients.iter().any(|address| is_loopback(address)) {
+            settings.hides_client_addresses = true;
+        }
+        Server::new(member, settings)
     }
 
     fn state(&self, node: Handle<Process>, _: &Member, config: &Config) -> Front {
-        Front::new(node, config.clone())
+        Front::new(node, config.clone(), self.peer_port)
+    }
+
+    fn adopt(question: Question, front: &Front) -> Option<Question> {
+        let Err(why) = front.peer_port.check(&question, &front.config, front.node.status()) else {
+            return Some(question);
+        };
+        // Each command expects a failure in the form of its own answers.
+        let answer = match question.bytes.first() {
+            Some(&backup::QUESTION) => postcard::to_allocvec(&Err::<(), _>(why)).ok(),
+            Some(&migrate::QUESTION) => Some(why.into_bytes()),
+            _ => serde_json::to_vec(&Response::Failed(why)).ok(),
+        };
+        question.answer(&answer.expect("A string can be encoded."));
+        None
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {

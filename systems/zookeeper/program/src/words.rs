@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use zookeeper::server::{Call, Mode, Overview, Reply};
 
 use crate::flags::{WORDS, ZooKeeper};
+use crate::followers;
 use crate::front::Front;
 
 /// The version of the protocol, by which clients choose their features, and that of Synod.
@@ -60,6 +61,9 @@ pub async fn answer(
             format!("{connections} connections watching {paths} paths\nTotal watches:{watches}\n")
         }
         "conf" => configuration(&overview, system, local),
+        _ if mode == Mode::Leader => {
+            metrics(&overview, mode, front) + &followers::metrics(*overview, front).await
+        }
         _ => metrics(&overview, mode, front),
     }
 }

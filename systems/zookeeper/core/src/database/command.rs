@@ -24,7 +24,7 @@ pub enum Command {
     Batch(Arc<Batch>),
     /// Ends the sessions and deletes the znodes whose time is over.
     Sweep,
-    /// Lists the members in `/zookeeper/config`, as of so many changes of them.
+    /// Lists the members in `/zookeeper/config`, unless it has this version or a later one.
     Configure(u64, String),
     /// Executes a step of an import.
     Import(Arc<Import>),

@@ -67,7 +67,7 @@ pub struct Totals {
     pub sessions: u64,
     /// The number of paths with a quota.
     pub quotas: u64,
-    /// The number of changes of the members that `/zookeeper/config` reflects.
+    /// The version of the last [`Command::Configure`] that has taken effect.
     pub configuration: u64,
     /// Whether an import has begun and not finished. Nothing else happens meanwhile.
     pub is_importing: bool,

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
-use model::named;
+use model::{NodeId, named};
 use replica::{MembershipTimer, Operation, ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
 use serde::{Deserialize, Serialize};
 
@@ -145,6 +145,24 @@ pub struct Overview {
     pub outstanding: usize,
     /// The numbers of the connections with watches, of the watched paths, and of the watches.
     pub watches: (usize, usize, usize),
+    /// The last committed slot.
+    pub committed: u64,
+    /// The other members, if this node leads.
+    pub followers: Vec<Follower>,
+}
+
+/// Another member, as the leader sees it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Follower {
+    /// Its number.
+    pub number: NodeId,
+    /// Whether it is meant to have no vote.
+    pub is_observer: bool,
+    /// Whether it counts towards a quorum. A new member does once it has caught up.
+    pub has_vote: bool,
+    /// The last slot that it has acknowledged to this leader.
+    pub acknowledged: u64,
 }
 
 named! {

@@ -10,6 +10,7 @@ use super::watches::Watches;
 use crate::acl::{Id, Identity, WRITE};
 use crate::database::Database;
 use crate::path::CONFIG;
+use crate::reconfiguration::lists;
 use crate::request::{Read, Request, WatchKind};
 use crate::response::{Error, Event, EventKind, Outcome, Response, SessionId, Zxid};
 
@@ -44,13 +45,10 @@ impl Local<'_> {
             Request::Reconfigure(wanted) => {
                 let (znode, text) = self.database.znode_with_data(CONFIG).ok_or(Error::NoNode)?;
                 self.identity.check(&znode.acl, WRITE)?;
-                let is_shown =
-                    |it: &&Directory| it.changes() == self.database.totals().configuration;
-                let members = self.directory.filter(is_shown).ok_or(Error::ReconfigInProgress)?;
-                let text = text.unwrap_or_default();
-                return wanted
-                    .changes(&String::from_utf8_lossy(&text), members)
-                    .map(Response::Changes);
+                let text = String::from_utf8_lossy(text.as_deref().unwrap_or_default());
+                let members = self.directory.filter(|members| lists(&text, members));
+                let members = members.ok_or(Error::ReconfigInProgress)?;
+                return wanted.changes(&text, members).map(Response::Changes);
             }
             Request::Sync | Request::Ping => Ok(()),
             Request::Login(logins) => logins.into_iter().try_for_each(|login| self.log_in(login)),

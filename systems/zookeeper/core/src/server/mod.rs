@@ -15,6 +15,7 @@
 mod capacity;
 mod checks;
 mod clients;
+mod configuration;
 mod connection;
 mod export;
 mod interface;
@@ -37,7 +38,7 @@ use crate::response::SessionId;
 pub use checks::Mutant;
 use connection::Connection;
 pub use interface::{
-    Call, ConnectionId, ConnectionSummary, Export, Greeting, Mode, Overview, Reason,
+    Call, ConnectionId, ConnectionSummary, Export, Follower, Greeting, Mode, Overview, Reason,
     ReplicaOperation, Reply, Timer, Welcome,
 };
 pub use local::{MAX_LOGINS, MAX_MULTI_READ_BYTES};
@@ -70,6 +71,11 @@ pub struct Settings {
     /// The time without a leader after which a node closes its connections, so that their clients
     /// try other nodes. Connections survive an election, which takes a fraction of it.
     pub patience: Duration,
+    /// Whether this node, while it is the only member, lists nobody in `/zookeeper/config` and
+    /// ignores the messages of other nodes.
+    pub is_standalone: bool,
+    /// Whether `/zookeeper/config` omits the client addresses while this node leads.
+    pub hides_client_addresses: bool,
 }
 
 impl Default for Settings {
@@ -83,6 +89,8 @@ impl Default for Settings {
             has_read_only_mode: false,
             awaits_import: false,
             patience: Duration::from_secs(1),
+            is_standalone: false,
+            hides_client_addresses: false,
         }
     }
 }
@@ -107,6 +115,8 @@ pub struct Server<O: Order<Command = Ordered>> {
     has_abandoned_calls: bool,
     contact: Contact,
     is_configuring: bool,
+    /// The state in which `/zookeeper/config` was last found to be current.
+    checked_configuration: Option<configuration::Versions>,
     /// The state that a backup reads.
     exported: Option<Database>,
     mutant: Option<Mutant>,
@@ -153,6 +163,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             has_abandoned_calls: false,
             contact: Contact::Waiting,
             is_configuring: false,
+            checked_configuration: None,
             exported: None,
             mutant: None,
         }

@@ -1,15 +1,15 @@
 //! What a server tells about itself and its cluster, in ZooKeeper's words.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use model::order::Order;
+use replica::{Directory, seat};
 
-use super::interface::{ConnectionSummary, Mode, Overview};
+use super::interface::{ConnectionSummary, Follower, Mode, Overview};
 use super::{Contact, Ordered, Server};
 use crate::acl::Identity;
-use crate::database::Command;
 use crate::path;
-use crate::reconfiguration::line;
 use crate::request::Read;
 use crate::response::{Outcome, Response};
 
@@ -37,6 +37,8 @@ impl<O: Order<Command = Ordered>> Server<O> {
             connections: summaries.collect(),
             outstanding: self.connections.values().map(|it| it.sent.len() + it.queue.len()).sum(),
             watches: self.watches.counts(),
+            committed: self.member.replica().delivered(),
+            followers: self.followers(),
         }
     }
 
@@ -64,21 +66,26 @@ impl<O: Order<Command = Ordered>> Server<O> {
         })
     }
 
-    fn leads(&self) -> bool {
+    pub(super) fn leads(&self) -> bool {
         let replica = self.member.replica();
         replica.leader().1 == Some(replica.id())
     }
 
-    /// Returns the command that brings `/zookeeper/config` up to date, if this node leads. Clients
-    /// such as Curator watch that znode, and connect to the members that it lists.
-    pub(super) fn missing_configuration(&self) -> Option<Command> {
-        let directory = self
-            .member
-            .directory()
-            .filter(|_| self.leads() && !self.database().totals().is_importing)?;
-        (directory.changes() > self.database().totals().configuration).then(|| {
-            let lines = directory.members().filter_map(|(number, member)| line(number, member));
-            Command::Configure(directory.changes(), lines.collect())
-        })
+    /// Returns the other members if this node leads, and otherwise none.
+    fn followers(&self) -> Vec<Follower> {
+        if !self.leads() {
+            return Vec::new();
+        }
+        let order = self.member.replica().order();
+        let voters = order.configurations().map(|log| log.voters).unwrap_or_default();
+        let members = self.member.directory().into_iter().flat_map(Directory::members);
+        let others = members.filter(|(number, _)| *number != self.member.id());
+        let followers = others.map(|(number, member)| Follower {
+            number,
+            is_observer: member.is_learner,
+            has_vote: !member.is_learner && voters.contains(seat(number)),
+            acknowledged: order.last_slot_of(seat(number)),
+        });
+        followers.collect()
     }
 }

@@ -57,6 +57,9 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
     }
 
     fn message(&mut self, from: NodeId, message: Self::Message, out: &mut Out<Self>) {
+        if self.settings.is_standalone && self.is_stranger(from) {
+            return;
+        }
         self.with_member(out, |member, out| member.message(from, message, out));
     }
 
@@ -76,7 +79,9 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
             self.drop_abandoned_calls(out);
         }
         self.send_all(out);
-        if let Some(command) = self.missing_configuration().filter(|_| !self.is_configuring) {
+        if !self.is_configuring
+            && let Some(command) = self.missing_configuration()
+        {
             self.is_configuring = true;
             self.propose(Purpose::Configuration, command, out);
         }
@@ -89,6 +94,17 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
 }
 
 impl<O: Order<Command = Ordered>> Server<O> {
+    /// Returns whether a node has never been a member. A sole voter knows that, since it admits
+    /// every member itself. A node in a larger cluster may only be behind.
+    fn is_stranger(&self, node: NodeId) -> bool {
+        let Some(directory) = self.member.directory() else { return false };
+        directory.get(node).is_none()
+            && !directory.is_empty()
+            && !directory.is_removed(node)
+            && self.leads()
+            && self.member.settled_voters().is_some_and(|voters| voters.len() == 1)
+    }
+
     fn take_call(&mut self, id: u64, call: Call, out: &mut Out<Self>) {
         let reply = match call {
             Call::Connect(connection, greeting) => {

@@ -22,7 +22,9 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Served for Server<O>
             ("watches", "The number of their watches.", watches as i64),
             ("max_data_bytes", "The size from which it refuses growth.", limit),
         ]);
-        report.problem = self.lacks_import().then_some("this node waits for `migrate` to finish");
+        if self.lacks_import() {
+            report.problem = Some("this node waits for `migrate` to finish");
+        }
         report
     }
 

@@ -1,6 +1,8 @@
 //! `start`: runs a node from ZooKeeper's `zoo.cfg` and `myid`, by turning them into flags of
 //! `serve`.
 
+mod java;
+mod location;
 mod properties;
 mod servers;
 mod settings;
@@ -14,14 +16,15 @@ use std::str::FromStr;
 use commands::failure::Failure;
 use commands::print::{print_line, print_notice};
 use commands::{file, installed};
+use location::Location;
 use properties::Property;
 
 use crate::apache;
 
 const EXAMPLES: &str = "\
 The node keeps its files in the subfolder synod of dataLogDir, or else of dataDir. A setting that
-Synod cannot obey is refused, with its line. Nodes of Synod and of Apache ZooKeeper cannot form one
-cluster.
+Synod cannot obey is refused, with its line. So is a Java option that decides who gets in, as in
+SERVER_JVMFLAGS. Nodes of Synod and of Apache ZooKeeper cannot form one cluster.
 
   synod start /etc/zookeeper/conf/zoo.cfg
   synod start zoo.cfg --print
@@ -68,7 +71,8 @@ impl Start {
         for folder in logs.iter().chain([&data]).filter(|it| it.value.is_empty()) {
             settings.refuse(folder, "it needs the name of a folder");
         }
-        let own = Path::new(&logs.as_ref().unwrap_or(&data).value).join("synod");
+        settings.add_java_options(&self.file)?;
+        let location = Location::new(&data.value, logs.as_ref().map(|it| it.value.as_str()));
         let old = Path::new(&data.value).join(apache::FOLDER);
         if old.is_dir() {
             settings.flags.push("--await-import".into());
@@ -79,7 +83,7 @@ impl Start {
                 old.display()
             ));
         }
-        settings.flag("data", own.display());
+        settings.flag("data", location.own.display());
         settings.take_addresses(|| myid(&Path::new(&data.value).join("myid")), self.join);
         settings.take_others();
         for unknown in settings.take_all("") {
@@ -93,10 +97,13 @@ impl Start {
         settings.notes.iter().for_each(print_notice);
         let flags = ["serve".into()].into_iter().chain(settings.flags).map(OsString::from);
         let arguments = Vec::from_iter(flags.chain(self.further));
+        let has = |flag: &str| arguments.iter().any(|it| it.to_string_lossy().starts_with(flag));
+        location.check(has("--join") || has("--rejoin") || has("--await-import"))?;
         if self.print {
             arguments.iter().for_each(|argument| print_line(argument.display()));
             return Ok(());
         }
+        location.record()?;
         let program = std::env::current_exe().map_err(|error| Failure::new(error.to_string()))?;
         Err(installed::execute(&program, &arguments))
     }
@@ -106,6 +113,8 @@ impl Start {
 pub fn translate_text(text: &str) {
     let left = properties::parse(text).into_iter().map(|it| (it.key.clone(), it)).collect();
     let mut settings = Settings { left, ..Settings::default() };
+    settings.add_variable("JVMFLAGS", text);
+    settings.check_script("java.env", text);
     settings.take_addresses(|| Ok(1), false);
     settings.take_others();
 }
@@ -153,10 +162,6 @@ impl Settings {
 
     /// Notes why a setting cannot be obeyed. Its value may be a password, so that is left out.
     fn refuse(&mut self, property: &Property, why: &str) {
-        self.problems.push(format!(
-            "line {}, {}: {why}",
-            property.line,
-            property.key.escape_debug()
-        ));
+        self.problems.push(format!("{}, {}: {why}", property.origin, property.key.escape_debug()));
     }
 }

@@ -1,9 +1,10 @@
 //! Java's format for properties, in which `zoo.cfg` is written.
 
-/// A setting, with the number of its first line.
+/// A setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Property {
-    pub line: usize,
+    /// Its first line, or the variable that has it.
+    pub origin: String,
     pub key: String,
     pub value: String,
 }
@@ -27,7 +28,7 @@ pub fn parse(text: &str) -> Vec<Property> {
         let (key, rest) = whole.split_at(end.unwrap_or(whole.len()));
         let rest = rest.trim_start();
         let value = unescape(rest.strip_prefix(['=', ':']).unwrap_or(rest).trim());
-        properties.push(Property { line, key: key.into(), value });
+        properties.push(Property { origin: format!("line {line}"), key: key.into(), value });
     }
     properties
 }

@@ -54,7 +54,17 @@ impl Settings {
         let is_known = is_observer || self.peek("peerType").is_some_and(|it| it == "participant");
         let other = self.take("peerType").filter(|_| !is_known);
         other.inspect(|it| self.refuse(it, "it takes participant or observer"));
+        let may_stand_alone =
+            self.take("standaloneEnabled").is_none_or(|it| !it.value.eq_ignore_ascii_case("false"));
+        if servers.is_empty() || (servers.len() == 1 && may_stand_alone) {
+            self.flags.push("--standalone".into());
+        }
+        // As in ZooKeeper, only the lines of servers publish client addresses.
+        if servers.values().all(|server| server.clients.1.is_none()) {
+            self.flags.push("--hide-client-addresses".into());
+        }
         let placed = match servers.is_empty() {
+            true if joins => Err("--join needs the lines of the other servers".into()),
             true => self.place_alone(own),
             false => myid().and_then(|id| self.place(&servers, id, own, (joins, is_observer))),
         };

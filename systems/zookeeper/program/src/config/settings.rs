@@ -68,7 +68,6 @@ const WITHOUT_EFFECT: &[(&[&str], &str)] = &[
     ),
     (&["fsync.warningthresholdms"], "/metrics on the admin port has the times of syncs"),
     (&["jaasLoginRenew"], "no login of a server expires"),
-    (&["standaloneEnabled"], "a single node can always grow into a cluster"),
     (&["serverCnxnFactory", "globalOutstandingLimit"], "each connection has its own window"),
     (
         &["admin.enableServer"],

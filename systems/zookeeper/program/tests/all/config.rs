@@ -39,12 +39,23 @@ fn settings_become_flags_however_the_file_was_saved() {
         assert!(text.lines().any(|line| line == flag), "{flag} in {text}");
     }
     assert!(text.contains("needs no initLimit"));
+    assert!(text.contains("--hide-client-addresses") && !text.contains("--standalone"));
     let windows =
         |text: &str| plain(&format!("\u{feff}{}", text.replace('\n', " \r\n").replace('=', " = ")));
     assert_eq!(print(ENSEMBLE, "5\n", windows), (code, text.clone()));
     let latin1 = |text: &str| Vec::from_iter(text.chars().map(|letter| letter as u8));
     assert_eq!(print(&format!("# Zürich\n{ENSEMBLE}"), "5\n", latin1), (code, text));
     assert!(print(ENSEMBLE, "7", plain).1.contains("--join=a:2888,b:2888\n--learner\n"));
+}
+
+#[test]
+fn one_line_is_a_standalone_server_unless_that_is_disabled() {
+    let with = |line: &str| print(&format!("server.1=a:2888:3888;2181\n{line}\n"), "1", plain).1;
+    assert!(with("").contains("--standalone"));
+    let text = with("standaloneEnabled=false");
+    assert!(
+        text.contains("--node=0") && !text.contains("--standalone") && !text.contains("--hide")
+    );
 }
 
 #[test]

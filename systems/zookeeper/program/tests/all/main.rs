@@ -6,6 +6,7 @@ mod faults;
 mod limits;
 mod operators;
 mod requests;
+mod standalone;
 mod stored;
 
 use std::process::Command;

@@ -1,8 +1,9 @@
 //! What operators use: words, the console, observers and changes of the members.
 
+use rustix::process::{Pid, Signal, kill_process};
 use synod_zookeeper::wire::jute::Reader;
 use synod_zookeeper::wire::opcode as op;
-use testkit::{Running, free_ports};
+use testkit::{Cluster, Running, free_ports, wait_for};
 use zookeeper::acl::{ALL, Acl, Id};
 
 use crate::client::{Client, eventually, exchange, new_session};
@@ -10,6 +11,49 @@ use crate::{PROGRAM, cluster, run};
 
 /// The id of the scheme digest for `super:secret`.
 const SUPER: &str = "--super-digest=super:lK75jTNcA+U9vtVEw5vB51mj/w4=";
+
+/// Waits until the `mntr` of one of these nodes has all these lines.
+fn wait_for_metrics(cluster: &Cluster, nodes: &[u16], lines: &[&str]) {
+    wait_for(&lines.join(", "), || {
+        let mut texts = nodes.iter().map(|node| exchange(&cluster.endpoint(*node), "mntr"));
+        texts.find(|text| lines.iter().all(|line| text.contains(&format!("zk_{line}\n"))))
+    });
+}
+
+#[test]
+fn the_leader_counts_neither_a_paused_nor_a_dead_follower() {
+    let mut cluster = cluster(3, &[]);
+    let expect = |cluster: &Cluster, nodes: &[u16], count: u32| {
+        let [alive, synced] = ["learners", "synced_followers"].map(|it| format!("{it}\t{count}"));
+        wait_for_metrics(cluster, nodes, &[&alive, &synced, "quorum_size\t3"]);
+    };
+    expect(&cluster, &[0, 1, 2], 2);
+    let pid = Pid::from_raw(cluster.pids()[&0].cast_signed()).unwrap();
+    kill_process(pid, Signal::STOP).unwrap();
+    expect(&cluster, &[1, 2], 1);
+    kill_process(pid, Signal::CONT).unwrap();
+    expect(&cluster, &[0, 1, 2], 2);
+    cluster.kill(0);
+    expect(&cluster, &[1, 2], 1);
+}
+
+#[test]
+fn the_configuration_loses_its_client_addresses_when_the_flag_is_added() {
+    let mut cluster = cluster(2, &[]);
+    let expect = |cluster: &Cluster, addresses: usize| {
+        wait_for("the configuration", || {
+            let data = Client::new(&cluster.endpoint(0)).get("/zookeeper/config", false).ok()?.0;
+            let text = String::from_utf8(data).unwrap();
+            (text.lines().count() == 3 && text.matches(';').count() == addresses).then_some(())
+        });
+    };
+    expect(&cluster, 2);
+    for node in cluster.nodes() {
+        cluster.kill(node);
+        cluster.restart_with(node, &["--hide-client-addresses".into()]).unwrap();
+    }
+    expect(&cluster, 0);
+}
 
 #[test]
 fn words_are_answered_as_far_as_the_list_allows() {
@@ -59,6 +103,7 @@ fn an_observer_serves_clients_and_reconfig_gives_it_a_vote() {
     observer.wait_for("ready to serve");
     Client::new(&address).create("/a", b"", 0).unwrap();
     assert!(exchange(&address, "srvr").contains("Mode: observer"));
+    wait_for_metrics(&cluster, &[0, 1, 2], &["synced_followers\t2", "synced_observers\t1"]);
 
     let mut client = Client::new(&cluster.endpoint(0));
     let config =

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use testkit::{Running, free_ports};
+use testkit::{Running, free_ports, wait_for};
 
 use crate::client::{Client, SEQUENTIAL};
-use crate::{PROGRAM, run};
+use crate::{PROGRAM, cluster, run};
 
 /// The sample has a checkpoint, and a log with a transaction and a new ACL after it.
 #[test]
@@ -21,6 +21,12 @@ fn the_sample_of_format_1_is_served() {
     let mut node = Running::spawn(PROGRAM, &["serve".into(), "--with-parent".into(), listen, data]);
     node.wait_for("ready to serve");
     let mut client = Client::new(&format!("127.0.0.1:{port}"));
+    let mut config = || client.get("/zookeeper/config", false).ok();
+    wait_for("no loopback address for clients", || config().filter(|it| !it.0.contains(&b';')));
+    assert_has_the_sample(&mut client);
+}
+
+fn assert_has_the_sample(client: &mut Client) {
     let (data, stat) = client.get("/app/config", false).unwrap();
     assert_eq!((&data[..], stat.version, stat.mzxid), (&b"replicas=5"[..], 1, 0x1_0000_000f));
     assert_eq!(client.get("/app/large", false).unwrap().0, [b'x'; 2000]);
@@ -30,6 +36,15 @@ fn the_sample_of_format_1_is_served() {
     client.log_in("user:one");
     assert_eq!(client.get("/app/private", false).unwrap().0, b"secret");
     assert_eq!(client.create("/app/job-", b"", SEQUENTIAL).unwrap(), "/app/job-0000000007");
+}
+
+#[test]
+fn the_kept_backup_is_restored() {
+    let cluster = cluster(1, &["--await-import"]);
+    let backup = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/v1.backup");
+    let (code, text) = run(&["restore", backup, "--into", &cluster.peer_endpoint(0)]);
+    assert_eq!(code, 0, "{text}");
+    assert_has_the_sample(&mut Client::new(&cluster.endpoint(0)));
 }
 
 #[test]

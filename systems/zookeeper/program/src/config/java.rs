@@ -1,0 +1,140 @@
+//! The settings that Apache ZooKeeper gets as Java options: `-Dzookeeper.KEY=VALUE`.
+//!
+//! An option that decides who gets in is obeyed or refused. The others are named. As in ZooKeeper,
+//! the same key in `zoo.cfg` overrides an option.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::env;
+use std::path::{Path, PathBuf};
+
+use commands::failure::Failure;
+use commands::file;
+
+use super::Settings;
+use super::properties::Property;
+
+/// The variables that Java and the scripts of ZooKeeper, Debian and Kafka read. An earlier one
+/// overrides a later one.
+const VARIABLES: [&str; 8] = [
+    "_JAVA_OPTIONS",
+    "JVMFLAGS",
+    "SERVER_JVMFLAGS",
+    "JAVA_OPTS",
+    "KAFKA_OPTS",
+    "EXTRA_ARGS",
+    "JDK_JAVA_OPTIONS",
+    "JAVA_TOOL_OPTIONS",
+];
+
+/// The shell scripts beside `zoo.cfg` that set those variables.
+const SCRIPTS: [&str; 3] = ["java.env", "zookeeper-env.sh", "environment"];
+
+/// The keys whose options lack the prefix `zookeeper.`.
+const UNPREFIXED: [&str; 2] = ["java.security.auth.login.config", "jute.maxbuffer"];
+
+/// The parts of a key, in lower case, which show that it decides who gets in.
+const ACCESS: [&str; 8] =
+    ["auth", "sasl", "ssl.", "acl", "super", "kerberos", "x509", "unification"];
+
+/// The other keys that are obeyed.
+const OBEYED: [&str; 4] =
+    ["jute.maxbuffer", "4lw.commands.whitelist", "readonlymode.enabled", "maxCnxns"];
+
+const QUOTES: [char; 2] = ['"', '\''];
+
+impl Settings {
+    /// Adds the options that Apache ZooKeeper would get if it were started with this `zoo.cfg`.
+    pub(super) fn add_java_options(&mut self, zoo_cfg: &Path) -> Result<(), Failure> {
+        for name in VARIABLES {
+            self.add_variable(name, &env::var_os(name).unwrap_or_default().to_string_lossy());
+        }
+        let named = env::var_os("ZOOCFGDIR").map(PathBuf::from);
+        for directory in BTreeSet::from_iter(zoo_cfg.parent().into_iter().chain(named.as_deref())) {
+            for script in SCRIPTS.map(|name| directory.join(name)) {
+                if script.is_file() {
+                    self.check_script(&file::name(&script), &file::read_or_latin1(&script)?);
+                }
+            }
+        }
+        // The entry points of container images turn such variables into settings.
+        for name in env::vars_os().filter_map(|(name, _)| name.into_string().ok()) {
+            let key = name.strip_prefix("ZOO_").or(name.strip_prefix("ZOOKEEPER_"));
+            let marks = ["AUTH", "SASL", "SSL", "TLS", "CFG_EXTRA"];
+            if key.is_some_and(|key| marks.iter().any(|mark| key.contains(mark))) {
+                self.notes
+                    .push(format!("Synod ignores {name}: check that zoo.cfg has its settings."));
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the options in a variable, except those that are set already.
+    pub(super) fn add_variable(&mut self, name: &str, text: &str) {
+        let text = text.replace(QUOTES, "");
+        let is_file = |word: &str| word.starts_with('@') || word.starts_with("-XX:VMOptionsFile=");
+        if text.split_whitespace().any(is_file) {
+            self.problems.push(format!("{name} names a file of options: put them into zoo.cfg"));
+        }
+        for (key, value) in BTreeMap::from_iter(text.split_whitespace().filter_map(setting)) {
+            let is_obeyed = decides_access(key) || OBEYED.contains(&key);
+            match self.left.get(key) {
+                Some(other) if other.value == value => {}
+                Some(Property { origin, .. }) => {
+                    self.notes.push(format!("{key} in {name} is overridden by {origin}."));
+                }
+                None if is_obeyed => {
+                    let property =
+                        Property { origin: name.into(), key: key.into(), value: value.into() };
+                    self.left.insert(key.into(), property);
+                    self.notes.push(format!("This node takes {key} from {name}."));
+                }
+                None => self.note_ignored(key, name),
+            }
+        }
+    }
+
+    /// Checks that the options in a shell script are set elsewhere. Only a shell could tell which
+    /// of them apply, and with which values.
+    pub(super) fn check_script(&mut self, name: &str, text: &str) {
+        let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+        let text = Vec::from_iter(lines).join("\n").replace("\\\n", "");
+        for line in text.lines() {
+            if line.trim_start().trim_start_matches("export ").starts_with("CLIENT_JVMFLAGS=") {
+                continue;
+            }
+            let words = line.split(|it: char| !it.is_alphanumeric() && !".-_".contains(it));
+            for (key, _) in words.filter_map(setting) {
+                if self.left.contains_key(key) {
+                    continue;
+                }
+                if decides_access(key) {
+                    let advice = "Synod runs no scripts. Put this setting into zoo.cfg";
+                    self.problems.push(format!("{name}, {key}: {advice}"));
+                } else {
+                    self.note_ignored(key, name);
+                }
+            }
+        }
+    }
+
+    fn note_ignored(&mut self, key: &str, origin: &str) {
+        self.notes.push(format!("{key} in {origin} has no effect."));
+    }
+}
+
+/// Returns the key and the value that an option would have in `zoo.cfg`, if it is ZooKeeper's.
+fn setting(option: &str) -> Option<(&str, &str)> {
+    let property = option.trim_start_matches('-').strip_prefix('D')?;
+    let (key, value) = property.split_once('=').unwrap_or((property, ""));
+    if UNPREFIXED.contains(&key) {
+        // A second `=` tells Java to read no other JAAS file.
+        return Some((key, value.trim_start_matches('=')));
+    }
+    Some((key.strip_prefix("zookeeper.")?, value))
+}
+
+fn decides_access(key: &str) -> bool {
+    let key = key.to_lowercase();
+    // Servers and command-line clients share JVMFLAGS.
+    !key.starts_with("sasl.client") && ACCESS.iter().any(|part| key.contains(part))
+}

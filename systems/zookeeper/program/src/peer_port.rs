@@ -1,0 +1,47 @@
+//! Decides who may back up, import and change the members. All three bypass the ACLs.
+//!
+//! A firewall protects the peer port of a cluster on a network, but none separates the users of one
+//! machine. Nor does the operator of a standalone server expect a peer port at all.
+
+use node::peers::Question;
+use node::{Config, Status};
+use rustix::process::geteuid;
+
+use crate::socket_owner;
+
+const ROOT: u32 = 0;
+
+const REFUSAL: &str = "its peer port answers only the node's own user and root, on its machine. \
+    Run the command as one of them, or start the node with --open-peer-port";
+
+/// The flags that concern the peer port.
+#[derive(Clone, Copy)]
+pub struct Policy {
+    pub is_open: bool,
+    pub is_standalone: bool,
+}
+
+impl Policy {
+    /// Fails if the sender of a question may not ask it. Only Linux can name the sender's user.
+    pub fn check(
+        self,
+        question: &Question,
+        config: &Config,
+        status: &Status,
+    ) -> Result<(), String> {
+        if self.is_open || question.has_certificate() || !cfg!(target_os = "linux") {
+            return Ok(());
+        }
+        let mut ports = config.listen.iter().filter_map(|url| url.address());
+        let is_on_loopback = ports.all(|address| address.listen().ip().is_loopback());
+        let is_alone = self.is_standalone && status.connected().len() <= 1;
+        if !is_on_loopback && !is_alone {
+            return Ok(());
+        }
+        match question.addresses().and_then(|(own, sender)| socket_owner::find(sender, own)) {
+            Ok(Some(user)) if user == ROOT || user == geteuid().as_raw() => Ok(()),
+            Ok(_) => Err(REFUSAL.into()),
+            Err(error) => Err(format!("it cannot identify the caller ({error}), and {REFUSAL}")),
+        }
+    }
+}

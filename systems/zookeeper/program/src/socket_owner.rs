@@ -1,0 +1,113 @@
+//! Finds the user who owns a TCP socket of this machine, on Linux.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, ErrorKind, Read};
+use std::net::{IpAddr, SocketAddr};
+
+use socket2::{Domain, Protocol, Socket, Type};
+
+// The numbers of netlink(7) and sock_diag(7).
+const AF_NETLINK: i32 = 16;
+const NETLINK_SOCK_DIAG: i32 = 4;
+const SOCK_DIAG_BY_FAMILY: u16 = 20;
+const NLM_F_REQUEST: u16 = 1;
+const TCP_ESTABLISHED: u8 = 1;
+
+/// The bytes of an `nlmsghdr` and an `inet_diag_req_v2`.
+const REQUEST_BYTES: u32 = 16 + 56;
+
+// The offsets in a response, which is an `nlmsghdr` and an `inet_diag_msg`.
+const TYPE_AT: usize = 4;
+const STATE_AT: usize = 16 + 1;
+const USER_AT: usize = 16 + 64;
+
+/// Returns the owner of the socket that is connected from `source` to `target`, if this machine has
+/// it. A closed socket does not count, because the kernel attributes it to root.
+pub fn find(source: SocketAddr, target: SocketAddr) -> io::Result<Option<u32>> {
+    let [source, target] = [source, target].map(|it| (it.ip().to_canonical(), it.port()).into());
+    // A backup opens thousands of connections, and the table grows with each. But a sandbox may
+    // forbid netlink, and a kernel without the module reports every socket as missing.
+    ask_kernel(source, target).or_else(|_| search_table(source, target))
+}
+
+fn ask_kernel(source: SocketAddr, target: SocketAddr) -> io::Result<Option<u32>> {
+    let mut request = Vec::from(REQUEST_BYTES.to_ne_bytes());
+    request.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
+    request.extend(NLM_F_REQUEST.to_ne_bytes());
+    request.extend([0; 8]); // No sequence number and no sender.
+    request.push(i32::from(Domain::for_address(source)) as u8);
+    request.push(i32::from(Protocol::TCP) as u8);
+    request.extend([0; 2]); // No extensions.
+    request.extend([0xff; 4]); // Any state.
+    request.extend(source.port().to_be_bytes());
+    request.extend(target.port().to_be_bytes());
+    for mut address in [octets(source), octets(target)] {
+        address.resize(16, 0);
+        request.extend(address);
+    }
+    request.extend([0; 4]); // Any interface.
+    request.extend([0xff; 8]); // No cookie.
+    assert_eq!(request.len(), REQUEST_BYTES as usize);
+
+    let mut socket = Socket::new(AF_NETLINK.into(), Type::DGRAM, Some(NETLINK_SOCK_DIAG.into()))?;
+    // The kernel responds before `send` returns.
+    socket.set_nonblocking(true)?;
+    socket.send(&request)?;
+    let mut response = [0; USER_AT + size_of::<u32>()];
+    socket.read_exact(&mut response)?;
+    if !response[TYPE_AT..].starts_with(&SOCK_DIAG_BY_FAMILY.to_ne_bytes()) {
+        return Err(ErrorKind::NotFound.into());
+    }
+    if response[STATE_AT] != TCP_ESTABLISHED {
+        return Ok(None);
+    }
+    Ok(response.last_chunk().copied().map(u32::from_ne_bytes))
+}
+
+fn search_table(source: SocketAddr, target: SocketAddr) -> io::Result<Option<u32>> {
+    let table = File::open(if source.is_ipv4() { "/proc/net/tcp" } else { "/proc/net/tcp6" })?;
+    let wanted = format!(": {} {} {TCP_ESTABLISHED:02X} ", in_table(source), in_table(target));
+    for line in BufReader::new(table).lines() {
+        if let Some((_, rest)) = line?.split_once(&wanted) {
+            // The user follows the queues, the timer and the retransmissions.
+            return Ok(rest.split_whitespace().nth(3).and_then(|user| user.parse().ok()));
+        }
+    }
+    Ok(None)
+}
+
+fn in_table(address: SocketAddr) -> String {
+    let octets = octets(address);
+    let words = octets.as_chunks().0.iter().map(|it| format!("{:08X}", u32::from_ne_bytes(*it)));
+    format!("{}:{:04X}", String::from_iter(words), address.port())
+}
+
+fn octets(address: SocketAddr) -> Vec<u8> {
+    match address.ip() {
+        IpAddr::V4(ip) => ip.octets().into(),
+        IpAddr::V6(ip) => ip.octets().into(),
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    #[test]
+    fn a_socket_has_an_owner_until_it_is_closed() {
+        let listeners = [TcpListener::bind("127.0.0.1:0").unwrap()];
+        for listener in listeners.into_iter().chain(TcpListener::bind("[::1]:0")) {
+            let target = listener.local_addr().unwrap();
+            let client = TcpStream::connect(target).unwrap();
+            let (_server, source) = listener.accept().unwrap();
+            let owners = || [find, search_table].map(|look| look(source, target).unwrap());
+            let me = Some(rustix::process::geteuid().as_raw());
+            // The table can skip a line while other sockets come and go.
+            testkit::wait_for("the owner", || (owners() == [me; 2]).then_some(()));
+            drop(client);
+            assert_eq!(owners(), [None; 2]);
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! A single server that replaces one of Apache's: its directories, Java options and peer port.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::Command;
+
+use tempfile::TempDir;
+use testkit::{Running, free_ports};
+
+use crate::PROGRAM;
+use crate::client::Client;
+
+struct Machine {
+    root: TempDir,
+    port: u16,
+}
+
+impl Machine {
+    fn new() -> Machine {
+        let machine = Machine { root: tempfile::tempdir().unwrap(), port: free_ports(1) };
+        machine.configure("");
+        machine
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.root.path().join(name)
+    }
+
+    /// Writes `zoo.cfg` with further lines, in which `~` stands for the root.
+    fn configure(&self, lines: &str) {
+        let text = format!("clientPort={}\ndataDir=~/data\n{lines}", self.port);
+        let text = text.replace('~', self.root.path().to_str().unwrap());
+        fs::write(self.path("zoo.cfg"), text).unwrap();
+    }
+
+    fn start(&self, flags: &[&str]) -> (Running, Client) {
+        let file = self.path("zoo.cfg");
+        let arguments = [&["start", file.to_str().unwrap(), "--", "--with-parent"], flags].concat();
+        let mut node =
+            Running::spawn(PROGRAM, &Vec::from_iter(arguments.into_iter().map(String::from)));
+        node.wait_for("ready to serve");
+        (node, Client::new(&format!("127.0.0.1:{}", self.port)))
+    }
+
+    /// Returns what `start --print` says with these variables.
+    fn print(&self, variables: &[(&str, &str)]) -> Result<String, String> {
+        let mut command = Command::new(PROGRAM);
+        self.run(command.env_clear().envs(variables.iter().copied()), "start zoo.cfg --print")
+    }
+
+    fn run(&self, command: &mut Command, line: &str) -> Result<String, String> {
+        let output = command.args(line.split(' ')).current_dir(&self.root).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        if output.status.success() { Ok(text) } else { Err(text) }
+    }
+
+    fn assert_refuses(&self, lines: &str, reason: &str) {
+        self.configure(lines);
+        let text = self.print(&[]).unwrap_err();
+        assert!(text.contains(reason), "{lines}: {text}");
+    }
+}
+
+#[test]
+fn no_change_of_its_directories_leaves_the_data_behind() {
+    let machine = Machine::new();
+    let rename = |from, to| fs::rename(machine.path(from), machine.path(to)).unwrap();
+    let (node, mut client) = machine.start(&[]);
+    client.create("/topics", b"kept", 0).unwrap();
+    node.stop();
+    machine.assert_refuses("dataLogDir=~/fast", "data/synod: it has this node's data");
+    machine.assert_refuses("dataDir=~/data/synod", "it has this node's data");
+    fs::remove_file(machine.path("data/synod-location")).unwrap();
+    machine.assert_refuses("dataLogDir=~/fast", "data/synod: it has this node's data");
+
+    fs::create_dir(machine.path("fast")).unwrap();
+    rename("data/synod", "fast/synod");
+    let (node, mut client) = machine.start(&[]);
+    assert_eq!(client.get("/topics", false).unwrap().0, b"kept");
+    node.stop();
+    for lines in ["", "dataLogDir=~/faster"] {
+        machine.assert_refuses(lines, "fast/synod: it has this node's data");
+    }
+    rename("fast", "unmounted");
+    machine.assert_refuses("dataLogDir=~/fast", "is missing");
+    rename("unmounted", "fast");
+    machine.run(&mut Command::new("cp"), "-R fast/synod data/synod").unwrap();
+    machine.assert_refuses("", "may be outdated");
+
+    fs::create_dir_all(machine.path("apache/version-2")).unwrap();
+    fs::write(machine.path("apache/version-2/log.1"), "").unwrap();
+    machine.assert_refuses("dataDir=~/new\ndataLogDir=~/apache", "dataDir has no snapshots");
+}
+
+#[test]
+fn its_configuration_is_empty() {
+    let machine = Machine::new();
+    let (_node, mut client) = machine.start(&[]);
+    client.create("/later", b"", 0).unwrap();
+    assert_eq!(client.get("/zookeeper/config", false).unwrap().0, b"");
+}
+
+#[test]
+fn a_java_option_is_obeyed_refused_or_named() {
+    let machine = Machine::new();
+    let logins = "-Xmx1g -Djava.security.auth.login.config='jaas.conf' -Dzookeeper.log.dir=logs \
+                  -Dzookeeper.sessionRequireClientSASLAuth=true -Dzookeeper.sasl.client=false";
+    for name in ["SERVER_JVMFLAGS", "JVMFLAGS", "KAFKA_OPTS", "JAVA_TOOL_OPTIONS"] {
+        let text = machine.print(&[(name, logins)]).unwrap();
+        for part in ["--jaas-file=jaas.conf\n", "--require-sasl\n", "log.dir in"] {
+            assert!(text.contains(part), "{part} in {text}");
+        }
+    }
+    for option in
+        ["-Dzookeeper.enforce.auth.enabled=true", "-Dzookeeper.authProvider.1=Own", "@file"]
+    {
+        assert!(machine.print(&[("JVMFLAGS", option)]).unwrap_err().contains("JVMFLAGS"));
+    }
+    assert!(machine.print(&[("ZOO_ENABLE_AUTH", "yes")]).unwrap().contains("ZOO_ENABLE_AUTH"));
+    machine.configure("java.security.auth.login.config=own.conf");
+    assert!(machine.print(&[("JVMFLAGS", logins)]).unwrap().contains("--jaas-file=own.conf"));
+}
+
+#[test]
+fn a_script_that_demands_logins_needs_the_same_setting_in_the_file() {
+    let machine = Machine::new();
+    let script = "# JVMFLAGS=-Dzookeeper.skipACL=yes\n\
+        export CLIENT_JVMFLAGS=\"-Xmx1g \\\n -Dzookeeper.ssl.keyStore.password=secret\"\n\
+        SERVER_JVMFLAGS=\"-Dzookeeper.sessionRequireClientSASLAuth=$STRICT\"\n";
+    fs::write(machine.path("java.env"), script).unwrap();
+    machine.assert_refuses("", "java.env, sessionRequireClientSASLAuth");
+    machine.configure("sessionRequireClientSASLAuth=true");
+    assert!(machine.print(&[]).unwrap().contains("--require-sasl"));
+}
+
+#[test]
+fn its_peer_port_refuses_another_user() {
+    const NOBODY: u32 = 65_534;
+    let machine = Machine::new();
+    let (node, _client) = machine.start(&[]);
+    let peers = format!("127.0.0.1:{}", machine.port + 1);
+    machine.run(&mut Command::new(PROGRAM), &format!("backup own --from={peers}")).unwrap();
+    if !cfg!(target_os = "linux") || !rustix::process::geteuid().is_root() {
+        return eprintln!("The rest is skipped: it needs root on Linux, to become another user.");
+    }
+    // That user may be unable to enter the directory of the build.
+    machine.run(Command::new("cp").arg(PROGRAM), "program").unwrap();
+    machine.run(&mut Command::new("chmod"), "-R a+rX own program").unwrap();
+    fs::set_permissions(&machine.root, fs::Permissions::from_mode(0o1777)).unwrap();
+    let as_nobody = |line: &str| {
+        let mut command = Command::new(machine.path("program"));
+        machine.run(command.uid(NOBODY).gid(NOBODY), &format!("{line} {peers}"))
+    };
+    for line in ["backup copy --from", "restore own --into", "members"] {
+        let text = as_nobody(line).unwrap_err();
+        assert!(text.contains("own user and root"), "{line}: {text}");
+    }
+    node.stop();
+    let _running = machine.start(&["--open-peer-port"]);
+    as_nobody("backup copy --from").unwrap();
+}
