@@ -158,7 +158,7 @@ impl Exhibit for Node {
             }
             let mut database = Database::default();
             database.apply(found, 0);
-            return Node::Database(database, 0);
+            return Node::Database(Box::new(database), 0);
         }
         let lockout = Lockout { failures: LIMIT as u8, ..Policy::USUAL.lockout };
         let kdc = Kdc::new(REALM, realm::master(), Policy { lockout, ..Policy::USUAL }, None);

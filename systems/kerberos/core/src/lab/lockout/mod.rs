@@ -78,7 +78,7 @@ pub enum Message {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Node {
     /// The database, and the number of the administrator's changes.
-    Database(Database, u64),
+    Database(Box<Database>, u64),
     Front(Box<Front>),
 }
 
