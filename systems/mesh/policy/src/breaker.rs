@@ -58,6 +58,11 @@ pub struct Permit {
     pub lease: Option<Moment>,
 }
 
+impl Permit {
+    /// The permit of a request that bypasses a breaker. It belongs to no generation.
+    pub const BYPASS: Permit = Permit { generation: u64::MAX, lease: None };
+}
+
 impl Breaker {
     pub fn new(mutant: Option<Mutant>) -> Breaker {
         Breaker { state: BreakerState::Closed { failures: 0 }, generation: 0, mutant }
@@ -77,8 +82,11 @@ impl Breaker {
         matches!(self.state, BreakerState::Closed { .. })
     }
 
-    /// Lets a request pass. The caller has checked [`Breaker::admits_from`].
+    /// Lets a request pass. Its outcome does not count before [`Breaker::admits_from`].
     pub fn admit(&mut self, policy: &Policy, now: Moment) -> Permit {
+        if now < self.admits_from() {
+            return Permit::BYPASS;
+        }
         let lease = (!self.is_closed()).then(|| now + policy.probe_lease());
         if let Some(until) = lease {
             self.state = BreakerState::HalfOpen { until };

@@ -123,5 +123,7 @@ named! {
         LeaksPlace,
         /// A success from before a breaker opened closes it.
         LateSuccess,
+        /// Open breakers refuse requests without `fail_fast`, so one bad path closes a service.
+        ClosesService,
     }
 }

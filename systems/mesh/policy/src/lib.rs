@@ -4,7 +4,8 @@
 //! An [`Upstream`] is what one proxy knows about one service. A request passes through it in four
 //! steps, and the proxy moves bytes in between:
 //! 1. [`admit`](Upstream::admit) takes a place in the bulkhead, or refuses at once.
-//! 2. [`attempt`](Upstream::attempt) chooses an instance whose breaker lets the request pass.
+//! 2. [`attempt`](Upstream::attempt) chooses an instance whose breaker lets the request pass. If
+//!    there is none, [`Policy::fail_fast`] decides.
 //! 3. [`conclude`](Upstream::conclude) records the outcome, and may return a further attempt.
 //! 4. [`release`](Upstream::release) returns the place. It may follow any of the other steps,
 //!    because a client can leave at any moment.

@@ -32,6 +32,9 @@ pub struct Policy {
     pub breaker_failures: u32,
     /// The time until an open breaker admits a probe.
     pub breaker_pause: Duration,
+    /// Whether a request is refused while no breaker admits it. Otherwise it is sent anyway,
+    /// because the requests that have opened the breakers may be the only ones that fail.
+    pub fail_fast: bool,
     /// The size of the bulkhead: the most requests in flight.
     pub max_requests: u32,
 }
@@ -48,6 +51,7 @@ impl Default for Policy {
             retry_reserve: 1024,
             breaker_failures: 5,
             breaker_pause: Duration::from_secs(2),
+            fail_fast: false,
             max_requests: 1024,
         }
     }

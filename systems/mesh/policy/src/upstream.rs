@@ -44,6 +44,8 @@ pub(crate) struct Instance<A> {
     pub address: A,
     pub breaker: Breaker,
     pub in_flight: u32,
+    /// Whether its last attempt has ended without a response.
+    pub is_silent: bool,
 }
 
 /// A request that holds a place in a bulkhead, until it is [released](Upstream::release).
@@ -85,7 +87,13 @@ impl<A: Clone + Ord> Upstream<A> {
         self.instances.retain(|instance| added.remove(&instance.address));
         for address in added {
             let (number, breaker) = (self.next_number, Breaker::new(self.mutant));
-            self.instances.push(Instance { number, address, breaker, in_flight: 0 });
+            self.instances.push(Instance {
+                number,
+                address,
+                breaker,
+                in_flight: 0,
+                is_silent: false,
+            });
             self.next_number += 1;
         }
     }
@@ -110,9 +118,9 @@ impl<A: Clone + Ord> Upstream<A> {
     /// Begins the first attempt of a call.
     ///
     /// # Errors
-    /// No instance admits a request.
+    /// There is no instance, or [`Policy::fail_fast`] is set and no breaker admits a request.
     pub fn attempt(&mut self, call: &mut Call, now: Moment) -> Result<Attempt<A>, Refusal> {
-        let Some(index) = self.choose(&[], now) else {
+        let Some(index) = self.choose_or_bypass(&[], now) else {
             let next = self.instances.iter().map(|it| it.breaker.admits_from()).min();
             return Err(next.map_or(Refusal::NoInstance, |next| Refusal::Open(next - now)));
         };
@@ -137,7 +145,7 @@ impl<A: Clone + Ord> Upstream<A> {
         now: Moment,
     ) -> Option<Attempt<A>> {
         let number = call.instance?;
-        self.record(number, call.permit.take()?, outcome, now);
+        self.record(number, call.permit.take()?, outcome, call.retries > 0, now);
         let is_final = matches!(outcome, Outcome::Success | Outcome::Error);
         if is_final || !can_replay || call.tried.len() + 1 >= MAX_ATTEMPTS {
             return None;
@@ -183,14 +191,34 @@ impl<A: Clone + Ord> Upstream<A> {
         })
     }
 
-    /// Returns the index of the less busy of the next two instances that admit a request. Idle
+    /// Chooses an instance whose breaker admits a request.
+    fn choose(&mut self, avoided: &[u64], now: Moment) -> Option<usize> {
+        self.balance(avoided, |instance| instance.breaker.admits_from() <= now)
+    }
+
+    /// Does the same, but bypasses a breaker if the request would otherwise fail untried.
+    fn choose_or_bypass(&mut self, avoided: &[u64], now: Moment) -> Option<usize> {
+        let admitted = self.choose(avoided, now);
+        let fails_fast = self.policy.fail_fast || self.mutant == Some(Mutant::ClosesService);
+        if admitted.is_some() || fails_fast {
+            return admitted;
+        }
+        let responsive = self.balance(avoided, |instance| !instance.is_silent);
+        responsive.or_else(|| self.balance(avoided, |_| true))
+    }
+
+    /// Returns the index of the less busy of the next two instances that are eligible. Idle
     /// instances thus take turns, and a slow one gets less. An instance that waits for a probe gets
     /// the request when it is its turn.
-    fn choose(&mut self, avoided: &[u64], now: Moment) -> Option<usize> {
+    fn balance(
+        &mut self,
+        avoided: &[u64],
+        is_eligible: impl Fn(&Instance<A>) -> bool,
+    ) -> Option<usize> {
         let (instances, count) = (&self.instances, self.instances.len());
         let mut candidates = (0..count).map(|step| (self.turn + step) % count).filter(|&index| {
             let instance = &instances[index];
-            instance.breaker.admits_from() <= now && !avoided.contains(&instance.number)
+            is_eligible(instance) && !avoided.contains(&instance.number)
         });
         let (first, second) = (candidates.next()?, candidates.next());
         self.turn = (first + 1) % count;
@@ -207,7 +235,7 @@ impl<A: Clone + Ord> Upstream<A> {
         if now >= call.since + self.policy.timeout {
             return None;
         }
-        let index = self.choose(&call.tried, now)?;
+        let index = self.choose_or_bypass(&call.tried, now)?;
         self.counters.failovers += 1;
         Some((index, Duration::ZERO))
     }
@@ -225,7 +253,7 @@ impl<A: Clone + Ord> Upstream<A> {
         let pause = BACKOFF * (call.retries + 1) * u32::from(last != Outcome::Stale);
         let choice = match self.choose(&call.tried, now) {
             Some(index) => (index, Duration::ZERO),
-            None if now + pause < deadline => (self.choose(&[], now)?, pause),
+            None if now + pause < deadline => (self.choose_or_bypass(&[], now)?, pause),
             None => return None,
         };
         self.budget.withdraw();
@@ -263,12 +291,22 @@ impl<A: Clone + Ord> Upstream<A> {
         self.budget.has_retry() || self.mutant == Some(Mutant::NoBudget)
     }
 
-    fn record(&mut self, number: u64, permit: Permit, outcome: Outcome, now: Moment) {
+    fn record(
+        &mut self,
+        number: u64,
+        permit: Permit,
+        outcome: Outcome,
+        is_retry: bool,
+        now: Moment,
+    ) {
         let Some(index) = self.index_of(number) else { return };
-        let breaker = &mut self.instances[index].breaker;
+        let Instance { breaker, is_silent, .. } = &mut self.instances[index];
+        *is_silent = matches!(outcome, Outcome::Unsent | Outcome::Broken | Outcome::TimedOut);
         match outcome {
             Outcome::Success => breaker.succeed(permit),
             Outcome::Stale => breaker.abandon(permit),
+            // A request that is rejected a second time is itself the likely cause.
+            Outcome::Error | Outcome::Unavailable if is_retry => breaker.abandon(permit),
             _ => self.counters.trips += u64::from(breaker.fail(permit, &self.policy, now)),
         }
     }

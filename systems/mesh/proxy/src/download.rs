@@ -19,6 +19,7 @@ use tokio::time::timeout;
 use crate::BoxError;
 use crate::pool::Lease;
 use crate::route::Place;
+use crate::upload::Upload;
 
 /// The longest wait for the rest of a response whose length is announced and fits the buffer.
 const HOLD_SIZED: Duration = Duration::from_secs(1);
@@ -70,9 +71,20 @@ impl Download {
         self.has_ended
     }
 
+    /// Returns whether trailers have arrived.
+    pub fn has_trailers(&self) -> bool {
+        self.trailers.is_some()
+    }
+
     /// Returns the body for the client. The place and the connection are held until the instance
-    /// has sent everything, or until nothing has moved for `idle`.
-    pub fn deliver(self, lease: Lease, place: Place, idle: Duration) -> ResponseBody {
+    /// has sent everything, or until neither this body nor the upload has moved for `idle`.
+    pub fn deliver(
+        self,
+        lease: Lease,
+        place: Place,
+        upload: Option<Upload>,
+        idle: Duration,
+    ) -> ResponseBody {
         let Download { source, held, trailers, has_ended } = self;
         if has_ended {
             lease.recycle();
@@ -80,7 +92,7 @@ impl Download {
         }
         // A task of its own notices a client that never reads, and so never polls the body.
         let (sender, receiver) = mpsc::channel(1);
-        tokio::spawn(pump(source, sender, (lease, place), idle));
+        tokio::spawn(pump(source, sender, (lease, place), upload, idle));
         ResponseBody { held, trailers, rest: Some(receiver) }
     }
 
@@ -109,18 +121,24 @@ fn is_last(frame: Option<&Frame<Bytes>>, source: &Incoming) -> bool {
 }
 
 /// Passes frames on, one at a time.
-async fn pump(mut source: Incoming, to: mpsc::Sender<Piece>, held: (Lease, Place), idle: Duration) {
+async fn pump(
+    mut source: Incoming,
+    to: mpsc::Sender<Piece>,
+    held: (Lease, Place),
+    upload: Option<Upload>,
+    idle: Duration,
+) {
     let mut left = pin!(to.closed());
     let last = loop {
         let read = tokio::select! {
-            read = timeout(idle, source.frame()) => read,
+            read = unless_idle(source.frame(), upload.as_ref(), idle) => read,
             () = &mut left => return,
         };
         let piece = match read.map(Option::transpose) {
-            Ok(Ok(frame)) if is_last(frame.as_ref(), &source) => break frame,
-            Ok(Ok(frame)) => frame.map(Ok),
-            Ok(Err(error)) => Some(Err(error.into())),
-            Err(_) => return,
+            Some(Ok(frame)) if is_last(frame.as_ref(), &source) => break frame,
+            Some(Ok(frame)) => frame.map(Ok),
+            Some(Err(error)) => Some(Err(error.into())),
+            None => return,
         };
         let is_error = matches!(piece, Some(Err(_)));
         if !matches!(timeout(idle, to.send(piece)).await, Ok(Ok(()))) || is_error {
@@ -135,6 +153,22 @@ async fn pump(mut source: Incoming, to: mpsc::Sender<Piece>, held: (Lease, Place
         _ = to.send(Some(Ok(frame))).await;
     }
     _ = to.send(None).await;
+}
+
+/// Waits for an event. Returns `None` once it has waited for `idle` while the upload stood still.
+async fn unless_idle<T>(
+    event: impl Future<Output = T>,
+    upload: Option<&Upload>,
+    idle: Duration,
+) -> Option<T> {
+    let mut event = pin!(event);
+    let mut left = idle;
+    loop {
+        if let Ok(result) = timeout(left, &mut event).await {
+            return Some(result);
+        }
+        left = idle.checked_sub(upload?.progress().moved.elapsed())?;
+    }
 }
 
 impl ResponseBody {

@@ -2,17 +2,18 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
-use hyper::header::{CONNECTION, HeaderValue, UPGRADE};
+use hyper::header::{CONNECTION, CONTENT_LENGTH, HeaderValue, TRAILER, UPGRADE};
 use hyper::http::response::Parts;
 use hyper::upgrade::OnUpgrade;
 use hyper::{Request, Response, StatusCode, Version};
 use mesh_policy::{Attempt, Outcome, is_idempotent};
 use spans::Span;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::download::{Download, ResponseBody};
 use crate::headers::{self, Head, UNSENT};
@@ -112,30 +113,42 @@ impl Exchange<'_> {
         }
     }
 
-    /// Waits for the head of a response. The deadline moves for as long as the request's body does.
+    /// Waits for the head of a response. Until the request has ended, only `idle_timeout` applies.
     async fn send_in_time(
         &self,
         at: &Attempt<Arc<Pool>>,
         place: &mut Place,
     ) -> Result<(Response<Incoming>, Lease), Problem> {
         let mut sending = pin!(self.send(at));
-        let mut timer = pin!(sleep_until(self.route.instant(at.deadline)));
+        let mut deadline = self.route.instant(at.deadline);
+        let mut idle_left = Duration::MAX;
+        if self.upload.is_some() {
+            idle_left = self.route.settings.idle_timeout;
+        }
         loop {
-            tokio::select! {
-                biased;
-                result = &mut sending => return result.map_err(|problem| self.blame(problem)),
-                () = &mut timer => {}
+            let wait = idle_left.min(deadline.saturating_duration_since(Instant::now()));
+            if let Ok(result) = timeout(wait, &mut sending).await {
+                return result.map_err(|problem| self.blame(problem));
             }
-            let Some(progress) = self.upload.as_ref().map(Upload::progress) else { break };
-            // Another instance would wait for the same client.
-            let can_replay = self.can_replay() && !progress.waits_for_client;
-            match place.extend(progress.moved, can_replay) {
-                deadline if deadline > Instant::now() => timer.as_mut().reset(deadline),
-                _ if progress.waits_for_client => {
+            let Some(upload) = &self.upload else { break };
+            if upload.has_ended() {
+                idle_left = Duration::MAX;
+                deadline = deadline.max(place.extend(upload.progress().moved, self.can_replay()));
+                if deadline <= Instant::now() {
+                    break;
+                }
+                continue;
+            }
+            // The request ends now at the earliest, so its response is not due before this.
+            deadline = place.extend(Instant::now(), self.can_replay());
+            let progress = upload.progress();
+            match self.route.settings.idle_timeout.checked_sub(progress.moved.elapsed()) {
+                Some(left) => idle_left = left,
+                None if progress.waits_for_client => {
                     let why = "the body of the request has stood still";
                     return Err(Problem::of_client(StatusCode::REQUEST_TIMEOUT, why));
                 }
-                _ => break,
+                None => break,
             }
         }
         at.to.retire_shared();
@@ -159,7 +172,7 @@ impl Exchange<'_> {
                 Err(Problem { outcome: Some(Outcome::Unsent), .. })
                     if lease.is_reused && !max_idle.is_zero() && self.can_replay() =>
                 {
-                    max_idle = std::time::Duration::ZERO;
+                    max_idle = Duration::ZERO;
                 }
                 Err(problem) => return Err(problem),
             }
@@ -186,9 +199,15 @@ impl Exchange<'_> {
         let is_switching = head.status == StatusCode::SWITCHING_PROTOCOLS;
         let protocol = is_switching.then(|| head.headers.remove(UPGRADE)).flatten();
         headers::remove_hop_by_hop(&mut head.headers);
+        // In HTTP/1.1, only a body without a length can have trailers.
+        let is_announced = self.head.is_http2 && head.headers.contains_key(TRAILER);
+        if download.has_trailers() || is_announced && !download.has_ended() {
+            head.headers.remove(CONTENT_LENGTH);
+        }
         head.version = Version::HTTP_11;
         if !is_switching {
-            return Response::from_parts(head, download.deliver(lease, place, idle));
+            let upload = self.upload.take_if(|upload| !upload.has_ended());
+            return Response::from_parts(head, download.deliver(lease, place, upload, idle));
         }
         head.headers.insert(CONNECTION, HeaderValue::from_static("upgrade"));
         head.headers.extend(protocol.map(|protocol| (UPGRADE, protocol)));

@@ -5,7 +5,8 @@
 
 use hyper::header::{
     CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, EXPECT, Entry, HOST, HeaderName, HeaderValue,
-    MAX_FORWARDS, PROXY_AUTHENTICATE, PROXY_AUTHORIZATION, TE, TRANSFER_ENCODING, UPGRADE, VIA,
+    MAX_FORWARDS, PROXY_AUTHENTICATE, PROXY_AUTHORIZATION, TE, TRAILER, TRANSFER_ENCODING, UPGRADE,
+    VIA,
 };
 use hyper::http::request::Parts;
 use hyper::http::uri::{Authority, PathAndQuery};
@@ -13,6 +14,8 @@ use hyper::{HeaderMap, Method, Request, StatusCode, Uri, Version};
 
 use crate::problem::Problem;
 use crate::route::{Protocol, Settings};
+use crate::splice::Replacement;
+use crate::target::{escape, origin_form};
 use crate::upload::{RequestBody, Upload};
 
 /// The field that tells a service which service calls it. Only its own proxy sets it.
@@ -48,6 +51,8 @@ pub struct Head {
     pub is_upgrade: bool,
     /// Whether its body waits for a 100 (Continue).
     pub awaits_continue: bool,
+    /// The beginning of the request line, if `uri` cannot hold the client's target.
+    line: Option<Replacement>,
 }
 
 /// Checks a client's request, and returns the host that it names.
@@ -115,7 +120,9 @@ impl Head {
         let upgrade = upgrade.filter(|_| !lists(&headers, UPGRADE, "h2c"));
         let takes_trailers = lists(&headers, TE, "trailers");
         remove_hop_by_hop(&mut headers);
-        let is_grpc = version == Version::HTTP_2 && has_type(&headers, "application/grpc");
+        let is_grpc = version == Version::HTTP_2
+            && has_type(&headers, "application/grpc")
+            && !has_type(&headers, "application/grpc-web");
         let is_http2 = upgrade.is_none() && (is_grpc || settings.protocol == Protocol::Http2);
         let expects = lists(&headers, EXPECT, "100-continue");
         let awaits_continue =
@@ -132,7 +139,21 @@ impl Head {
         let is_upgrade = upgrade.is_some();
         if is_http2 {
             headers.remove(HOST);
-            return Ok(Head { method, uri, headers, is_http2, is_upgrade, awaits_continue });
+            return Ok(Head {
+                method,
+                uri,
+                headers,
+                is_http2,
+                is_upgrade,
+                awaits_continue,
+                line: None,
+            });
+        }
+        // In HTTP/2, a body with a length may have trailers too.
+        let has_trailers = version == Version::HTTP_2 && headers.contains_key(TRAILER);
+        let is_chunked = upload.is_some_and(|upload| upload.length.is_none() || has_trailers);
+        if is_chunked {
+            headers.remove(CONTENT_LENGTH);
         }
         let mut set = |name, value: Option<HeaderValue>| value.map(|it| headers.insert(name, it));
         let options = match (is_upgrade, takes_trailers) {
@@ -140,7 +161,6 @@ impl Head {
             (true, false) => Some("upgrade"),
             (false, takes_trailers) => takes_trailers.then_some("te"),
         };
-        let is_chunked = upload.is_some_and(|upload| upload.length.is_none());
         set(HOST, host);
         set(UPGRADE, upgrade);
         set(CONNECTION, options.map(HeaderValue::from_static));
@@ -148,7 +168,24 @@ impl Head {
         if version == Version::HTTP_2 {
             join_cookies(&mut headers);
         }
-        Ok(Head { method, uri, headers, is_http2, is_upgrade, awaits_continue })
+        Ok(Head { method, uri, headers, is_http2, is_upgrade, awaits_continue, line: None })
+    }
+
+    /// Undoes the percent-encoding that the proxy has added to the target.
+    pub fn restore_target(&mut self, original: &[u8]) {
+        let original = origin_form(original);
+        let escaped = escape(original);
+        if self.uri.path_and_query().is_none_or(|path| path.as_str().as_bytes() != escaped) {
+            return;
+        }
+        if let Ok(path) = PathAndQuery::try_from(original) {
+            let mut parts = self.uri.clone().into_parts();
+            parts.path_and_query = Some(path);
+            self.uri = Uri::from_parts(parts).expect("One path replaces another.");
+        } else {
+            let line = |target: &[u8]| [self.method.as_str().as_bytes(), target].join(&b' ').into();
+            self.line = Some(Replacement { old: line(&escaped), new: line(original) });
+        }
     }
 
     /// Returns the request of one attempt, without its body.
@@ -157,6 +194,9 @@ impl Head {
         *request.method_mut() = self.method.clone();
         *request.uri_mut() = self.uri.clone();
         *request.headers_mut() = self.headers.clone();
+        if let Some(line) = &self.line {
+            request.extensions_mut().insert(line.clone());
+        }
         request
     }
 }

@@ -6,6 +6,7 @@
 //! any other issuer can write as well.
 
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -68,7 +69,7 @@ pub fn load(folder: &Path, allowed: &[String]) -> Result<(String, Arc<Credential
 /// replaces one file, and a running proxy never reads a certificate with the wrong key.
 ///
 /// # Errors
-/// The name is invalid, or a file cannot be read or written.
+/// The name is invalid, a file is another issuer's, or a file cannot be read or written.
 pub fn issue(authority: &Path, service: &str, days: u32) -> Result<PathBuf, String> {
     check_name(service)?;
     let folder = authority.join(service);
@@ -109,6 +110,12 @@ fn write_certificate(
     if Certificate::parse(&root_der).is_ok_and(|it| it.common_name() != Some(AUTHORITY)) {
         return Err("its ca.pem is another issuer's: issue with that one's tools".into());
     }
+    for name in ["ca.pem", "cert.pem"] {
+        let file = folder.join(name);
+        if file.exists() && !is_issued_by(&fs::read(&file)?, &root_der) {
+            return Err(format!("its {name} is another issuer's: move that file away").into());
+        }
+    }
     let mut own = parameters(service, vec![host(service)], days)?;
     own.use_authority_key_identifier_extension = true;
     own.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -117,6 +124,14 @@ fn write_certificate(
     let own = own.signed_by(&key(&folder.join("key.pem"))?, &Issuer::new(root, root_key))?;
     replace(&folder.join("ca.pem"), &fs::read_to_string(&root_file)?)?;
     Ok(replace(&folder.join("cert.pem"), &own.pem())?)
+}
+
+/// Returns whether a file has certificates, and all of them name this authority as their issuer.
+fn is_issued_by(pem: &[u8], root: &CertificateDer<'_>) -> bool {
+    let Ok(root) = Certificate::parse(root) else { return false };
+    let is_own = |der| Certificate::parse(&der).is_ok_and(|it| it.names_as_issuer(&root));
+    let mut certificates = CertificateDer::pem_slice_iter(pem).peekable();
+    certificates.peek().is_some() && certificates.all(|der| der.is_ok_and(is_own))
 }
 
 fn parameters(
@@ -143,8 +158,10 @@ fn key(file: &Path) -> Result<KeyPair, crate::BoxError> {
 
 /// Writes a private file so that a reader or a crash sees the old content or the new one.
 fn replace(file: &Path, text: &str) -> std::io::Result<()> {
-    let draft = file.with_extension("new");
-    private::write(&draft, text)?;
-    fs::File::open(&draft)?.sync_all()?;
-    fs::rename(&draft, file)
+    let directory = file.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."));
+    let mut draft = tempfile::NamedTempFile::new_in(directory)?;
+    draft.write_all(text.as_bytes())?;
+    draft.as_file().sync_all()?;
+    draft.persist(file)?;
+    fs::File::open(directory)?.sync_all()
 }

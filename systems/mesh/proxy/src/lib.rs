@@ -9,6 +9,7 @@
 //! | `headers` | what an intermediary removes, adds and refuses (RFC 9110 and 9112) |
 //! | `exchange` | the attempts of one request |
 //! | `upload`, `download` | bodies, kept up to a limit so that an attempt can be repeated |
+//! | `target`, `splice` | targets and trailers of HTTP/1.1 that `hyper` does not carry |
 //! | `pool` | connections to one instance |
 //! | `tunnel` | TCP, and connections after an upgrade |
 //! | `identity` | the certificates of services |
@@ -25,6 +26,8 @@ mod port;
 mod problem;
 mod route;
 mod socket;
+mod splice;
+mod target;
 mod trace;
 mod tunnel;
 mod upload;

@@ -18,7 +18,8 @@ use tokio_rustls::{TlsConnector, TlsStream};
 
 use crate::problem::{Problem, cause};
 use crate::route::Settings;
-use crate::socket::{Peer, Socket};
+use crate::socket::Socket;
+use crate::splice::{Replacement, Splice, Spliced};
 use crate::upload::RequestBody;
 use crate::{MAX_HEAD, WINDOW, identity, lock};
 
@@ -30,9 +31,9 @@ const MAX_STREAMS: usize = 100;
 pub struct Pool {
     pub address: SocketAddr,
     /// The idle connections of HTTP/1.1, the most recently used one last.
-    idle: Mutex<Vec<(http1::SendRequest<RequestBody>, Instant)>>,
+    idle: Mutex<Vec<(Http1Sender, Instant)>>,
     /// The connections of HTTP/2. Each lease holds a clone of the `Arc`.
-    shared: Mutex<Vec<Arc<http2::SendRequest<RequestBody>>>>,
+    shared: Mutex<Vec<Arc<http2::SendRequest<Outgoing>>>>,
     /// Held while such a connection is opened, so that a burst of requests opens only one.
     opening: tokio::sync::Mutex<()>,
 }
@@ -45,9 +46,16 @@ pub struct Lease {
     pub is_reused: bool,
 }
 
+type Outgoing = Spliced<RequestBody>;
+
+struct Http1Sender {
+    requests: http1::SendRequest<Outgoing>,
+    splice: Splice,
+}
+
 enum Sender {
-    Http1(http1::SendRequest<RequestBody>),
-    Http2(Arc<http2::SendRequest<RequestBody>>),
+    Http1(Http1Sender),
+    Http2(Arc<http2::SendRequest<Outgoing>>),
 }
 
 impl Pool {
@@ -84,7 +92,7 @@ impl Pool {
 
     pub fn close_idle(&self) {
         lock(&self.idle)
-            .retain(|(sender, since)| !sender.is_closed() && since.elapsed() < MAX_IDLE);
+            .retain(|(sender, since)| !sender.requests.is_closed() && since.elapsed() < MAX_IDLE);
         // One connection stays open, and those for a past peak of load do not.
         let mut is_first = true;
         lock(&self.shared).retain(|it| std::mem::take(&mut is_first) || Arc::strong_count(it) > 1);
@@ -95,7 +103,7 @@ impl Pool {
         loop {
             // One that is too old is closed, so the pool does not grow when it is replaced.
             let (sender, since) = idle.pop()?;
-            if !sender.is_closed() {
+            if !sender.requests.is_closed() {
                 return (since.elapsed() < max_idle).then_some(Sender::Http1(sender));
             }
         }
@@ -121,14 +129,17 @@ impl Pool {
         let failed = |error| self.unreachable("connection_terminated", cause(&error));
         if !is_http2 {
             let mut socket = self.connect(settings, Some(b"http/1.1")).await?;
-            socket.peer = Peer::Http1Instance;
+            let splice = socket.call_http1();
             let socket = TokioIo::new(socket);
             let mut builder = http1::Builder::new();
             builder.max_header_size(MAX_HEAD).max_buf_size(WINDOW as usize);
-            let (sender, connection) = builder.handshake(socket).await.map_err(failed)?;
+            // RFC 9112, 5.1 and 5.2: a proxy repairs both in a response.
+            builder.allow_spaces_after_header_name_in_responses(true);
+            builder.allow_obsolete_multiline_headers_in_responses(true);
+            let (requests, connection) = builder.handshake(socket).await.map_err(failed)?;
             // The request that a connection carries gets its errors.
             tokio::spawn(connection.with_upgrades());
-            return Ok(Sender::Http1(sender));
+            return Ok(Sender::Http1(Http1Sender { requests, splice }));
         }
         let _turn = self.opening.lock().await;
         if let Some(sender) = self.find_shared() {
@@ -177,11 +188,20 @@ impl Lease {
     /// Sends a request, and returns the head of its response.
     pub async fn send(
         &mut self,
-        request: Request<RequestBody>,
+        mut request: Request<RequestBody>,
     ) -> Result<Response<Incoming>, Problem> {
         let result = match &mut self.sender {
-            Sender::Http1(sender) => sender.try_send_request(request).await,
-            Sender::Http2(sender) => (**sender).clone().try_send_request(request).await,
+            Sender::Http1(Http1Sender { requests, splice }) => {
+                if let Some(target) = request.extensions_mut().remove::<Replacement>() {
+                    splice.replace_in_head(target);
+                }
+                let request = request.map(|body| Spliced::new(body, Some(splice.clone())));
+                requests.try_send_request(request).await
+            }
+            Sender::Http2(sender) => {
+                let request = request.map(|body| Spliced::new(body, None));
+                (**sender).clone().try_send_request(request).await
+            }
         };
         result.map_err(|error| self.classify(&error))
     }
@@ -189,19 +209,19 @@ impl Lease {
     /// Returns the connection to its pool, after the whole response.
     pub fn recycle(self) {
         let Lease { pool, sender: Sender::Http1(mut sender), .. } = self else { return };
-        if sender.is_ready() {
+        if sender.requests.is_ready() {
             lock(&pool.idle).push((sender, Instant::now()));
-        } else if !sender.is_closed() {
+        } else if !sender.requests.is_closed() {
             // The response has overtaken the end of its request.
             tokio::spawn(async move {
-                if let Ok(Ok(())) = timeout(MAX_IDLE, sender.ready()).await {
+                if let Ok(Ok(())) = timeout(MAX_IDLE, sender.requests.ready()).await {
                     lock(&pool.idle).push((sender, Instant::now()));
                 }
             });
         }
     }
 
-    fn classify(&self, failure: &TrySendError<Request<RequestBody>>) -> Problem {
+    fn classify(&self, failure: &TrySendError<Request<Outgoing>>) -> Problem {
         let error = failure.error();
         let of_stream = error.source().and_then(|source| source.downcast_ref::<h2::Error>());
         // RFC 9113, 8.7: these two guarantee that the server has not processed the stream.

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hyper::body::Incoming;
@@ -29,9 +29,11 @@ use crate::exchange::Exchange;
 use crate::headers::{self, CALLER, Head, UNSENT};
 use crate::problem::Problem;
 use crate::route::{Protocol, Route};
-use crate::socket::{Peer, Socket};
+use crate::socket::Socket;
+use crate::splice::{Splice, Spliced};
+use crate::target::Targets;
 use crate::upload::Upload;
-use crate::{LOG, MAX_HEAD, WINDOW, identity, trace, tunnel};
+use crate::{LOG, MAX_HEAD, WINDOW, identity, lock, trace, tunnel};
 
 /// The most connections to one port: sixteen callers that each fill a default bulkhead.
 pub const MAX_CONNECTIONS: usize = 16_384;
@@ -63,6 +65,9 @@ struct Client {
     routes: Routes,
     /// The service that its certificate names.
     name: Option<HeaderValue>,
+    targets: Arc<Mutex<Targets>>,
+    /// Only a client of HTTP/1.1 has one.
+    splice: Option<Splice>,
 }
 
 impl Port {
@@ -130,8 +135,10 @@ impl Client {
             _ = stop.changed() => return,
         };
         let Ok(Ok(is_http2)) = is_http2 else { return };
-        socket.peer = if is_http2 { Peer::Other } else { Peer::Http1Client };
-        let (client, socket) = (Arc::new(Client { routes, name }), TokioIo::new(socket));
+        let targets = Arc::<Mutex<Targets>>::default();
+        let splice = if is_http2 { None } else { Some(socket.serve_http1(targets.clone())) };
+        let client = Arc::new(Client { routes, name, targets, splice });
+        let socket = TokioIo::new(socket);
         let service = service_fn(move |request| client.clone().respond(request));
         if is_http2 {
             let mut builder = http2::Builder::new(TokioExecutor::new());
@@ -157,11 +164,12 @@ impl Client {
     async fn respond(
         self: Arc<Client>,
         request: Request<Incoming>,
-    ) -> Result<Response<ResponseBody>, Infallible> {
+    ) -> Result<Response<Spliced<ResponseBody>>, Infallible> {
+        let splice = |body| Spliced::new(body, self.splice.clone());
         let began = Instant::now();
         let mut exchange = match self.begin(request) {
             Ok(exchange) => exchange,
-            Err(problem) => return Ok(problem.response(None)),
+            Err(problem) => return Ok(problem.response(None).map(splice)),
         };
         let route = exchange.route;
         let response = exchange.run().await.unwrap_or_else(|problem| {
@@ -174,11 +182,12 @@ impl Client {
             response
         });
         route.metrics.count_response(response.status(), began.elapsed());
-        Ok(response)
+        Ok(response.map(splice))
     }
 
     fn begin(&self, request: Request<Incoming>) -> Result<Exchange<'_>, Problem> {
         let (mut request, body) = request.into_parts();
+        let original = lock(&self.targets).next_original();
         let host = headers::check(&request)?;
         let route = self.route(host.as_ref())?;
         if headers::is_last_hop(&mut request) {
@@ -188,6 +197,9 @@ impl Client {
         let upgrade = request.extensions.remove::<OnUpgrade>();
         let upload = Upload::of(body, route.settings.retry_buffer);
         let mut head = Head::new(request, host, upload.as_ref(), &route.settings)?;
+        if let Some(original) = original {
+            head.restore_target(&original);
+        }
         if let Some(name) = &self.name {
             head.headers.insert(CALLER, name.clone());
         }

@@ -57,7 +57,7 @@ pub struct Settings {
     pub policy: Policy,
     /// The time for a connection to an instance, with its handshake.
     pub connect_timeout: Duration,
-    /// The time for which a response or a tunnel may stand still.
+    /// The time for which a body or a tunnel may stand still.
     pub idle_timeout: Duration,
     /// The most bytes of a request, and of its response, that are kept for a further attempt.
     pub retry_buffer: usize,

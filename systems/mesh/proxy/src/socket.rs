@@ -2,6 +2,7 @@
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::pin::Pin;
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -11,6 +12,10 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Sleep, sleep};
 use tokio_rustls::TlsStream;
+
+use crate::lock;
+use crate::splice::{Replacement, Splice};
+use crate::target::Targets;
 
 /// The time for which a client of HTTP/1.1 can still get a response after it has closed its half.
 /// A client that has left looks the same, and its request must be cancelled soon.
@@ -43,7 +48,7 @@ type Timer = Option<Pin<Box<Sleep>>>;
 
 /// What is at the other end of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
-pub enum Peer {
+enum Peer {
     /// A client of HTTP/1.1, to which [`HALF_CLOSE_GRACE`] and [`LINGER`] apply.
     Http1Client,
     /// An instance of HTTP/1.1. It may respond and close while an upload goes on (RFC 9112, 9.5).
@@ -60,7 +65,11 @@ pub struct Socket {
     /// Bytes that were read ahead, and are read again.
     ahead: Bytes,
     max_stall: Duration,
-    pub peer: Peer,
+    peer: Peer,
+    targets: Option<Arc<Mutex<Targets>>>,
+    splice: Option<Splice>,
+    /// The replacement that is being written.
+    replacement: Option<Replacement>,
     /// Whether a discarded write has met a reset. The system reports that only once.
     was_reset: bool,
     stall: Timer,
@@ -75,7 +84,42 @@ impl Socket {
         _ = SockRef::from(transport.tcp()).set_tcp_keepalive(&keep_alive);
         let (ahead, peer, was_reset, stall, grace, linger) = Default::default();
         let transport = Box::new(transport);
-        Socket { transport, ahead, max_stall, peer, was_reset, stall, grace, linger }
+        Socket {
+            transport,
+            ahead,
+            max_stall,
+            peer,
+            was_reset,
+            stall,
+            grace,
+            linger,
+            targets: None,
+            splice: None,
+            replacement: None,
+        }
+    }
+
+    /// Prepares for the requests of a client of HTTP/1.1.
+    pub fn serve_http1(&mut self, targets: Arc<Mutex<Targets>>) -> Splice {
+        if let Some(escaped) = lock(&targets).scan(&self.ahead) {
+            self.ahead = escaped.into();
+        }
+        self.peer = Peer::Http1Client;
+        self.targets = Some(targets);
+        self.splice.insert(Splice::default()).clone()
+    }
+
+    /// Prepares for requests to an instance of HTTP/1.1.
+    pub fn call_http1(&mut self) -> Splice {
+        self.peer = Peer::Http1Instance;
+        self.splice.insert(Splice::default()).clone()
+    }
+
+    /// Becomes one end of a tunnel, after an upgrade.
+    pub fn leave_http1(&mut self) {
+        self.peer = Peer::Other;
+        self.targets = None;
+        self.splice = None;
     }
 
     /// Puts bytes back in front of the input.
@@ -86,6 +130,31 @@ impl Socket {
     /// Closes with a reset, so that the other end does not take a broken stream for a whole one.
     pub fn abort(self) {
         _ = SockRef::from(self.transport.tcp()).set_linger(Some(Duration::ZERO));
+    }
+
+    /// Writes the replacement for the beginning of these bytes, if there is one, and returns how
+    /// many of them it stands for.
+    fn poll_replace(
+        &mut self,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<Option<usize>>> {
+        if let (None, Some(splice)) = (&self.replacement, &self.splice) {
+            self.replacement = splice.take(bytes);
+        }
+        while let Some(Replacement { old, new }) = self.replacement.clone() {
+            if new.is_empty() {
+                self.replacement = None;
+                return Poll::Ready(Ok(Some(old.len())));
+            }
+            let poll = Pin::new(&mut self.transport).poll_write(cx, &new);
+            let count = ready!(self.watch(cx, poll, || new.len()))?;
+            if count == 0 {
+                return Poll::Ready(Err(ErrorKind::WriteZero.into()));
+            }
+            self.replacement = Some(Replacement { old, new: new.slice(count..) });
+        }
+        Poll::Ready(Ok(None))
     }
 
     /// Returns the result of a write. If it is discarded, `whole` gives that of a complete one.
@@ -127,7 +196,14 @@ impl AsyncRead for Socket {
             self.ahead.advance(count);
             return Poll::Ready(Ok(()));
         }
+        let start = buffer.filled().len();
         ready!(Pin::new(&mut self.transport).poll_read(cx, buffer))?;
+        let input = &buffer.filled()[start..];
+        if let Some(escaped) = self.targets.as_ref().and_then(|targets| lock(targets).scan(input)) {
+            buffer.set_filled(start);
+            self.ahead = escaped.into();
+            return self.poll_read(cx, buffer);
+        }
         let has_ended = room > 0 && buffer.remaining() == room;
         if has_ended && self.was_reset {
             return Poll::Ready(Err(ErrorKind::ConnectionReset.into()));
@@ -141,12 +217,11 @@ impl AsyncRead for Socket {
 
 impl AsyncWrite for Socket {
     fn poll_write(
-        mut self: Pin<&mut Self>,
+        self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let poll = Pin::new(&mut self.transport).poll_write(cx, bytes);
-        self.watch(cx, poll, || bytes.len())
+        self.poll_write_vectored(cx, &[IoSlice::new(bytes)])
     }
 
     fn poll_write_vectored(
@@ -154,6 +229,11 @@ impl AsyncWrite for Socket {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        if let Some(first) = slices.iter().find(|slice| !slice.is_empty())
+            && let Some(count) = ready!(self.poll_replace(cx, first))?
+        {
+            return Poll::Ready(Ok(count));
+        }
         // One slice is sent with a cheaper system call.
         let poll = match slices {
             [bytes] => Pin::new(&mut self.transport).poll_write(cx, bytes),
@@ -167,6 +247,9 @@ impl AsyncWrite for Socket {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if let Some(splice) = &self.splice {
+            splice.note_flush();
+        }
         match Pin::new(&mut self.transport).poll_flush(cx) {
             // A flush of nothing says nothing about a write that still waits.
             Poll::Ready(Ok(())) => Poll::Ready(Ok(())),

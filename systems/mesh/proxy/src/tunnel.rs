@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use crate::lock;
 use crate::problem::Problem;
 use crate::route::{Place, Route};
-use crate::socket::{Peer, Socket};
+use crate::socket::Socket;
 
 /// The buffer of each direction grows from the first size to the second while reads fill it.
 const BUFFER: (usize, usize) = (4 << 10, 64 << 10);
@@ -88,6 +88,6 @@ async fn socket(upgrade: OnUpgrade) -> Option<Socket> {
     let parts = upgrade.await.ok()?.downcast::<TokioIo<Socket>>().ok()?;
     let mut socket = parts.io.into_inner();
     socket.unread(&parts.read_buf);
-    socket.peer = Peer::Other;
+    socket.leave_http1();
     Some(socket)
 }

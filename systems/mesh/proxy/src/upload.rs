@@ -82,6 +82,11 @@ impl Upload {
         lock(&self.state).progress
     }
 
+    /// Returns whether the whole body has arrived from the client.
+    pub fn has_ended(&self) -> bool {
+        lock(&self.state).has_ended
+    }
+
     pub fn can_replay(&self) -> bool {
         let state = lock(&self.state);
         state.kept.is_some() && !state.progress.has_failed

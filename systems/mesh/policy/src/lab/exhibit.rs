@@ -31,6 +31,8 @@ parameters! {
         reserve: u8 = 1 => [8],
         /// What instances may do: 1 succeed, 2 also fail, 3 also refuse, 4 also disconnect.
         behaviours: u8 = 4,
+        /// Whether a request is refused while every breaker is open.
+        fail_fast: bool = true => [false],
     }
 }
 
@@ -61,8 +63,8 @@ impl Family<Node> for Proxies {
     type Monitor = Guarantees;
     type Workload = Open;
 
-    fn monitor(_: &Lab<Node>) -> Guarantees {
-        Guarantees::default()
+    fn monitor(lab: &Lab<Node>) -> Guarantees {
+        Guarantees::new(lab.own.fail_fast)
     }
 
     fn requests(lab: &Lab<Node>, node: NodeId) -> Vec<Request> {
@@ -102,9 +104,10 @@ impl Exhibit for Node {
     };
     const PINNED: Pinned = Pinned {
         states: &[
-            state_space!(nodes = 3, states = 3_823, depth = 11),
-            state_space!(nodes = 4, settings = "removal=true", states = 173_950),
-            state_space!(nodes = 3, settings = "gets=0 posts=3 behaviours=2", states = 6_324),
+            state_space!(nodes = 3, states = 4_206, depth = 12),
+            state_space!(nodes = 4, settings = "removal=true", states = 196_617),
+            state_space!(nodes = 3, settings = "gets=0 posts=3 behaviours=2", states = 7_937),
+            state_space!(nodes = 3, settings = "fail_fast=false", states = 18_148),
         ],
         steps: &[
             shortest!(
@@ -121,6 +124,12 @@ impl Exhibit for Node {
             shortest!(mutant = "keeps-probe", nodes = 3, steps = 5),
             shortest!(mutant = "leaks-place", nodes = 3, steps = 2),
             shortest!(mutant = "late-success", nodes = 3, steps = 5),
+            shortest!(
+                mutant = "closes-service",
+                nodes = 3,
+                settings = "fail_fast=false",
+                steps = 3
+            ),
         ],
         runs: &[("*", 200)],
         sizes: &[3, 5],
@@ -129,7 +138,8 @@ impl Exhibit for Node {
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Settings { bulkhead, failures, pause, retries, reserve, behaviours } = lab.own;
+        let Settings { bulkhead, failures, pause, retries, reserve, behaviours, fail_fast } =
+            lab.own;
         let policy = Policy {
             timeout: Duration::from_millis(100),
             attempt_timeout: Duration::from_millis(40),
@@ -137,6 +147,7 @@ impl Exhibit for Node {
             retry_reserve: reserve.into(),
             breaker_failures: failures.into(),
             breaker_pause: Duration::from_millis(pause.into()),
+            fail_fast,
             max_requests: bulkhead.into(),
             ..Policy::default()
         };

@@ -15,6 +15,14 @@ use crate::policy::MAX_PROBE;
 pub struct Guarantees {
     pending: BTreeSet<u64>,
     executed: BTreeSet<u64>,
+    /// Whether open breakers may refuse a request.
+    fail_fast: bool,
+}
+
+impl Guarantees {
+    pub fn new(fail_fast: bool) -> Guarantees {
+        Guarantees { fail_fast, ..Guarantees::default() }
+    }
 }
 
 impl Monitor<Request, Indication> for Guarantees {
@@ -28,6 +36,9 @@ impl Monitor<Request, Indication> for Guarantees {
         match *indication {
             Indication::Executed(id) if !self.executed.insert(id) => {
                 Err(format!("{node} executes #{id} a second time, and it is not idempotent."))
+            }
+            Indication::Refused(id, Refusal::Open(_)) if !self.fail_fast => {
+                Err(format!("#{id} is refused, although an instance might serve it."))
             }
             Indication::Refused(id, Refusal::Open(wait)) if wait > MAX_PROBE => {
                 Err(format!("#{id} is refused, and no breaker will admit a probe again."))

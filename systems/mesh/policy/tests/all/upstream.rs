@@ -83,7 +83,8 @@ fn only_an_attempt_that_can_be_repeated_ends_early() {
 
 #[test]
 fn a_probe_without_an_end_is_replaced_and_its_success_still_counts() {
-    let policy = Policy { timeout: UNLIMITED, breaker_failures: 1, ..Policy::default() };
+    let policy =
+        Policy { timeout: UNLIMITED, breaker_failures: 1, fail_fast: true, ..Policy::default() };
     let mut upstream = upstream(policy, 1);
     call(&mut upstream, false, |_| Outcome::Broken);
     let (mut probe, _) = begin(&mut upstream, true, second(2));
@@ -93,4 +94,37 @@ fn a_probe_without_an_end_is_replaced_and_its_success_still_counts() {
     assert!(upstream.attempt(&mut next, second(32)).is_ok());
     upstream.conclude(&mut probe, Outcome::Success, true, second(40));
     assert_eq!(upstream.instances().next().unwrap().breaker.name(), "closed");
+}
+
+#[test]
+fn requests_that_fail_everywhere_never_take_the_service_from_the_others() {
+    use Outcome::{Broken, Error, Success, TimedOut, Unavailable, Unsent};
+    for failure in [Error, Unavailable, Broken, TimedOut, Unsent] {
+        for (count, is_idempotent) in [(1, true), (1, false), (3, true), (3, false)] {
+            let mut upstream = upstream(Policy::default(), count);
+            for _ in 0..30 {
+                call(&mut upstream, is_idempotent, |_| failure);
+            }
+            assert_eq!(call(&mut upstream, is_idempotent, |_| Success).len(), 1, "{failure}");
+        }
+    }
+}
+
+#[test]
+fn instances_that_respond_share_the_load_while_all_breakers_are_open() {
+    let mut upstream = upstream(Policy::default(), 3);
+    for _ in 0..15 {
+        call(&mut upstream, false, |to| if to == 0 { Outcome::TimedOut } else { Outcome::Error });
+    }
+    let chosen = (0..4).flat_map(|_| call(&mut upstream, false, |_| Outcome::Success));
+    assert_eq!(Vec::from_iter(chosen), [1, 2, 1, 2]);
+}
+
+#[test]
+fn a_request_that_every_instance_rejects_counts_once() {
+    let mut upstream = upstream(Policy::default(), 2);
+    for _ in 0..4 {
+        call(&mut upstream, true, |_| Outcome::Unavailable);
+    }
+    assert_eq!(upstream.counters().trips, 0);
 }

@@ -60,7 +60,7 @@ pub struct RouteConfig {
     /// The time for a connection to an instance [default: 2s]
     #[arg(long, value_name = "TIME")]
     connect_timeout: Option<Time>,
-    /// The time for which a response or a tunnel may stand still [default: 5m, and 1h for tcp]
+    /// The time for which a body or a tunnel may stand still [default: 5m, and 1h for tcp]
     #[arg(long, value_name = "TIME")]
     idle_timeout: Option<Time>,
     /// How often an idempotent request is repeated [default: 2]
@@ -81,6 +81,10 @@ pub struct RouteConfig {
     /// The time until an open breaker admits a probe [default: 2s]
     #[arg(long, value_name = "TIME")]
     breaker_pause: Option<Time>,
+    /// Refuse requests while every breaker is open, instead of sending them anyway
+    #[arg(long)]
+    #[serde(default)]
+    fail_fast: bool,
     /// The bulkhead: the most requests and tunnels in flight to the service [default: 1024]
     #[arg(long, value_name = "COUNT")]
     max_requests: Option<u32>,
@@ -203,6 +207,10 @@ impl RouteConfig {
             (&mut policy.max_requests, self.max_requests),
         ] {
             *setting = given.unwrap_or(*setting);
+        }
+        policy.fail_fast = self.fail_fast;
+        if policy.fail_fast && policy.breaker_failures == 0 {
+            return Err("`fail_fast` needs breakers: set `breaker_failures` above 0".into());
         }
         settings.retry_buffer = self.retry_buffer.unwrap_or(settings.retry_buffer);
         Ok(settings)

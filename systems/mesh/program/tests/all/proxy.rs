@@ -46,6 +46,7 @@ fn a_file_is_obeyed_or_refused_with_the_reason() {
         ("[\"gateway\"]", "[]", 2, "`allow` is empty"),
         ("agents =", "# ", 2, "reviews: give the addresses"),
         ("tls = false", "retries = 1", 2, "tcp has no requests"),
+        ("[inbound]", "[inbound]\nfail_fast = true", 2, "`fail_fast` needs breakers"),
         (":9002", ":9001", 2, "can share 127.0.0.1:9001"),
         ("10.0.0.7:5432", "127.0.0.1:9002", 2, "is the proxy itself"),
         ("127.0.0.1:8080", "127.0.0.1:9443", 2, "is the proxy itself"),

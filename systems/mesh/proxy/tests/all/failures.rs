@@ -72,6 +72,7 @@ async fn a_post_is_repeated_only_if_it_was_never_sent() {
 async fn a_pooled_connection_that_closes_opens_no_breaker() {
     let (instance, mut settings) = (Instance::new(), settings(Protocol::Http));
     settings.policy.breaker_failures = 1;
+    settings.policy.fail_fast = true;
     let proxy = Proxy::new(settings, &[instance.address]);
     let mut client = proxy.send(GET).await;
     let (mut server, _) = instance.receive("\r\n\r\n").await;
@@ -88,6 +89,7 @@ async fn a_pooled_connection_that_closes_opens_no_breaker() {
 async fn a_cancelled_probe_frees_its_place_and_its_breaker() {
     let (instance, mut settings) = (Instance::new(), settings(Protocol::Http));
     (settings.policy.breaker_failures, settings.policy.breaker_pause) = (1, Duration::ZERO);
+    settings.policy.fail_fast = true;
     let proxy = Proxy::new(settings, &[instance.address]);
     let mut client = proxy.send(POST).await;
     instance.receive("body").await;
@@ -108,7 +110,10 @@ async fn a_silent_instance_times_out_and_a_broken_client_opens_no_breaker() {
     let (_instances, proxy) = start(|it| it.policy.timeout = Duration::from_millis(50));
     assert_has(&proxy.refusal(GET).await, &["504", "http_response_timeout"]);
 
-    let (_instances, proxy) = start(|settings| settings.policy.breaker_failures = 1);
+    let (_instances, proxy) = start(|settings| {
+        settings.policy.breaker_failures = 1;
+        settings.policy.fail_fast = true;
+    });
     let invalid = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n";
     for _ in 0..3 {
         assert_has(&proxy.refusal(invalid).await, &["400", "incomplete or invalid"]);

@@ -103,3 +103,32 @@ async fn a_request_of_http2_that_http1_would_read_differently_reaches_no_instanc
         }
     }
 }
+
+#[tokio::test]
+async fn a_response_with_a_length_keeps_its_trailers_in_http1() {
+    let instance = Instance::new();
+    let proxy = Proxy::new(settings(Protocol::Http2), &[instance.address]);
+    let mut streams = streams(instance);
+    let mut client = proxy.send(POST).await;
+    let (_request, mut responder) = soon(streams.recv()).await.unwrap();
+    let head = Response::builder().header("content-length", 1).header("trailer", "sum");
+    let mut down = responder.send_response(head.body(()).unwrap(), false).unwrap();
+    down.send_data("a".into(), false).unwrap();
+    down.send_trailers(HeaderMap::from_iter([("sum".parse().unwrap(), 7.into())])).unwrap();
+    assert_has(&client.until("\r\n\r\n").await, &["chunked"]);
+    assert_eq!(client.until("\r\n\r\n").await, "1\r\na\r\n0\r\nsum: 7\r\n\r\n");
+}
+
+#[tokio::test]
+async fn grpc_web_reaches_an_instance_of_http1_with_its_trailers() {
+    let instance = Instance::new();
+    let proxy = Proxy::new(settings(Protocol::Http), &[instance.address]);
+    let request = Request::post("http://shop/").header("content-type", "application/grpc-web");
+    let request = request.header("content-length", 1).header("trailer", "sum").body(()).unwrap();
+    let (_response, mut up) = connect(&proxy).await.send_request(request, false).unwrap();
+    up.send_data("a".into(), false).unwrap();
+    up.send_trailers(HeaderMap::from_iter([("sum".parse().unwrap(), 7.into())])).unwrap();
+    let (mut server, seen) = instance.receive("\r\n\r\n").await;
+    assert!(seen.starts_with("POST / HTTP/1.1") && !seen.contains("content-length"), "{seen}");
+    assert_eq!(server.until("\r\n\r\n").await, "1\r\na\r\n0\r\nsum: 7\r\n\r\n");
+}

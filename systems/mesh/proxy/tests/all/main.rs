@@ -7,3 +7,4 @@ mod http2;
 mod support;
 mod tls;
 mod trace;
+mod transparency;

@@ -68,3 +68,15 @@ async fn a_post_passes_over_a_dead_service_behind_a_living_proxy() {
         client.until("\r\n\r\nsent").await;
     }
 }
+
+#[test]
+fn issuing_replaces_no_file_of_another_issuer() {
+    let foreign = rcgen::generate_simple_self_signed(["shop.test".into()]).unwrap().cert.pem();
+    for (name, is_refused) in [("cert.pem", true), ("ca.pem", true), ("cert.new", false)] {
+        let authority = tempfile::tempdir().unwrap();
+        let file = identity::issue(authority.path(), "shop", 1).unwrap().join(name);
+        std::fs::write(&file, &foreign).unwrap();
+        assert_eq!(identity::issue(authority.path(), "shop", 1).is_err(), is_refused, "{name}");
+        assert_eq!(std::fs::read_to_string(file).unwrap(), foreign);
+    }
+}

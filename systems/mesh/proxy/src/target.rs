@@ -1,0 +1,169 @@
+//! Request targets with bytes that `hyper` refuses, such as the quotes in `/?q={job="web"}`.
+//!
+//! Clients send them, and servers accept them. So the proxy percent-encodes them before `hyper`
+//! reads a request, and keeps the original for the instance. To find the targets, it follows the
+//! framing of the requests. It validates nothing: `hyper` alone decides where a request ends, and
+//! closes the connection after an invalid one.
+
+use std::collections::VecDeque;
+
+use crate::MAX_HEAD;
+
+/// The scanner of the input from one client of HTTP/1.1.
+#[derive(Default)]
+pub struct Targets {
+    part: Part,
+    /// The current target or line so far, up to [`MAX_HEAD`] bytes.
+    text: Vec<u8>,
+    framing: Framing,
+    /// For each request that is not served yet, its target if that was changed.
+    originals: VecDeque<Option<Vec<u8>>>,
+}
+
+/// The part of a request to which the next byte belongs.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+enum Part {
+    #[default]
+    Method,
+    Target,
+    /// The version, or a field of the head.
+    Field,
+    /// This many more bytes of a body, or of a chunk with its line end.
+    Data(u64),
+    ChunkSize,
+    Trailer,
+    /// The rest may be another protocol, and stays as it is.
+    Opaque,
+}
+
+/// What the head of a request says about the bytes after it.
+#[derive(Default)]
+struct Framing {
+    length: u64,
+    is_chunked: bool,
+    is_upgrade: bool,
+}
+
+/// Returns the path and the query of a target, which may begin with a scheme and a host.
+pub fn origin_form(target: &[u8]) -> &[u8] {
+    if target.starts_with(b"/") {
+        return target;
+    }
+    let rest = target.splitn(4, |byte| *byte == b'/').nth(3);
+    rest.map_or(target, |rest| &target[target.len() - rest.len() - 1..])
+}
+
+/// Percent-encodes the bytes that `hyper` may refuse.
+pub fn escape(target: &[u8]) -> Vec<u8> {
+    let mut escaped = Vec::with_capacity(target.len());
+    for byte in target {
+        if needs_escape(byte) {
+            escaped.extend(format!("%{byte:02X}").bytes());
+        } else {
+            escaped.push(*byte);
+        }
+    }
+    escaped
+}
+
+impl Targets {
+    /// Scans the next input. Returns what `hyper` must read instead, if that differs.
+    pub fn scan(&mut self, input: &[u8]) -> Option<Vec<u8>> {
+        let mut changed: Option<Vec<u8>> = None;
+        let mut offset = 0;
+        while offset < input.len() {
+            let is_target = self.part == Part::Target;
+            let length = self.advance(&input[offset..]);
+            let piece = &input[offset..offset + length];
+            if is_target && piece.iter().any(needs_escape) {
+                changed.get_or_insert_with(|| input[..offset].to_vec()).extend(escape(piece));
+            } else if let Some(changed) = &mut changed {
+                changed.extend_from_slice(piece);
+            }
+            offset += length;
+        }
+        changed
+    }
+
+    /// Returns the target of the next request as it was sent, if it was changed.
+    pub fn next_original(&mut self) -> Option<Vec<u8>> {
+        self.originals.pop_front().flatten()
+    }
+
+    /// Consumes the bytes that belong to the current part, and returns their number.
+    fn advance(&mut self, input: &[u8]) -> usize {
+        let delimiter = match self.part {
+            Part::Opaque => return input.len(),
+            Part::Data(left) => {
+                let count = left.min(input.len() as u64);
+                self.part = match left - count {
+                    0 if self.framing.is_chunked => Part::ChunkSize,
+                    0 => Part::Method,
+                    left => Part::Data(left),
+                };
+                return count as usize;
+            }
+            Part::Method | Part::Target => b' ',
+            Part::Field | Part::ChunkSize | Part::Trailer => b'\n',
+        };
+        let end = input.iter().position(|byte| *byte == delimiter);
+        let kept = end.unwrap_or(input.len()).min(MAX_HEAD - self.text.len());
+        self.text.extend_from_slice(&input[..kept]);
+        let Some(end) = end else { return input.len() };
+        self.part = self.finish_part().unwrap_or(Part::Opaque);
+        self.text.clear();
+        end + 1
+    }
+
+    /// Returns the part after the one in `text`, unless that is unknown.
+    fn finish_part(&mut self) -> Option<Part> {
+        let line = self.text.strip_suffix(b"\r").unwrap_or(&self.text);
+        Some(match self.part {
+            Part::Method => Part::Target,
+            Part::Target => {
+                self.originals.push_back(line.iter().any(needs_escape).then(|| line.to_vec()));
+                self.framing = Framing::default();
+                Part::Field
+            }
+            Part::Field if !line.is_empty() => {
+                self.framing.read_field(line)?;
+                Part::Field
+            }
+            Part::Field if self.framing.is_upgrade => Part::Opaque,
+            Part::Field if self.framing.is_chunked => Part::ChunkSize,
+            Part::Field => Part::Data(self.framing.length),
+            Part::ChunkSize => match number(line.split(|byte| *byte == b';').next()?, 16)? {
+                0 => Part::Trailer,
+                size => Part::Data(size.checked_add(b"\r\n".len() as u64)?),
+            },
+            Part::Trailer if line.is_empty() => Part::Method,
+            Part::Trailer => Part::Trailer,
+            Part::Data(_) | Part::Opaque => unreachable!("These parts have no delimiter."),
+        })
+    }
+}
+
+impl Framing {
+    /// Notes a line of the head. Returns `None` if it has an invalid length.
+    fn read_field(&mut self, line: &[u8]) -> Option<()> {
+        let value = |name: &str| {
+            let (start, value) = line.split_at_checked(name.len())?;
+            start.eq_ignore_ascii_case(name.as_bytes()).then(|| value.trim_ascii())
+        };
+        if let Some(length) = value("content-length:") {
+            self.length = number(length, 10)?;
+        }
+        self.is_chunked |= value("transfer-encoding:").is_some();
+        // The proxy never grants an upgrade to HTTP/2.
+        self.is_upgrade |= value("upgrade:").is_some_and(|protocol| protocol != b"h2c");
+        Some(())
+    }
+}
+
+fn needs_escape(byte: &u8) -> bool {
+    matches!(byte, b'"' | b'<' | b'>' | b'`' | 0x80..)
+}
+
+fn number(digits: &[u8], radix: u32) -> Option<u64> {
+    u64::from_str_radix(str::from_utf8(digits.trim_ascii()).ok()?, radix).ok()
+}

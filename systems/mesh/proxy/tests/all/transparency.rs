@@ -1,0 +1,160 @@
+//! Calls that work without a proxy work through it.
+
+use std::time::Duration;
+
+use mesh_proxy::Protocol;
+use model::Random;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::{Instant, sleep};
+
+use crate::support::{GET, Instance, OK, Proxy, assert_has, settings, soon, start};
+
+const UPLOAD: &str = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n";
+const STREAM: &str = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+
+#[tokio::test]
+async fn trailers_pass_both_ways_although_nobody_has_announced_or_requested_them() {
+    let (instance, inner) = start(Protocol::Http);
+    let outer = Proxy::new(settings(Protocol::Http2), &[inner.address]);
+    let mut client = outer.send(GET).await;
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    server.send(OK).await;
+    client.until("done").await;
+    for chunks in ["", "1\r\na\r\n"] {
+        let body = format!("{chunks}0\r\nsum: 1\r\nsum: 2\r\n\r\n");
+        client.send(&format!("{UPLOAD}{body}")).await;
+        server.until("\r\n\r\n").await;
+        assert_eq!(server.until("\r\n\r\n").await, body);
+        server.send(&format!("{STREAM}{body}")).await;
+        client.until("\r\n\r\n").await;
+        assert_eq!(client.until("\r\n\r\n").await, body);
+    }
+}
+
+#[tokio::test]
+async fn data_that_looks_like_the_last_chunk_gets_no_trailers() {
+    let (instance, proxy) = start(Protocol::Http);
+    for (version, expected) in
+        [("1.1", "5\r\n0\r\n\r\n\r\n0\r\nsum: 1\r\n\r\n"), ("1.0", "0\r\n\r\n")]
+    {
+        let close = "Connection: close\r\n\r\n";
+        let mut client = proxy.send(&format!("GET / HTTP/{version}\r\nHost: a\r\n{close}")).await;
+        let (mut server, _) = instance.receive("\r\n\r\n").await;
+        server.send(&format!("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n{close}")).await;
+        client.until("\r\n\r\n").await;
+        server.send("5\r\n0\r\n\r\n\r\n0\r\nsum: 1\r\nContent-Length: 9\r\n\r\n").await;
+        assert_eq!(client.rest().await.unwrap(), expected);
+    }
+}
+
+#[tokio::test]
+async fn every_visible_byte_of_a_target_arrives_unchanged() {
+    let (instance, proxy) = start(Protocol::Http);
+    let bytes = Vec::from_iter((b'!'..=u8::MAX).filter(|byte| !b"#?\x7f".contains(byte)));
+    let line = [b"GET /", &bytes[..], b"?", &bytes, b" HTTP/1.1\r\n"].concat();
+    let mut client = proxy.send("").await;
+    client.0.write_all(&line).await.unwrap();
+    client.send("Host: a\r\n\r\n").await;
+    let mut server = tokio::select! {
+        server = instance.accept() => server,
+        refusal = client.until("\r\n") => panic!("{refusal}"),
+    };
+    let mut seen = vec![0; line.len()];
+    soon(server.0.read_exact(&mut seen)).await.unwrap();
+    assert_eq!(seen, line);
+}
+
+#[tokio::test]
+async fn pipelined_targets_and_bodies_with_quotes_survive_any_division_into_packets() {
+    let body = "\r\n\r\nGET /?\"<> HTTP/1.1\r\n\r\n$";
+    let length = body.len();
+    let framings = [
+        format!("content-LENGTH: {length}\r\n\r\n{body}"),
+        format!("Upgrade: h2c\r\nContent-Length:{length} \n\n{body}\r\n"),
+        format!("Transfer-Encoding: chunked\r\n\r\n{length:X};a\r\n{body}\r\n0\r\nz: \"\r\n\r\n"),
+    ];
+    for mut random in (0..8).map(Random::new) {
+        let (instance, proxy) = start(Protocol::Http);
+        let mut client = proxy.send(GET).await;
+        client.0.set_nodelay(true).unwrap();
+        let (mut server, _) = instance.receive("\r\n\r\n").await;
+        server.send(OK).await;
+        client.until("done").await;
+        let targets = [(); 6].map(|()| ["/?%22", "/?\"", "/<`>"][random.below(3) as usize]);
+        let requests = targets.map(|target| {
+            let host = if random.chance(1, 3) { "http://a" } else { "" };
+            let framing = &framings[random.below(3) as usize];
+            format!("PUT {host}{target} HTTP/1.1\r\nHost: a\r\n{framing}")
+        });
+        for packet in requests.concat().as_bytes().chunks(1 << random.below(10)) {
+            client.0.write_all(packet).await.unwrap();
+            tokio::task::yield_now().await;
+        }
+        for target in targets {
+            let head = tokio::select! {
+                head = server.until("\r\n\r\n") => head,
+                refusal = client.until("\r\n") => panic!("{refusal}"),
+            };
+            assert!(head.starts_with(&format!("PUT {target} HTTP/1.1")), "{target}: {head}");
+            if head.contains("chunked") {
+                assert!(!server.until("z: \"\r\n\r\n").await.contains('%'));
+            } else {
+                assert_eq!(server.until("$").await, body);
+            }
+            server.send(OK).await;
+            client.until("done").await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_response_with_folded_or_padded_fields_is_repaired() {
+    let (instance, proxy) = start(Protocol::Http);
+    let mut client = proxy.send("POST / HTTP/1.1\r\nHost: a\r\n\r\n").await;
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    server.send("HTTP/1.1 204 X\r\nA : 1\r\nB: 2\r\n 3\r\n\r\n").await;
+    assert_has(&client.until("\r\n\r\n").await, &["204", "a: 1\r\n", "b: 2 3\r\n"]);
+}
+
+#[tokio::test]
+async fn the_timeout_begins_at_the_end_of_an_upload() {
+    let instance = Instance::new();
+    let mut settings = settings(Protocol::Http);
+    settings.policy.timeout = Duration::from_millis(20);
+    let proxy = Proxy::new(settings, &[instance.address]);
+    let mut client = proxy.send(&format!("{UPLOAD}1\r\n$\r\n")).await;
+    let (mut server, _) = instance.receive("$").await;
+    // A later request times out while the upload pauses.
+    assert_has(&proxy.refusal(GET).await, &["504"]);
+    client.send("0\r\n\r\n").await;
+    server.until("0\r\n\r\n").await;
+    assert_has(&client.until(".\n").await, &["504"]);
+}
+
+#[tokio::test]
+async fn a_call_is_idle_only_while_both_directions_stand_still() {
+    // On a busy machine, the test itself may stand still for longer than a short limit.
+    for millis in [300, 3_000, 15_000] {
+        if tokio::spawn(upload_until_idle(Duration::from_millis(millis))).await.is_ok() {
+            return;
+        }
+    }
+    panic!("No limit is obeyed.");
+}
+
+async fn upload_until_idle(idle: Duration) {
+    let instance = Instance::new();
+    let mut settings = settings(Protocol::Http);
+    settings.idle_timeout = idle;
+    let proxy = Proxy::new(settings, &[instance.address]);
+    let mut client = proxy.send(UPLOAD).await;
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    server.send(STREAM).await;
+    sleep(idle / 2).await;
+    let moved = Instant::now();
+    client.send("1\r\n$\r\n").await;
+    server.until("$").await;
+    proxy.wait_until_idle().await;
+    assert!(moved.elapsed() >= idle);
+    assert_has(&proxy.refusal(UPLOAD).await, &["408", "stood still"]);
+}
