@@ -1,6 +1,6 @@
 //! The agent: it joins the group, claims its keys, follows the catalogue, and then serves.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -8,12 +8,17 @@ use core::net::IpAddr;
 use core::time::Duration;
 
 use model::{Never, NodeId, Out, Process};
+use protocols_detector::swim;
 
 use crate::catalog::Catalog;
-use crate::gossip::{Gossip, Member};
+use crate::gossip::{Entry, Gossip, Member, State};
 use crate::instance::{Health, Instance};
 use crate::interface::{Change, Input, Mutant, Output, Reply, StoreRequest, StoreResponse, Timer};
 use crate::registry::Registry;
+
+/// The periods that a live agent has to write the instances again that the store has lost: 12 s by
+/// default, for a timeout at each of three nodes, a claim and a write.
+const REPAIR_PERIODS: u64 = 30;
 
 /// The settings of an agent.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -40,6 +45,11 @@ pub struct Agent {
     has_catalog: bool,
     /// The revision of each other agent's guard.
     guards: BTreeMap<String, u64>,
+    /// The agents whose guards say that they have left.
+    departed: BTreeSet<String>,
+    /// The agent and the ID of each instance that the store has lost, with the periods for which it
+    /// stays in the copy.
+    lost: BTreeMap<(String, String), u64>,
     /// Why the last write has failed, and why the catalogue cannot be followed.
     store_problems: [Option<String>; 2],
 }
@@ -72,17 +82,17 @@ impl Process for Agent {
 
     fn request(&mut self, input: Input, out: &mut Out<Self>) {
         match input {
-            Input::Call(call, _) if self.files.is_some() => {
+            Input::Call(call, _) if self.files.is_some() || self.gossip.has_left() => {
                 out.indicate(Output::Reply(call, Reply::NotReady));
             }
             Input::Call(call, command) => self.registry.execute(call, command, out),
             Input::Files(files) if self.files.is_some() => self.files = Some(files),
             Input::Files(files) => self.registry.load(files, out),
             Input::Packet(from, messages) => self.gossip.receive(from, messages, out),
-            Input::List(list) => self.gossip.merge(list, out),
+            Input::List(list) => self.merge(list, out),
             Input::Probed(check, health, why) => self.registry.count_probe(check, health, why, out),
             Input::Store(response) => self.receive(response, out),
-            Input::Leave => self.gossip.leave(out),
+            Input::Leave => self.leave(out),
         }
         self.publish(out);
     }
@@ -92,6 +102,9 @@ impl Process for Agent {
     }
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
+        if timer == Timer::Swim(swim::Timer::Period) && self.has_catalog {
+            self.clean_up(out);
+        }
         match timer {
             Timer::Swim(timer) => self.gossip.timer(timer, out),
             Timer::Nack(number) => self.gossip.send_nack(number, out),
@@ -113,6 +126,8 @@ impl Agent {
             files: Some(Vec::new()),
             has_catalog: false,
             guards: BTreeMap::new(),
+            departed: BTreeSet::new(),
+            lost: BTreeMap::new(),
             store_problems: [None, None],
         }
     }
@@ -150,9 +165,67 @@ impl Agent {
         self.registry.publisher.pending()
     }
 
-    /// Iterates over the instances of a service, healthy or not.
+    /// Returns whether it stops, and the store has not confirmed that yet.
+    pub fn is_leaving(&self) -> bool {
+        self.registry.publisher.is_leaving()
+    }
+
+    /// Returns whether an agent has stopped in good order. Its instances are then in no answer, but
+    /// stay in the store for its return.
+    pub fn has_left(&self, agent: &str) -> bool {
+        match self.gossip.last_state(agent) {
+            Some(State::Left) => true,
+            Some(State::Alive | State::Suspected) => false,
+            Some(State::Failed) | None => self.departed.contains(agent),
+        }
+    }
+
+    /// Returns why it cannot say which of these instances are at least as healthy as `wanted`.
+    ///
+    /// An agent that gossip has never mentioned may be alive. Once the group has had time to find
+    /// this one, an answer may leave such agents out, but not if it would then say "none".
+    pub fn doubt<'a>(
+        &self,
+        instances: impl IntoIterator<Item = Located<'a>>,
+        wanted: Health,
+    ) -> Option<String> {
+        let mut stranger = None;
+        for Located { agent, instance, health, .. } in instances {
+            if health <= wanted && !self.gossip.awaits_list() {
+                return None;
+            }
+            if instance.health() <= wanted && self.is_stranger(agent) {
+                stranger = Some(agent);
+            }
+        }
+        stranger.map(describe_stranger)
+    }
+
+    /// Returns why it cannot stand in for the others: they have instances, and it has met none.
+    pub fn isolation(&self) -> Option<String> {
+        if self.gossip.has_list() {
+            return None;
+        }
+        self.catalog().agents().find(|agent| self.is_stranger(agent)).map(describe_stranger)
+    }
+
+    /// Checks that [`Input::Files`] could register all of these instances.
+    ///
+    /// # Errors
+    /// Returns their conflict with the instances that clients have registered.
+    pub fn check_files(&self, files: &[Instance]) -> Result<(), String> {
+        self.registry.check_files(files)
+    }
+
+    /// Iterates over the services for which [`Agent::locate`] has instances, in lower case.
+    pub fn services(&self) -> impl Iterator<Item = &str> {
+        self.catalog().services().filter(|service| self.locate(service).next().is_some())
+    }
+
+    /// Iterates over the instances of a service, healthy or not, unless their agents have left.
     pub fn locate(&self, service: &str) -> impl Iterator<Item = Located<'_>> + use<'_> {
-        self.catalog().of_service(service).map(|(agent, instance)| {
+        let present = self.catalog().of_service(service).filter(|(agent, _)| !self.has_left(agent));
+        present.map(|(agent, instance)| {
             let member = self.gossip.find(agent);
             let is_alive = member.is_some_and(|(_, state)| state.is_live())
                 || self.mutant == Some(Mutant::IgnoresFailures);
@@ -173,6 +246,68 @@ impl Agent {
             }
             (None, None) => Err(format!("no agent has the name {agent:?}")),
             (_, guard) => Ok(guard.copied().unwrap_or(0)),
+        }
+    }
+
+    fn is_stranger(&self, agent: &str) -> bool {
+        self.gossip.last_state(agent).is_none() && !self.departed.contains(agent)
+    }
+
+    /// Merges a list. It may tell what has become of an agent that is no member any more.
+    fn merge(&mut self, list: Vec<Entry>, out: &mut Out<Self>) {
+        let is_news = list.iter().any(|Entry { member, state, .. }| {
+            self.gossip.find(&member.name).is_none()
+                && self.gossip.last_state(&member.name) != Some(*state)
+                && self.catalog().count(&member.name) > 0
+        });
+        self.gossip.merge(list, out);
+        if is_news {
+            out.indicate(Output::Changed(None));
+        }
+    }
+
+    fn leave(&mut self, out: &mut Out<Self>) {
+        let owns_keys = self.files.is_none() && self.gossip.obstacle().is_none();
+        if owns_keys && self.catalog().count(self.name()) + self.unpublished() > 0 {
+            self.registry.publisher.leave();
+        }
+        self.gossip.leave(out);
+    }
+
+    /// Drops the lost instances whose time is over, and the former members without instances.
+    fn clean_up(&mut self, out: &mut Out<Self>) {
+        let catalog = &mut self.registry.catalog;
+        self.lost.retain(|(agent, id), periods| {
+            *periods -= 1;
+            if *periods == 0 {
+                catalog.set(agent, id, None, |it| out.indicate(Output::Changed(Some(it))));
+            }
+            *periods > 0
+        });
+        self.gossip.retain_former(|agent| catalog.count(agent) > 0);
+    }
+
+    /// Replaces the instances of all other agents. If the guard of a live one has gone back, the
+    /// store has lost data, and that agent is about to write its instances again.
+    fn install_snapshot(&mut self, changes: Vec<Change>) {
+        let old = self.registry.catalog.clone();
+        if self.mutant != Some(Mutant::MergesSnapshot) {
+            self.registry.catalog.keep_only(&self.gossip.me().name);
+        }
+        let old_guards = core::mem::take(&mut self.guards);
+        self.departed.clear();
+        self.apply(changes, |_| {});
+        for agent in old.agents() {
+            let is_live = self.gossip.last_state(agent).is_some_and(State::is_live);
+            let will_repair = is_live && self.guards.get(agent) < old_guards.get(agent);
+            for instance in old.of_agent(agent) {
+                let key = (agent.into(), instance.id.clone());
+                let is_missing = self.catalog().get(agent, &instance.id).is_none();
+                if is_missing && (will_repair || self.lost.contains_key(&key)) {
+                    self.lost.entry(key).or_insert(REPAIR_PERIODS);
+                    self.registry.catalog.set(agent, &instance.id, Some(instance.clone()), |_| {});
+                }
+            }
         }
     }
 
@@ -201,11 +336,7 @@ impl Agent {
                 self.note_problem(0, why, out);
             }
             StoreResponse::Snapshot(revision, changes) => {
-                if self.mutant != Some(Mutant::MergesSnapshot) {
-                    self.registry.catalog.keep_only(&self.gossip.me().name);
-                }
-                self.guards.clear();
-                self.apply(changes, |_| {});
+                self.install_snapshot(changes);
                 // The store may have been replaced while the agent could not follow it.
                 if core::mem::replace(&mut self.has_catalog, true) {
                     self.registry.publisher.observe(u64::MAX);
@@ -215,7 +346,7 @@ impl Agent {
                 out.indicate(Output::Store(StoreRequest::Follow(Some(revision))));
             }
             StoreResponse::Changes(revision, changes) => {
-                self.apply(changes, |service| out.indicate(Output::Changed(Some(service))));
+                self.apply(changes, |service| out.indicate(Output::Changed(service)));
                 out.indicate(Output::Store(StoreRequest::Follow(Some(revision))));
             }
             StoreResponse::Interrupted(why) => {
@@ -225,13 +356,25 @@ impl Agent {
         }
     }
 
-    fn apply(&mut self, changes: Vec<Change>, mut changed: impl FnMut(String)) {
-        for Change { agent, id, instance, revision } in changes {
+    /// Applies changes. `changed` gets the services whose answers may differ, or `None` for all.
+    fn apply(&mut self, changes: Vec<Change>, mut changed: impl FnMut(Option<String>)) {
+        for Change { agent, id, instance, revision, has_left } in changes {
             if agent == self.name() {
                 self.registry.publisher.observe(revision);
-            } else if !id.is_empty() {
-                self.registry.catalog.set(&agent, &id, instance, &mut changed);
-            } else if revision > 0 {
+                continue;
+            }
+            if !id.is_empty() {
+                self.registry.catalog.set(&agent, &id, instance, |service| changed(Some(service)));
+                self.lost.remove(&(agent, id));
+                continue;
+            }
+            if self.departed.remove(&agent) != has_left {
+                changed(None);
+            }
+            if has_left {
+                self.departed.insert(agent.clone());
+            }
+            if revision > 0 {
                 self.guards.insert(agent, revision);
             } else {
                 self.guards.remove(&agent);
@@ -245,4 +388,11 @@ impl Agent {
         }
         self.store_problems[index] = Some(why);
     }
+}
+
+fn describe_stranger(agent: &str) -> String {
+    format!(
+        "this agent does not know whether {agent} is alive: give it a member in --join, or run \
+         `synod-mesh members --remove {agent}` if that one is gone"
+    )
 }

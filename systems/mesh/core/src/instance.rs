@@ -113,6 +113,9 @@ pub enum Target {
         headers: Vec<(String, String)>,
         /// Its body.
         body: String,
+        /// Whether a redirect is a failure. Otherwise the probe follows it.
+        #[serde(default)]
+        refuses_redirects: bool,
     },
 }
 
@@ -212,7 +215,7 @@ impl CheckDefinition {
     fn size(&self) -> usize {
         let target = match &self.kind {
             Kind::Probe { target: Target::Tcp(address), .. } => address.len(),
-            Kind::Probe { target: Target::Http { url, method, headers, body }, .. } => {
+            Kind::Probe { target: Target::Http { url, method, headers, body, .. }, .. } => {
                 let headers = headers.iter().map(|(name, value)| name.len() + value.len() + 8);
                 url.len() + method.len() + body.len() + headers.sum::<usize>()
             }

@@ -30,7 +30,7 @@ pub enum Input {
     Probed(u64, Health, String),
     /// The response to a request for the store. Each request has one.
     Store(StoreResponse),
-    /// The agent is about to stop, and tells the group so.
+    /// The agent is about to stop, and tells the group and the store so.
     Leave,
 }
 
@@ -63,7 +63,7 @@ pub enum Reply {
     NotFound,
     /// The command has no effect, for this reason.
     Invalid(String),
-    /// The command has no effect, because the agent has not read its registrations yet.
+    /// The command has no effect, because the agent has not read its registrations yet, or stops.
     NotReady,
     /// The agent has made the change, and the store has not confirmed it. A restart may undo it.
     Unconfirmed,
@@ -108,6 +108,8 @@ pub enum StoreRequest {
     },
     /// Waits a few seconds for the changes after a revision. Without one, it reads everything.
     Follow(Option<u64>),
+    /// Marks the guard, which must have this revision: the agent has left. A claim clears the mark.
+    Leave(u64),
 }
 
 /// The response to a [`StoreRequest`]. The numbers are revisions of the store.
@@ -138,6 +140,8 @@ pub struct Change {
     pub instance: Option<Instance>,
     /// The revision of the change. It is 0 for the removal of a guard.
     pub revision: u64,
+    /// Whether the key is a guard with the mark of an agent that has left.
+    pub has_left: bool,
 }
 
 /// The timers of an agent.

@@ -46,6 +46,15 @@ pub(crate) struct Publisher {
     /// The content of the write in flight. A claim has none.
     in_flight: Option<Pending>,
     is_timer_set: bool,
+    departure: Option<Departure>,
+}
+
+/// The progress of the last write, which says that the agent has left.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Departure {
+    Due,
+    InFlight,
+    Stored,
 }
 
 impl Publisher {
@@ -82,6 +91,16 @@ impl Publisher {
         self.changed.len() + self.in_flight.as_ref().map_or(0, Pending::len)
     }
 
+    /// Marks the agent as left once the store has all its changes. Nothing is written after that.
+    pub fn leave(&mut self) {
+        self.departure.get_or_insert(Departure::Due);
+    }
+
+    /// Returns whether the store still lacks that mark.
+    pub fn is_leaving(&self) -> bool {
+        matches!(self.departure, Some(Departure::Due | Departure::InFlight))
+    }
+
     /// Notes a change of an own key. One after the agent's last write is somebody else's.
     pub fn observe(&mut self, revision: u64) {
         self.seen = self.seen.max(revision);
@@ -89,7 +108,7 @@ impl Publisher {
 
     /// Sends the next request, unless one is in flight. `own` returns an instance by its ID.
     pub fn publish(&mut self, own: impl Fn(&str) -> Option<Instance>, out: &mut Out<Agent>) {
-        if self.in_flight.is_some() {
+        if self.in_flight.is_some() || self.departure == Some(Departure::Stored) {
             return;
         }
         let Some(guard) = self.guard.filter(|guard| self.seen <= *guard) else {
@@ -110,12 +129,19 @@ impl Publisher {
             self.in_flight = Some(batch);
             let guard = Some(guard).filter(|_| self.mutant != Some(Mutant::NoGuard));
             out.indicate(Output::Store(StoreRequest::Write { guard, changes }));
+        } else if self.departure == Some(Departure::Due) {
+            self.departure = Some(Departure::InFlight);
+            self.in_flight = Some(Pending::new());
+            out.indicate(Output::Store(StoreRequest::Leave(guard)));
         }
     }
 
     /// Ends the request in flight, which has given the guard this revision.
     pub fn succeed(&mut self, revision: u64, out: &mut Out<Agent>) {
         self.guard = Some(revision);
+        if self.departure == Some(Departure::InFlight) {
+            self.departure = Some(Departure::Stored);
+        }
         let batch = self.in_flight.take().unwrap_or_default();
         if !batch.is_empty() && mem::take(&mut self.is_timer_set) {
             self.is_timer_set = self.changed.values().any(|waiting| !waiting.is_empty());
@@ -132,6 +158,9 @@ impl Publisher {
     /// Ends the request in flight, whose outcome is unknown.
     pub fn fail(&mut self) {
         self.guard = None;
+        if self.departure == Some(Departure::InFlight) {
+            self.departure = Some(Departure::Due);
+        }
         for (id, waiting) in self.in_flight.take().unwrap_or_default() {
             self.changed.entry(id).or_default().extend(waiting);
         }

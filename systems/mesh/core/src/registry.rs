@@ -4,6 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use model::Out;
 
@@ -18,6 +19,10 @@ pub const MAX_INSTANCES: usize = 10_000;
 
 /// The beginning of the ID of the check that takes an instance out of service.
 pub const MAINTENANCE: &str = "_service_maintenance:";
+
+/// The least time for which a critical instance stays. It is Consul's, so programs name shorter
+/// ones than they need to start.
+const MIN_CRITICAL: Duration = Duration::from_secs(60);
 
 /// The catalogue, with the instances that this agent owns in it.
 ///
@@ -97,6 +102,23 @@ impl Registry {
         }
     }
 
+    /// Checks that files leave the instances of clients their checks, and room.
+    pub fn check_files(&self, files: &[Instance]) -> Result<(), String> {
+        let ids = BTreeSet::from_iter(files.iter().map(|it| &it.id));
+        let own = self.catalog.of_agent(&self.me);
+        let staying = own.filter(|it| !it.is_from_file && !ids.contains(&it.id));
+        let staying = BTreeSet::from_iter(staying.map(|it| &it.id));
+        if staying.len() + ids.len() > MAX_INSTANCES {
+            return Err(format!("an agent has at most {MAX_INSTANCES} instances"));
+        }
+        for id in files.iter().flat_map(|it| &it.checks).map(|it| &it.definition.id) {
+            if let Some(owner) = self.owner(id).filter(|owner| staying.contains(owner)) {
+                return Err(format!("the check {id:?} belongs to {owner:?}: choose another ID"));
+            }
+        }
+        Ok(())
+    }
+
     /// Replaces the instances that files define.
     pub fn load(&mut self, files: Vec<Instance>, out: &mut Out<Agent>) {
         let ids = BTreeSet::from_iter(files.iter().map(|it| &it.id));
@@ -173,11 +195,16 @@ impl Registry {
         if old.is_none() && self.catalog.count(&self.me) >= MAX_INSTANCES {
             return Err(format!("an agent has at most {MAX_INSTANCES} instances"));
         }
+        let has_moved =
+            old.is_some_and(|old| old.address != instance.address || old.port != instance.port);
         for check in old.into_iter().flat_map(|old| &old.checks) {
             let CheckDefinition { id, kind, .. } = &check.definition;
             match instance.checks.iter_mut().find(|it| it.definition.id == *id) {
                 // A client that registers again and again must not interrupt its own service.
-                Some(new) if new.definition == check.definition => *new = check.clone(),
+                Some(new) if !has_moved || has_same_source(&new.definition.kind, kind) => {
+                    new.health = check.health;
+                    new.output = check.output.clone();
+                }
                 None if keeps_checks || *kind == Kind::Maintenance => {
                     instance.checks.push(check.clone());
                 }
@@ -296,9 +323,21 @@ impl Registry {
     }
 }
 
+/// Returns whether two checks get their results from the same place, whatever their times are.
+fn has_same_source(one: &Kind, other: &Kind) -> bool {
+    match (one, other) {
+        (Kind::Probe { target, .. }, Kind::Probe { target: other, .. }) => target == other,
+        (Kind::Ttl(_), Kind::Ttl(_)) => true,
+        _ => false,
+    }
+}
+
 fn watch_for_expiry(number: u64, check: &CheckDefinition, health: Health, out: &mut Out<Agent>) {
     match check.deregister_after {
-        Some(time) if health == Health::Critical => out.set(Timer::Deregister(number), time..time),
+        Some(time) if health == Health::Critical => {
+            let time = time.max(MIN_CRITICAL);
+            out.set(Timer::Deregister(number), time..time);
+        }
         Some(_) => out.cancel(Timer::Deregister(number)),
         None => {}
     }

@@ -10,10 +10,12 @@ use commands::failure::Failure;
 use commands::file;
 use commands::print::print_notice;
 use commands::service::export::ExportFlags;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::proxy::child;
 use crate::up::loopback;
+
+const SERVICES: [&str; 3] = ["front", "catalog", "reviews"];
 
 /// Each instance that is called: its service, and the distances of its port and of its proxy's from
 /// the base port. Agents and the store leave 4, 5, 8 and 9 of each ten free.
@@ -57,6 +59,12 @@ impl Example<'_> {
         let (definitions, nodes) = (Vec::from_iter(definitions), usize::from(self.0.nodes));
         for node in 0..nodes {
             let path = self.0.data.join(format!("n{node}/services/example.json"));
+            if path.exists() && !is_example(&file::read(&path)?) {
+                if is_wanted {
+                    return Err(file::fail(&path, "the example needs this name: rename the file"));
+                }
+                continue;
+            }
             let own = Vec::from_iter(definitions.iter().skip(node).step_by(nodes));
             let done = match is_wanted {
                 true => node::private::write(&path, format!("{:#}\n", json!({ "services": own }))),
@@ -81,7 +89,7 @@ impl Example<'_> {
             format!("otlp_endpoint = {url}\ntrace_one_in = {count}\n")
         });
         let spans = spans.unwrap_or_default();
-        for name in ["front", "catalog", "reviews"] {
+        for name in SERVICES {
             mesh_proxy::identity::issue(&folder, name, DAYS).map_err(Failure::new)?;
         }
         for (name, own, proxy) in CALLED {
@@ -114,4 +122,12 @@ impl Example<'_> {
     fn address(&self, distance: u16) -> SocketAddr {
         loopback(self.0.base_port + distance)
     }
+}
+
+/// Returns whether a file defines nothing but instances of the example, at any ports.
+fn is_example(text: &str) -> bool {
+    let Ok(file) = serde_json::from_str::<Value>(text) else { return text.is_empty() };
+    let is_own =
+        |it: &Value| SERVICES.iter().any(|name| it["id"] == format!("{name}-{}", it["port"]));
+    file["service"].is_null() && file["services"].as_array().is_some_and(|it| it.iter().all(is_own))
 }

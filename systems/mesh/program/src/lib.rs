@@ -10,6 +10,7 @@ pub mod fuzzing;
 pub mod memberlist;
 mod operator;
 pub mod proxy;
+mod redirect;
 mod up;
 
 use std::process::ExitCode;

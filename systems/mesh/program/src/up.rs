@@ -52,6 +52,14 @@ impl Up {
         self.check_ports()?;
         agent.zone().and(agent.wire())?;
         let program = self.store.is_empty().then(store_program).transpose()?;
+        let first = flags.data.join("n0");
+        let is_used = first.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+        if is_used && !first.join("services").exists() {
+            return Err(file::fail(
+                &flags.data,
+                "it has the data of another system: change --data",
+            ));
+        }
         let number = cluster_file::open(&flags.data, flags.nodes, None)?;
         self.export.pass_down();
         let start = |program: PathBuf| {

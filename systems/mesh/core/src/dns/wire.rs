@@ -16,9 +16,13 @@ pub(super) const ANY: u16 = 255;
 /// The class of the Internet.
 pub(super) const IN: u16 = 1;
 
-/// The largest response over UDP in bytes. With the headers of IPv6 and UDP, it fits into the 1280
-/// bytes that every link carries without fragments.
-pub(super) const MAX_UDP: u16 = 1232;
+/// The size in bytes that a response advertises for UDP. With the headers of IPv6 and UDP, it fits
+/// into the 1280 bytes that every link carries without fragments.
+const ADVERTISED_UDP: u16 = 1232;
+
+/// The largest response over UDP in bytes, for a client that offers as much: about 400 SRV records.
+/// Some load balancers take a truncated response for the whole.
+pub(super) const MAX_UDP: u16 = 16 << 10;
 
 const HEADER: usize = 12;
 const MAX_NAME: usize = 255;
@@ -225,7 +229,7 @@ impl<'a> Response<'a> {
         if let Some(edns) = self.query.edns {
             self.bytes.push(0);
             let flags = u16::from(edns.wants_dnssec) << 15;
-            self.numbers(&[OPT, MAX_UDP, code as u16 >> 4 << 8, flags, 0]);
+            self.numbers(&[OPT, ADVERTISED_UDP, code as u16 >> 4 << 8, flags, 0]);
             self.count(Section::Additional);
         }
         self.bytes

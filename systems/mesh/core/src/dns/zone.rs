@@ -39,6 +39,8 @@ enum Found<'a> {
     Records(Vec<Content>),
     /// These healthy instances, perhaps none.
     Instances(Vec<Located<'a>>),
+    /// Instances whose health the agent does not know.
+    Unknown,
 }
 
 impl Zone {
@@ -106,6 +108,7 @@ impl Zone {
                 (answers, hosts) = self.services(all, turn);
             }
             Some(Found::Instances(all)) => answers = addresses(&all, asked.kind, turn),
+            Some(Found::Unknown) => return Code::ServerFailure,
             None => {}
         }
         let is_asked = |it: &Content| asked.kind == ANY || asked.kind == it.kind();
@@ -182,7 +185,7 @@ fn find_service<'a>(agent: &'a Agent, labels: &[&str]) -> Option<Found<'a>> {
         let tag = labels[..at].join(".");
         select(agent, &labels[at..].join("."), Some(tag.as_str()).filter(|_| at > 0))
     };
-    let below = || ancestor(agent.catalog().services(), &labels.join("."));
+    let below = || ancestor(agent.services(), &labels.join("."));
     (0..labels.len()).find_map(split).or_else(below)
 }
 
@@ -193,8 +196,8 @@ fn find_rfc<'a>(agent: &'a Agent, labels: &[&str]) -> Option<Found<'a>> {
     if !service.is_empty() {
         return select(agent, service.join(".").strip_prefix('_')?, tag);
     }
-    let mut all = agent.catalog().services().flat_map(|it| agent.catalog().of_service(it));
-    let exists = tag.is_none_or(|tag| all.any(|(_, instance)| instance.has_tag(tag)));
+    let mut all = agent.catalog().services().flat_map(|it| agent.locate(it));
+    let exists = tag.is_none_or(|tag| all.any(|it| it.instance.has_tag(tag)));
     exists.then(|| Found::Records(Vec::new()))
 }
 
@@ -204,6 +207,9 @@ fn select<'a>(agent: &'a Agent, service: &str, tag: Option<&str>) -> Option<Foun
     if instances.is_empty() {
         let tags = agent.locate(service).flat_map(|it| &it.instance.tags);
         return ancestor(tags.map(String::as_str), tag?);
+    }
+    if agent.doubt(instances.iter().copied(), Health::Warning).is_some() {
+        return Some(Found::Unknown);
     }
     instances.retain(|it| it.health != Health::Critical);
     Some(Found::Instances(instances))

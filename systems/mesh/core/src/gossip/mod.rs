@@ -42,6 +42,10 @@ const ANNOUNCE: u64 = 10;
 /// The periods for which an agent waits for its seeds before it serves alone.
 const JOIN_PERIODS: u64 = 5;
 
+/// The periods in which a group usually finds a member that has restarted without seeds. Every
+/// other exchange goes to a failed member or a seed.
+const FOUND_PERIODS: u64 = 3 * ANNOUNCE;
+
 /// The periods between two searches for old tombstones.
 const SWEEP_PERIODS: u64 = 64;
 
@@ -63,7 +67,11 @@ pub struct Gossip {
     periods: u64,
     /// Whether it has had another member's list, or has waited long enough for one.
     has_joined: bool,
+    /// Whether it has had another member's list.
+    has_list: bool,
     has_left: bool,
+    /// The last state of former members that have no tombstone here. It is never passed on.
+    former: BTreeMap<String, State>,
     /// The periods for which it still believes that a live member has its name.
     conflict: u64,
 }
@@ -77,7 +85,9 @@ impl Gossip {
             last_ping: 0,
             periods: 0,
             has_joined: settings.seeds.is_empty(),
+            has_list: false,
             has_left: false,
+            former: BTreeMap::new(),
             conflict: 0,
             settings,
         }
@@ -102,6 +112,31 @@ impl Gossip {
     /// Returns the whole list, for an exchange.
     pub fn list(&self) -> Vec<Entry> {
         self.directory.iter().map(|(_, known)| known.entry()).collect()
+    }
+
+    /// Returns the state of a member or a former one, unless nobody has mentioned it.
+    pub(crate) fn last_state(&self, name: &str) -> Option<State> {
+        self.find(name).map(|(_, state)| state).or_else(|| self.former.get(name).copied())
+    }
+
+    /// Forgets the former members whose state no longer matters.
+    pub(crate) fn retain_former(&mut self, matters: impl Fn(&str) -> bool) {
+        self.former.retain(|name, _| matters(name));
+    }
+
+    /// Returns whether it has just started, and its first list may still come.
+    pub(crate) fn awaits_list(&self) -> bool {
+        !self.has_list && self.periods < FOUND_PERIODS
+    }
+
+    /// Returns whether it has ever had another member's list.
+    pub(crate) fn has_list(&self) -> bool {
+        self.has_list
+    }
+
+    /// Returns whether this member has announced its end.
+    pub(crate) fn has_left(&self) -> bool {
+        self.has_left
     }
 
     /// Returns why this member should not act under its name yet.
@@ -172,7 +207,8 @@ impl Gossip {
         if self.has_left {
             return;
         }
-        self.has_joined |= list.iter().any(|entry| entry.member != self.settings.me);
+        self.has_list |= list.iter().any(|entry| entry.member != self.settings.me);
+        self.has_joined |= self.has_list;
         let (mut rumors, mut farewells) = (Vec::new(), Vec::new());
         for entry in list {
             // A failure in a list counts only as a suspicion, but a member knows that it has left.
@@ -239,7 +275,13 @@ impl Gossip {
         let mut belief = Belief { incarnation, status: state.status() };
         let accuser = (state == State::Left).then(|| member.name.clone());
         let Some(node) = self.directory.number(&member.name) else {
-            let node = state.is_live().then(|| self.directory.add(member, incarnation))??;
+            if !state.is_live() {
+                if self.former.len() < MAX_MEMBERS {
+                    self.former.insert(member.name, state);
+                }
+                return None;
+            }
+            let node = self.directory.add(member, incarnation)?;
             return Some(Rumor { node, belief });
         };
         let known = &mut self.directory[node];
@@ -291,6 +333,9 @@ impl Gossip {
         let retention = if is_crowded { SWEEP_PERIODS } else { self.settings.retention };
         let now = self.periods;
         let is_old = |it: &Known| !it.state().is_live() && now - it.since >= retention;
+        for (_, known) in self.directory.iter().filter(|(_, known)| is_old(known)) {
+            self.former.insert(known.member.name.clone(), known.state());
+        }
         if !self.directory.remove(is_old) {
             return;
         }

@@ -91,6 +91,7 @@ impl Display for Message {
                 changes.iter().try_for_each(|(id, it)| write_instance(f, id, it.as_ref()))?;
                 guard.iter().try_for_each(|guard| write!(f, " if guard={guard}"))
             }
+            Message::Request(_, StoreRequest::Leave(at)) => write!(f, "Leave if guard={at}"),
             Message::Request(_, StoreRequest::Follow(None)) => f.write_str("Read"),
             Message::Request(_, StoreRequest::Follow(Some(at))) => write!(f, "Follow {at}"),
             Message::Response(_, StoreResponse::Claimed(guard, instances)) => {

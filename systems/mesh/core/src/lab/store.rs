@@ -38,6 +38,7 @@ impl Store {
                     false => StoreResponse::Failed("the guard has changed".into()),
                 }
             }
+            StoreRequest::Leave(_) => unreachable!("Agents of the lab end only by crashing."),
             StoreRequest::Follow(None) => {
                 StoreResponse::Snapshot(self.revision(), self.current().cloned().collect())
             }
@@ -85,7 +86,7 @@ impl Store {
     ) -> u64 {
         let revision = self.revision() + 1;
         for (id, instance) in [(String::new(), None)].into_iter().chain(changes) {
-            let change = Change { agent: agent.into(), id, instance, revision };
+            let change = Change { agent: agent.into(), id, instance, revision, has_left: false };
             out.save(Record::Change(change.clone()));
             self.log.push(change);
         }

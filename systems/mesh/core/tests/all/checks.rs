@@ -44,7 +44,7 @@ fn an_instance_that_stops_reporting_becomes_critical_and_is_then_removed() {
     let mut driven = Driven::started(&[]);
     driven.register(checked("a", definition.clone()));
     assert_eq!(driven.call(Command::Report("c".into(), Passing, "é".repeat(999))), Reply::Done);
-    assert!(!driven.timers.contains(&Timer::Deregister(1)));
+    assert!(!driven.timers.contains_key(&Timer::Deregister(1)));
     driven.register(checked("a", definition));
     assert_eq!(health(&driven), [Passing], "the same registration keeps the result");
     driven.fire(Timer::Check(1));
@@ -84,4 +84,36 @@ fn files_replace_only_what_files_have_defined() {
     driven.input(Input::Files(vec![instance("old", "", 2)]));
     driven.input(Input::Files(vec![instance("new", "", 3)]));
     assert!(driven.agent.locate("web").map(|it| &it.instance.id).eq(["by-http", "new"]));
+}
+
+#[test]
+fn a_changed_check_keeps_its_result_unless_it_probes_another_process() {
+    let probe = |address: &str, interval| {
+        let kind = Kind::Probe { target: Target::Tcp(address.into()), interval, timeout: SECOND };
+        CheckDefinition::new("c".into(), kind)
+    };
+    let mut driven = Driven::started(&[]);
+    driven.register(checked("a", ttl("c")));
+    driven.call(Command::Report("c".into(), Warning, String::new()));
+    for (port, definition, expected) in [
+        (80, CheckDefinition::new("c".into(), Kind::Ttl(2 * SECOND)), Warning),
+        (81, CheckDefinition { notes: "new".into(), ..ttl("c") }, Warning),
+        (81, probe("a:1", SECOND), Warning),
+        (81, probe("a:2", SECOND), Warning),
+        (82, probe("a:2", 2 * SECOND), Warning),
+        (83, probe("a:3", SECOND), Critical),
+    ] {
+        driven.register(Instance { port, ..checked("a", definition.clone()) });
+        assert_eq!(health(&driven), [expected], "{definition:?}");
+    }
+}
+
+#[test]
+fn a_critical_instance_stays_for_at_least_a_minute() {
+    for (given, expected) in [(5, 60), (90, 90)] {
+        let mut driven = Driven::started(&[]);
+        let deregister_after = Some(given * SECOND);
+        driven.register(checked("a", CheckDefinition { deregister_after, ..ttl("c") }));
+        assert_eq!(driven.timers[&Timer::Deregister(1)], expected * SECOND);
+    }
 }

@@ -102,7 +102,8 @@ fn a_response_is_truncated_only_if_answers_are_missing() {
     for (query, transport, limit, answers, additionals) in [
         (plain.clone(), Transport::Udp, 512, 11, 0),
         (with_edns(plain.clone(), 100, 0), Transport::Udp, 512, 11, 0),
-        (with_edns(plain.clone(), 4096, 0), Transport::Udp, 1232, 25, 6),
+        (with_edns(plain.clone(), 4096, 0), Transport::Udp, 4096, 25, 25),
+        (with_edns(plain.clone(), 1232, 0), Transport::Udp, 1232, 25, 6),
         (plain, Transport::Tcp, 65_535, 25, 25),
     ] {
         let bytes = respond(&driven, &query, transport).unwrap();

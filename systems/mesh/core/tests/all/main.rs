@@ -1,5 +1,6 @@
 //! Tests of the agent's decisions. They form one program, which is linked once.
 
+mod catalog;
 mod checks;
 mod dns;
 mod gossip;

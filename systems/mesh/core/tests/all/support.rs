@@ -1,5 +1,6 @@
 //! An agent that a test drives by hand.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -10,8 +11,8 @@ use model::{Choices, Effect, Out, Process, Random};
 
 pub struct Driven {
     pub agent: Agent,
-    /// The timers that are set.
-    pub timers: Vec<Timer>,
+    /// The timers that are set, with their durations.
+    pub timers: BTreeMap<Timer, Duration>,
     revision: u64,
 }
 
@@ -34,7 +35,7 @@ impl Driven {
     pub fn new(seeds: &[&str]) -> Driven {
         let (me, seeds) = (member("me", 1), seeds.iter().map(|it| it.to_string()).collect());
         let settings = Settings { me, seeds, period: Duration::from_secs(1), retention: 100 };
-        Driven { agent: Agent::new(settings, None), timers: Vec::new(), revision: 0 }
+        Driven { agent: Agent::new(settings, None), timers: BTreeMap::new(), revision: 0 }
     }
 
     pub fn started(seeds: &[&str]) -> Driven {
@@ -48,8 +49,7 @@ impl Driven {
     }
 
     pub fn fire(&mut self, timer: Timer) -> Vec<Output> {
-        assert!(self.timers.contains(&timer), "{timer} is not set");
-        self.timers.retain(|it| *it != timer);
+        assert!(self.timers.remove(&timer).is_some(), "{timer} is not set");
         self.run(|agent, out| agent.timer(timer, out))
     }
 
@@ -72,15 +72,17 @@ impl Driven {
             let response = match effect {
                 Effect::Indicate(Output::Store(request)) => match request {
                     StoreRequest::Claim => StoreResponse::Claimed(self.revision, Vec::new()),
-                    StoreRequest::Write { .. } => StoreResponse::Written(self.revision),
+                    StoreRequest::Write { .. } | StoreRequest::Leave(_) => {
+                        StoreResponse::Written(self.revision)
+                    }
                     StoreRequest::Follow(None) => StoreResponse::Snapshot(0, Vec::new()),
                     StoreRequest::Follow(Some(_)) => continue,
                 },
                 other => {
                     match other {
                         Effect::Indicate(output) => outputs.push(output),
-                        Effect::Set(timer, _) => self.timers.push(timer),
-                        Effect::Cancel(timer) => self.timers.retain(|it| *it != timer),
+                        Effect::Set(timer, time) => _ = self.timers.insert(timer, time.start),
+                        Effect::Cancel(timer) => _ = self.timers.remove(&timer),
                         _ => {}
                     }
                     continue;

@@ -6,7 +6,7 @@
 //! | `/status` | the same as JSON |
 //! | `/metrics` | counts for Prometheus |
 //! | `/livez` | 200 while the agent runs |
-//! | `/readyz`, `/health` | 200 once it answers queries, else 503 with the reason |
+//! | `/readyz`, `/health` | 200 once it answers queries and has met its group, else 503 with the reason |
 
 use std::convert::Infallible;
 use std::fmt::Write;
@@ -49,7 +49,8 @@ pub async fn serve(running: Arc<Running>, port: LimitedPort) {
 }
 
 fn respond(running: &Running, agent: &Agent, path: &str) -> Response<String> {
-    let obstacle = agent.obstacle();
+    let problem = problem(agent);
+    let obstacle = problem.as_deref();
     let readiness = if obstacle.is_some() { 503 } else { 200 };
     match path {
         "/" => {
@@ -69,6 +70,11 @@ fn respond(running: &Running, agent: &Agent, path: &str) -> Response<String> {
     }
 }
 
+/// Returns why the agent is not ready.
+fn problem(agent: &Agent) -> Option<String> {
+    agent.obstacle().map(String::from).or_else(|| agent.isolation())
+}
+
 fn status(agent: &Agent) -> Value {
     let members = agent.gossip().members().map(|(member, state)| {
         let instances = agent.catalog().count(&member.name);
@@ -77,7 +83,7 @@ fn status(agent: &Agent) -> Value {
             "instances": instances,
         })
     });
-    let services = agent.catalog().services().map(|name| {
+    let services = agent.services().map(|name| {
         let count = |health| agent.locate(name).filter(|it| it.health == health).count();
         let [passing, warning, critical] = Health::ALL.map(count);
         json!({ "name": name, "passing": passing, "warning": warning, "critical": critical })
@@ -85,7 +91,7 @@ fn status(agent: &Agent) -> Value {
     json!({
         "system": "mesh",
         "name": agent.name(),
-        "problem": agent.obstacle(),
+        "problem": problem(agent),
         "store_problem": agent.store_problem(),
         "members": Vec::from_iter(members),
         "services": Vec::from_iter(services),
@@ -105,10 +111,10 @@ fn metrics(running: &Running, agent: &Agent) -> String {
     for (name, help, value) in [
         ("dns_queries_total", "The queries of DNS.", counts.queries.load(Relaxed)),
         ("http_requests_total", "The requests of the API.", counts.requests.load(Relaxed)),
-        ("ready", "Whether the agent answers queries.", agent.obstacle().is_none().into()),
+        ("ready", "Whether the agent answers queries.", problem(agent).is_none().into()),
         ("store_up", "Whether the store answers.", agent.store_problem().is_none().into()),
         ("unpublished", "The own instances that the store lacks.", agent.unpublished() as u64),
-        ("services", "The services in the catalogue.", agent.catalog().services().len() as u64),
+        ("services", "The services in the catalogue.", agent.services().count() as u64),
     ] {
         add(name, help, &[(String::new(), value)]);
     }

@@ -125,7 +125,10 @@ impl Running {
 
     /// Reads the files of services again. An invalid one changes nothing.
     pub fn reload(self: &Arc<Self>) -> Result<(), String> {
-        crate::api::files::read(&self.files).map(|files| self.input(Input::Files(files)))
+        let files = crate::api::files::read(&self.files)?;
+        self.read(|agent| agent.check_files(&files))?;
+        self.input(Input::Files(files));
+        Ok(())
     }
 
     fn step(self: &Arc<Self>, handler: impl FnOnce(&mut Agent, &mut Out<Agent>)) {

@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use http_body_util::BodyExt;
 use hyper::client::conn::http1;
-use hyper::header::{CONNECTION, HOST, USER_AGENT};
-use hyper::{Request, StatusCode, Uri};
+use hyper::header::{CONNECTION, HOST, LOCATION, USER_AGENT};
+use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use mesh::{Health, Target};
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout_at};
+
+use crate::redirect;
 
 /// The probes that may run at a time, so that they leave file descriptors to the ports.
 static PLACES: Semaphore = Semaphore::const_new(128);
@@ -18,12 +21,16 @@ static PLACES: Semaphore = Semaphore::const_new(128);
 /// The bytes of a response's body that are read.
 const MAX_BODY: usize = 1024;
 
-type Outcome = Result<(Health, String), Box<dyn Error + Send + Sync>>;
+/// The redirects that one probe follows.
+const MAX_REDIRECTS: usize = 10;
+
+type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
 /// Returns the result of a probe, and its reason.
 pub async fn run(target: &Target, limit: Duration) -> (Health, String) {
     let _place = PLACES.acquire().await;
-    let outcome = tokio::time::timeout(limit, probe(target)).await;
+    let deadline = Instant::now() + limit;
+    let outcome = timeout_at(deadline, probe(target, deadline)).await;
     let outcome = outcome.unwrap_or_else(|_| Err(format!("no response in {limit:?}").into()));
     let (health, why) = outcome.unwrap_or_else(|error| (Health::Critical, error.to_string()));
     match target {
@@ -32,22 +39,55 @@ pub async fn run(target: &Target, limit: Duration) -> (Health, String) {
     }
 }
 
-async fn probe(target: &Target) -> Outcome {
-    let (url, method, headers, body) = match target {
+async fn probe(target: &Target, deadline: Instant) -> Outcome<(Health, String)> {
+    match target {
         Target::Tcp(address) => {
             TcpStream::connect(address).await?;
-            return Ok((Health::Passing, "Success".into()));
+            Ok((Health::Passing, "Success".into()))
         }
-        Target::Http { url, method, headers, body } => (url.parse::<Uri>()?, method, headers, body),
-    };
+        Target::Http { url, method, headers, body, refuses_redirects } => {
+            let mut request = Request::builder().method(method.as_str()).uri(url);
+            for (name, value) in headers {
+                request = request.header(name, value);
+            }
+            let response = fetch(request.body(body.clone())?, *refuses_redirects, deadline).await?;
+            let health = match response.status() {
+                status if status.is_success() => Health::Passing,
+                StatusCode::TOO_MANY_REQUESTS => Health::Warning,
+                _ => Health::Critical,
+            };
+            Ok((health, format!("{} Output: {}", response.status(), response.body())))
+        }
+    }
+}
+
+/// Returns the response after all redirects.
+async fn fetch(
+    mut request: Request<String>,
+    refuses_redirects: bool,
+    deadline: Instant,
+) -> Outcome<Response<String>> {
+    for _ in 0..=MAX_REDIRECTS {
+        let response = send(request.clone(), deadline).await?;
+        let status = response.status();
+        match response.headers().get(LOCATION) {
+            Some(location) if redirect::is_redirect(status) && !refuses_redirects => {
+                redirect::follow(&mut request, status, location.as_bytes())?;
+            }
+            _ => return Ok(response),
+        }
+    }
+    Err(format!("more than {MAX_REDIRECTS} redirects").into())
+}
+
+/// Returns a response with the beginning of its body. The status counts even if the body breaks
+/// off, or has not ended at the deadline.
+async fn send(mut request: Request<String>, deadline: Instant) -> Outcome<Response<String>> {
+    let url = request.uri().clone();
     let authority = url.authority().ok_or("the URL has no host")?;
     // Only `path` supplies the slash that `http://host?query` lacks.
     let path = url.query().map_or(url.path().into(), |query| format!("{}?{query}", url.path()));
-    let mut request = Request::builder().method(method.as_str()).uri(path);
-    for (name, value) in headers {
-        request = request.header(name, value);
-    }
-    let mut request = request.body(body.clone())?;
+    *request.uri_mut() = path.parse()?;
     let usual = [(HOST, authority.as_str()), (USER_AGENT, "synod-mesh"), (CONNECTION, "close")];
     for (name, value) in usual {
         request.headers_mut().entry(name).or_insert(value.parse()?);
@@ -59,16 +99,12 @@ async fn probe(target: &Target) -> Outcome {
         let (head, mut body) = sender.send_request(request).await?.into_parts();
         let mut text = Vec::new();
         while text.len() < MAX_BODY
-            && let Some(frame) = body.frame().await
+            && !redirect::is_redirect(head.status)
+            && let Ok(Some(Ok(frame))) = timeout_at(deadline, body.frame()).await
         {
-            text.extend(frame?.into_data().unwrap_or_default());
+            text.extend(frame.into_data().unwrap_or_default());
         }
-        let health = match head.status {
-            status if status.is_success() => Health::Passing,
-            StatusCode::TOO_MANY_REQUESTS => Health::Warning,
-            _ => Health::Critical,
-        };
-        Ok((health, format!("{} Output: {}", head.status, String::from_utf8_lossy(&text))))
+        Ok(Response::from_parts(head, String::from_utf8_lossy(&text).into_owned()))
     };
     // The exchange reports an error of the connection, and may still read after its end.
     let drive = async {

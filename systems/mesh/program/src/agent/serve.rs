@@ -35,6 +35,9 @@ pub const DNS: u16 = 3;
 /// The time for which a failed member is remembered, and contacted now and then. It is Serf's.
 const RETENTION: Duration = Duration::from_secs(24 * 3600);
 
+/// The time for which a stopping agent waits for the store: a timeout at one node, and a write.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// The maximum number of seeds.
 const MAX_SEEDS: usize = 64;
 
@@ -169,7 +172,7 @@ impl Serve {
             () = reload => {}
         }
         systemd.report_stopping();
-        running.input(Input::Leave);
+        leave(&running).await;
         Ok(())
     }
 
@@ -199,6 +202,22 @@ async fn report_ready(running: Arc<Running>, systemd: Systemd) {
     info!(event = "serving", "has read the catalogue, and answers queries");
     if let Err(error) = systemd.report_ready() {
         warn!("cannot tell systemd that this agent is ready: {error}");
+    }
+}
+
+/// Tells the group and the store that the agent stops.
+async fn leave(running: &Arc<Running>) {
+    running.input(Input::Leave);
+    let confirmed = async {
+        while running.read(Agent::is_leaving) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    if tokio::time::timeout(LEAVE_TIMEOUT, confirmed).await.is_err() {
+        commands::print::print_notice(
+            "the store has not confirmed that this agent leaves: if it does not return, remove it \
+             with `synod-mesh members --remove`",
+        );
     }
 }
 

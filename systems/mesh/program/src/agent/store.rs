@@ -2,7 +2,7 @@
 //!
 //! | key | value |
 //! |---|---|
-//! | `ROOT/AGENT/` | nothing: the agent's guard, of which only the revision counts |
+//! | `ROOT/AGENT/` | the agent's guard: nothing, or `left` after it has stopped in good order |
 //! | `ROOT/AGENT/ID` | `{"format":1,"instance":{...}}` |
 
 use std::path::PathBuf;
@@ -28,6 +28,9 @@ use super::Running;
 
 /// The version of the values.
 pub const FORMAT: u64 = 1;
+
+/// The value of the guard of an agent that has left.
+const LEFT: &[u8] = b"left";
 
 /// The time limit of a request at one node of the store: a few elections.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -120,6 +123,10 @@ pub async fn serve(
                 let written = span.around(pin!(link.write(&name, guard, changes))).await;
                 written.inspect_err(|why| span.fail(why))
             }
+            StoreRequest::Leave(guard) => {
+                let mark = put(running.store.guard(&name), LEFT.into());
+                link.commit(&name, Some(guard), vec![mark]).await
+            }
             StoreRequest::Follow(None) => link.read_all().await,
             StoreRequest::Follow(Some(after)) => link.follow(after).await,
         };
@@ -160,7 +167,9 @@ impl Store {
         let (agent, id) = own.split_once('/').unwrap_or((own, ""));
         let revision =
             if id.is_empty() && pair.version == 0 { 0 } else { pair.mod_revision as u64 };
-        let change = Change { agent: agent.into(), id: id.into(), instance: None, revision };
+        let has_left = id.is_empty() && pair.value == LEFT;
+        let change =
+            Change { agent: agent.into(), id: id.into(), instance: None, revision, has_left };
         if id.is_empty() || pair.version == 0 {
             return (change, None);
         }
@@ -233,8 +242,18 @@ impl<'a> Link<'a> {
             }
         };
         let operations = changes.into_iter().map(operation).chain([put(prefix.clone(), vec![])]);
+        self.commit(agent, guard, operations.collect()).await
+    }
+
+    async fn commit(
+        &mut self,
+        agent: &str,
+        guard: Option<u64>,
+        operations: Vec<Request>,
+    ) -> Result<StoreResponse, String> {
+        let prefix = self.store.guard(agent);
         let guard = guard.map(|revision| (agent, revision));
-        match self.transact(guard, operations.collect(), TIMEOUT).await? {
+        match self.transact(guard, operations, TIMEOUT).await? {
             response if response.succeeded => Ok(StoreResponse::Written(contents(response).0)),
             _ => Err(format!("another writer has changed {prefix}. Has another agent this name?")),
         }

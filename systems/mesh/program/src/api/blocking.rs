@@ -46,13 +46,24 @@ pub async fn query(
     let mut answer = render()?;
     let first = fingerprint(&answer);
     let mut is_known = index != 0 && (first ^ index) & HASH_MASK == 0;
+    let mut doubt = None;
     while is_known && let Ok(change) = timeout_at(deadline, changes.recv()).await {
         let names = change.ok().flatten().zip(view.service());
         if names.is_none_or(|(changed, own)| changed.eq_ignore_ascii_case(own)) {
             changes = changes.resubscribe();
-            answer = render()?;
+            match render() {
+                // The store may announce a new agent a moment before gossip does.
+                Err(refusal @ Refusal(503, _)) => doubt = Some(refusal),
+                result => {
+                    answer = result?;
+                    doubt = None;
+                }
+            }
             is_known = fingerprint(&answer) == first;
         }
+    }
+    if let Some(refusal) = doubt {
+        return Err(refusal);
     }
     let count = running.counts.changes.load(Relaxed).max((index >> HASH_BITS) + 1);
     let index =

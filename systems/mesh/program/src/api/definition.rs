@@ -15,6 +15,8 @@ use serde::de::{self, DeserializeOwned, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 
+use crate::redirect::has_valid_port;
+
 /// The time limit of a probe whose check names none. It is Consul's.
 const USUAL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -108,10 +110,11 @@ fn check(mut fields: Fields, usual_id: String, name: String) -> Result<Check, St
     let thresholds =
         [fields.usual("SuccessBeforePassing")?, fields.usual("FailuresBeforeCritical")?];
     let deregister_after = fields.time("DeregisterCriticalServiceAfter")?;
-    // A probe has no TLS, and follows no redirect.
-    _ = (fields.take::<bool>("TLSSkipVerify")?, fields.take::<bool>("DisableRedirects")?);
+    // A probe has no TLS.
+    fields.take::<bool>("TLSSkipVerify")?;
+    let refuses_redirects = fields.usual("DisableRedirects")?;
     let target = match (fields.take("HTTP")?, fields.take::<String>("TCP")?) {
-        (Some(url), None) => Some(http(url, &mut fields)?),
+        (Some(url), None) => Some(http(url, refuses_redirects, &mut fields)?),
         (None, Some(address)) if address.parse::<node::Address>().is_ok() => {
             Some(Target::Tcp(address))
         }
@@ -133,7 +136,7 @@ fn check(mut fields: Fields, usual_id: String, name: String) -> Result<Check, St
     Ok(Check { definition, health, output: String::new() })
 }
 
-fn http(url: String, fields: &mut Fields) -> Result<Target, String> {
+fn http(url: String, refuses_redirects: bool, fields: &mut Fields) -> Result<Target, String> {
     let is_plain = |it: Uri| {
         let has_host = |it: &str| !it.contains('@') && !it.starts_with(':');
         it.scheme_str() == Some("http") && it.authority().is_some_and(|it| has_host(it.as_str()))
@@ -144,12 +147,7 @@ fn http(url: String, fields: &mut Fields) -> Result<Target, String> {
              of HTTPS with TCP"
         ));
     }
-    // A probe would take an invalid port for a missing one, and check port 80.
-    let has_valid_port = |it: Uri| {
-        let authority = it.authority().map_or("", |it| it.as_str());
-        it.port_u16().is_some() || Some(authority.trim_end_matches(':')) == it.host()
-    };
-    if !url.parse().is_ok_and(has_valid_port) {
+    if !url.parse().is_ok_and(|url| has_valid_port(&url)) {
         return Err(format!("the port of {url:?} is not a number up to 65535"));
     }
     let method: String = fields.take("Method")?.unwrap_or("GET".into());
@@ -163,7 +161,7 @@ fn http(url: String, fields: &mut Fields) -> Result<Target, String> {
             headers.push((name.clone(), value));
         }
     }
-    Ok(Target::Http { url, method, headers, body: fields.usual("Body")? })
+    Ok(Target::Http { url, method, headers, body: fields.usual("Body")?, refuses_redirects })
 }
 
 impl Fields {

@@ -96,6 +96,9 @@ impl<'a> Selection<'a> {
         if let Some(obstacle) = agent.obstacle().filter(|_| needs_catalog) {
             return Err(Refusal(503, obstacle.into()));
         }
+        if let Some(doubt) = self.doubt(agent) {
+            return Err(Refusal(503, doubt));
+        }
         let (catalog, me) = (agent.catalog(), agent.name());
         let it = Renderer { agent, datacenter: running.zone.datacenter() };
         let selected = |service| {
@@ -144,6 +147,22 @@ impl<'a> Selection<'a> {
         })
     }
 
+    /// Returns why the answer depends on an agent whose state and address are unknown.
+    fn doubt(&self, agent: &Agent) -> Option<String> {
+        let wanted = if self.is_passing { Health::Passing } else { Health::Warning };
+        let all = agent.catalog().services().flat_map(|service| agent.locate(service));
+        match self.view {
+            View::Service(name) | View::Health(name) => {
+                agent.doubt(agent.locate(name).filter(|it| self.has_tags(it.instance)), wanted)
+            }
+            View::Node(name) | View::NodeChecks(name) if agent.gossip().find(name).is_none() => {
+                agent.doubt(all.filter(|it| it.agent == name), wanted)
+            }
+            View::State(_) => agent.doubt(all, wanted),
+            _ => None,
+        }
+    }
+
     fn has_tags(&self, instance: &Instance) -> bool {
         self.tags.iter().all(|tag| instance.has_tag(tag))
     }
@@ -159,10 +178,10 @@ impl<'a> Renderer<'a> {
         json!({ "Config": config, "Member": me, "Meta": {} })
     }
 
-    /// Returns the members that have not left, and the agents that have instances.
+    /// Returns the members and the agents that have instances, unless they have left.
     fn nodes(&self) -> BTreeSet<&'a str> {
-        let members = self.agent.gossip().members().filter(|(_, state)| *state != State::Left);
-        members.map(|(it, _)| it.name.as_str()).chain(self.agent.catalog().agents()).collect()
+        let members = self.agent.gossip().members().map(|(it, _)| it.name.as_str());
+        members.chain(self.agent.catalog().agents()).filter(|it| !self.agent.has_left(it)).collect()
     }
 
     fn node(&self, name: &str) -> Value {
@@ -178,7 +197,7 @@ impl<'a> Renderer<'a> {
     fn tags(&self) -> Value {
         let mut services = Map::new();
         for service in self.agent.catalog().services() {
-            let instances = || self.agent.catalog().of_service(service).map(|(_, it)| it);
+            let instances = || self.agent.locate(service).map(|it| it.instance);
             let tags = BTreeSet::from_iter(instances().flat_map(|it| &it.tags));
             services.extend(instances().next().map(|it| (it.service.clone(), json!(tags))));
         }

@@ -1,6 +1,6 @@
 //! Agents as processes, with a real store.
 
-use std::io::{Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -219,6 +219,11 @@ fn a_reload_takes_all_files_or_none() {
     write("b.json", "[]");
     assert_eq!(agent.put("reload", Value::Null), 200);
     agent.expect("", &["new"]);
+    let checked = |name| json!({ "Name": name, "Check": { "CheckID": "c", "TTL": "1h" } });
+    assert_eq!(agent.put("service/register", checked("db")), 200);
+    write("a.json", &checked("web").to_string());
+    assert_eq!(agent.put("reload", Value::Null), 400);
+    agent.expect("", &["new"]);
 }
 
 #[test]
@@ -256,4 +261,109 @@ fn agents_answer_without_their_store_and_fill_an_empty_one_again() {
     let _empty =
         Running::spawn(store_program(), &Vec::from_iter(words.split(' ').map(String::from)));
     Agent::start(&store, "c", &a.join()).expect("passing", &["x"]);
+}
+
+#[test]
+fn a_lone_agent_admits_its_ignorance_and_learns_of_a_departure_from_the_store() {
+    let store = store();
+    let a = Agent::start(&store, "a", "");
+    assert_eq!(a.put("service/register", json!({ "Name": "web" })), 200);
+    let lone = Agent::start(&store, "lone", "");
+    let get = |path: &str| lone.send(&format!("GET /v1/{path}"), "", "");
+    for path in ["health/service/web?passing", "catalog/service/web", "health/state/passing"] {
+        let (status, _, text) = get(path);
+        assert!(status == 503 && text.contains("--join"), "{path}: {status} {text}");
+    }
+    assert_eq!(get("health/service/db").2, "[]");
+    let mut admin = TcpStream::connect(("127.0.0.1", lone.port + 2)).unwrap();
+    write!(admin, "GET /readyz HTTP/1.0\r\n\r\n").unwrap();
+    assert!(std::io::read_to_string(admin).unwrap().contains(" 503 "));
+
+    // An agent gives up on a store that is too slow, and says so.
+    let mut exit = a.process.stop();
+    while format!("{exit:?}").contains("has not confirmed") {
+        exit = Agent::start(&store, "a", "").process.stop();
+    }
+    lone.expect("", &[]);
+    assert_eq!(get("catalog/services").2, "{}");
+    assert_eq!(get("catalog/node/a").2, "null");
+    let _returned = Agent::start(&store, "a", &lone.join());
+    lone.expect("passing", &["web"]);
+}
+
+/// Starts a service whose paths redirect, and returns its URL.
+fn redirecting_service(other: String) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            let head = String::from_iter(lines.take_while(|line| !line.is_empty()));
+            let has_secret = head.contains("secret");
+            let response = match head.split(" HTTP/").next().unwrap() {
+                "POST /a/b" => "307 X\r\nLocation: ../c/./d#e",
+                "POST /c/d" => "303 X\r\nLocation: ?q=a b",
+                "GET /c/d?q=a%20b" if has_secret => &format!("301 X\r\nLocation: {other}/ok"),
+                "GET /ok" if !has_secret => "200 OK\r\nContent-Length: 9",
+                "POST /loop" => "308 X\r\nLocation: /loop",
+                _ => "404 X",
+            };
+            _ = write!(stream, "HTTP/1.1 {response}\r\n\r\n");
+        }
+    });
+    url
+}
+
+#[test]
+fn a_probe_follows_redirects_and_keeps_credentials_from_other_hosts() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    let url = redirecting_service(redirecting_service(String::new()));
+    for (path, is_disabled, status, reason) in [
+        ("/a/b", false, "passing", "200"),
+        ("/a/b", true, "critical", "307"),
+        ("/loop", false, "critical", "redirects"),
+    ] {
+        let check = json!({
+            "HTTP": format!("{url}{path}"), "Method": "POST", "Interval": "1h", "Timeout": "1h",
+            "Header": { "Authorization": ["secret"] }, "DisableRedirects": is_disabled,
+        });
+        assert_eq!(agent.put("service/register", json!({ "Name": reason, "Check": check })), 200);
+        let query = format!("GET /v1/health/checks/{reason}");
+        let check = wait_for("the probe", || {
+            let mut checks: Vec<Value> =
+                serde_json::from_str(&agent.send(&query, "", "").2).ok()?;
+            checks.pop().filter(|check| check["Output"] != "")
+        });
+        assert_eq!(check["Status"], status, "{check}");
+        assert!(check["Output"].to_string().contains(&format!(" {reason}")), "{check}");
+    }
+}
+
+#[test]
+fn up_keeps_a_file_of_services_that_has_the_name_of_its_example() {
+    let store = store();
+    let folder = tempfile::tempdir().unwrap();
+    let up = |expected: &str| {
+        let words = format!(
+            "up --with-parent --nodes=1 --no-example --base-port={} --store={} --data={}",
+            free_ports(1),
+            store.endpoint(0),
+            folder.path().display()
+        );
+        let mut up = Running::spawn(PROGRAM, &Vec::from_iter(words.split(' ').map(String::from)));
+        if expected == "curl" {
+            up.wait_for(expected);
+            up.stop();
+        } else {
+            assert!(up.wait_for_exit().stderr.contains(expected));
+        }
+    };
+    up("curl");
+    let file = folder.path().join("n0/services/example.json");
+    std::fs::write(&file, r#"{"services": [{"name": "web"}]}"#).unwrap();
+    up("curl");
+    assert!(file.exists());
+    std::fs::rename(file.parent().unwrap(), folder.path().join("n0/foreign")).unwrap();
+    up("another system");
 }

@@ -1,0 +1,96 @@
+//! The answers about the instances of other agents.
+
+use mesh::dns::{Transport, Zone};
+use mesh::gossip::{Entry, State};
+use mesh::{Change, Input, StoreResponse, Timer};
+use protocols_detector::swim;
+
+use crate::support::{Driven, instance, member};
+
+const NOERROR: u8 = 0;
+const SERVFAIL: u8 = 2;
+const NXDOMAIN: u8 = 3;
+
+/// Returns a change of the agent `other`. An empty ID stands for its guard.
+fn change(id: &str, revision: u64) -> Change {
+    let instance = (!id.is_empty()).then(|| instance(id, "", 80));
+    Change { agent: "other".into(), id: id.into(), instance, revision, has_left: false }
+}
+
+fn with_remote_instance() -> Driven {
+    let mut driven = Driven::started(&[]);
+    driven.input(Input::Store(StoreResponse::Changes(9, vec![change("", 9), change("x", 9)])));
+    driven
+}
+
+fn hear(driven: &mut Driven, name: &str, incarnation: u32, state: State) {
+    driven.input(Input::List(vec![Entry { member: member(name, 2), incarnation, state }]));
+}
+
+fn pass_periods(driven: &mut Driven, count: usize) {
+    for _ in 0..count {
+        driven.fire(Timer::Swim(swim::Timer::Period));
+    }
+}
+
+/// Returns the code and the number of records for the addresses of `web`.
+fn resolve(driven: &Driven) -> (u8, u8) {
+    let query = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x03web\x07service\x06consul\0\0\x01\0\x01";
+    let zone = Zone::new("consul", "dc1").unwrap();
+    let response = zone.respond(&driven.agent, query, Transport::Udp, 0).unwrap();
+    (response[3] & 15, response[7])
+}
+
+#[test]
+fn an_agent_that_gossip_has_never_mentioned_is_not_taken_for_failed() {
+    for (state, expected) in
+        [(State::Alive, (NOERROR, 1)), (State::Failed, (NOERROR, 0)), (State::Left, (NXDOMAIN, 0))]
+    {
+        let mut driven = with_remote_instance();
+        assert_eq!(resolve(&driven), (SERVFAIL, 0));
+        pass_periods(&mut driven, 100);
+        hear(&mut driven, "third", 1, State::Alive);
+        assert_eq!(resolve(&driven), (SERVFAIL, 0));
+        hear(&mut driven, "other", 1, state);
+        assert_eq!(resolve(&driven), expected);
+    }
+}
+
+#[test]
+fn a_lone_agent_waits_for_its_group_before_it_answers_with_its_own_instances() {
+    let mut driven = with_remote_instance();
+    driven.register(instance("own", "", 80));
+    assert_eq!(resolve(&driven), (SERVFAIL, 0));
+    pass_periods(&mut driven, 30);
+    assert_eq!(resolve(&driven), (NOERROR, 1));
+}
+
+#[test]
+fn instances_leave_with_their_agent_beyond_its_tombstone_and_return_with_it() {
+    let mut driven = with_remote_instance();
+    hear(&mut driven, "other", 1, State::Alive);
+    hear(&mut driven, "other", 1, State::Left);
+    assert_eq!(resolve(&driven), (NXDOMAIN, 0));
+    pass_periods(&mut driven, 130);
+    assert_eq!(driven.agent.gossip().find("other"), None);
+    assert_eq!(resolve(&driven), (NXDOMAIN, 0));
+    hear(&mut driven, "other", 2, State::Alive);
+    assert_eq!(resolve(&driven), (NOERROR, 1));
+}
+
+#[test]
+fn instances_that_the_store_has_lost_stay_until_their_agent_has_had_time_to_write_them() {
+    for is_written in [true, false] {
+        let mut driven = with_remote_instance();
+        hear(&mut driven, "other", 1, State::Alive);
+        for snapshot in [vec![], vec![change("", 1)]] {
+            driven.input(Input::Store(StoreResponse::Snapshot(1, snapshot)));
+            assert_eq!(resolve(&driven), (NOERROR, 1));
+        }
+        if is_written {
+            driven.input(Input::Store(StoreResponse::Changes(2, vec![change("x", 2)])));
+        }
+        pass_periods(&mut driven, 30);
+        assert_eq!(driven.agent.locate("web").count(), usize::from(is_written));
+    }
+}
