@@ -193,3 +193,13 @@ pub fn scan(bytes: &[u8], segment: u64, offset: u64) -> Result<Vec<Stored<'_>>, 
 fn end_of(blocks: &[Stored], offset: u64) -> usize {
     blocks.last().map_or(0, |last| (last.place.offset - offset) as usize + last.bytes.len())
 }
+
+/// Returns whether unreadable bytes at this place look like a block that was written to its end.
+pub(crate) fn looks_whole(bytes: &[u8], segment: u64, offset: u64) -> bool {
+    let Some((header, body)) = bytes.split_at_checked(HEADER_BYTES) else { return false };
+    let place = [segment, offset].map(u64::to_le_bytes).concat();
+    match Header::read(header) {
+        Ok(header) => header.length <= body.len(),
+        Err(_) => header.starts_with(MAGIC) || header[8..].starts_with(&place),
+    }
+}

@@ -7,11 +7,9 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use crate::clocks::rounding;
 use crate::otlp::Span;
 use crate::trace::{Node, Trace};
-
-/// The nanoseconds of a millisecond.
-const MILLISECOND: u64 = 1_000_000;
 
 /// Returns for each span the intervals in which it is on the critical path, in ascending order.
 /// No two intervals of a trace overlap, and they cover its root, if it has only one.
@@ -20,7 +18,7 @@ pub fn of(trace: &Trace) -> Vec<Vec<(u64, u64)>> {
     // The spans without a parent are the children of an imagined one that lasts as long as all.
     let (mut own, mut stack) = (vec![Vec::new(); count + 1], vec![(count, trace.interval())]);
     while let Some((at, (start, end))) = stack.pop() {
-        let latest_end = end.saturating_add(trace.nodes.get(at).map_or(0, rounding));
+        let latest_end = end.saturating_add(trace.nodes.get(at).map_or(0, |it| rounding(&it.span)));
         let is_awaited = |it: &&usize| at == count || is_awaited(&trace.nodes[**it], latest_end);
         let mut awaited = Vec::from_iter(children[at].iter().filter(is_awaited).map(|&child| {
             let node = &trace.nodes[child];
@@ -33,7 +31,7 @@ pub fn of(trace: &Trace) -> Vec<Vec<(u64, u64)>> {
             if from < to && overlap <= tolerance {
                 own[at].extend((to < cursor).then_some((to, cursor)));
                 stack.push((child, (from, to)));
-                (cursor, tolerance) = (from, rounding(&trace.nodes[child]));
+                (cursor, tolerance) = (from, rounding(&trace.nodes[child].span));
             }
         }
         own[at].extend((start < cursor).then_some((start, cursor)));
@@ -41,13 +39,6 @@ pub fn of(trace: &Trace) -> Vec<Vec<(u64, u64)>> {
     }
     own.truncate(count);
     own
-}
-
-/// Returns how much later than its times a span may have happened. OpenTelemetry's SDK for
-/// JavaScript rounds a start down to a millisecond, and adds a precise duration.
-fn rounding(node: &Node) -> u64 {
-    let is_rounded = node.span.start > 0 && node.span.start.is_multiple_of(MILLISECOND);
-    if is_rounded { MILLISECOND - 1 } else { 0 }
 }
 
 /// Returns whether a parent that ends at this time may have waited for a child. A server often ends

@@ -1,4 +1,7 @@
 //! The conditions of a search. A trace matches if one of its spans meets all of them.
+//!
+//! Formats other than OTLP carry the status, the kind and the scope of a span as tags. People
+//! search for those, so these fields also match under the names of their tags.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -6,8 +9,9 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use crate::index::{Extent, Key};
-use crate::otlp::{Origin, Span, Value, attributes};
-use crate::wire::repeated;
+use crate::otlp::{Origin, Span, Value, attributes, spans};
+use crate::schema::{KINDS, STATUS_CODES};
+use crate::wire::{last, repeated};
 
 /// The conditions on a span.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -16,7 +20,7 @@ pub struct Filter {
     pub service: Option<String>,
     /// Its own name.
     pub name: Option<String>,
-    /// Attributes of the span, of one of its events, or of its resource.
+    /// Attributes of the span, of one of its events, of its scope, or of its resource.
     pub attributes: Vec<Attribute>,
     /// Whether its status must be an error.
     pub only_errors: bool,
@@ -49,35 +53,89 @@ impl Filter {
     };
 
     pub(crate) fn may_match(&self, extent: &Extent) -> bool {
+        self.may_be_among(extent.starts, |key| extent.may_have(key))
+    }
+
+    /// Returns whether spans with this range of starts and these keys may have a match.
+    pub(crate) fn may_be_among(&self, starts: (u64, u64), may_have: impl Fn(Key) -> bool) -> bool {
         let service = self.service.as_ref().map(|it| Key::service(it.as_bytes()));
         let name = self.name.as_ref().map(|it| Key::name(it.as_bytes()));
         let keys = [service, name, self.only_errors.then_some(Key::ERROR)];
-        extent.starts.0 <= self.starts.1
-            && self.starts.0 <= extent.starts.1
-            && keys.into_iter().flatten().all(|key| extent.may_have(key))
+        starts.0 <= self.starts.1
+            && self.starts.0 <= starts.1
+            && keys.into_iter().flatten().all(may_have)
     }
 
-    /// Returns the attributes that a span of this resource must have itself, or `None` if the
+    /// Returns the matching spans of an export, each with its index there and its origin.
+    pub(crate) fn select<'a>(&self, export: &'a [u8]) -> Vec<(u64, Origin<'a>, Span<'a>)> {
+        let mut selected = Vec::new();
+        let mut position = None;
+        let mut left = None;
+        for (index, (origin, span)) in (0..).zip(spans(export)) {
+            if position.replace(origin.position) != Some(origin.position) {
+                left = self.left_to_spans(&origin);
+            }
+            let Some(left) = &left else { continue };
+            let span = Span::of(span);
+            if self.matches(&span, left) {
+                selected.push((index, origin, span));
+            }
+        }
+        selected
+    }
+
+    /// Returns the attributes that a span of this origin must have itself, or `None` if the
     /// resource has another service.
-    pub(crate) fn left_to_spans(&self, origin: &Origin) -> Option<Vec<&Attribute>> {
+    fn left_to_spans(&self, origin: &Origin) -> Option<Vec<&Attribute>> {
         let is_other = |name: &String| *name != String::from_utf8_lossy(origin.service);
-        let left = self.attributes.iter().filter(|it| !it.is_in(origin.resource, 1));
+        let left = self.attributes.iter().filter(|it| !it.is_of_origin(origin));
         (!self.service.as_ref().is_some_and(is_other)).then(|| left.collect())
     }
 
     pub(crate) fn matches(&self, span: &Span, left: &[&Attribute]) -> bool {
-        let has = |it: &&Attribute| {
-            it.is_in(span.bytes, 9) || repeated(span.bytes, 11).any(|event| it.is_in(event, 3))
-        };
         (self.starts.0..=self.starts.1).contains(&span.start)
             && (self.duration.0..=self.duration.1).contains(&span.duration())
             && self.name.as_ref().is_none_or(|name| name.as_bytes() == span.name)
             && (!self.only_errors || span.is_error())
-            && left.iter().all(has)
+            && left.iter().all(|attribute| attribute.is_of_span(span))
     }
 }
 
 impl Attribute {
+    fn is_of_origin(&self, origin: &Origin) -> bool {
+        let is_field = match self.key.as_str() {
+            "service.name" => self.text.as_bytes() == origin.service,
+            "otel.scope.name" | "otel.library.name" => self.is_field(origin.scope, 1),
+            "otel.scope.version" | "otel.library.version" => self.is_field(origin.scope, 2),
+            _ => false,
+        };
+        is_field || self.is_in(origin.resource, 1) || self.is_in(origin.scope, 3)
+    }
+
+    fn is_of_span(&self, span: &Span) -> bool {
+        let events = || repeated(span.bytes, 11);
+        let is_named = |names: &[&str], number: u64| {
+            names.get(number as usize).is_some_and(|name| name.eq_ignore_ascii_case(&self.text))
+        };
+        let is_field = match self.key.as_str() {
+            "error" if span.is_error() => self.text == "true",
+            "error" => {
+                self.text == "false" && attributes(span.bytes, 9).all(|(key, _)| key != b"error")
+            }
+            "otel.status_code" => is_named(STATUS_CODES, last(span.status, 3).number()),
+            "otel.status_description" => self.is_field(span.status, 2),
+            "span.kind" => is_named(KINDS, span.kind),
+            "w3c.tracestate" => self.is_field(span.bytes, 3),
+            "event" => events().any(|event| self.is_field(event, 2)),
+            _ => false,
+        };
+        is_field || self.is_in(span.bytes, 9) || events().any(|event| self.is_in(event, 3))
+    }
+
+    fn is_field(&self, message: &[u8], number: u32) -> bool {
+        last(message, number).bytes() == self.text.as_bytes()
+    }
+
     fn is_in(&self, message: &[u8], number: u32) -> bool {
         let mut own = attributes(message, number).filter(|(key, _)| *key == self.key.as_bytes());
         own.any(|(_, value)| match value {

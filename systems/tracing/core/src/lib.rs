@@ -12,6 +12,7 @@
 //! | [`store`], [`index`] | segments with a bound, their recovery, and their Bloom filters |
 //! | [`question`], [`filter`] | what one collector answers |
 //! | [`trace`], [`critical_path`] | the tree of one trace |
+//! | [`search`] | the traces of one page of a search |
 //! | [`overview`] | the results of a search, and the map of services |
 
 #![cfg_attr(not(feature = "lab"), no_std)]
@@ -20,6 +21,7 @@ extern crate alloc;
 
 pub mod batch;
 pub mod block;
+mod clocks;
 pub mod critical_path;
 pub mod draft;
 pub mod filter;
@@ -33,6 +35,7 @@ pub mod otlp;
 pub mod overview;
 pub mod question;
 pub mod schema;
+pub mod search;
 pub mod store;
 pub mod trace;
 pub mod wire;

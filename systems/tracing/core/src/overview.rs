@@ -40,8 +40,11 @@ pub struct Traffic {
     pub errors: usize,
 }
 
-/// Returns the newest `limit` traces among the matches of all collectors. It moves the position of
-/// each collector past the matches that it has used, or to `None` if the collector has no more.
+/// Merges `limit` traces from matches in the order of arrival. A [`Page`](crate::search::Page) has
+/// the newest traces instead.
+///
+/// It moves the position of each collector past the matches that it has used, or to `None` if
+/// the collector has no more.
 pub fn choose(
     answers: &[Answer],
     positions: &mut [Option<Position>],

@@ -24,7 +24,8 @@ use crate::store::file_name;
 pub enum Question {
     /// Asks for the spans of a trace, as an export in [`Answer::bytes`].
     Spans(TraceId),
-    /// Asks for at most this many traces with a matching span before a position.
+    /// Asks for at most this many traces with a matching span before a position, in the order of
+    /// arrival. Only collectors of the first release ask this.
     Matches(Filter, Position, usize),
     /// Asks for the outlines of these traces.
     Outlines(Vec<TraceId>),
@@ -34,6 +35,22 @@ pub enum Question {
     Services,
     /// Asks for whole blocks before a position, in [`Answer::bytes`].
     Blocks(Position),
+    /// Asks for the highest ranks that matching traces may have below a rank, at most this many.
+    /// [`Answer::next`] holds the rank down to which [`Answer::matches`] is complete.
+    Candidates(Filter, Rank, usize),
+    /// Asks for the outlines of the spans that may give these traces their ranks.
+    Anchors(Filter, Vec<TraceId>),
+}
+
+/// The place of a trace in the results of a search, which list the highest first. Its *anchor*
+/// decides: the root if that matches, and otherwise the earliest matching span.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Rank {
+    /// The start of the anchor.
+    pub start: u64,
+    /// The trace, which breaks a tie.
+    pub trace: TraceId,
 }
 
 /// The place of a span: its segment, the offset of its block, and its index in the block.
@@ -45,7 +62,7 @@ pub struct Position(pub u64, pub u64, pub u64);
 pub struct Answer {
     /// An export, or blocks.
     pub bytes: Vec<u8>,
-    /// The newest matching span of each trace.
+    /// Matching spans, the newest first.
     pub matches: Vec<Match>,
     /// The outlines of spans, with repeats.
     pub outlines: Vec<Outline>,
@@ -96,6 +113,30 @@ impl Position {
     pub const NEWEST: Position = Position(u64::MAX, 0, 0);
 }
 
+impl Rank {
+    /// The rank below which a search begins.
+    pub const TOP: Rank = Rank::new(u64::MAX, TraceId(u128::MAX));
+
+    /// Returns the rank of a trace whose anchor starts at this time.
+    pub const fn new(start: u64, trace: TraceId) -> Rank {
+        Rank { start, trace }
+    }
+
+    /// Returns the rank in [`Answer::next`].
+    pub(crate) fn unpack(Position(start, high, low): Position) -> Rank {
+        Rank::new(start, TraceId(u128::from(high) << 64 | u128::from(low)))
+    }
+
+    fn pack(self) -> Position {
+        Position(self.start, (self.trace.0 >> 64) as u64, self.trace.0 as u64)
+    }
+}
+
+/// Returns a key that is least for the anchor among the matching spans of a trace.
+pub(crate) fn anchor_key(parent: SpanId, start: u64) -> (bool, u64) {
+    (parent != SpanId(0), start)
+}
+
 impl Question {
     /// Answers from the files that an index describes. A segment may have been deleted since.
     ///
@@ -113,6 +154,12 @@ impl Question {
             Question::Recent(starts) => scan.recent(*starts)?,
             Question::Services => scan.services(),
             Question::Blocks(before) => scan.blocks(*before)?,
+            Question::Candidates(filter, below, limit) => {
+                scan.candidates(filter, *below, (*limit).clamp(1, MAX_RESULTS))?
+            }
+            Question::Anchors(filter, traces) => {
+                scan.anchors(filter, &traces[..traces.len().min(MAX_RESULTS)])?
+            }
         }
         Ok(scan.answer)
     }
@@ -153,22 +200,12 @@ impl<F: Files> Scan<'_, F> {
         self.visit(before, is_wanted, |scan, block| {
             let export = scan.open(block, &[]);
             let place = |at| Position(block.place.segment, block.place.offset, at);
-            let (mut matches, mut resource, mut left) = (Vec::new(), None, None);
-            for (at, (origin, span)) in (0..).zip(otlp::spans(&export)) {
-                if resource.replace(origin.position.0) != Some(origin.position.0) {
-                    left = filter.left_to_spans(&origin);
-                }
-                let Some(left) = left.as_ref().filter(|_| place(at) < before) else { continue };
-                let span = Span::of(span);
-                if filter.matches(&span, left) {
-                    matches.push(Match {
-                        trace: span.trace,
-                        start: span.start,
-                        position: place(at),
-                    });
-                }
-            }
-            for own in matches.into_iter().rev().filter(|it| found.insert(it.trace)) {
+            let matches = filter.select(&export).into_iter().map(|(at, _, span)| Match {
+                trace: span.trace,
+                start: span.start,
+                position: place(at),
+            });
+            for own in matches.rev().filter(|it| it.position < before && found.insert(it.trace)) {
                 if scan.answer.matches.len() >= limit.min(MAX_RESULTS) {
                     scan.answer.next = Some(place(own.position.2 + 1));
                     return false;
@@ -179,6 +216,86 @@ impl<F: Files> Scan<'_, F> {
             scan.answer.next = (scanned >= MAX_SCAN_BYTES).then(|| place(0));
             scan.answer.next.is_none()
         })
+    }
+
+    /// Reads extents in the order of their last starts, until none can have a higher rank.
+    fn candidates(&mut self, filter: &Filter, below: Rank, limit: usize) -> Result<(), Error> {
+        let mut best = BTreeMap::<Rank, Match>::new();
+        let floor = |best: &BTreeMap<Rank, Match>| {
+            if best.len() < limit { None } else { best.keys().next().copied() }
+        };
+        // The bytes read to find enough candidates, and then to rule out better ones.
+        let mut searched = 0;
+        let mut verified = 0;
+        for (segment, extent) in by_last_start(self.index, filter, below) {
+            let ceiling = Rank::new(extent.starts.1.saturating_add(1), TraceId(0));
+            let lowest = floor(&best);
+            if lowest.is_some_and(|lowest| extent.starts.1 < lowest.start) {
+                break;
+            }
+            if verified >= MAX_SCAN_BYTES {
+                self.answer.is_cut = true;
+                break;
+            }
+            if searched >= MAX_SCAN_BYTES {
+                best = best.split_off(&ceiling);
+                self.answer.next = Some(ceiling.pack());
+                break;
+            }
+            let mut bytes = 0;
+            self.visit_extent(segment, extent, |scan, block| {
+                let (first, last) = block.summary.starts;
+                let is_too_old = floor(&best).is_some_and(|lowest| last < lowest.start);
+                let mut export = Vec::new();
+                if first <= below.start && !is_too_old {
+                    export = scan.open_if_matching(block, filter, &[]);
+                }
+                bytes += export.len().max(block.bytes.len());
+                for (at, _, Span { trace, start, .. }) in anchors_in(&export, filter) {
+                    let rank = Rank::new(start, trace);
+                    if rank < below {
+                        let position = Position(segment, block.place.offset, at);
+                        best.insert(rank, Match { trace, start, position });
+                    }
+                    if best.len() > limit {
+                        best.pop_first();
+                    }
+                }
+                true
+            })?;
+            if lowest.is_some() {
+                verified += bytes;
+            } else if ceiling < below {
+                // An extent that reaches above `below` is free, so that each page makes progress.
+                searched += bytes;
+            }
+        }
+        self.answer.next = self.answer.next.or(floor(&best).map(Rank::pack));
+        self.answer.matches = best.into_values().rev().collect();
+        Ok(())
+    }
+
+    fn anchors(&mut self, filter: &Filter, traces: &[TraceId]) -> Result<(), Error> {
+        let keys = Vec::from_iter(traces.iter().map(|trace| Key::trace(*trace)));
+        let mut least = BTreeMap::from_iter(traces.iter().map(|trace| (*trace, None)));
+        let mut anchors = BTreeMap::new();
+        let is_wanted = |extent: &Extent| {
+            filter.may_match(extent) && keys.iter().any(|key| extent.may_have(*key))
+        };
+        self.visit(Position::NEWEST, is_wanted, |scan, block| {
+            let export = scan.open_if_matching(block, filter, &keys);
+            for (_, origin, span) in anchors_in(&export, filter) {
+                let Some(least) = least.get_mut(&span.trace) else { continue };
+                let key = anchor_key(SpanId::of(span.parent), span.start);
+                if least.is_none_or(|least| key < least) {
+                    *least = Some(key);
+                    anchors.insert(span.trace, scan.outline(&origin, &span));
+                }
+            }
+            true
+        })?;
+        self.answer.outlines = anchors.into_values().collect();
+        Ok(())
     }
 
     /// Once the answer is full, each trace still gets its share, so that a giant hides no other.
@@ -251,21 +368,33 @@ impl<F: Files> Scan<'_, F> {
             let is_before = |offset| Position(segment.number, offset, 0) < before;
             let extents = segment.extents.iter().rev();
             for extent in extents.filter(|it| is_before(it.offset) && is_wanted(it)) {
-                let name = file_name(segment.number);
-                let bytes = match self.files.read(&name, extent.offset, extent.length as usize) {
-                    Err(Error::Missing) => break,
-                    bytes => bytes?,
+                let take_earlier = |scan: &mut Self, block: &Stored| {
+                    !is_before(block.place.offset) || take(scan, block)
                 };
-                let blocks = block::scan(&bytes, segment.number, extent.offset).unwrap_or_default();
-                let intact: usize = blocks.iter().map(|block| block.bytes.len()).sum();
-                self.answer.damaged += extent.length - intact as u64;
-                let mut earlier = blocks.iter().rev().filter(|it| is_before(it.place.offset));
-                if !earlier.all(|block| take(self, block)) {
+                if !self.visit_extent(segment.number, extent, take_earlier)? {
                     return Ok(());
                 }
             }
         }
         Ok(())
+    }
+
+    /// Does the same for one extent. Returns whether `take` wants more.
+    fn visit_extent(
+        &mut self,
+        segment: u64,
+        extent: &Extent,
+        mut take: impl FnMut(&mut Self, &Stored) -> bool,
+    ) -> Result<bool, Error> {
+        let name = file_name(segment);
+        let bytes = match self.files.read(&name, extent.offset, extent.length as usize) {
+            Err(Error::Missing) => return Ok(true),
+            bytes => bytes?,
+        };
+        let blocks = block::scan(&bytes, segment, extent.offset).unwrap_or_default();
+        let intact: usize = blocks.iter().map(|block| block.bytes.len()).sum();
+        self.answer.damaged += extent.length - intact as u64;
+        Ok(blocks.iter().rev().all(|block| take(self, block)))
     }
 
     /// Returns the export in a block. It is empty if there are keys, and the block has none.
@@ -280,7 +409,22 @@ impl<F: Files> Scan<'_, F> {
         })
     }
 
+    /// Does the same, unless the summary of the block rules a match out.
+    fn open_if_matching(&mut self, block: &Stored, filter: &Filter, keys: &[Key]) -> Vec<u8> {
+        let has = |key: Key| block.summary.keys.binary_search(&key.0).is_ok();
+        if filter.may_be_among(block.summary.starts, has) {
+            self.open(block, keys)
+        } else {
+            Vec::new()
+        }
+    }
+
     fn add_outline(&mut self, origin: &Origin, span: &Span) {
+        let outline = self.outline(origin, span);
+        self.answer.outlines.push(outline);
+    }
+
+    fn outline(&mut self, origin: &Origin, span: &Span) -> Outline {
         let name = &span.name[..span.name.len().min(MAX_OUTLINE_NAME_BYTES)];
         let [service, name] = [origin.service, name].map(|bytes| {
             let text = String::from_utf8_lossy(bytes);
@@ -293,7 +437,28 @@ impl<F: Files> Scan<'_, F> {
         let Span { trace, id, start, .. } = *span;
         let (parent, duration, is_error) =
             (SpanId::of(span.parent), span.duration(), span.is_error());
-        let outline = Outline { trace, id, parent, start, duration, service, name, is_error };
-        self.answer.outlines.push(outline);
+        Outline { trace, id, parent, start, duration, service, name, is_error }
     }
+}
+
+/// Returns the extents that may have a match below a rank, with their segments, the latest first.
+fn by_last_start<'a>(index: &'a Index, filter: &Filter, below: Rank) -> Vec<(u64, &'a Extent)> {
+    let mut extents = Vec::new();
+    for segment in index.segments().rev() {
+        for extent in segment.extents.iter().rev() {
+            if extent.starts.0 <= below.start && filter.may_match(extent) {
+                extents.push((segment.number, &**extent));
+            }
+        }
+    }
+    extents.sort_by_key(|(_, extent)| core::cmp::Reverse(extent.starts.1));
+    extents
+}
+
+/// Returns the span of each trace that would be its anchor if there were only this export.
+fn anchors_in<'a>(export: &'a [u8], filter: &Filter) -> Vec<(u64, Origin<'a>, Span<'a>)> {
+    let mut spans = filter.select(export);
+    spans.sort_by_cached_key(|(_, _, it)| (it.trace, anchor_key(SpanId::of(it.parent), it.start)));
+    spans.dedup_by_key(|(_, _, span)| span.trace);
+    spans
 }

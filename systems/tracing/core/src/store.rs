@@ -36,6 +36,8 @@ pub struct Store {
     mutant: Option<Mutant>,
     /// The bytes of a torn commit that recovery has discarded.
     pub discarded: u64,
+    /// The same bytes if they may have been acknowledged, and damaged later.
+    pub suspect: u64,
 }
 
 /// The reason why a store cannot be opened.
@@ -102,7 +104,7 @@ impl Store {
             files.create(&file_name(1))?;
             numbers.push(1);
         }
-        let mut store = Store { index: Index::default(), bounds, mutant, discarded: 0 };
+        let mut store = Store { index: Index::default(), bounds, mutant, discarded: 0, suspect: 0 };
         for (at, &number) in numbers.iter().enumerate() {
             report(at, numbers.len());
             let segment = store.recover(files, number, at + 1 == numbers.len())?;
@@ -213,6 +215,10 @@ impl Store {
         if is_newest && self.mutant != Some(Mutant::KeepsTornWrite) {
             let intact = end_of_last_commit(&blocks);
             self.discarded = end - intact;
+            let has_later = blocks.last().is_some_and(|last| last.place.offset > intact);
+            if has_later || block::looks_whole(&bytes[intact as usize..], number, intact) {
+                self.suspect = self.discarded;
+            }
             end = intact;
             files.truncate(&name, end)?;
         }

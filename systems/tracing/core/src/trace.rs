@@ -7,6 +7,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use crate::Mutant;
+use crate::clocks::{self, Reading};
 use crate::id::SpanId;
 use crate::otlp::{self, Origin, Span, text_attribute};
 
@@ -171,37 +172,23 @@ impl<'a> Trace<'a> {
         self.nodes = arranged;
     }
 
-    /// Moves the spans whose times cannot be true, with their descendants on the same host (Dapper
-    /// §2.1: a client sends a call before the server receives it). Returns whether any has moved.
+    /// Moves the spans of hosts whose clocks differ. Returns whether any has moved.
     fn adjust_clocks(&mut self) -> bool {
-        let clocks = Vec::from_iter(self.resources.iter().map(|origin| {
+        let mut hosts = BTreeMap::new();
+        let clocks = Vec::from_iter(self.resources.iter().enumerate().map(|(at, origin)| {
             let names: [&[u8]; 2] = [b"host.id", b"host.name"];
-            names.into_iter().find_map(|name| text_attribute(origin.resource, name))
+            let host = names.into_iter().find_map(|name| text_attribute(origin.resource, name));
+            host.map_or(at, |host| *hosts.entry(host).or_insert(at))
         }));
-        for at in 0..self.nodes.len() {
-            let (earlier, later) = self.nodes.split_at_mut(at);
-            let child = &mut later[0];
-            let Some(parent) = child.parent.map(|parent| &earlier[parent]) else { continue };
-            let [own, other] = [child.resource, parent.resource].map(|at| clocks[at]);
-            let has_same_clock = child.resource == parent.resource || own.is_some() && own == other;
-            child.shift = if has_same_clock { parent.shift } else { estimate_shift(parent, child) };
+        let readings = Vec::from_iter(self.nodes.iter().map(|node| Reading {
+            span: &node.span,
+            clock: clocks[node.resource],
+            parent: node.parent,
+        }));
+        let shifts = clocks::shifts(&readings);
+        for (node, shift) in self.nodes.iter_mut().zip(shifts) {
+            node.shift = shift;
         }
         self.nodes.iter().any(|node| node.shift != 0)
     }
-}
-
-/// Returns 0 if the times of a child on another host are plausible. Otherwise it assumes, as
-/// Cristian's algorithm does, that the request and the response take equally long.
-fn estimate_shift(parent: &Node, child: &Node) -> i128 {
-    let (own, other) = (child.span, parent.span);
-    let slack = other.duration().checked_sub(own.duration());
-    let is_early = own.start < parent.start();
-    // A client that has failed may have stopped waiting.
-    let was_awaited = own.kind == Span::SERVER && other.kind == Span::CLIENT && !other.is_error();
-    let is_late = was_awaited && slack.is_some() && own.start + own.duration() / 2 > parent.end();
-    if !is_early && !is_late {
-        return 0;
-    }
-    let delay = slack.filter(|_| own.kind != Span::CONSUMER).unwrap_or(0) / 2;
-    i128::from(parent.start()) + i128::from(delay) - i128::from(own.start)
 }

@@ -46,6 +46,8 @@ pub struct Collector {
     room: Arc<Semaphore>,
     readers: Workers,
     shared: Arc<Shared>,
+    /// The bytes that this start has cut off, although they may have been acknowledged.
+    suspect: u64,
     /// The spans that were invalid.
     pub rejected: AtomicU64,
     /// The exports that were refused as a whole.
@@ -90,10 +92,8 @@ impl Collector {
         gate: Option<Gate>,
         failed: tokio::sync::mpsc::UnboundedSender<Failure>,
     ) -> std::result::Result<Collector, Failure> {
+        check_is_not_foreign(path)?;
         let folder_lock = node::log::lock(path).map_err(|why| Failure::new(why.to_string()))?;
-        if node::log::has_log(path) {
-            return Err(file::fail(path, "it has the data of another system: change --data"));
-        }
         let (mut folder, mut progress) = (Folder::new(path, gate), ProgressLine::new());
         let opened = Store::open_with_progress(&mut folder, bounds, None, |read, all| {
             progress.show(format_args!("{}: {read} of {all} segments read", path.display()));
@@ -107,6 +107,7 @@ impl Collector {
             ),
         })?;
         report_recovery(path, &store);
+        let suspect = store.suspect;
         let (shared, (queue, waiting)) = (Arc::<Shared>::default(), mpsc::channel());
         *lock(&shared.index) = Arc::new(store.index().clone());
         let (own, own_path) = (shared.clone(), path.to_owned());
@@ -120,7 +121,7 @@ impl Collector {
         let (room, readers) =
             (Arc::new(Semaphore::new(QUEUE_BYTES as usize)), Workers::new(READERS));
         let (path, rejected, refused) = (path.into(), 0.into(), 0.into());
-        Ok(Collector { path, bounds, queue, room, readers, shared, rejected, refused })
+        Ok(Collector { path, bounds, queue, room, readers, shared, rejected, refused, suspect })
     }
 
     /// Returns once the spans are durable. After an error they may be stored, or not.
@@ -149,6 +150,7 @@ impl Collector {
     pub async fn answer(&self, question: Question) -> Result<Answer> {
         let (index, folder) = (lock(&self.shared.index).clone(), Folder::new(&self.path, None));
         let answer = self.readers.run(move || question.answer(&index, &folder)).await?;
+        let answer = answer.map(|it| Answer { damaged: it.damaged + self.suspect, ..it });
         answer.map_err(|why| Refusal::unavailable(format!("A read fails: {}.", describe(&why))))
     }
 
@@ -220,6 +222,20 @@ impl Workers {
         let done = tokio::task::spawn_blocking(move || (work(), turn).0).await;
         done.map_err(|why| Refusal::unavailable(format!("The collector has failed: {why}.")))
     }
+}
+
+/// Returns whether a directory is that of a collector.
+pub fn has_segments(path: &Path) -> bool {
+    let mut entries = path.read_dir().into_iter().flatten().flatten();
+    entries.any(|entry| entry.path().extension().is_some_and(|extension| extension == "spans"))
+}
+
+/// Refuses the directory of another system's node, or of a replica of Bayou.
+pub fn check_is_not_foreign(path: &Path) -> std::result::Result<(), Failure> {
+    if node::log::has_log(path) || path.join("log.db").exists() && !has_segments(path) {
+        return Err(file::fail(path, "it has the data of another system: change --data"));
+    }
+    Ok(())
 }
 
 fn report_recovery(path: &Path, store: &Store) {

@@ -1,5 +1,6 @@
 //! Tests of the collector's core. They form one program, which is linked once.
 
+mod clocks;
 mod store;
 mod traces;
 

@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use dapper::batch::Batch;
 use dapper::draft::{Draft, export};
 use dapper::filter::{Attribute, Filter};
+use dapper::limits::MAX_SCAN_BYTES;
 use dapper::overview::choose;
-use dapper::question::{Answer, Position, Question};
+use dapper::question::{Answer, Position, Question, Rank};
+use dapper::search::Page;
 use dapper::store::{Bounds, OpenError, Store, file_name};
 use dapper::{TraceId, otlp};
 use files::{Files, Image, MemoryFiles};
@@ -56,6 +58,7 @@ fn the_pages_of_a_search_over_two_collectors_find_what_a_plain_list_does() {
                 attributes: &attributes[attribute],
                 trace: (1 + random.below(120)).into(),
                 id: 1 + random.below(1_000),
+                parent: random.below(3),
                 times: (start, start + random.below(10)),
                 is_error: random.chance(1, 4),
                 ..Draft::default()
@@ -83,9 +86,31 @@ fn the_pages_of_a_search_over_two_collectors_find_what_a_plain_list_does() {
                 facts.into_iter().chain([(3..=7).contains(&duration), (20..=70).contains(&start)]);
             (0..).zip(facts).all(|(bit, is_true)| is_true || !has(bit))
         });
+        let mut anchors = Vec::from_iter(expected.clone());
+        anchors.sort_by_key(|it| (it.trace, it.parent != 0, it.times.0));
+        anchors.dedup_by_key(|it| it.trace);
+        anchors.sort_by_key(|it| (it.times.0, it.trace));
+        let newest = Vec::from_iter(anchors.iter().rev().map(|it| TraceId(it.trace)));
+        assert_eq!(search_by_rank(&disks, &filter, 1 + (bits + 8) % 9), newest, "{filter:?}");
         let expected = BTreeSet::from_iter(expected.map(|it| TraceId(it.trace)));
         assert_eq!(search(&disks, &filter), expected, "{filter:?}");
     }
+}
+
+fn search_by_rank(disks: &[Disk; 2], filter: &Filter, limit: usize) -> Vec<TraceId> {
+    let mut found = Vec::new();
+    let mut cursor = Some(Rank::TOP);
+    while let Some(below) = cursor {
+        let mut page = Page::new(filter.clone(), below, limit);
+        while let Some(question) = page.question() {
+            page.receive(&disks.each_ref().map(|disk| disk.ask(question.clone())));
+        }
+        let (traces, next) = page.finish();
+        assert!(traces.len() == limit || traces.len() < limit && next.is_none());
+        found.extend(traces);
+        cursor = next;
+    }
+    found
 }
 
 fn search(disks: &[Disk; 2], filter: &Filter) -> BTreeSet<TraceId> {
@@ -152,4 +177,33 @@ fn invalid_spans_are_counted_and_the_others_fill_several_blocks() {
     for trace in [1, 1_019, 1_020, 3_000] {
         assert_eq!(otlp::spans(&disk.ask(Question::Spans(TraceId(trace))).bytes).count(), 1);
     }
+}
+
+#[test]
+fn a_search_that_exceeds_its_scan_continues_in_order() {
+    let mut disk = Disk::with_traces(0, Bounds { disk_bytes: u64::MAX, ..BOUNDS });
+    let wanted = |start: u64| Draft {
+        trace: start.into(),
+        id: 1,
+        times: (start, start + 1),
+        ..Draft::default()
+    };
+    disk.add(&[wanted(1), wanted(9)]);
+    let name = "x".repeat(1_000_000);
+    let filler = Batch::of(&export(&[Draft { name: &name, times: (5, 5), ..wanted(5) }])).unwrap();
+    for _ in 0..=MAX_SCAN_BYTES / name.len() {
+        disk.0.append(&mut disk.1, &filler.blocks).unwrap();
+    }
+    disk.add(&[wanted(3)]);
+    let mut cursor = Some(Rank::TOP);
+    for expected in [vec![TraceId(9)], vec![TraceId(3), TraceId(1)]] {
+        let mut page = Page::new(Filter { duration: (1, 1), ..Filter::ANY }, cursor.unwrap(), 5);
+        while let Some(question) = page.question() {
+            page.receive(&[disk.ask(question)]);
+        }
+        let (traces, next) = page.finish();
+        assert_eq!(traces, expected);
+        cursor = next;
+    }
+    assert_eq!(cursor, None);
 }

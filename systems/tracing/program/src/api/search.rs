@@ -1,24 +1,30 @@
 //! A search: each collector finds matching spans, and then all outline the chosen traces.
 
+use dapper::TraceId;
 use dapper::filter::{Attribute, Filter};
 use dapper::limits::MAX_RESULTS;
-use dapper::overview::{Found, choose, summarize};
-use dapper::question::Question;
+use dapper::overview::{Found, summarize};
+use dapper::question::{Question, Rank};
+use dapper::search::Page;
 use serde_json::{Value, json};
 
-use super::parameters::{Cursor, Parameters};
+use super::parameters::Parameters;
 use super::{Document, Reader};
+use crate::cluster::Answers;
 use crate::refusal::{Refusal, Result};
 use crate::units::parse_duration;
 
 /// The attributes of a search. Each costs a pass over every span.
 const MAX_ATTRIBUTES: usize = 32;
 
+const UNORDERED: &str = "Too many spans have arrived out of order, so newer traces may be \
+    missing. Narrow the search by service or name.";
+
 /// The parameters of a search.
 pub struct Search {
     filter: Filter,
     limit: usize,
-    cursor: Cursor,
+    below: Rank,
 }
 
 impl Search {
@@ -39,36 +45,54 @@ impl Search {
             let limit = text.parse().ok().filter(|limit| (1..=MAX_RESULTS).contains(limit));
             limit.ok_or_else(|| format!("write a number from 1 to {MAX_RESULTS}"))
         })?;
-        let cursor = parameters.take("next", Cursor::parse)?.unwrap_or_default();
-        Ok(Search { filter, limit: limit.unwrap_or(20), cursor })
+        let parse = |text: &str| parse_rank(text).ok_or("pass it as a response has it".into());
+        let below = parameters.take("next", parse)?.unwrap_or(Rank::TOP);
+        Ok(Search { filter, limit: limit.unwrap_or(20), below })
     }
 }
 
 impl Reader<'_> {
     pub(super) async fn search(&self, search: Search) -> Result<Document> {
-        let Search { filter, limit, mut cursor } = search;
-        let question = |name: &str| {
-            cursor.position(name).map(|before| Question::Matches(filter.clone(), before, limit))
-        };
-        let matches = self.cluster.ask(question).await?;
-        let mut positions = Vec::from_iter(matches.names.iter().map(|it| cursor.position(it)));
-        let traces = choose(&matches.answers, &mut positions, limit);
-        // A collector that has just been silent would delay the response a second time.
-        let is_silent = |name: &str| {
-            cursor.position(name).is_some() && matches.names.iter().all(|it| it != name)
-        };
-        let question = |name: &str| (!is_silent(name)).then(|| Question::Outlines(traces.clone()));
-        let mut all = self.cluster.ask(question).await?;
-        all.keep_warnings_of(&matches);
-        let next = cursor.advance(&matches.names, positions);
+        let mut page = Page::new(search.filter, search.below, search.limit);
+        let mut earlier = None;
+        let mut is_cut = false;
+        while let Some(question) = page.question() {
+            let all = self.ask_again(question, earlier).await?;
+            page.receive(&all.answers);
+            is_cut |= all.answers.iter().any(|answer| answer.is_cut);
+            earlier = Some(all);
+        }
+        let (traces, next) = page.finish();
+        let next = next.map(|rank| format!("{:x}.{:x}", rank.start, rank.trace.0));
+        let all = self.ask_again(Question::Outlines(traces), earlier).await?;
         let render = move || {
-            let warnings = all.warnings("Some traces have more spans than are counted here.");
+            let mut warnings = all.warnings("Some traces have more spans than are counted here.");
+            if is_cut {
+                warnings.push(UNORDERED.into());
+            }
             let found = summarize(all.answers.into_iter().flat_map(|it| it.outlines).collect());
             let traces = Vec::from_iter(found.iter().map(describe));
             Document::json(&json!({ "traces": traces, "next": next, "warnings": warnings }))
         };
         self.workers.run(render).await
     }
+
+    /// Asks the collectors that have answered so far. A silent one would delay each question.
+    async fn ask_again(&self, question: Question, earlier: Option<Answers>) -> Result<Answers> {
+        let Some(earlier) = earlier else {
+            return self.cluster.ask(|_| Some(question.clone())).await;
+        };
+        let has_answered = |name: &str| earlier.names.iter().any(|it| it == name);
+        let mut all = self.cluster.ask(|name| has_answered(name).then(|| question.clone())).await?;
+        all.keep_warnings_of(&earlier);
+        Ok(all)
+    }
+}
+
+fn parse_rank(text: &str) -> Option<Rank> {
+    let (start, trace) = text.split_once('.')?;
+    let trace = TraceId(u128::from_str_radix(trace, 16).ok()?);
+    Some(Rank::new(u64::from_str_radix(start, 16).ok()?, trace))
 }
 
 fn parse_attribute(text: &str) -> std::result::Result<Attribute, String> {

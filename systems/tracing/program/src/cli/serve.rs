@@ -22,7 +22,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::block_on;
 use super::flags::Keys;
 use crate::cluster::{Cluster, PEER_TIMEOUT, Peers};
-use crate::collector::Collector;
+use crate::collector::{Collector, check_is_not_foreign, has_segments};
 use crate::http::{Access, Server};
 use crate::units::now;
 
@@ -110,6 +110,14 @@ struct Plan {
 
 impl Serve {
     pub fn run(self) -> Result<(), Failure> {
+        if !has_segments(&self.data) {
+            let first = self.data.join("n0");
+            check_is_not_foreign(&self.data)?;
+            check_is_not_foreign(&first)?;
+            if has_segments(&first) {
+                return Err(file::fail(&self.data, "it is a directory of `up`: name its n0"));
+            }
+        }
         let template = self.keys.remote(url(self.listen[0]), PEER_TIMEOUT)?;
         let access = self.access(template.token.clone())?;
         let peers = Peers { urls: self.peers.clone(), file: self.peers_file.clone(), template };
@@ -167,6 +175,12 @@ impl Up {
         flags.check_ports()?;
         flags.check_ports_are_free()?;
         let data = |node: u16| flags.data.join(format!("n{node}"));
+        if !has_segments(&data(0)) {
+            check_is_not_foreign(&flags.data)?;
+            if has_segments(&flags.data) {
+                return Err(file::fail(&flags.data, "it has one collector: start it with `serve`"));
+            }
+        }
         if data(flags.nodes).exists() {
             let why = format!("it has more than {} collectors: raise --nodes", flags.nodes);
             return Err(file::fail(&flags.data, why));

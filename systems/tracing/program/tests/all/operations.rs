@@ -119,3 +119,32 @@ fn the_stories_of_the_lesson_have_their_recorded_effects() {
         assert!(is_ok, "{output}");
     }
 }
+
+#[test]
+fn damage_in_the_last_commit_is_a_warning_and_an_unfinished_write_is_none() {
+    let mut flipped = SEGMENT.to_vec();
+    *flipped.last_mut().unwrap() ^= 1;
+    for (bytes, warnings) in [(&flipped[..], 1), (&SEGMENT[..SEGMENT.len() - 1], 0)] {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join(file_name(1)), bytes).unwrap();
+        let page = Server::start(folder.path(), "").get("/api/search").json();
+        assert_eq!(page["warnings"].as_array().unwrap().len(), warnings, "{page}");
+    }
+}
+
+#[test]
+fn a_directory_with_another_layout_is_not_served_as_empty() {
+    for (command, file, reason) in [
+        ("serve --listen=127.0.0.1:", format!("n0/{}", file_name(1)), "name its n0"),
+        ("serve --listen=127.0.0.1:", "log.db".into(), "another system"),
+        ("up --nodes=1 --base-port=", file_name(1), "with `serve`"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join("n0")).unwrap();
+        fs::write(folder.path().join(file), SEGMENT).unwrap();
+        let port = testkit::free_ports(1);
+        let (_, text) =
+            run(&format!("{command}{port} --with-parent --data={}", folder.path().display()));
+        assert!(text.contains(reason), "{text}");
+    }
+}

@@ -11,7 +11,7 @@ use crate::server::span;
 #[test]
 fn no_change_of_a_valid_input_panics() {
     let protobuf = export(&[span(1, 1, 2, "a"), span(1, 2, 1, "b")]);
-    let query = "attribute=k%3Dv&min_duration=1.5s&since=2h&limit=7&next=a.1.2.3-b.4.5.6";
+    let query = "attribute=k%3Dv&min_duration=1.5s&since=2h&limit=7&next=a123.b456";
     let samples = [&protobuf, EXPORT.as_bytes(), &gzip(&protobuf), query.as_bytes(), SEGMENT];
     let traceparent = b"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     let mut random = Random::new(1);

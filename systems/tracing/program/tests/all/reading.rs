@@ -5,7 +5,7 @@ use std::fs;
 use dapper::draft::{Draft, export};
 use serde_json::{Value, json};
 
-use crate::server::{PROTOBUF, Server, request, span};
+use crate::server::{JSON, PROTOBUF, Server, request, span};
 
 #[test]
 fn any_collector_shows_the_spans_of_all_once() {
@@ -71,4 +71,58 @@ fn a_peer_joins_and_leaves_and_its_silence_is_a_warning() {
     own.get("/api/backup").expect(503, "are missing");
     fs::write(&list, "").unwrap();
     assert_eq!(own.get("/api/traces/1").json()["warnings"], json!([]));
+}
+
+#[test]
+fn a_search_lists_each_trace_once_by_its_start_in_whatever_order_spans_arrive() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "--nodes=2");
+    for trace in [9, 4, 8, 3, 7, 6, 5, 1, 2] {
+        // The child is the last step of a long job, or comes from a slow clock.
+        let start = if trace < 5 { 99_000 } else { 0 };
+        let child = Draft { times: (start, start), ..span(trace, 2, 1, "b") };
+        for (turn, draft) in [(trace, span(trace, 1, 0, "a")), (trace + 1, child)] {
+            let port = server.port + 10 * (turn % 2) as u16;
+            request(port, "POST /v1/traces", &[PROTOBUF], &export(&[draft])).expect(200, "");
+        }
+    }
+    let mut next = Some(String::new());
+    for (port, expected) in [(0, "987"), (10, "654"), (0, "321")] {
+        let line = format!("GET /api/search?limit=3&next={}", next.unwrap());
+        let page = request(server.port + port, &line, &[], &[]).json();
+        let traces = page["traces"].as_array().unwrap().iter();
+        let ids = traces.map(|it| it["trace_id"].as_str().unwrap().trim_start_matches('0'));
+        assert_eq!(String::from_iter(ids), expected);
+        next = page["next"].as_str().map(String::from);
+    }
+    assert_eq!(next, None);
+}
+
+#[test]
+fn fields_of_a_span_are_found_under_the_names_of_their_tags() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let failed = json!({
+        "traceId": format!("{:032x}", 1), "spanId": format!("{:016x}", 1), "name": "failed",
+        "kind": 2, "status": { "code": 2, "message": "late" }, "events": [{ "name": "exception" }],
+    });
+    let plain = json!({
+        "traceId": format!("{:032x}", 2), "spanId": format!("{:016x}", 1), "name": "plain",
+    });
+    let attributes = json!([{ "key": "k", "value": { "intValue": 1 } }]);
+    let scope = json!({ "name": "lib", "version": "2", "attributes": attributes });
+    let scopes = json!([{ "scope": scope, "spans": [failed] }, { "spans": [plain] }]);
+    let body = json!({ "resourceSpans": [{ "scopeSpans": scopes }] }).to_string();
+    server.post(&[JSON], body.as_bytes()).expect(200, "");
+    let find = |tag: &str| {
+        let page = server.get(&format!("/api/search?attribute={tag}")).json();
+        Vec::from_iter(page["traces"].as_array().unwrap().iter().map(|it| it["name"].clone()))
+    };
+    let tags = "error=true otel.status_code=ERROR otel.status_description=late span.kind=server \
+        event=exception otel.scope.name=lib otel.library.version=2 k=1";
+    for tag in tags.split(' ') {
+        assert_eq!(find(tag), ["failed"], "{tag}");
+    }
+    assert_eq!(find("error=false"), ["plain"]);
+    assert!(find("span.kind=client").is_empty());
 }

@@ -1,0 +1,119 @@
+//! One page of a search: the matching traces with the highest ranks, each on exactly one page.
+//!
+//! Spans arrive when they end, and at any collector, so no collector knows a trace's [`Rank`]. A
+//! round therefore asks twice. Each collector names the highest ranks that traces may have. Then
+//! all look for the anchors of those traces. A candidate counts only if it is the true rank, so the
+//! last step of a long job does not lift that job above newer traces.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use crate::filter::Filter;
+use crate::id::TraceId;
+use crate::limits::MAX_RESULTS;
+use crate::question::{Answer, Question, Rank, anchor_key};
+
+/// The rounds after which a page ends early. They examine at least 10,000 candidates.
+const MAX_ROUNDS: usize = 16;
+
+/// The factor by which the candidates grow from one round to the next.
+const GROWTH: usize = 4;
+
+/// A page that is being filled.
+///
+/// Invariant: `traces` has every matching trace from the page's first rank down to `next`.
+#[derive(Debug)]
+pub struct Page {
+    filter: Filter,
+    limit: usize,
+    traces: Vec<TraceId>,
+    next: Option<Rank>,
+    /// The number of candidates in the next round.
+    batch: usize,
+    rounds_left: usize,
+    /// The candidates that wait for their anchors, the highest first.
+    candidates: Vec<Rank>,
+    /// The rank down to which they are complete, unless there are no others.
+    horizon: Option<Rank>,
+}
+
+impl Page {
+    /// Begins a page of at most `limit` traces below a rank.
+    pub fn new(filter: Filter, below: Rank, limit: usize) -> Page {
+        Page {
+            filter,
+            limit,
+            traces: Vec::new(),
+            next: Some(below),
+            batch: limit.saturating_mul(2).clamp(1, MAX_RESULTS),
+            rounds_left: MAX_ROUNDS,
+            candidates: Vec::new(),
+            horizon: None,
+        }
+    }
+
+    /// Returns the next question for all collectors, unless the page is finished.
+    pub fn question(&self) -> Option<Question> {
+        if !self.candidates.is_empty() {
+            let traces = self.candidates.iter().map(|rank| rank.trace);
+            return Some(Question::Anchors(self.filter.clone(), traces.collect()));
+        }
+        if self.rounds_left == 0 {
+            return None;
+        }
+        Some(Question::Candidates(self.filter.clone(), self.next?, self.batch))
+    }
+
+    /// Takes the answers to that question.
+    pub fn receive(&mut self, answers: &[Answer]) {
+        if self.candidates.is_empty() {
+            self.merge_candidates(answers);
+        } else {
+            self.confirm_candidates(answers);
+        }
+    }
+
+    /// Returns the traces, and the rank below which the search continues if it has not ended.
+    pub fn finish(self) -> (Vec<TraceId>, Option<Rank>) {
+        (self.traces, self.next)
+    }
+
+    fn merge_candidates(&mut self, answers: &[Answer]) {
+        self.horizon = answers.iter().filter_map(|answer| answer.next).map(Rank::unpack).max();
+        let matches = answers.iter().flat_map(|answer| &answer.matches);
+        let ranks = BTreeSet::from_iter(matches.map(|it| Rank::new(it.start, it.trace)));
+        self.candidates = ranks.into_iter().rev().filter(|it| Some(*it) >= self.horizon).collect();
+        if self.candidates.len() > self.batch {
+            self.candidates.truncate(self.batch);
+            self.horizon = self.candidates.last().copied();
+        }
+        if self.candidates.is_empty() {
+            self.next = self.horizon;
+        }
+        let has_spent_scan =
+            |it: &Answer| it.is_cut || it.next.is_some() && it.matches.len() < self.batch;
+        self.rounds_left = self.rounds_left.saturating_sub(1);
+        if answers.iter().any(has_spent_scan) {
+            self.rounds_left = 0;
+        }
+        self.batch = (self.batch * GROWTH).min(MAX_RESULTS);
+    }
+
+    fn confirm_candidates(&mut self, answers: &[Answer]) {
+        let mut anchors = Vec::from_iter(answers.iter().flat_map(|answer| &answer.outlines));
+        anchors.sort_by_key(|span| (span.trace, anchor_key(span.parent, span.start)));
+        anchors.dedup_by_key(|span| span.trace);
+        let ranks = BTreeSet::from_iter(anchors.iter().map(|it| Rank::new(it.start, it.trace)));
+        for candidate in core::mem::take(&mut self.candidates) {
+            if ranks.contains(&candidate) {
+                if self.traces.len() == self.limit {
+                    self.rounds_left = 0;
+                    return;
+                }
+                self.traces.push(candidate.trace);
+            }
+            self.next = Some(candidate);
+        }
+        self.next = self.horizon;
+    }
+}
