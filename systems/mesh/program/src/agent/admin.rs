@@ -6,7 +6,7 @@
 //! | `/status` | the same as JSON |
 //! | `/metrics` | counts for Prometheus |
 //! | `/livez` | 200 while the agent runs |
-//! | `/readyz`, `/health` | 200 once it answers queries and has met its group, else 503 with the reason |
+//! | `/readyz`, `/health` | 200 once it knows catalogue and group, else 503 with the reason |
 
 use std::convert::Infallible;
 use std::fmt::Write;
