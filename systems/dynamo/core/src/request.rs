@@ -113,7 +113,7 @@ pub enum Answer {
 named! {
     /// The reason why a request has no answer. Only after `Unknown` can it have had an effect.
     pub enum Failure {
-        /// Too few nodes can be reached, or have answered.
+        /// Too few nodes or homes can be reached, or have answered.
         Unavailable,
         /// No node that can be reached has what the session or the context of a put has seen.
         Behind,
@@ -162,6 +162,11 @@ impl Action {
     /// Returns whether its answer shows the state of the key.
     pub fn reads(&self) -> bool {
         !self.is_plain_set() && !matches!(self, Action::Put(..))
+    }
+
+    /// Returns its commands, if it has any.
+    pub(crate) fn commands(&self) -> &[Vec<Bytes>] {
+        if let Action::Commands(all) = self { all } else { &[] }
     }
 
     /// Returns the bytes of its arguments.

@@ -10,7 +10,11 @@ use model::{Fingerprint, Random};
 
 use crate::causality::{Dot, VersionVector};
 use crate::entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
+use crate::markers::{self, Subject};
 use crate::object::{Object, latest};
+
+/// The most fences of one key: more than the 800 clients of a node can abandon at once.
+const MAX_FENCES: usize = 1_024;
 
 /// The circumstances of a write.
 #[derive(Clone, Copy, Debug)]
@@ -57,7 +61,7 @@ impl<'a> Edit<'a> {
     /// It precedes and follows a command that writes, so that they never show again.
     pub fn remove_hidden(&mut self) {
         match self.kind() {
-            None => self.clear(),
+            None => self.remove_all(),
             Some(shown) => {
                 let is_hidden = |kind: Kind| kind != shown && Kind::TYPES.contains(&kind);
                 if Kind::TYPES.into_iter().any(|it| is_hidden(it) && self.object.length(it) > 0) {
@@ -69,7 +73,11 @@ impl<'a> Edit<'a> {
 
     /// Deletes the key.
     pub fn clear(&mut self) {
-        self.remove_where(|field, _| field.kind != Kind::Void);
+        self.remove_all();
+        for tag in self.fenced_writes(|subjects| !subjects.is_empty()) {
+            self.remove_versions(&markers::fence(tag));
+            self.void(tag);
+        }
     }
 
     /// Replaces all versions of a field by a value.
@@ -87,6 +95,13 @@ impl<'a> Edit<'a> {
 
     /// Removes all versions of a field. Returns whether it had a value.
     pub fn remove(&mut self, field: &Field) -> bool {
+        if let Some(subject) = markers::subject_of_field(field) {
+            self.void_subject(subject);
+        }
+        self.remove_versions(field)
+    }
+
+    fn remove_versions(&mut self, field: &Field) -> bool {
         let versions = self.object.versions(field);
         let had_value = latest(versions).is_some();
         for dot in Vec::from_iter(versions.iter().map(|version| version.dot)) {
@@ -99,7 +114,7 @@ impl<'a> Edit<'a> {
     pub fn add(&mut self, field: Field, amount: i64) {
         let (versions, own) = (self.object.versions(&field), self.author.dot);
         let Some(base) = latest(versions).map(|base| base.dot) else {
-            self.remove(&field);
+            self.remove_versions(&field);
             return self.insert(field, Content::Counter(amount));
         };
         // A write has one version in a field, so it changes that if it has made it itself.
@@ -137,7 +152,50 @@ impl<'a> Edit<'a> {
 
     /// Notes that this write repeats the `SET` with another tag, whose outcome is unknown.
     pub fn void(&mut self, tag: u64) {
-        self.set(Object::void(tag), Bytes::new());
+        self.set(markers::void(tag), Bytes::new());
+    }
+
+    /// Stores that a key without an expiry has none, so that an earlier one which this write has not
+    /// seen does not apply to it.
+    pub fn confirm_no_expiry(&mut self) {
+        if self.kind().is_some() && self.object.expiry().is_none() {
+            self.set(Field::first(Kind::Expiry), Bytes::new());
+        }
+    }
+
+    /// Stores whether the key has begun at nodes that could not know if it existed.
+    pub fn set_fragment(&mut self, is_fragment: bool) {
+        let Some(marker) = self.kind().map(markers::fragment) else { return };
+        if is_fragment {
+            self.set(marker, Bytes::new());
+        } else if self.object.has(&marker) {
+            self.remove_hidden();
+            self.remove_versions(&marker);
+        }
+    }
+
+    /// Stores the fence of an abandoned write, with its sorted subjects.
+    pub(crate) fn fence(&mut self, tag: u64, subjects: Bytes) {
+        if self.object.is_void(tag) {
+            return;
+        }
+        if self.object.fences().count() >= MAX_FENCES
+            && let Some((oldest, _)) = self.object.fences().min_by_key(|(_, it)| it.stamp)
+        {
+            self.remove_versions(&markers::fence(oldest));
+        }
+        self.insert(markers::fence(tag), Content::Value(subjects));
+    }
+
+    /// Voids what abandoned writes have written about a subject. The caller removes all versions
+    /// with that subject that the key has.
+    pub(crate) fn void_subject(&mut self, subject: Subject) {
+        for tag in self.fenced_writes(|subjects| subjects.binary_search(&subject).is_ok()) {
+            let marker = markers::void_subject(tag, subject);
+            if !self.object.has(&marker) {
+                self.insert(marker, Content::Value(Bytes::new()));
+            }
+        }
     }
 
     /// Ends the write, and returns what it has changed.
@@ -150,6 +208,21 @@ impl<'a> Edit<'a> {
     pub(crate) fn random(&self) -> Random {
         let draw = self.draws.replace(self.draws.get() + 1);
         Random::new(Fingerprint::of(&(self.author.stamp, draw)))
+    }
+
+    /// Returns the tags of the fences whose subjects a function chooses.
+    fn fenced_writes(&self, is_chosen: impl Fn(&[Subject]) -> bool) -> Vec<u64> {
+        if !self.object.has_void_markers() {
+            return Vec::new();
+        }
+        let chosen = self.object.fences().filter(|(_, fence)| {
+            matches!(&fence.content, Content::Value(subjects) if is_chosen(subjects.as_chunks().0))
+        });
+        chosen.map(|(tag, _)| tag).collect()
+    }
+
+    fn remove_all(&mut self) {
+        self.remove_where(|field, _| field.kind != Kind::Void);
     }
 
     fn insert(&mut self, field: Field, content: Content) {

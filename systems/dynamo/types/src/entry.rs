@@ -21,9 +21,10 @@ named! {
         SortedSet,
         /// A list. A name is a position.
         List,
-        /// The time at which the key expires, in milliseconds since 1970.
+        /// The time at which the key expires, in milliseconds since 1970; an empty value means
+        /// never. Fields with a name are markers that end with the key.
         Expiry,
-        /// The tag of a `SET` that was repeated elsewhere. Its own version does not count.
+        /// Markers about writes that were repeated elsewhere, or abandoned. They outlast the key.
         Void,
     }
 }

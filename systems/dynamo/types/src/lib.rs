@@ -18,6 +18,7 @@ mod causality;
 pub mod commands;
 mod edit;
 mod entry;
+mod markers;
 mod object;
 mod reply;
 mod sorted_list;

@@ -1,5 +1,6 @@
 //! The value of one key at one replica.
 
+use alloc::collections::BTreeSet;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::hash::Hasher;
@@ -10,6 +11,7 @@ use model::Fingerprint;
 
 use crate::causality::{Dot, VersionVector};
 use crate::entry::{Change, Content, Entry, Field, Kind, Version};
+use crate::markers;
 use crate::sorted_list::{Place, SortedList};
 
 /// The most bytes that a version takes in a message or a record, besides its name and its value.
@@ -49,8 +51,21 @@ impl Object {
 
     /// Returns its type at a time in milliseconds since 1970, unless it is empty or has expired.
     pub fn kind(&self, now: u64) -> Option<Kind> {
-        let kind = Kind::TYPES.into_iter().find(|kind| self.length(*kind) > 0);
-        kind.filter(|_| self.expiry().is_none_or(|expiry| now <= expiry))
+        if self.has_expired(now) {
+            return None;
+        }
+        let kinds = Kind::TYPES.into_iter().filter(|kind| self.length(*kind) > 0);
+        kinds.min_by(|one, other| self.is_fragment(*one).cmp(&self.is_fragment(*other)))
+    }
+
+    pub(crate) fn has_expired(&self, now: u64) -> bool {
+        self.expiry().is_some_and(|expiry| expiry < now)
+    }
+
+    /// Returns whether nodes that could not know the key have begun this type. They may lack most
+    /// of its elements, and any other type shows before it.
+    pub(crate) fn is_fragment(&self, kind: Kind) -> bool {
+        self.has(&markers::fragment(kind))
     }
 
     /// Returns the number of fields of a type that have a value.
@@ -64,13 +79,26 @@ impl Object {
         Some(u64::from_be_bytes(time[..].try_into().ok()?))
     }
 
-    /// Returns whether the `SET` with this tag was repeated elsewhere.
+    /// Returns whether the write with this tag must not be executed, because it was repeated
+    /// elsewhere or abandoned.
     pub fn is_void(&self, tag: u64) -> bool {
-        !self.versions(&Object::void(tag)).is_empty()
+        self.has_void_markers() && (self.has(&markers::void(tag)) || self.has(&markers::fence(tag)))
     }
 
-    pub(crate) fn void(tag: u64) -> Field {
-        Field { kind: Kind::Void, name: Bytes::copy_from_slice(&tag.to_be_bytes()) }
+    /// Iterates over the fences: the tag of each abandoned write, and the version with its subjects.
+    pub(crate) fn fences(&self) -> impl Iterator<Item = (u64, &Version)> {
+        let places = self.place(&markers::before_fences())..self.fields.find(|_| true);
+        self.fields.range(places).filter_map(|(field, versions)| {
+            Some((u64::from_be_bytes(*field.name.last_chunk()?), versions.first()?))
+        })
+    }
+
+    pub(crate) fn has(&self, field: &Field) -> bool {
+        !self.versions(field).is_empty()
+    }
+
+    pub(crate) fn has_void_markers(&self) -> bool {
+        self.fields.get(self.place(&Field::first(Kind::Void))).is_some()
     }
 
     /// Returns the concurrent versions of a field.
@@ -163,13 +191,36 @@ impl Object {
                 added.iter().for_each(|entry| self.insert(entry.clone()));
             }
         }
-        if self.fields.get(self.place(&Field::first(Kind::Void))).is_some() {
-            let field = Field::first(Kind::String);
-            let void = self.versions(&field).iter().filter(|it| self.is_void(it.stamp.tag));
-            Vec::from_iter(void.map(|it| it.dot))
-                .into_iter()
-                .for_each(|it| self.remove(&field, it));
+        if self.has_void_markers() {
+            self.drop_void_versions(&change.added);
         }
+    }
+
+    /// Drops the new versions that are void, and the old ones that new markers make void.
+    fn drop_void_versions(&mut self, added: &[Entry]) {
+        let tags =
+            BTreeSet::from_iter(added.iter().filter_map(|it| markers::voided_tag(&it.field)));
+        let mut suspects = Vec::from_iter(added.iter().map(|it| (&it.field, &it.version)));
+        if !tags.is_empty() {
+            suspects.extend(self.iter().filter(|(_, it)| tags.contains(&it.stamp.tag)));
+        }
+        suspects.retain(|(field, version)| self.is_void_version(field, version));
+        for (field, dot) in
+            Vec::from_iter(suspects.into_iter().map(|(at, it)| (at.clone(), it.dot)))
+        {
+            self.remove(&field, dot);
+        }
+    }
+
+    fn is_void_version(&self, field: &Field, version: &Version) -> bool {
+        // A sum of increments includes those of earlier writes, and ends with its base anyway.
+        if field.kind == Kind::Void || matches!(version.content, Content::Increments(..)) {
+            return false;
+        }
+        let tag = version.stamp.tag;
+        let subject = markers::subject_of_version(field, version);
+        self.has(&markers::void(tag))
+            || subject.is_some_and(|it| self.has(&markers::void_subject(tag, it)))
     }
 
     /// Returns the number of fields of a kind, with or without a value.
@@ -275,20 +326,30 @@ fn value_of(base: &Version, versions: &[Version]) -> Bytes {
             _ => None,
         })
     };
-    let sum = match &base.content {
-        Content::Value(value) if increments(base.dot).next().is_none() => return value.clone(),
-        Content::Value(value) => {
-            let start = str::from_utf8(value).ok().and_then(|it| it.parse().ok()).unwrap_or(0);
-            increments(base.dot).fold(start, i64::wrapping_add)
-        }
-        _ => versions.iter().fold(0, |sum: i64, it| match it.content {
-            Content::Counter(first) => {
-                increments(it.dot).fold(sum.wrapping_add(first), i64::wrapping_add)
+    let sum =
+        match &base.content {
+            Content::Value(value) if increments(base.dot).next().is_none() => return value.clone(),
+            Content::Value(value) => {
+                let start = str::from_utf8(value).ok().and_then(|it| it.parse().ok()).unwrap_or(0);
+                increments(base.dot).fold(start, i64::wrapping_add)
             }
-            _ => sum,
-        }),
-    };
+            _ => versions.iter().fold(concurrent_number(versions).unwrap_or(0), |sum: i64, it| {
+                match it.content {
+                    Content::Counter(first) => {
+                        increments(it.dot).fold(sum.wrapping_add(first), i64::wrapping_add)
+                    }
+                    _ => sum,
+                }
+            }),
+        };
     sum.to_string().into()
+}
+
+/// Returns the number that was set while a counter began elsewhere. The counter adds to it.
+fn concurrent_number(versions: &[Version]) -> Option<i64> {
+    let values = versions.iter().filter(|it| matches!(it.content, Content::Value(_)));
+    let last = values.max_by_key(|it| (it.stamp, it.dot))?;
+    str::from_utf8(&value_of(last, versions)).ok()?.parse().ok()
 }
 
 /// Returns the hash and the size of a version. Its field and its dot decide its content.

@@ -168,6 +168,8 @@ impl Run {
         let count = if random.chance(self.plan.seed % 3, 4) { 1 } else { 2 };
         let consistency = match quorum {
             "session" => return self.sessions[(id % SESSIONS) as usize].request(key, action),
+            // One client reads with the default quorums, which must not take the key for absent.
+            "strict" if id.is_multiple_of(SESSIONS) && !action.writes() => Consistency::default(),
             "strict" => Consistency { read: 2, write: 2, quorum: Quorum::Strict },
             "sloppy" => Consistency { read: count, write: count, quorum: Quorum::Sloppy },
             _ => Consistency { read: 2, write: 2, quorum: Quorum::Linearizable },

@@ -29,10 +29,16 @@ struct History<'a> {
 /// Checks the history of each key.
 pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
     let (mut operations, mut losses, mut has_only_homes) = (BTreeMap::new(), BTreeSet::new(), true);
+    let mut starts = BTreeMap::new();
     for (at, (_, event)) in events.iter().enumerate() {
+        if let InterfaceEvent::Indication(node, Output::Ready) = event {
+            starts.insert(*node, at);
+        }
         match event {
-            InterfaceEvent::Request(_, Order::Call(id, Call::Execute(request))) => {
-                operations.insert(*id, Operation { id: *id, request, began: at, ended: None });
+            InterfaceEvent::Request(node, Order::Call(id, Call::Execute(request))) => {
+                let origin = (*node, starts.get(node).copied().unwrap_or(at));
+                operations
+                    .insert(*id, Operation { id: *id, request, origin, began: at, ended: None });
             }
             InterfaceEvent::Request(_, order) => {
                 match order {
@@ -127,7 +133,7 @@ impl History<'_> {
                 it.removals.iter().any(|(it, _)| it.verb() == b"del" && it.began < read.end())
             };
             let must_remain = |it: &&Addition<'_>| {
-                it.write.verb() == b"set" && self.reflects(read, it.write) && !is_deleted(it)
+                it.write.verb() == b"set" && self.knows_of(read, it.write) && !is_deleted(it)
             };
             if let Some(Addition { write, .. }) =
                 additions.values().find(|it| values.is_empty() && must_remain(it))
@@ -161,7 +167,9 @@ impl History<'_> {
             // The client has read the value, and has got the context with it.
             Action::Put(context, _) => readers.iter().any(|read| read.context() == Some(context)),
             _ => {
-                self.reflects(later, write)
+                // Even an abandoned write is ordered before the later ones of its node.
+                (self.intersects(later, write) && write.precedes_at_origin(later))
+                    || self.reflects(later, write)
                     || later.context().zip(write.context()).is_some_and(|(a, b)| a.covers(b))
             }
         };
@@ -173,13 +181,30 @@ impl History<'_> {
 
     /// Returns whether a read must reflect a write.
     fn reflects(&self, read: &Operation<'_>, write: &Operation<'_>) -> bool {
-        let (reads, writes) = (read.request.consistency, write.request.consistency);
+        let is_final = read.id >= FINAL && self.survives(write);
+        write.precedes(read) && (is_final || self.intersects(read, write))
+    }
+
+    /// Returns whether a read must not take the key of a write for absent. With R = 2, even a
+    /// sloppy quorum knows of a write that is on two homes.
+    fn knows_of(&self, read: &Operation<'_>, write: &Operation<'_>) -> bool {
+        let is_on_homes = write.precedes(read) && self.intersects(write, write);
+        self.reflects(read, write) || (is_on_homes && read.request.consistency.read >= 2)
+    }
+
+    /// Returns whether the quorums of a read and a write share a disk.
+    fn intersects(&self, read: &Operation<'_>, write: &Operation<'_>) -> bool {
+        let reads = read.request.consistency;
+        let writes = write.request.consistency;
         let is_strict = |quorum| quorum == Quorum::Strict || self.has_only_homes;
-        let intersects =
-            is_strict(reads.quorum) && is_strict(writes.quorum) && reads.read + writes.write > 3;
-        usize::from(writes.write) > self.lost_disks
-            && write.precedes(read)
-            && (intersects || read.id >= FINAL)
+        self.survives(write)
+            && is_strict(reads.quorum)
+            && is_strict(writes.quorum)
+            && reads.read + writes.write > 3
+    }
+
+    fn survives(&self, write: &Operation<'_>) -> bool {
+        usize::from(write.request.consistency.write) > self.lost_disks
     }
 
     /// Returns why a read must have a value, if it must. Each client has one session guarantee.

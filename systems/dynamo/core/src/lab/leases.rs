@@ -38,6 +38,9 @@ impl Leases {
         let (key, verb, rest) = match (choice, self.keys.iter_mut().rev().nth(age)) {
             (0 | 1, Some((key, has_persist @ false))) => {
                 *has_persist = true;
+                if write == 2 {
+                    consistency.quorum = Quorum::Sloppy;
+                }
                 (key.clone(), "persist", Vec::new())
             }
             (2, Some((key, _))) => return Some(listing(key.place(), 1 + random.below(4) as u32)),

@@ -31,7 +31,7 @@ pub struct Machine {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Order {
     /// Makes the call with this number.
-    Call(u64, Call),
+    Call(u64, #[serde(deserialize_with = "super::story::call")] Call),
     /// Empties the disk, and starts the node again.
     Wipe,
 }

@@ -6,6 +6,7 @@ mod leases;
 mod linearizable;
 mod machine;
 mod operation;
+mod story;
 
 use std::time::Duration;
 
@@ -23,6 +24,7 @@ use crate::request::{Action, Consistency, Quorum, Request};
 use crate::roster::{Description, Member, Roster, Stage};
 pub use clients::MixedClients;
 pub use machine::{Machine, Order};
+use story::invitation;
 
 /// The runs within which each mutant is caught. Those with 0 have scripts in the program's tests.
 const MUTANT_RUNS: &[(&str, u64)] = &[
@@ -47,6 +49,9 @@ const MUTANT_RUNS: &[(&str, u64)] = &[
     ("keeps-expired", 20),
     ("reads-expired", 100),
     ("lists-early", 100),
+    ("invents-absence", 500),
+    ("renews-at-stand-ins", 500),
+    ("no-fences", 500),
 ];
 
 /// Returns the exhibits of Dynamo.
@@ -108,14 +113,13 @@ fn command(words: &[&str]) -> Action {
     Action::Commands(vec![words.iter().map(|it| Bytes::copy_from_slice(it.as_bytes())).collect()])
 }
 
-fn invitation(node: NodeId) -> Call {
-    Call::Invite(format!("http://{node}"), node)
-}
-
 fn has_expiry(lab: &Lab<Machine>) -> bool {
-    use Mutant::{ExpiresAlone, KeepsExpired, ListsEarly, ReadsExpired};
+    use Mutant::{ExpiresAlone, KeepsExpired, ListsEarly, ReadsExpired, RenewsAtStandIns};
     lab.own.expiry
-        || matches!(lab.mutant, Some(ExpiresAlone | KeepsExpired | ReadsExpired | ListsEarly))
+        || matches!(
+            lab.mutant,
+            Some(ExpiresAlone | KeepsExpired | ReadsExpired | ListsEarly | RenewsAtStandIns)
+        )
 }
 
 parameters! {

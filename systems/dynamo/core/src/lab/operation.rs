@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use dynamo_types::{self as types, VersionVector};
+use model::NodeId;
 use served::Output;
 use simulator::InterfaceEvent;
 
@@ -23,6 +24,8 @@ pub type Event = InterfaceEvent<Order, Output<Reply>>;
 pub struct Operation<'a> {
     pub id: u64,
     pub request: &'a Request,
+    /// Its node, and the time at which that has become ready.
+    pub origin: (NodeId, usize),
     pub began: usize,
     pub ended: Option<(usize, &'a Outcome)>,
 }
@@ -85,6 +88,11 @@ impl<'a> Operation<'a> {
     /// Returns whether it was acknowledged before another one began.
     pub fn precedes(&self, other: &Operation<'_>) -> bool {
         self.ended.is_some_and(|(end, outcome)| outcome.is_ok() && end < other.began)
+    }
+
+    /// Returns whether it has had any reply before another one began at the same start of its node.
+    pub fn precedes_at_origin(&self, other: &Operation<'_>) -> bool {
+        self.origin == other.origin && self.end() < other.began
     }
 
     /// Returns the values that it has read. Those of a counter are its increments.

@@ -68,6 +68,17 @@ impl Node {
             && homes.filter_map(|home| self.exchanges.get(home)).all(|it| it.is_drained)
     }
 
+    /// Iterates over the members that can be reached, and with which this node has not caught up.
+    pub(super) fn undrained(&self) -> impl Iterator<Item = NodeId> {
+        let behind = self.exchanges.iter().filter(|(_, exchange)| !exchange.is_drained);
+        behind.map(|(node, _)| *node).filter(|node| self.can_reach(*node))
+    }
+
+    /// Returns whether this node reaches all members, and has caught up with them.
+    pub(super) fn is_drained(&self) -> bool {
+        self.exchanges.iter().all(|(node, exchange)| exchange.is_drained && self.can_reach(*node))
+    }
+
     pub(super) fn tick_exchanges(&mut self, out: &mut Out<Self>) {
         let turn = self.ticks / 2 % self.exchanges.len().max(1) as u64;
         for (index, node) in (0..).zip(Vec::from_iter(self.exchanges.keys().copied())) {
@@ -335,7 +346,7 @@ impl Node {
                 self.exchanges.get(home).and_then(|it| it.receipts.get(partition))
                     == Some(&fingerprint)
             };
-            let is_used = |it: &super::coordinator::Operation| {
+            let is_used = |it: &super::operation::Operation| {
                 self.partition(it.request.place()) == **partition
             };
             !homes.is_empty()

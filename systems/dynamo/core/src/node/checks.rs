@@ -55,6 +55,12 @@ named! {
         ReadsExpired,
         /// A replica lists its keys although it has not caught up.
         ListsEarly,
+        /// Stand-ins take a key that they lack for absent.
+        InventsAbsence,
+        /// Stand-ins count for a change of an expiry, which a majority of the homes then misses.
+        RenewsAtStandIns,
+        /// An abandoned write gets no fence, so it can overtake later ones.
+        NoFences,
     }
 }
 
@@ -81,7 +87,7 @@ impl Node {
             if node.ring != first.ring || node.store.roster().stage(me) == Some(Stage::Leaving) {
                 return Err(format!("{me} is leaving, or has another ring than {}.", first.me));
             }
-            if !node.attempts.is_empty() || !node.operations.is_empty() {
+            if !node.attempts.is_empty() || !node.fences.is_empty() || !node.operations.is_empty() {
                 return Err(format!("{me} still has a request."));
             }
             for (partition, replica) in node.store.replicas() {

@@ -12,12 +12,14 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use dynamo_types::commands::Evidence;
 use dynamo_types::{Change, VersionVector};
 use model::{NodeId, Out};
 
 use super::interface::Reply;
 use super::members::START_TICKS;
 use super::message::Message;
+use super::operation::{Operation, Origin, Phase, Step};
 use super::{Mutant, Node, is_retry};
 use crate::key::Key;
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
@@ -29,56 +31,8 @@ pub(super) const OPERATION_TICKS: u64 = 40;
 /// The ticks for which it waits if too few nodes can be reached, or until a key exists.
 const PATIENCE_TICKS: u64 = START_TICKS;
 
-/// A request at its coordinator.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Operation {
-    /// Who waits for it. Without an origin, it deletes its key if that has expired.
-    pub origin: Option<Origin>,
-    pub request: Arc<Request>,
-    /// The tags of the earlier attempts of a `SET`.
-    pub earlier: Vec<u64>,
-    pub phase: Phase,
-    began: u64,
-    /// Whether it has changed the key.
-    has_written: bool,
-    /// The other nodes that it has asked in this phase, and their answers so far.
-    asked: Vec<(NodeId, Option<Vote>)>,
-    /// The replicas that have refused its change.
-    repaired: Vec<NodeId>,
-}
-
-/// An attempt, at one start of its node.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Origin {
-    pub node: NodeId,
-    pub boot: u64,
-    pub tag: u64,
-}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) enum Phase {
-    Reading,
-    /// It waits until its key exists.
-    Waiting,
-    /// Its change has these digests; see [`Message::Update`].
-    Writing {
-        before: u64,
-        update: Arc<Update>,
-        answer: Answer,
-        after: Option<u64>,
-    },
-}
-
-/// An answer: whether it is that of a complete home with the coordinator's view.
-type Vote = bool;
-
-/// What an operation does next.
-enum Step {
-    Ask(Vec<NodeId>),
-    /// Too few nodes can be reached.
-    Stall,
-    Proceed,
-}
+/// The ticks after which answers are too old for a write. An origin abandons it after about ten.
+const FRESH_TICKS: u32 = 5;
 
 impl Node {
     /// Begins to coordinate a request.
@@ -96,6 +50,7 @@ impl Node {
             earlier,
             phase,
             began,
+            stale_after: Some(out.now() + FRESH_TICKS * self.settings.tick),
             has_written: false,
             repaired: Vec::new(),
             asked,
@@ -247,8 +202,8 @@ impl Node {
     }
 
     fn drive(&mut self, id: u64, mut operation: Box<Operation>, out: &mut Out<Self>) {
-        let (step, age) = (self.next_step(&operation), self.ticks - operation.began);
-        match step {
+        let age = self.ticks - operation.began;
+        match self.next_step(&operation, out) {
             Step::Proceed if self.is_step_full() => out.send(self.me, Message::Continue(id)),
             Step::Proceed => return self.proceed(operation, false, out),
             Step::Ask(nodes) if age < OPERATION_TICKS => {
@@ -267,20 +222,19 @@ impl Node {
         self.operations.insert(id, operation);
     }
 
-    fn next_step(&self, operation: &Operation) -> Step {
+    fn next_step(&self, operation: &Operation, out: &Out<Self>) -> Step {
         let Operation { request, asked, phase, .. } = operation;
         let ((read, write), homes) = (self.quorums(request.consistency), self.ring.replicas());
         let is_sloppy =
             request.consistency.quorum == Quorum::Sloppy || self.is(Mutant::CountsStandIns);
         let partition = self.partition(request.place());
         let answers = 1 + asked.iter().filter(|(_, vote)| vote.is_some()).count();
-        let votes = asked.iter().filter(|(_, vote)| *vote == Some(true)).count()
-            + usize::from(self.standing(request.place()).is_some());
-        let is_asked = |node: &NodeId| asked.iter().any(|(known, _)| known == node);
-        let has_answered =
-            |node| asked.iter().any(|(known, vote)| *known == node && vote.is_some());
+        let votes = self.votes(operation);
+        let has_answered = |node| operation.has_answer(node);
         let ask = |count| {
-            Step::Ask(self.others(request).take(count).filter(|it| !is_asked(it)).collect())
+            Step::Ask(
+                self.others(request).take(count).filter(|it| !operation.has_asked(*it)).collect(),
+            )
         };
         // Homes come first among the others.
         let is_home = self.ring.is_home(self.me, partition);
@@ -297,7 +251,10 @@ impl Node {
             _ if !self.is_ready => Step::Stall,
             // Every replica gets the change, even if fewer must acknowledge it.
             Phase::Writing { .. } if asked.is_empty() && usual > 0 => ask(usual),
-            Phase::Writing { .. } if (if is_sloppy { answers } else { votes }) >= write => {
+            Phase::Writing { .. }
+                if (if is_sloppy { answers } else { votes }) >= write
+                    && self.is_on_enough_homes(operation) =>
+            {
                 Step::Proceed
             }
             Phase::Writing { .. } if reachable < write => Step::Stall,
@@ -314,8 +271,10 @@ impl Node {
                 match () {
                     () if is_behind && have_answered(width) => Step::Stall,
                     () if is_behind => ask(width),
-                    () if votes >= read => Step::Proceed,
-                    () if is_sloppy && answers >= read && have_answered(width) => Step::Proceed,
+                    () if votes >= read => self.step_after_reading(operation, out),
+                    () if is_sloppy && answers >= read && have_answered(width) => {
+                        self.step_after_reading(operation, out)
+                    }
                     () if is_routine => ask(read - 1),
                     () => ask(width),
                 }
@@ -384,6 +343,13 @@ impl Node {
         {
             return self.finish(&operation, Ok(answer), out);
         }
+        if operation.stale_after.take().is_some_and(|time| time < out.now())
+            && operation.request.action.writes()
+        {
+            // This node may have paused since the answers, and missed the fence of this write.
+            operation.phase = Phase::Reading;
+            return self.begin_phase(operation, out);
+        }
         let Operation { origin, request, earlier, .. } = &*operation;
         if request.action == Action::Wait && !self.exists(&request.key, out) {
             return self.begin_phase(operation, out);
@@ -393,7 +359,8 @@ impl Node {
             operation.asked.clear();
             return self.finish(&operation, outcome, out);
         }
-        match self.write(origin.map(|it| it.tag), request, earlier, out) {
+        let knows_key = self.has_evidence(&operation, Evidence::ReadQuorum);
+        match self.write(origin.map(|it| it.tag), request, earlier, knows_key, out) {
             Err(failure) => self.finish(&operation, Err(failure), out),
             Ok((answer, before, update)) => {
                 let (key, has_written) = (request.key.clone(), request.action.writes());

@@ -84,11 +84,14 @@ impl Node {
         tag: Option<u64>,
         request: &Request,
         earlier: &[u64],
+        knows_key: bool,
         out: &mut Out<Self>,
     ) -> Result<(Answer, u64, Arc<Update>), Failure> {
         let (Request { key, action, .. }, tag_or_zero) = (request, tag.unwrap_or(0));
         self.open_replica(self.partition(key.place()), out);
         let is_full = self.store.bytes() as u64 >= self.settings.max_bytes;
+        let overwrites = action.commands().iter().any(|words| commands::overwrites(words));
+        let may_miss_writes = !self.is_drained();
         let oversized = self.store.oversized(key);
         let ((answer, before), update) =
             self.store.write(key, (micros(out), tag_or_zero), |edit| {
@@ -99,7 +102,17 @@ impl Node {
                     }
                     tag.is_none().then(|| edit.remove_hidden());
                     earlier.iter().filter(|_| action.writes()).for_each(|tag| edit.void(*tag));
-                    execute(action, edit)
+                    let has_existed = edit.kind().is_some();
+                    let had_expiry = edit.object().expiry().is_some();
+                    let answer = execute(action, edit)?;
+                    let is_new = overwrites || (knows_key && !has_existed);
+                    if may_miss_writes && (is_new || had_expiry) {
+                        edit.confirm_no_expiry();
+                    }
+                    if !overwrites && (knows_key || !has_existed) {
+                        edit.set_fragment(!knows_key);
+                    }
+                    Ok(answer)
                 });
                 (answer, before)
             });

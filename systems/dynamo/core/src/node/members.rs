@@ -178,7 +178,14 @@ impl Node {
         let has_failed =
             self.verdict(node).map_or(self.ticks > 3 * START_TICKS, |it| it == Status::Failed);
         let next = match (stage, self.can_reach(node), has_failed) {
-            (Stage::Invited, ..) | (_, false, true) => Stage::Removed,
+            (Stage::Invited, ..) => Stage::Removed,
+            (_, false, true) if self.may_have_last_copy(node) => {
+                return Err(format!(
+                    "no member that can be reached has a copy of some keys of {node}: start it \
+                     again first, with an empty directory if its data is lost"
+                ));
+            }
+            (_, false, true) => Stage::Removed,
             (_, true, _) => Stage::Leaving,
             _ => {
                 return Err(format!("{node} cannot be reached, but has not failed yet: try again"));
@@ -186,6 +193,18 @@ impl Node {
         };
         self.set_stage(node, next, out);
         Ok(())
+    }
+
+    /// Returns whether a member has a partition of which no home can be reached.
+    fn may_have_last_copy(&self, node: NodeId) -> bool {
+        // The successors of a member that leaves may have nothing yet.
+        let mut roster = self.store.roster().clone();
+        for member in roster.0.values_mut().filter(|it| it.stage == Stage::Leaving) {
+            member.stage = Stage::Active;
+        }
+        let ring = Ring::new(&roster, self.settings.layout);
+        let mut all = self.settings.layout.partitions().map(|partition| ring.homes(partition));
+        all.any(|homes| homes.contains(&node) && !homes.iter().any(|home| self.can_reach(*home)))
     }
 
     pub(super) fn with_swim(

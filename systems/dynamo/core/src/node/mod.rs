@@ -2,10 +2,10 @@
 //!
 //! | role | file | what it does |
 //! |---|---|---|
-//! | origin | `origin.rs` | sends a client's request to the first node of the key's preference list
-//! that it can reach |
-//! | coordinator | `coordinator.rs`, `execution.rs` | merges the key from R nodes, executes the
-//! request, and has the change stored on W |
+//! | origin | `origin.rs`, `fences.rs` | sends a client's request to the first node of the key's
+//! preference list that it can reach |
+//! | coordinator | `coordinator.rs`, `knowledge.rs`, `execution.rs` | merges the key from R nodes,
+//! executes the request, and has the change stored on W |
 //! | replica | `replicas.rs` | answers the coordinator, and takes its repairs |
 //! | home | `anti_entropy.rs` | fetches what other nodes have of its partitions |
 //! | member | `members.rs` | gossips the roster, and detects failures |
@@ -27,9 +27,12 @@ mod anti_entropy;
 mod checks;
 mod coordinator;
 mod execution;
+mod fences;
 mod interface;
+mod knowledge;
 mod members;
 mod message;
+mod operation;
 mod origin;
 mod process;
 mod replicas;
@@ -111,6 +114,8 @@ pub struct Node {
     last_number: u64,
     ticks: u64,
     is_ready: bool,
+    /// Whether it has fetched what it missed before its start, or while it was cut off.
+    has_caught_up: bool,
     /// Whether it has begun without a log and without other members.
     is_new_and_alone: bool,
     peers: BTreeMap<NodeId, members::Peer>,
@@ -122,10 +127,11 @@ pub struct Node {
     swim: Membership,
     /// The requests of its clients, by the tags of their attempts.
     attempts: BTreeMap<u64, origin::Attempt>,
+    fences: fences::PendingFences,
     /// The writes that it has accepted from each start of each origin.
     accepted: BTreeMap<(NodeId, u64), origin::Window>,
     /// The requests that it coordinates.
-    operations: BTreeMap<u64, Box<coordinator::Operation>>,
+    operations: BTreeMap<u64, Box<operation::Operation>>,
     /// Those that wait until their key exists.
     waiting: BTreeSet<(Key, u64)>,
     /// The repairs that may be in flight.
@@ -152,12 +158,14 @@ impl Node {
             last_number: 0,
             ticks: 0,
             is_ready: false,
+            has_caught_up: false,
             is_new_and_alone: false,
             peers: BTreeMap::new(),
             connected: None,
             accrual,
             swim,
             attempts: BTreeMap::new(),
+            fences: fences::PendingFences::default(),
             accepted: BTreeMap::new(),
             operations: BTreeMap::new(),
             waiting: BTreeSet::new(),

@@ -4,6 +4,9 @@
 //!
 //! A coordinator executes a write at most once. If it fails, nobody knows whether it has. A plain
 //! `SET` is still tried again at the next coordinator, which declares the earlier attempt void.
+//!
+//! Any other write is then abandoned. The origin stores a *fence* in the key, which orders that
+//! write before all later ones. It sends no further write of the key until the fence is stored.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -13,19 +16,29 @@ use alloc::vec::Vec;
 use model::{NodeId, Out};
 use served::Output;
 
-use super::coordinator::{OPERATION_TICKS, Origin};
+use super::coordinator::OPERATION_TICKS;
+use super::fences::Batch;
 use super::interface::Reply;
 use super::message::{Forward, Message};
+use super::operation::Origin;
 use super::{Mutant, Node, is_retry};
 use crate::request::{Action, Failure, Quorum, Request};
 
 /// The ticks after which a request fails, unless its coordinator has said so before.
 const REQUEST_TICKS: u64 = OPERATION_TICKS + 10;
 
-/// A call of a client that waits for its reply.
+/// The most keys whose fences are retried at once: up to 2,560 a second.
+const MAX_RETRIED_KEYS: usize = 256;
+
+/// A request or a call that waits for its reply.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Attempt {
-    pub call: u64,
+    /// The call of its client. A fence may have none.
+    call: Option<u64>,
+    /// The tags of the fences that its request stores.
+    fenced: Vec<u64>,
+    /// The write of the client that waits for those fences. Without one, its write is among them.
+    held: Option<Arc<Request>>,
     /// The request, unless the call is about the members.
     request: Option<Arc<Request>>,
     /// The coordinator, with the random number of its start.
@@ -46,14 +59,23 @@ pub(super) struct Window {
 impl Node {
     /// Begins the request of a client.
     pub(super) fn submit(&mut self, call: u64, request: Arc<Request>, out: &mut Out<Self>) {
-        let attempt = Attempt { request: Some(request), ..self.attempt(call) };
-        self.try_next(attempt, Failure::Unavailable, out);
+        self.begin(self.attempt(Some(call)), request, out);
+    }
+
+    /// Abandons the calls below a number, for which no client waits any more.
+    pub(super) fn forget(&mut self, before: u64) {
+        let old = self.attempts.iter().filter(|(_, it)| it.call.is_some_and(|call| call < before));
+        for tag in Vec::from_iter(old.map(|(tag, _)| *tag)) {
+            let Some(mut attempt) = self.attempts.remove(&tag) else { continue };
+            attempt.earlier.push((tag, self.me));
+            self.abandon(&attempt);
+        }
     }
 
     /// Replies to a call once all that this node has saved is durable.
     pub(super) fn reply_when_durable(&mut self, call: u64, reply: Reply, out: &mut Out<Self>) {
         let tag = self.next_number();
-        self.attempts.insert(tag, self.attempt(call));
+        self.attempts.insert(tag, self.attempt(Some(call)));
         out.send_durable(self.me, Message::Result(tag, reply));
     }
 
@@ -65,12 +87,13 @@ impl Node {
                 attempt.earlier.push((tag, attempt.coordinator.0));
                 return self.try_next(attempt, Failure::Incomplete, out);
             }
+            Reply::Outcome(Err(Failure::Unknown)) => attempt.earlier.push((tag, self.me)),
             Reply::Outcome(Err(failure)) if attempt.may_have_written() => {
                 *failure = Failure::Unknown
             }
             _ => {}
         }
-        out.indicate(Output::Reply { id: attempt.call, reply });
+        self.conclude(attempt, reply, out);
     }
 
     /// Takes a request as its coordinator, unless it is a write that it has taken before.
@@ -109,6 +132,11 @@ impl Node {
             }
         }
         self.drive_attempts(out);
+        if !self.fences.is_empty() && self.attempts.values().all(|it| it.call.is_some()) {
+            for batch in Vec::from_iter(self.fences.batches().take(MAX_RETRIED_KEYS)) {
+                self.store_fences(self.attempt(None), batch, out);
+            }
+        }
     }
 
     /// Ends the attempts whose coordinator is gone.
@@ -123,13 +151,14 @@ impl Node {
             let Some(mut attempt) = self.attempts.remove(&tag) else { continue };
             attempt.earlier.push((tag, self.me));
             match &attempt.request {
-                Some(it) if !it.action.writes() => attempt.earlier.clear(),
+                Some(it) if !it.action.writes() || !attempt.fenced.is_empty() => {
+                    attempt.earlier.clear()
+                }
                 Some(it)
                     if it.action.is_plain_set()
                         && it.consistency.quorum != Quorum::Linearizable => {}
                 _ => {
-                    let reply = Reply::Outcome(Err(Failure::Unknown));
-                    out.indicate(Output::Reply { id: attempt.call, reply });
+                    self.conclude(attempt, Reply::Outcome(Err(Failure::Unknown)), out);
                     continue;
                 }
             }
@@ -137,9 +166,73 @@ impl Node {
         }
     }
 
-    fn attempt(&self, call: u64) -> Attempt {
+    /// Sends a request, or first the fences that it must follow.
+    fn begin(&mut self, attempt: Attempt, request: Arc<Request>, out: &mut Out<Self>) {
+        match self.fences.batch(&request.key, 0, request.consistency) {
+            Some(batch) if request.action.writes() => {
+                self.store_fences(Attempt { held: Some(request), ..attempt }, batch, out);
+            }
+            _ => {
+                let attempt = Attempt { request: Some(request), ..attempt };
+                self.try_next(attempt, Failure::Unavailable, out);
+            }
+        }
+    }
+
+    fn store_fences(&mut self, attempt: Attempt, batch: Batch, out: &mut Out<Self>) {
+        assert!(!batch.tags.is_empty(), "The tags tell a fence from the write of a client.");
+        let attempt =
+            Attempt { request: Some(batch.request.into()), fenced: batch.tags, ..attempt };
+        self.try_next(attempt, Failure::Unavailable, out);
+    }
+
+    /// Notes the fences that the failed attempts of a write need, and returns their request.
+    fn abandon(&mut self, attempt: &Attempt) -> Option<Batch> {
+        let request = attempt.request.as_ref()?;
+        if !attempt.may_have_written() || !attempt.fenced.is_empty() || self.is(Mutant::NoFences) {
+            return None;
+        }
+        attempt.earlier.iter().for_each(|(tag, _)| self.fences.add(*tag, request));
+        let (first, _) = attempt.earlier.first()?;
+        self.fences.batch(&request.key, *first, request.consistency)
+    }
+
+    /// Ends a request that is not tried again.
+    fn conclude(&mut self, attempt: Attempt, mut reply: Reply, out: &mut Out<Self>) {
+        let next = Attempt { began: attempt.began, ..self.attempt(attempt.call) };
+        let is_success = matches!(reply, Reply::Outcome(Ok(_)));
+        if !attempt.fenced.is_empty() {
+            if is_success && let Some(request) = &attempt.request {
+                self.fences.remove(&request.key, &attempt.fenced);
+            }
+            reply = Reply::Outcome(Err(match attempt.held {
+                Some(request) if is_success => return self.begin(next, request, out),
+                Some(_) => Failure::Unavailable,
+                None => Failure::Unknown,
+            }));
+        } else if !is_success
+            && let Some(batch) = self.abandon(&attempt)
+            && self.ticks - attempt.began < OPERATION_TICKS
+        {
+            // The fence precedes the reply, because the client may go on at another node.
+            return self.store_fences(next, batch, out);
+        }
+        if let Some(id) = attempt.call {
+            out.indicate(Output::Reply { id, reply });
+        }
+    }
+
+    fn attempt(&self, call: Option<u64>) -> Attempt {
         let coordinator = (self.me, self.boot);
-        Attempt { call, request: None, coordinator, began: self.ticks, earlier: Vec::new() }
+        Attempt {
+            call,
+            fenced: Vec::new(),
+            held: None,
+            request: None,
+            coordinator,
+            began: self.ticks,
+            earlier: Vec::new(),
+        }
     }
 
     /// Returns whether a read needs only one replica, and this node has one that is up to date.
@@ -171,8 +264,7 @@ impl Node {
                     .insert(tag, Attempt { coordinator: (self.me, !self.boot), ..attempt });
                 return;
             }
-            return out
-                .indicate(Output::Reply { id: attempt.call, reply: Reply::Outcome(Err(failure)) });
+            return self.conclude(attempt, Reply::Outcome(Err(failure)), out);
         };
         attempt.coordinator = (node, self.boot_of(node));
         let tag = self.next_number();

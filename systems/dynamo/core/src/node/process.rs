@@ -39,7 +39,7 @@ impl Process for Node {
         self.saved_bytes = 0;
         match input {
             Input::Call { id, call } => self.take_call(id, call, out),
-            Input::Forget { before } => self.attempts.retain(|_, attempt| attempt.call >= before),
+            Input::Forget { before } => self.forget(before),
             Input::Connection(Connection::Connected(nodes)) => self.set_connected(nodes, out),
             Input::Connection(Connection::RemovedBy(_)) => {
                 out.indicate(Output::Exit(Exit::Removed))
@@ -111,6 +111,7 @@ impl Process for Node {
                 self.tick_operations(out);
                 self.delete_expired(out);
                 self.tick_exchanges(out);
+                self.has_caught_up = self.is_caught_up();
             }
         }
     }

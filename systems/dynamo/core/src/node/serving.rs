@@ -55,11 +55,9 @@ impl Served for Node {
             peers: Vec::from([it.description.peers.clone()]),
             clients: Vec::from([it.description.clients.clone()]),
         };
-        let reachable = roster.active().filter(|(node, _)| self.can_reach(*node)).count();
-        let needed = usize::from(self.settings.consistency.write).min(self.ring.replicas());
         Report {
             role: role(roster.stage(self.me).unwrap_or(Stage::Invited)),
-            problem: (reachable < needed).then_some("this node reaches fewer than W members"),
+            problem: self.problem(filling > 0),
             members: roster.members().map(member).collect(),
             gauges: gauges
                 .map(|(name, help, it)| (name, help, it.try_into().unwrap_or(i64::MAX)))
@@ -82,6 +80,35 @@ impl Served for Node {
 }
 
 impl Node {
+    /// Returns whether this node has fetched what it has missed. The return of another member does
+    /// not undo that: all nodes would fail their probes at once.
+    pub(super) fn is_caught_up(&self) -> bool {
+        self.is_ready
+            && self.reaches_write_quorum()
+            && (self.has_caught_up || self.undrained().next().is_none())
+    }
+
+    /// Returns why the next node must not be stopped yet.
+    fn problem(&self, is_filling: bool) -> Option<&'static str> {
+        // A member that leaves keeps its copies until their new homes have them.
+        let is_handover = self.store.roster().members().any(|(_, it)| it.stage == Stage::Leaving)
+            && self.exchanges.keys().all(|node| self.can_reach(*node));
+        if !self.reaches_write_quorum() {
+            Some("this node reaches fewer than W members")
+        } else if is_filling && !(is_handover && self.has_caught_up) {
+            Some("this node still fetches its partitions, for which it must reach every member")
+        } else if !self.is_caught_up() {
+            Some("this node still fetches the writes that it has missed")
+        } else {
+            None
+        }
+    }
+
+    fn reaches_write_quorum(&self) -> bool {
+        let reachable = self.store.roster().active().filter(|(node, _)| self.can_reach(*node));
+        reachable.count() >= usize::from(self.settings.consistency.write).min(self.ring.replicas())
+    }
+
     pub(super) fn overview(&self) -> Overview {
         let contacts = self.peers.keys().map(|it| (*it, self.can_reach(*it), self.verdict(*it)));
         let partitions = self.settings.layout.partitions().map(|partition| {

@@ -13,8 +13,21 @@ use dynamo::store::Record;
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
 use served::{Input, Output};
 
+/// The milliseconds within which nodes notice a partition, or catch up after it.
+pub const CALM: u64 = 3_000;
+
+/// The default R and W.
+pub const USUAL: (u8, u8) = (2, 2);
+
+#[derive(Clone)]
 pub struct Cluster {
     nodes: Vec<Node>,
+    /// The nodes before their first start.
+    fresh: Vec<Node>,
+    /// The nodes that reach only each other.
+    pub side: Vec<NodeId>,
+    /// The node whose messages and timers wait.
+    pub paused: Option<NodeId>,
     /// The node that neither gets messages from others nor reaches them.
     pub isolated: Option<NodeId>,
     /// Returns the milliseconds that a message takes, unless it is lost between two nodes.
@@ -29,6 +42,8 @@ pub struct Cluster {
     timers: BTreeMap<(NodeId, Timer), u64>,
     /// The messages with their senders and receivers, by their times and their places in `sent`.
     in_flight: BTreeMap<(u64, usize), (NodeId, NodeId, Message)>,
+    /// The messages that wait for the paused node.
+    held: BTreeMap<(u64, usize), (NodeId, NodeId, Message)>,
     outcomes: BTreeMap<u64, Outcome>,
 }
 
@@ -46,6 +61,10 @@ impl Cluster {
         };
         let mut cluster = Cluster {
             nodes: NodeId::first(count).map(node).collect(),
+            fresh: NodeId::first(count).map(node).collect(),
+            side: Vec::new(),
+            paused: None,
+            held: BTreeMap::new(),
             isolated: None,
             delay: |_| Some(1),
             sent: Vec::new(),
@@ -82,6 +101,32 @@ impl Cluster {
         let (key, action) = (Key::new(0, words[1].clone()), Action::Commands(vec![words]));
         let consistency = Consistency { read, write, quorum: Quorum::Sloppy };
         let call = Call::Execute(Request { key, action, consistency, past: None }.into());
+        self.call(node, call)
+    }
+
+    /// Starts a node again with an empty disk.
+    pub fn wipe(&mut self, node: NodeId) {
+        self.nodes[node.index()] = self.fresh[node.index()].clone();
+        self.step(node, Node::start);
+    }
+
+    /// Cuts these nodes off from the others, and waits until all have noticed that.
+    pub fn split(&mut self, side: &[NodeId]) {
+        self.side = side.into();
+        self.run(CALM);
+    }
+
+    /// Ends all faults, and checks that the replicas converge.
+    #[track_caller]
+    pub fn heal(&mut self) {
+        self.paused = None;
+        self.delay = |_| Some(1);
+        self.split(&[]);
+        self.assert_is_at_rest();
+    }
+
+    /// Makes a call, and returns its number.
+    pub fn call(&mut self, node: NodeId, call: Call) -> u64 {
         let id = self.steps;
         self.step(node, |it, out| it.request(Input::Call { id, call }, out));
         id
@@ -105,15 +150,27 @@ impl Cluster {
 
     /// Lets so many milliseconds pass.
     pub fn run(&mut self, millis: u64) {
+        let paused = self.paused;
+        if paused.is_none() {
+            self.in_flight.append(&mut self.held);
+        }
         for _ in 0..millis {
             self.now += 1;
             while let Some(due) = self.in_flight.first_entry().filter(|it| it.key().0 <= self.now) {
-                let (from, to, message) = due.remove();
-                if from == to || self.isolated.is_none_or(|it| it != from && it != to) {
+                let (time, (from, to, message)) = due.remove_entry();
+                let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
+                    && self.side.contains(&from) == self.side.contains(&to);
+                if paused == Some(to) {
+                    self.held.insert(time, (from, to, message));
+                } else if from == to || is_linked {
                     self.step(to, |node, out| node.message(from, message, out));
                 }
             }
-            while let Some((&(node, timer), _)) = self.timers.iter().find(|it| *it.1 <= self.now) {
+            while let Some((&(node, timer), _)) = self
+                .timers
+                .iter()
+                .find(|((node, _), due)| **due <= self.now && paused != Some(*node))
+            {
                 self.timers.remove(&(node, timer));
                 self.step(node, |node, out| node.timer(timer, out));
             }

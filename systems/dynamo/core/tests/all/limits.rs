@@ -3,13 +3,10 @@
 use dynamo::node::{Message, Mutant, Settings};
 use model::NodeId;
 
-use crate::cluster::Cluster;
+use crate::cluster::{CALM, Cluster};
 
 /// The size from which a key is large, and a step is full.
 const PAGE_BYTES: usize = 1_000;
-
-/// The milliseconds within which nodes notice a partition, or catch up after it.
-const CALM: u64 = 3_000;
 
 fn with_small_pages() -> Cluster {
     Cluster::new(3, Settings { page_bytes: PAGE_BYTES, ..Settings::default() }, None)

@@ -1,8 +1,11 @@
 //! Tests of the ring and the node. They form one program, which is linked once.
 
+mod abandoned;
 mod cluster;
 mod limits;
+mod members;
 mod oversized;
+mod partitions;
 mod ring;
 
 pinned::tests!(dynamo::lab::entries());

@@ -199,8 +199,8 @@ fn is_refusal(reply: &Reply) -> bool {
 fn explain(failure: Failure) -> Reply {
     let text = match failure {
         Failure::Unavailable => {
-            "NOREPLICAS Too few nodes answer, and nothing has changed. Try again, or lower R and W \
-             with DYNAMO.CONSISTENCY."
+            "NOREPLICAS Too few nodes answer, or too few that can know this key. Nothing has \
+             changed. Try again, use another node, or lower R and W with DYNAMO.CONSISTENCY."
         }
         Failure::Behind => {
             "TRYAGAIN No reachable node has all that this session or context has seen. Try again \

@@ -5,8 +5,9 @@ use std::io::{self, ErrorKind};
 use std::time::Duration;
 
 use bytes::BytesMut;
+use dynamo_types::Reply;
 use dynamo_types::commands::error;
-use futures_util::StreamExt;
+use futures_util::{FutureExt, StreamExt};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::sleep;
 
@@ -25,6 +26,9 @@ const BATCH_BYTES: usize = 64 << 10;
 
 /// The time for which a client may neither read nor have room to send. It would wait for ever.
 const STALL: Duration = Duration::from_secs(30);
+
+const ABANDONED: &str = "TRYAGAIN The connection has ended while this node was paused. The \
+    commands without a reply have not run: send them again.";
 
 /// The bytes from a client that are not yet decoded.
 struct Input<R> {
@@ -67,7 +71,13 @@ pub async fn serve(
                 flush(&mut writer, &mut output, &mut input).await?;
                 continue;
             }
-            Ok(None) if input.read().await? => continue,
+            Ok(None) if input.read().await? => {
+                // A client that has given up during a pause may have written elsewhere since.
+                if client.caller.front.pauses.is_recent() && input.has_ended() {
+                    break Some(Reply::Error(ABANDONED.into()));
+                }
+                continue;
+            }
             Ok(None) => return Ok(()),
             Err(why) => break Some(error(format!("Protocol error: {why}"))),
         };
@@ -160,6 +170,11 @@ impl<R: AsyncRead + Unpin> Input<R> {
     /// Reads until the client has left, or the buffer is full.
     async fn fill(&mut self) {
         while self.buffer.len() < 2 * self.limit && self.read().await.is_ok_and(|more| more) {}
+    }
+
+    /// Reads what has arrived, and returns whether the client has left.
+    fn has_ended(&mut self) -> bool {
+        self.fill().now_or_never().is_some() && self.buffer.len() < 2 * self.limit
     }
 
     /// Reads for as long as it can, and returns an error some time after that.

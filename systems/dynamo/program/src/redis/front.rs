@@ -1,6 +1,6 @@
 //! What the connections of a node share.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, LazyCell, RefCell};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Instant;
@@ -10,6 +10,7 @@ use dynamo_types::Reply;
 use node::Handle;
 use tokio::sync::oneshot;
 
+use super::pauses::Pauses;
 use super::waiting::Waiting;
 
 /// The node, and its clients.
@@ -22,6 +23,8 @@ pub struct Front {
     pub(super) connections: Cell<u64>,
     pub(super) commands: Cell<u64>,
     pub(super) waiting: Waiting,
+    /// It starts with the first connection, which has a runtime.
+    pub(super) pauses: LazyCell<Pauses>,
     last_refusal: Cell<Option<Instant>>,
 }
 
@@ -46,12 +49,14 @@ impl Front {
             connections: Cell::new(0),
             commands: Cell::new(0),
             waiting: Waiting::default(),
+            pauses: LazyCell::new(Pauses::watch),
             last_refusal: Cell::new(None),
         }
     }
 
     /// Numbers a new connection.
     pub(super) fn register(&self, address: SocketAddr) -> u64 {
+        LazyCell::force(&self.pauses);
         self.connections.update(|count| count + 1);
         let [name, library, library_version] = Default::default();
         let entry = Registration {

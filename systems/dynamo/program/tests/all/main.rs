@@ -5,6 +5,7 @@ mod members;
 mod mutants;
 mod protocol;
 mod stored;
+mod stories;
 
 use std::path::Path;
 use std::process::Command;

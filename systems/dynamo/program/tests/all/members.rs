@@ -1,6 +1,8 @@
 //! Nodes that die, join and leave.
 
 use std::fs;
+use std::net::Shutdown;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Instant;
 
@@ -192,4 +194,23 @@ fn histories_under_real_faults_are_linearizable() {
     let history = format!("--history={}", folder.path().join("history.jsonl").display());
     let (code, text) = run(&["chaos", "--seed=2", &history]);
     assert!(code == 0 && text.contains("no violation"), "{text}");
+}
+
+#[test]
+fn a_node_that_resumes_drops_the_commands_of_a_client_that_has_given_up() {
+    let cluster = cluster(2, &["--heartbeat-interval=100", "--election-timeout=2000"]);
+    let signal = |name| {
+        let line = format!("kill -{name} {}", cluster.pids()[&1]);
+        assert!(Command::new("sh").args(["-c", &line]).status().unwrap().success());
+    };
+    let mut client = Connection::new(&cluster, 1);
+    client.wait_for("dbsize", "0");
+    signal("STOP");
+    wait_for_gauges(&ports(&cluster)[..1], &[("suspected_members", 1)]);
+    client.send("set session late");
+    client.0.get_ref().shutdown(Shutdown::Write).unwrap();
+    signal("CONT");
+    let reply = client.receive();
+    assert!(reply.starts_with("TRYAGAIN"), "{reply}");
+    Connection::new(&cluster, 1).wait_for("get session", "nil");
 }

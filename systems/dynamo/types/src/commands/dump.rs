@@ -16,7 +16,7 @@ use bytes::Bytes;
 use super::arguments::{Outcome, error, integer, keyword, syntax_error};
 use super::command::Access::{Grow, Read};
 use super::command::Command;
-use super::fields::{self, Item, field, hash};
+use super::fields::{self, Item, field};
 use super::float::Score;
 use super::keys::{self, Clock};
 use super::lists;
@@ -24,6 +24,7 @@ use super::position::End;
 use super::steps::{Steps, Stop};
 use crate::edit::Edit;
 use crate::entry::{Field, Kind};
+use crate::markers::hash;
 use crate::object::{Object, VERSION_BYTES};
 use crate::reply::Reply;
 

@@ -3,15 +3,14 @@
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
-use core::hash::Hasher;
 
 use bytes::Bytes;
-use model::Fingerprint;
 
 use super::arguments::{Outcome, error, integer, is, symmetric, syntax_error, type_error};
 use super::scan::{CURSOR_SHIFT, Scan};
 use crate::edit::Edit;
 use crate::entry::{Field, Kind};
+use crate::markers::hash;
 use crate::object::VERSION_BYTES;
 use crate::reply::Reply;
 
@@ -69,12 +68,6 @@ pub(super) fn reply_too_large() -> Reply {
 /// Returns the field of a member. Stored data depends on this hash.
 pub(super) fn field(kind: Kind, member: &[u8]) -> Field {
     Field { kind, name: [&hash(member).to_be_bytes(), member].concat().into() }
-}
-
-pub(super) fn hash(bytes: &[u8]) -> u64 {
-    let mut hasher = Fingerprint::default();
-    hasher.write(bytes);
-    hasher.finish()
 }
 
 /// Returns all members of a collection, in the order of their hashes.

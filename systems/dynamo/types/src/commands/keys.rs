@@ -28,7 +28,11 @@ pub(super) const COMMANDS: &[Command] = &[
     Command::key("expiretime", 2, Read, |edit, _| Ok(lifetime(edit, Clock::UNIX))),
     Command::key("pexpiretime", 2, Read, |edit, _| Ok(lifetime(edit, Clock::UNIX_MILLISECONDS))),
     Command::key("persist", 2, Write, |edit, _| {
-        Ok(edit.object().expiry().inspect(|_| edit.set_expiry(None)).is_some().into())
+        let had_expiry = edit.object().expiry().is_some();
+        if edit.kind().is_some() {
+            edit.set_expiry(None);
+        }
+        Ok(had_expiry.into())
     }),
 ];
 
@@ -90,7 +94,9 @@ pub(super) fn expire_at(edit: &mut Edit, time: i64) {
 }
 
 fn delete(edit: &mut Edit) -> bool {
-    edit.kind().inspect(|_| edit.clear()).is_some()
+    let has_existed = edit.kind().is_some();
+    edit.clear();
+    has_existed
 }
 
 fn expire(edit: &mut Edit, arguments: &[Bytes], clock: Clock, command: &str) -> Outcome {

@@ -16,6 +16,7 @@ use super::position::{between, beyond};
 use crate::edit::Edit;
 use crate::entry::Field;
 use crate::entry::Kind::List;
+use crate::markers::subject_of_word;
 use crate::reply::Reply;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -128,6 +129,9 @@ fn remove(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     let most = if count == 0 { length } else { count.unsigned_abs() as usize };
     let found = occurrences(edit, &arguments[1], if count < 0 { Right } else { Left }, length);
     let fields = Vec::from_iter(found.take(most).map(|(_, field)| field));
+    if count == 0 || fields.len() < most {
+        edit.void_subject(subject_of_word(&arguments[1]));
+    }
     Ok(fields.iter().filter(|field| edit.remove(field)).count().into())
 }
 

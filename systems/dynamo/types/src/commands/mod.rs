@@ -7,6 +7,8 @@ mod arguments;
 mod bits;
 mod command;
 mod dump;
+mod evidence;
+mod fence;
 mod fields;
 mod float;
 mod hashes;
@@ -30,6 +32,8 @@ pub use arguments::{
 };
 pub use command::{Access, Command, Keys};
 pub use dump::dump;
+pub use evidence::{Evidence, evidence, overwrites, renews};
+pub use fence::fence;
 pub use fields::MAX_KEY_BYTES;
 pub use keys::type_name;
 pub use plan::{Plan, Step, execute};

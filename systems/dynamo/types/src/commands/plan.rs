@@ -7,9 +7,9 @@ use bytes::Bytes;
 
 use super::arguments::{arity_error, error, fits_arity};
 use super::command::{Access, Command, Run, index};
-use super::float;
 use super::steps::{Call, Steps, Stop};
 use super::table::command_of;
+use super::{fence, float};
 use crate::edit::Edit;
 use crate::reply::Reply;
 
@@ -43,7 +43,8 @@ pub fn execute(arguments: &[Bytes], edit: &mut Edit) -> Reply {
     if !fits_arity(command.arity, arguments.len()) {
         return arity_error(command.name);
     }
-    let writes = command.access != Access::Read;
+    // A fence needs no home, so it must not delete what seems to have expired.
+    let writes = command.access != Access::Read && command.name != fence::NAME;
     writes.then(|| edit.remove_hidden());
     let reply = match command.run {
         Run::Key(run) => run(edit, &arguments[2..]).unwrap_or_else(|error| error),

@@ -43,7 +43,11 @@ pub(super) const COMMANDS: &[Command] = &[
         let old = get(edit)?;
         replace(edit, &it[0], None).map(|_| old.into())
     }),
-    Command::key("getdel", 2, Write, |edit, _| Ok(get(edit)?.inspect(|_| edit.clear()).into())),
+    Command::key("getdel", 2, Write, |edit, _| {
+        let old = get(edit)?;
+        edit.clear();
+        Ok(old.into())
+    }),
     Command::key("getex", -2, Write, get_and_expire),
     Command::key("strlen", 2, Read, |edit, _| Ok(get(edit)?.map_or(0, |it| it.len()).into())),
     Command::key("append", 3, Grow, |edit, it| {

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::arguments::is;
 use super::command::{Access, Command};
 use super::{
-    algebra, bits, dump, hashes, keys, lists, queues, sets, sort, sorted_sets, strings,
+    algebra, bits, dump, fence, hashes, keys, lists, queues, sets, sort, sorted_sets, strings,
     subsequence, transfers,
 };
 
@@ -53,6 +53,6 @@ pub fn grows(arguments: &[Bytes]) -> bool {
 /// Returns the command that these words name, which may be one that only plans use.
 pub(super) fn command_of(words: &[Bytes]) -> Option<&'static Command> {
     let name = words.first()?;
-    let mut internal = lists::INTERNAL.iter().chain(sorted_sets::INTERNAL);
+    let mut internal = lists::INTERNAL.iter().chain(sorted_sets::INTERNAL).chain(fence::INTERNAL);
     find(name).or_else(|| internal.find(|it| is(name, it.name)))
 }

@@ -36,6 +36,8 @@ fn concurrent_writes_merge_as_the_manual_says() {
         ("set k 0", "set k a", "del k", "get k", "a"),
         ("del k", "incr k; incr k", "incrby k 5", "get k", "7"),
         ("set k 10", "incr k", "decrby k 5", "get k", "6"),
+        ("del k", "set k 1000; incr k", "incr k", "incr k; get k", "1003"),
+        ("hset k b 1", "hset k a 1000", "hincrby k a 1", "hget k a", "1001"),
         ("set k 10", "set k 20", "incr k", "get k", "20"),
         ("set k 10", "incrbyfloat k 0.5", "incrbyfloat k 0.25", "get k", "10.25"),
         ("hset k a 1 b 1", "hincrby k a 1; hdel k b", "hincrby k a 2", "hgetall k", "[a 4]"),

@@ -1,0 +1,112 @@
+//! Whether the nodes that have answered can know a key.
+//!
+//! A sloppy quorum counts stand-ins, which store writes but know nothing of a key's past. So some
+//! commands also need homes. A renewal is stored on a majority of the homes, and an expired key is
+//! deleted only after one home of every majority has answered. No deletion then misses a renewal.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use dynamo_types::Object;
+use dynamo_types::commands::{self, Evidence};
+use model::{NodeId, Out};
+
+use super::operation::{Operation, Step};
+use super::{Mutant, Node, micros};
+use crate::request::{Action, Quorum, Request};
+
+impl Node {
+    /// Returns the next step of an operation that has its read quorum.
+    pub(super) fn step_after_reading(&self, operation: &Operation, out: &Out<Self>) -> Step {
+        let request = &operation.request;
+        if operation.origin.is_none() {
+            // The deletion of an expired key has a strict quorum.
+            return Step::Proceed;
+        }
+        let homes = self.ring.homes(self.partition(request.place()));
+        if homes.iter().filter(|it| self.can_reach(**it)).count() < self.homes_to_store(request) {
+            return Step::Stall;
+        }
+        let is_known = self.has_evidence(operation, Evidence::EveryMajority)
+            || self.has_evidence(operation, self.evidence(request, out));
+        let mut wanted = Vec::new();
+        if !is_known {
+            wanted.extend(self.exchanges.keys());
+        } else if request.consistency.quorum == Quorum::Sloppy {
+            // These may have hints that this node has not fetched.
+            wanted.extend(self.undrained());
+            if !wanted.is_empty() && self.evidence(request, out) < Evidence::ReadQuorum {
+                wanted.clear();
+            }
+        }
+        wanted.retain(|node| self.can_reach(*node) && !operation.has_answer(*node));
+        if wanted.is_empty() {
+            return if is_known { Step::Proceed } else { Step::Stall };
+        }
+        wanted.retain(|node| !operation.has_asked(*node));
+        Step::Ask(wanted)
+    }
+
+    /// Returns whether enough homes have answered an operation. While the ring changes, too few
+    /// may be complete; the answers of all members then do as well.
+    pub(super) fn has_evidence(&self, operation: &Operation, evidence: Evidence) -> bool {
+        let in_every_majority = self.ring.replicas().div_ceil(2);
+        let (read, _) = self.quorums(operation.request.consistency);
+        let needed = match evidence {
+            Evidence::Nothing => 0,
+            Evidence::OneHome => 1,
+            Evidence::ReadQuorum => read.min(in_every_majority),
+            _ => in_every_majority,
+        };
+        // Most members may go on without these homes, and write the key to stand-ins.
+        let may_be_bypassed = evidence >= Evidence::ReadQuorum
+            && operation.request.consistency.quorum == Quorum::Sloppy
+            && read > 1
+            && self.is_in_minority();
+        (self.votes(operation) >= needed && !may_be_bypassed)
+            || self.exchanges.keys().all(|node| operation.has_answer(*node))
+            || self.is(Mutant::InventsAbsence)
+    }
+
+    /// Returns whether enough homes have stored the change of an operation.
+    pub(super) fn is_on_enough_homes(&self, operation: &Operation) -> bool {
+        let homes = self.ring.homes(self.partition(operation.request.place()));
+        let has_stored = |home: &NodeId| *home == self.me || operation.has_answer(*home);
+        self.votes(operation) >= self.homes_to_store(&operation.request)
+            || homes.iter().all(has_stored)
+    }
+
+    /// Returns the number of complete homes that have answered an operation, this node included.
+    pub(super) fn votes(&self, operation: &Operation) -> usize {
+        operation.asked.iter().filter(|(_, vote)| *vote == Some(true)).count()
+            + usize::from(self.standing(operation.request.place()).is_some())
+    }
+
+    fn is_in_minority(&self) -> bool {
+        let unreachable = self.exchanges.keys().filter(|node| !self.can_reach(**node)).count();
+        2 * unreachable > self.exchanges.len() + 1
+    }
+
+    fn homes_to_store(&self, request: &Request) -> usize {
+        let renews = request.action.commands().iter().any(|words| commands::renews(words));
+        if !renews || self.is(Mutant::RenewsAtStandIns) {
+            return 0;
+        }
+        let (_, write) = self.quorums(request.consistency);
+        write.min(self.ring.replicas() / 2 + 1)
+    }
+
+    /// Returns what a request needs, given what this node has of its key.
+    fn evidence(&self, request: &Request, out: &Out<Self>) -> Evidence {
+        let empty = Object::default();
+        let object = self.store.get(&request.key).0.map_or(&empty, |it| it);
+        let of = |words: &[Bytes]| commands::evidence(words, object, micros(out) / 1_000);
+        match &request.action {
+            Action::Commands(all) => all.iter().map(|it| of(it)).max().unwrap_or(Evidence::Nothing),
+            Action::Siblings => of(&["get".into()]),
+            // A put adds a value to the siblings, as to a set.
+            Action::Put(..) => of(&["sadd".into()]),
+            Action::Wait | Action::Keys { .. } | Action::Count(_) => Evidence::Nothing,
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! The state of a request at its coordinator.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use model::{Moment, NodeId};
+
+use crate::request::{Answer, Request};
+use crate::store::Update;
+
+/// A request at its coordinator.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Operation {
+    /// Who waits for it. Without an origin, it deletes its key if that has expired.
+    pub origin: Option<Origin>,
+    pub request: Arc<Request>,
+    /// The tags of the earlier attempts of a `SET`.
+    pub earlier: Vec<u64>,
+    pub phase: Phase,
+    pub began: u64,
+    /// The time after which it reads once more before it writes. Ticks do not show a pause.
+    pub stale_after: Option<Moment>,
+    /// Whether it has changed the key.
+    pub has_written: bool,
+    /// The other nodes that it has asked in this phase, and their answers so far.
+    pub asked: Vec<(NodeId, Option<Vote>)>,
+    /// The replicas that have refused its change.
+    pub repaired: Vec<NodeId>,
+}
+
+/// An attempt, at one start of its node.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Origin {
+    pub node: NodeId,
+    pub boot: u64,
+    pub tag: u64,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) enum Phase {
+    Reading,
+    /// It waits until its key exists.
+    Waiting,
+    /// Its change has these digests; see `Message::Update`.
+    Writing {
+        before: u64,
+        update: Arc<Update>,
+        answer: Answer,
+        after: Option<u64>,
+    },
+}
+
+/// An answer: whether it is that of a complete home with the coordinator's view.
+type Vote = bool;
+
+/// What an operation does next.
+pub(super) enum Step {
+    Ask(Vec<NodeId>),
+    /// Too few nodes can be reached.
+    Stall,
+    Proceed,
+}
+
+impl Operation {
+    pub fn has_asked(&self, node: NodeId) -> bool {
+        self.asked.iter().any(|(known, _)| *known == node)
+    }
+
+    pub fn has_answer(&self, node: NodeId) -> bool {
+        self.asked.iter().any(|(known, vote)| *known == node && vote.is_some())
+    }
+}

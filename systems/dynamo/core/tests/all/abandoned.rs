@@ -1,0 +1,86 @@
+//! A write gets `UNKNOWN`, its client writes again, and then the first coordinator returns.
+
+use dynamo::node::{Message, Settings};
+
+use crate::cluster::{Cluster, USUAL};
+
+/// The first state, the abandoned write, the later writes, a read, and its reply in the end.
+const STORIES: &[[&str; 5]] = &[
+    ["set k a", "set k b ex 900", "del k", "exists k", "0"],
+    ["set k a", "set k b ex 900", "set k c", "ttl k", "-1"],
+    ["set k a", "append k b", "set k c; getdel k", "exists k", "0"],
+    ["set k a", "expire k 900", "persist k", "ttl k", "-1"],
+    ["del k", "setnx k a", "del k", "exists k", "0"],
+    ["del k", "incr k", "del k", "exists k", "0"],
+    ["set k a", "del k", "set k b", "get k", "b"],
+    ["sadd k a", "sadd k b", "sadd k c; srem k b", "scard k", "2"],
+    ["sadd k a", "sadd k a", "sadd k b", "scard k", "2"],
+    ["hset k a 1 b 1", "hset k a 2", "hdel k a", "hkeys k", "[b]"],
+    ["zadd k 1 a", "zincrby k 1 a", "zpopmin k", "exists k", "0"],
+    ["rpush k a", "rpush k b", "lrem k 0 b", "lrange k 0 -1", "[a]"],
+    ["rpush k a", "rpush k b", "del k", "exists k", "0"],
+];
+
+fn loses_updates(message: &Message) -> Option<u64> {
+    (!matches!(message, Message::Update { .. })).then_some(1)
+}
+
+#[test]
+fn an_abandoned_write_does_not_overtake_later_ones() {
+    let start = Cluster::new(3, Settings::default(), None);
+    let homes = start.preference("k");
+    for [first, abandoned, later, read, expected] in STORIES {
+        // The coordinator pauses before the request, within its read, or after its own write.
+        for millis in [0, 2, 3] {
+            let mut cluster = start.clone();
+            cluster.ask(homes[2], (2, 3), first);
+            cluster.delay = loses_updates;
+            let call = cluster.send(homes[2], USUAL, abandoned);
+            cluster.run(millis);
+            cluster.paused = Some(homes[0]);
+            cluster.delay = |_| Some(1);
+            assert_eq!(cluster.reply(call), "Err(Unknown)");
+            for line in later.split("; ") {
+                assert!(!cluster.ask(homes[2], USUAL, line).starts_with("Err"), "{line}");
+            }
+            cluster.heal();
+            let reply = cluster.ask(homes[0], USUAL, read);
+            assert_eq!(reply, *expected, "{abandoned}, paused after {millis} ms, then {later}");
+        }
+    }
+}
+
+#[test]
+fn a_coordinator_that_resumes_does_not_execute_a_write_whose_client_has_moved_on() {
+    for millis in [0, 2] {
+        let mut cluster = Cluster::new(3, Settings::default(), None);
+        let homes = cluster.preference("k");
+        assert_eq!(cluster.ask(homes[2], (2, 3), "set k 10"), "OK");
+        let call = cluster.send(homes[2], USUAL, "del k");
+        cluster.run(millis);
+        cluster.paused = Some(homes[0]);
+        assert_eq!(cluster.reply(call), "Err(Unknown)");
+        assert_eq!(cluster.ask(homes[1], USUAL, "incr k"), "11");
+        cluster.heal();
+        assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "11");
+    }
+}
+
+#[test]
+fn a_write_that_only_its_coordinator_has_stored_does_not_survive_a_later_deletion() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let homes = cluster.preference("k");
+    cluster.delay = |it| {
+        if matches!(it, Message::Page { .. } | Message::Repair(_)) {
+            None
+        } else {
+            loses_updates(it)
+        }
+    };
+    assert_eq!(cluster.ask(homes[2], USUAL, "sadd k a"), "Err(Unknown)");
+    cluster.split(&homes[..1]);
+    cluster.delay = |_| Some(1);
+    assert_eq!(cluster.ask(homes[2], USUAL, "del k"), "0");
+    cluster.heal();
+    assert_eq!(cluster.ask(homes[0], USUAL, "exists k"), "0");
+}

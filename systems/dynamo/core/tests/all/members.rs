@@ -1,0 +1,88 @@
+//! When the next node may go, and which member may be removed.
+
+use dynamo::node::{Call, Message, Settings};
+use dynamo::roster::Stage;
+use model::NodeId;
+use served::Served;
+
+use crate::cluster::{CALM, Cluster, USUAL};
+
+/// The milliseconds within which SWIM declares a silent node failed.
+const FAILURE: u64 = 12_000;
+
+fn loses_pages(message: &Message) -> Option<u64> {
+    (!matches!(message, Message::Page { .. })).then_some(1)
+}
+
+#[track_caller]
+fn assert_is_ready_only_with_the_key(cluster: &mut Cluster, node: NodeId) {
+    cluster.delay = loses_pages;
+    cluster.run(CALM);
+    assert!(!cluster.stores(node, "k") && cluster.node(node).report().problem.is_some());
+    cluster.delay = |_| Some(1);
+    cluster.run(2 * CALM);
+    assert!(cluster.stores(node, "k") && cluster.node(node).report().problem.is_none());
+}
+
+#[test]
+fn disks_that_are_replaced_in_turn_are_ready_only_with_their_keys() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    assert_eq!(cluster.ask(NodeId(0), (2, 3), "set k v"), "OK");
+    for node in NodeId::first(3) {
+        cluster.wipe(node);
+        assert_is_ready_only_with_the_key(&mut cluster, node);
+    }
+}
+
+#[test]
+fn a_node_that_returns_is_ready_only_with_the_writes_that_it_has_missed() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    cluster.split(&[NodeId(2)]);
+    assert_eq!(cluster.ask(NodeId(0), USUAL, "set k v"), "OK");
+    assert_eq!(cluster.node(NodeId(0)).report().problem, None);
+    cluster.side.clear();
+    assert_is_ready_only_with_the_key(&mut cluster, NodeId(2));
+}
+
+#[test]
+fn the_successor_of_a_dead_member_is_ready_only_with_its_keys() {
+    let mut cluster = Cluster::new(4, Settings::default(), None);
+    let nodes = cluster.preference("k");
+    assert_eq!(cluster.ask(nodes[0], (2, 3), "set k v"), "OK");
+    cluster.isolated = Some(nodes[0]);
+    cluster.run(FAILURE);
+    cluster.call(nodes[1], Call::Remove(nodes[0]));
+    assert_is_ready_only_with_the_key(&mut cluster, nodes[3]);
+}
+
+#[test]
+fn a_silent_member_with_the_last_copy_is_not_removed() {
+    for stage in [Stage::Active, Stage::Leaving] {
+        let mut settings = Settings::default();
+        settings.description.replicas = 1;
+        let mut cluster = Cluster::new(3, settings, None);
+        let nodes = cluster.preference("k");
+        assert_eq!(cluster.ask(nodes[0], USUAL, "set k v"), "OK");
+        cluster.delay = loses_pages;
+        if stage == Stage::Leaving {
+            cluster.call(nodes[1], Call::Remove(nodes[0]));
+        }
+        cluster.split(&nodes[..1]);
+        cluster.run(FAILURE);
+        cluster.call(nodes[1], Call::Remove(nodes[0]));
+        assert_eq!(cluster.node(nodes[1]).store().roster().stage(nodes[0]), Some(stage));
+    }
+}
+
+#[test]
+fn a_key_that_only_a_leaving_member_has_is_not_absent() {
+    let mut settings = Settings::default();
+    settings.description.replicas = 1;
+    let mut cluster = Cluster::new(3, settings, None);
+    let nodes = cluster.preference("k");
+    assert_eq!(cluster.ask(nodes[0], USUAL, "set k 1000"), "OK");
+    cluster.delay = loses_pages;
+    cluster.call(nodes[1], Call::Remove(nodes[0]));
+    cluster.run(CALM);
+    assert_eq!(cluster.ask(nodes[1], USUAL, "incr k"), "1001");
+}

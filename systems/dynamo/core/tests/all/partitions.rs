@@ -1,0 +1,121 @@
+//! What a side of a partition may do with a key, by the number of homes that it has.
+
+use dynamo::node::{Message, Settings};
+use model::NodeId;
+
+use crate::cluster::{Cluster, USUAL};
+
+const REFUSED: &str = "Err(Unavailable)";
+
+/// Returns five nodes, and the preference list of `k`: three homes, and two stand-ins.
+fn five_nodes() -> (Cluster, Vec<NodeId>) {
+    let cluster = Cluster::new(5, Settings::default(), None);
+    let nodes = cluster.preference("k");
+    (cluster, nodes)
+}
+
+#[track_caller]
+fn assert_refuses(cluster: &mut Cluster, node: NodeId, lines: &str) {
+    let calls = Vec::from_iter(lines.split("; ").map(|it| (it, cluster.send(node, USUAL, it))));
+    for (line, call) in calls {
+        assert_eq!(cluster.reply(call), REFUSED, "{line}");
+    }
+}
+
+#[test]
+fn a_side_with_too_few_homes_or_members_does_not_take_a_key_for_absent() {
+    let lines = "get k; exists k; ttl k; type k; dump k; incr k; incrbyfloat k 1; append k x; \
+        setbit k 1 1; setnx k x; set k x nx; set k x xx; set k x get; set k x keepttl; getset k x; \
+        del k; getdel k; expire k 9; hsetnx k a x; hincrby k a 1; hgetall k; hdel k a; srem k a; \
+        zincrby k 1 a; zadd k nx 1 a; zadd k gt 1 a; lpop k; rpushx k a; llen k";
+    for side in [3..5, 2..4, 2..5, 1..3] {
+        let (mut cluster, nodes) = five_nodes();
+        let side = &nodes[side];
+        cluster.split(side);
+        assert_eq!(cluster.ask(nodes[0], USUAL, "set k 1000"), "OK");
+        assert_refuses(&mut cluster, side[1], lines);
+        cluster.heal();
+        assert_eq!(cluster.ask(nodes[3], USUAL, "get k"), "1000");
+    }
+}
+
+#[test]
+fn stand_ins_take_additions_but_do_not_take_them_for_the_whole_key() {
+    let (start, nodes) = five_nodes();
+    for (old, new, read, expected) in [
+        ("sadd k a", "sadd k b", "scard k", "2"),
+        ("hset k a 1", "hset k b 2", "hlen k", "2"),
+        ("zadd k 1 a", "zadd k 2 b", "zcard k", "2"),
+        ("rpush k a", "rpush k b", "llen k", "2"),
+        ("rpush k a", "sadd k b", "lpop k", "a"),
+    ] {
+        for side in [3..5, 2..4] {
+            let mut cluster = start.clone();
+            cluster.split(&nodes[side]);
+            assert_eq!(cluster.ask(nodes[0], USUAL, old), "1");
+            assert_eq!(cluster.ask(nodes[3], USUAL, new), "1");
+            assert_refuses(&mut cluster, nodes[3], &format!("{read}; del k"));
+            cluster.heal();
+            assert_eq!(cluster.ask(nodes[3], USUAL, read), expected, "{old} beside {new}");
+        }
+    }
+}
+
+#[test]
+fn one_home_changes_what_it_has_but_does_not_take_a_field_for_absent() {
+    let (mut cluster, nodes) = five_nodes();
+    assert_eq!(cluster.ask(nodes[0], (2, 3), "hset k a 1000"), "1");
+    cluster.split(&nodes[2..4]);
+    assert_eq!(cluster.ask(nodes[0], USUAL, "hset k b 7"), "1");
+    assert_eq!(cluster.ask(nodes[3], USUAL, "hincrby k a 1"), "1001");
+    assert_refuses(&mut cluster, nodes[3], "hsetnx k b 0; hincrby k b 1; hget k b; hdel k b");
+    cluster.heal();
+    assert_eq!(cluster.ask(nodes[0], USUAL, "hmget k a b"), "[1001 7]");
+}
+
+#[test]
+fn a_value_that_stand_ins_have_set_does_not_get_the_expiry_of_the_old_one() {
+    let (mut cluster, nodes) = five_nodes();
+    assert_eq!(cluster.ask(nodes[0], USUAL, "set k old ex 60"), "OK");
+    cluster.split(&nodes[3..]);
+    assert_eq!(cluster.ask(nodes[3], USUAL, "set k new"), "OK");
+    assert_eq!(cluster.ask(nodes[3], USUAL, "get k"), "new");
+    cluster.heal();
+    assert_eq!(cluster.ask(nodes[0], USUAL, "ttl k"), "-1");
+}
+
+#[test]
+fn only_a_majority_of_the_homes_renews_a_key_or_takes_it_for_expired() {
+    let (mut cluster, nodes) = five_nodes();
+    assert_eq!(cluster.ask(nodes[0], USUAL, "sadd k a"), "1");
+    assert_eq!(cluster.ask(nodes[0], (2, 3), "expire k 6"), "1");
+    cluster.split(&nodes[2..]);
+    assert_refuses(&mut cluster, nodes[2], "expire k 60; persist k; getex k ex 60");
+    assert_eq!(cluster.ask(nodes[0], USUAL, "expire k 60"), "1");
+    cluster.run(3_000);
+    assert_refuses(&mut cluster, nodes[2], "expire k 60; scard k; sadd k b; setnx k x; srem k b");
+    assert_eq!(cluster.ask(nodes[2], (1, 1), "sadd k b"), REFUSED);
+    cluster.heal();
+    assert_eq!(cluster.ask(nodes[2], USUAL, "smembers k"), "[a]");
+}
+
+#[test]
+fn homes_that_have_not_fetched_their_hints_ask_the_stand_ins() {
+    let (mut cluster, nodes) = five_nodes();
+    cluster.split(&nodes[3..]);
+    assert_eq!(cluster.ask(nodes[3], USUAL, "set k owner"), "OK");
+    cluster.delay = |it| (!matches!(it, Message::Page { .. })).then_some(1);
+    cluster.split(&[]);
+    assert_eq!(cluster.ask(nodes[0], USUAL, "setnx k newcomer"), "0");
+}
+
+#[test]
+fn a_new_key_does_not_end_with_one_that_has_expired_at_stand_ins() {
+    let (mut cluster, nodes) = five_nodes();
+    cluster.split(&nodes[3..]);
+    assert_eq!(cluster.ask(nodes[3], USUAL, "set k old px 100"), "OK");
+    cluster.run(200);
+    assert_eq!(cluster.ask(nodes[0], USUAL, "setnx k new"), "1");
+    cluster.heal();
+    assert_eq!(cluster.ask(nodes[0], USUAL, "get k"), "new");
+}

@@ -1,0 +1,91 @@
+//! What a command must know of its key. A node that lacks a key may only have missed it, and a
+//! key that has expired there may have been renewed elsewhere.
+
+use bytes::Bytes;
+
+use super::arguments::is;
+use super::command::Access;
+use super::fence;
+use super::fields::field;
+use super::float::Score;
+use super::keys::Clock;
+use super::table::command_of;
+use crate::entry::Kind;
+use crate::object::Object;
+
+/// The homes of a key that must have answered before a command runs, from few to many.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Evidence {
+    /// None. The command merges with anything that they have.
+    Nothing,
+    /// One. The command acts on data that is there.
+    OneHome,
+    /// A read quorum. The command acts on the absence of data.
+    ReadQuorum,
+    /// One of every majority, whatever R is. The command deletes data that has expired.
+    EveryMajority,
+}
+
+/// Returns what a command needs, given the versions so far and the milliseconds since 1970.
+pub fn evidence(words: &[Bytes], object: &Object, now: u64) -> Evidence {
+    let Some(command) = command_of(words) else { return Evidence::Nothing };
+    let arguments = words.get(2..).unwrap_or_default();
+    let writes = command.access != Access::Read;
+    if command.name == fence::NAME || overwrites(words) {
+        return Evidence::Nothing;
+    }
+    if writes && object.has_expired(now) {
+        return Evidence::EveryMajority;
+    }
+    if only_adds(command.name, arguments) {
+        return Evidence::Nothing;
+    }
+    let Some(kind) = object.kind(now) else { return Evidence::ReadQuorum };
+    if kind == Kind::String && !writes {
+        // Every version of a string is a whole value.
+        return Evidence::Nothing;
+    }
+    let is_missing = |member: &Bytes| object.value(&field(kind, member)).is_none();
+    let lacks_member = match command.name {
+        "hget" | "hexists" | "hstrlen" | "hsetnx" | "hincrby" | "hincrbyfloat" | "sismember"
+        | "zscore" | "zrank" | "zrevrank" => arguments.first().is_some_and(is_missing),
+        "hmget" | "hdel" | "smismember" | "srem" | "zmscore" | "zrem" => {
+            arguments.iter().any(is_missing)
+        }
+        "zadd" | "zincrby" => {
+            let pairs = arguments.iter().skip_while(|word| !is_score(word));
+            pairs.skip(1).step_by(2).any(is_missing)
+        }
+        _ => false,
+    };
+    if lacks_member || object.is_fragment(kind) { Evidence::ReadQuorum } else { Evidence::OneHome }
+}
+
+/// Returns whether a command replaces the value and the expiry of its key, whatever they are.
+pub fn overwrites(words: &[Bytes]) -> bool {
+    match (command_of(words).map(|it| it.name), words) {
+        (Some("setex" | "psetex" | "mset"), _) | (Some("set"), [_, _, _]) => true,
+        (Some("set"), [_, _, _, option, _]) => Clock::OPTIONS.iter().any(|it| is(option, it.0)),
+        _ => false,
+    }
+}
+
+/// Returns whether a command may prolong the life of data that it does not write again.
+pub fn renews(words: &[Bytes]) -> bool {
+    let names = ["expire", "pexpire", "expireat", "pexpireat", "persist", "getex"];
+    words.first().is_some_and(|first| names.iter().any(|name| is(first, name)))
+}
+
+/// Returns whether a command adds the same elements whatever its key holds.
+fn only_adds(name: &str, arguments: &[Bytes]) -> bool {
+    match name {
+        "sadd" | "hset" | "hmset" | "lpush" | "rpush" | "undo lpop" | "undo rpop" => true,
+        "zadd" => arguments.first().is_some_and(is_score),
+        _ => false,
+    }
+}
+
+fn is_score(word: &Bytes) -> bool {
+    Score::parse(word).is_ok()
+}

@@ -1,0 +1,82 @@
+//! Fields that hold no data, but decide how writes merge.
+//!
+//! A write is *abandoned* if its client has got no result. Its coordinator may execute it later, or
+//! may have done so and be cut off. A fence orders it before all writes that have seen the fence:
+//! they void those of its versions that they would have removed. The other versions must stay,
+//! because they may have replaced acknowledged ones.
+//!
+//! | marker | kind | name | meaning |
+//! |---|---|---|---|
+//! | void | `Void` | tag | no version of that write counts |
+//! | void subject | `Void` | tag, subject | its versions with that subject do not count |
+//! | fence | `Void` | [`FENCES`], tag | it must not be executed; the value lists its subjects |
+//! | fragment | `Expiry` | type | nodes that could not know the key have begun that type |
+
+use core::hash::Hasher;
+
+use bytes::Bytes;
+use model::Fingerprint;
+
+use crate::entry::{Content, Field, Kind, Version};
+
+/// The first byte of a fence's name. Tags are below 2^63, so fences follow all other fields.
+const FENCES: u8 = 0xff;
+
+/// What a version is about: the hash of a member or of a list's element, or else its kind.
+pub(crate) type Subject = [u8; 8];
+
+pub(crate) fn void(tag: u64) -> Field {
+    Field { kind: Kind::Void, name: Bytes::copy_from_slice(&tag.to_be_bytes()) }
+}
+
+pub(crate) fn void_subject(tag: u64, subject: Subject) -> Field {
+    Field { kind: Kind::Void, name: [tag.to_be_bytes(), subject].concat().into() }
+}
+
+pub(crate) fn fence(tag: u64) -> Field {
+    Field { kind: Kind::Void, name: [&[FENCES][..], &tag.to_be_bytes()].concat().into() }
+}
+
+/// Returns a field that precedes all fences, and follows all others.
+pub(crate) fn before_fences() -> Field {
+    Field { kind: Kind::Void, name: Bytes::from_static(&[FENCES]) }
+}
+
+pub(crate) fn fragment(kind: Kind) -> Field {
+    Field { kind: Kind::Expiry, name: Bytes::copy_from_slice(&[kind as u8]) }
+}
+
+/// Returns the write whose versions a field voids, in whole or in part.
+pub(crate) fn voided_tag(field: &Field) -> Option<u64> {
+    if field.kind != Kind::Void || !field.name.len().is_multiple_of(size_of::<u64>()) {
+        return None;
+    }
+    field.name.first_chunk().copied().map(u64::from_be_bytes)
+}
+
+/// Returns the hash with which the field of a member begins. Stored data depends on it.
+pub(crate) fn hash(bytes: &[u8]) -> u64 {
+    let mut hasher = Fingerprint::default();
+    hasher.write(bytes);
+    hasher.finish()
+}
+
+pub(crate) fn subject_of_word(word: &[u8]) -> Subject {
+    hash(word).to_be_bytes()
+}
+
+/// Returns the subject that all versions of a field have, if there is one.
+pub(crate) fn subject_of_field(field: &Field) -> Option<Subject> {
+    match field.kind {
+        Kind::Hash | Kind::Set | Kind::SortedSet => field.name.first_chunk().copied(),
+        Kind::String | Kind::Expiry if field.name.is_empty() => Some([field.kind as u8; 8]),
+        _ => None,
+    }
+}
+
+pub(crate) fn subject_of_version(field: &Field, version: &Version) -> Option<Subject> {
+    match (field.kind, &version.content) {
+        (Kind::List, Content::Value(element)) => Some(subject_of_word(element)),
+        _ => subject_of_field(field),
+    }
+}
