@@ -155,8 +155,8 @@ impl<'a> Edit<'a> {
         self.set(markers::void(tag), Bytes::new());
     }
 
-    /// Stores that a key without an expiry has none, so that an earlier one which this write has not
-    /// seen does not apply to it.
+    /// Stores that a key without an expiry has none, so that an earlier one which this write has
+    /// not seen does not apply to it.
     pub fn confirm_no_expiry(&mut self) {
         if self.kind().is_some() && self.object.expiry().is_none() {
             self.set(Field::first(Kind::Expiry), Bytes::new());

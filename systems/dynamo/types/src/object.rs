@@ -85,7 +85,7 @@ impl Object {
         self.has_void_markers() && (self.has(&markers::void(tag)) || self.has(&markers::fence(tag)))
     }
 
-    /// Iterates over the fences: the tag of each abandoned write, and the version with its subjects.
+    /// Iterates over the fences: the tag of each write, and the version with its subjects.
     pub(crate) fn fences(&self) -> impl Iterator<Item = (u64, &Version)> {
         let places = self.place(&markers::before_fences())..self.fields.find(|_| true);
         self.fields.range(places).filter_map(|(field, versions)| {

@@ -18,7 +18,7 @@ use super::operation::{Event, FINAL, SESSIONS};
 use super::{Order, command, history, invitation};
 use crate::key::{Key, Layout};
 use crate::node::{Call, Reply};
-use crate::request::{Action, Answer, Consistency, Guarantees, Quorum, Request};
+use crate::request::{Action, Answer, Consistency, Failure, Guarantees, Quorum, Request};
 use crate::session::Session;
 
 /// The keys. The first word of a name says what its value is, and the second one its quorum.
@@ -71,6 +71,7 @@ impl Workload<Order, Output<Reply>> for MixedClients {
             members: Vec::new(),
             contexts: BTreeMap::new(),
             pending: BTreeMap::new(),
+            retraction: None,
             leases: Leases::default(),
             last_reads: None,
             events: Vec::new(),
@@ -98,6 +99,8 @@ struct Run {
     /// The context that each client has last read of each key with siblings.
     contexts: BTreeMap<(u64, Key), VersionVector>,
     pending: BTreeMap<u64, Request>,
+    /// The request that takes back the last abandoned write, and the node of both.
+    retraction: Option<(NodeId, Request)>,
     leases: Leases,
     /// The time at which all replicas should be equal, and the reads that are then left to send.
     last_reads: Option<(u64, Vec<Request>)>,
@@ -112,6 +115,9 @@ impl Run {
         let (client, other) =
             (random.below(SESSIONS), NodeId(random.below(self.plan.nodes as u64) as u16));
         let id = (count + 1) * SESSIONS + client;
+        if let Some((node, request)) = self.retraction.take_if(|(at, _)| nodes.contains(*at)) {
+            return Some((node, Order::Call(id, Call::Execute(request.into()))));
+        }
         let may_lose = self.losses < 2 && self.ready.len() >= 3;
         let order = match random.below(300) {
             // A sole founder that has lost its disk cannot know that it had a cluster.
@@ -168,8 +174,6 @@ impl Run {
         let count = if random.chance(self.plan.seed % 3, 4) { 1 } else { 2 };
         let consistency = match quorum {
             "session" => return self.sessions[(id % SESSIONS) as usize].request(key, action),
-            // One client reads with the default quorums, which must not take the key for absent.
-            "strict" if id.is_multiple_of(SESSIONS) && !action.writes() => Consistency::default(),
             "strict" => Consistency { read: 2, write: 2, quorum: Quorum::Strict },
             "sloppy" => Consistency { read: count, write: count, quorum: Quorum::Sloppy },
             _ => Consistency { read: 2, write: 2, quorum: Quorum::Linearizable },
@@ -196,6 +200,16 @@ impl Run {
         });
         reads.chain(self.leases.scan())
     }
+}
+
+/// Returns the request that removes what a write has added to the strict set.
+fn retraction(write: Request) -> Option<Request> {
+    if write.key.name != "set-strict" {
+        return None;
+    }
+    let mut words = write.action.commands().first()?.clone();
+    words[0] = "srem".into();
+    Some(Request { action: Action::Commands(vec![words]), ..write })
 }
 
 /// Returns the request that reads a whole key.
@@ -245,6 +259,14 @@ impl Clients<Order, Output<Reply>> for Run {
                 }
                 _ => {}
             },
+            InterfaceEvent::Indication(
+                node,
+                Output::Reply { id, reply: Reply::Outcome(Err(Failure::Unknown)) },
+            ) => {
+                if let Some(request) = self.pending.remove(id).and_then(retraction) {
+                    self.retraction = Some((*node, request));
+                }
+            }
             InterfaceEvent::Indication(_, output) => {
                 self.leases.clock = reported_clock(output).or(self.leases.clock);
             }

@@ -133,7 +133,7 @@ impl History<'_> {
                 it.removals.iter().any(|(it, _)| it.verb() == b"del" && it.began < read.end())
             };
             let must_remain = |it: &&Addition<'_>| {
-                it.write.verb() == b"set" && self.knows_of(read, it.write) && !is_deleted(it)
+                it.write.verb() == b"set" && self.reflects(read, it.write) && !is_deleted(it)
             };
             if let Some(Addition { write, .. }) =
                 additions.values().find(|it| values.is_empty() && must_remain(it))
@@ -183,13 +183,6 @@ impl History<'_> {
     fn reflects(&self, read: &Operation<'_>, write: &Operation<'_>) -> bool {
         let is_final = read.id >= FINAL && self.survives(write);
         write.precedes(read) && (is_final || self.intersects(read, write))
-    }
-
-    /// Returns whether a read must not take the key of a write for absent. With R = 2, even a
-    /// sloppy quorum knows of a write that is on two homes.
-    fn knows_of(&self, read: &Operation<'_>, write: &Operation<'_>) -> bool {
-        let is_on_homes = write.precedes(read) && self.intersects(write, write);
-        self.reflects(read, write) || (is_on_homes && read.request.consistency.read >= 2)
     }
 
     /// Returns whether the quorums of a read and a write share a disk.

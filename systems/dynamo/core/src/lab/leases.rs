@@ -50,6 +50,8 @@ impl Leases {
             }
             (4 | 5, Some((key, _))) => {
                 consistency.read = 1 + random.below(2) as u8;
+                // Even a sloppy quorum must not take a lease for absent or expired.
+                consistency.quorum = Quorum::Sloppy;
                 (key.clone(), "get", Vec::new())
             }
             _ => {

@@ -26,16 +26,16 @@ pub use clients::MixedClients;
 pub use machine::{Machine, Order};
 use story::invitation;
 
-/// The runs within which each mutant is caught. Those with 0 have scripts in the program's tests.
+/// The runs within which each mutant is caught. Those with 0 have scripts in the tests.
 const MUTANT_RUNS: &[(&str, u64)] = &[
     ("no-tombstones", 100),
     ("keeps-deleted", 400),
     ("ignores-digest", 100),
     ("drops-hints", 300),
     ("counts-empty", 1_500),
-    ("counts-stand-ins", 100),
+    ("counts-stand-ins", 600),
     ("same-actor", 600),
-    ("sends-early", 4_500),
+    ("sends-early", 0),
     ("acknowledges-early", 0),
     ("executes-twice", 100),
     ("never-void", 400),
@@ -50,7 +50,7 @@ const MUTANT_RUNS: &[(&str, u64)] = &[
     ("reads-expired", 100),
     ("lists-early", 100),
     ("invents-absence", 500),
-    ("renews-at-stand-ins", 500),
+    ("renews-at-stand-ins", 0),
     ("no-fences", 500),
 ];
 
@@ -114,11 +114,20 @@ fn command(words: &[&str]) -> Action {
 }
 
 fn has_expiry(lab: &Lab<Machine>) -> bool {
-    use Mutant::{ExpiresAlone, KeepsExpired, ListsEarly, ReadsExpired, RenewsAtStandIns};
+    use Mutant::{
+        ExpiresAlone, InventsAbsence, KeepsExpired, ListsEarly, ReadsExpired, RenewsAtStandIns,
+    };
     lab.own.expiry
         || matches!(
             lab.mutant,
-            Some(ExpiresAlone | KeepsExpired | ReadsExpired | ListsEarly | RenewsAtStandIns)
+            Some(
+                ExpiresAlone
+                    | KeepsExpired
+                    | ReadsExpired
+                    | ListsEarly
+                    | InventsAbsence
+                    | RenewsAtStandIns
+            )
         )
 }
 
@@ -133,7 +142,7 @@ parameters! {
         /// The size at which a page of anti-entropy is full. It is low, so that pulls take several.
         page_bytes: usize = 300 => [1, 100_000],
         /// Whether clients also set keys that expire, and list keys. The clocks then begin close to
-        /// each other, and the nodes report them. The mutants of expiry and of listings imply it.
+        /// each other, and the nodes report them. The mutants that need such keys imply it.
         expiry: bool = false,
     }
 }

@@ -65,7 +65,7 @@ impl Node {
             && self.is_in_minority();
         (self.votes(operation) >= needed && !may_be_bypassed)
             || self.exchanges.keys().all(|node| operation.has_answer(*node))
-            || self.is(Mutant::InventsAbsence)
+            || matches!(self.mutant, Some(Mutant::InventsAbsence | Mutant::CountsStandIns))
     }
 
     /// Returns whether enough homes have stored the change of an operation.

@@ -26,6 +26,8 @@ pub struct Cluster {
     fresh: Vec<Node>,
     /// The nodes that reach only each other.
     pub side: Vec<NodeId>,
+    /// The node whose records never become durable.
+    pub unsynced: Option<NodeId>,
     /// The node whose messages and timers wait.
     pub paused: Option<NodeId>,
     /// The node that neither gets messages from others nor reaches them.
@@ -63,6 +65,7 @@ impl Cluster {
             nodes: NodeId::first(count).map(node).collect(),
             fresh: NodeId::first(count).map(node).collect(),
             side: Vec::new(),
+            unsynced: None,
             paused: None,
             held: BTreeMap::new(),
             isolated: None,
@@ -106,7 +109,16 @@ impl Cluster {
 
     /// Starts a node again with an empty disk.
     pub fn wipe(&mut self, node: NodeId) {
-        self.nodes[node.index()] = self.fresh[node.index()].clone();
+        self.frames.retain(|(owner, _)| *owner != node);
+        self.restart(node);
+    }
+
+    /// Starts a node again from its durable records.
+    pub fn restart(&mut self, node: NodeId) {
+        let mut new = self.fresh[node.index()].clone();
+        let frames = self.frames.iter().filter(|(owner, _)| *owner == node);
+        frames.flat_map(|(_, records)| records).for_each(|it| new.recover(it.clone()));
+        self.nodes[node.index()] = new;
         self.step(node, Node::start);
     }
 
@@ -190,6 +202,7 @@ impl Cluster {
         run(&mut self.nodes[node.index()], &mut out);
         for effect in out.drain() {
             match effect {
+                Effect::Save(_) | Effect::SendDurable(..) if self.unsynced == Some(node) => {}
                 Effect::Send(to, message) | Effect::SendDurable(to, message) => {
                     if let Some(delay) = (self.delay)(&message).or((to == node).then_some(1)) {
                         let due = (self.now + delay, self.sent.len());

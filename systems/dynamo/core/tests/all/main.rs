@@ -4,6 +4,7 @@ mod abandoned;
 mod cluster;
 mod limits;
 mod members;
+mod mutants;
 mod oversized;
 mod partitions;
 mod ring;

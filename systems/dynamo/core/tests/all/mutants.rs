@@ -1,0 +1,37 @@
+//! Mutants whose runs are too rare for the simulator. Each loses an acknowledged write.
+
+use dynamo::node::{Mutant, Settings};
+
+use crate::cluster::{CALM, Cluster, USUAL};
+
+#[test]
+fn a_coordinator_that_sends_before_its_sync_uses_a_dot_twice() {
+    for (mutant, is_member) in [(None, "1"), (Some(Mutant::SendsEarly), "0")] {
+        let mut cluster = Cluster::new(3, Settings::default(), mutant);
+        let homes = cluster.preference("cart");
+        cluster.unsynced = Some(homes[0]);
+        cluster.delay = |_| Some(CALM);
+        cluster.send(homes[0], (1, 2), "sadd cart milk");
+        cluster.unsynced = None;
+        cluster.delay = |_| Some(1);
+        cluster.restart(homes[0]);
+        cluster.run(CALM);
+        assert_eq!(cluster.ask(homes[0], (1, 2), "sadd cart eggs"), "1");
+        cluster.split(&homes[..1]);
+        assert_eq!(cluster.ask(homes[1], USUAL, "sismember cart eggs"), is_member);
+    }
+}
+
+#[test]
+fn a_majority_of_the_homes_deletes_a_key_that_stand_ins_have_renewed() {
+    for (mutant, reply) in [(None, "Err(Unavailable)"), (Some(Mutant::RenewsAtStandIns), "1")] {
+        let mut cluster = Cluster::new(5, Settings::default(), mutant);
+        let nodes = cluster.preference("k");
+        assert_eq!(cluster.ask(nodes[0], (2, 3), "set k v ex 5"), "OK");
+        cluster.split(&nodes[2..]);
+        assert_eq!(cluster.ask(nodes[2], USUAL, "persist k"), reply);
+        cluster.run(CALM);
+        cluster.heal();
+        assert_eq!(cluster.ask(nodes[2], USUAL, "get k"), "nil");
+    }
+}
