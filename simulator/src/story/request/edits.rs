@@ -124,7 +124,7 @@ fn replacements(tree: &Tree, values: &Values) -> Vec<Tree> {
 }
 
 /// Returns the direct parts of a tree, each with its place. Nodes and their sets have none.
-fn parts(place: Place, tree: &mut Tree) -> Vec<(Place, &mut Tree)> {
+pub(super) fn parts(place: Place, tree: &mut Tree) -> Vec<(Place, &mut Tree)> {
     match tree {
         Tree::Wrapped("NodeId" | "NodeSet", _) => Vec::new(),
         Tree::Variant(_, name, content) => vec![((*name, ""), &mut **content)],

@@ -7,6 +7,7 @@ mod edits;
 mod forms;
 mod line;
 mod search;
+mod wrappers;
 
 pub use forms::{RequestForm, request_forms};
 use model::NodeId;
@@ -38,7 +39,8 @@ pub(super) fn compose(
         let parsed = subject.read(ValueKind::Request, Tree::Text(text.to_string()));
         return parsed.or_else(|why| completion.ok_or_else(|| format!("{why}\n{}", unknown())));
     }
-    search::find(subject, node, &all, text).or(completion).ok_or_else(unknown)
+    let found = search::find(subject, node, &all, text).or(completion).ok_or_else(unknown)?;
+    Ok(wrappers::without_hidden(subject, found))
 }
 
 /// Returns the request that is displayed exactly as the text, if it is an edit of an offered one.

@@ -103,7 +103,7 @@ fn starts<'e>(examples: &'e [Example], wanted: &Line<'_>) -> Vec<(Difference, &'
 }
 
 /// Returns a request and its line. An edit may have broken a rule that `Display` relies on.
-fn read(subject: &AnySubject, tree: Tree) -> Option<(AnyValue, String)> {
+pub(super) fn read(subject: &AnySubject, tree: Tree) -> Option<(AnyValue, String)> {
     let request = subject.read(ValueKind::Request, tree).ok()?;
     let line = catch_panic(|| request.to_string()).ok()?;
     Some((request, line))
