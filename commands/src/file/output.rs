@@ -17,7 +17,7 @@ const CHECKPOINT_MAGIC: &[u8] = b"ynod\0ck";
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Output {
-    /// A chart or a diagram, in HTML or SVG.
+    /// A chart or a diagram, in HTML or SVG, or the events of a diagram.
     Drawing,
     /// A history, in JSON lines.
     History,
@@ -54,7 +54,9 @@ impl Output {
         let has_field = |name| text.starts_with('{') && text.contains(&format!("\"{name}\""));
         match self {
             Output::Drawing => {
-                has_extension("html") || has_extension("svg") || text.starts_with('<')
+                ["html", "svg", "shiviz"].into_iter().any(has_extension)
+                    || text.starts_with('<')
+                    || (has_field("clock") && has_field("events"))
             }
             Output::History => has_extension("jsonl") || has_field("process"),
             Output::Plan => has_field("seed") || has_field("conditions"),
@@ -81,6 +83,7 @@ mod tests {
     fn each_kind_replaces_only_its_own() {
         let files = [
             (Output::Drawing, "<!doctype html>"),
+            (Output::Drawing, r#"{"clock":"Nanoseconds","events":[]}"#),
             (Output::History, r#"{"process":0,"type":"invoke"}"#),
             (Output::Plan, r#"{ "seed": 1 }"#),
             (Output::Story, "# An election.\nnodes raft 3\n"),

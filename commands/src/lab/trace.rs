@@ -161,7 +161,7 @@ fn without_mutant(story: &str) -> (Option<String>, String) {
 /// Returns an error if no diagram can be written to this file. Called before long work.
 pub fn can_draw(file: Option<&Path>) -> Result<(), Failure> {
     file.map_or(Ok(()), |file| format_of(file).map(drop))?;
-    file::can_write_all([file])
+    file::Output::Drawing.check(file)
 }
 
 /// The formats of a diagram, by file extension.

@@ -73,6 +73,17 @@ fn an_error_names_its_line() {
     assert!(has_succeeded && code.contains("pub mod kinds_one"), "{code}");
 }
 
+#[test]
+fn the_output_replaces_only_generated_code() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let words = format!("generate tests/all/kinds.x --output {}", file.path().display());
+    assert!(crate::run(&words).0);
+    assert!(crate::run(&words).0, "The second run replaces the output of the first.");
+    std::fs::write(&file, "fn main() {}").unwrap();
+    assert!(!crate::run(&words).0);
+    assert_eq!(std::fs::read_to_string(&file).unwrap(), "fn main() {}");
+}
+
 fn generate(text: &str) -> Result<String, String> {
     let generated = rpc_stubs::generate_with(Path::new("a.x"), &|_| Ok(text.into()));
     generated.map(|it| it.types + &it.stubs).map_err(|error| error.to_string())
