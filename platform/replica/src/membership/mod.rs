@@ -211,6 +211,18 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
             && self.machine().directory().is_some_and(|directory| directory.is_removed(member))
     }
 
+    /// Returns whether this node has founded its cluster alone, and has never had another member.
+    /// If another one takes part, the cluster is older than this node's log, whose entries the
+    /// others would take for their own.
+    fn has_always_been_alone(&self) -> bool {
+        const SECOND: NodeId = NodeId(1);
+        let has_no_second = |it: &Directory| it.get(SECOND).is_none() && !it.is_removed(SECOND);
+        self.setup.founders.len() == 1
+            && !self.replica.is_repairing()
+            && self.directory().is_some_and(has_no_second)
+            && self.replica.order().configurations().is_none_or(|log| log.named.len() == 1)
+    }
+
     /// Returns whether the state shows that this node has started. Such a state has the founders,
     /// and everything from before this node joined.
     fn can_serve(&self) -> bool {

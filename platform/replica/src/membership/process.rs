@@ -92,6 +92,13 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
             {
                 return self.exit(Exit::LostData { by: from }, out);
             }
+            if from != self.id() && self.has_always_been_alone() {
+                // Once it has applied its whole log, it knows every member that it has added.
+                if self.is_informed_leader() || self.replica.order().last_slot() == 0 {
+                    self.exit(Exit::LostData { by: from }, out);
+                }
+                return;
+            }
             if O::counts_for_quorum(message) && !self.may_count(from) {
                 return;
             }

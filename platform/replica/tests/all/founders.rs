@@ -2,7 +2,7 @@
 
 use model::NodeId;
 use replica::{MemberChange, ReplicatedCommand, Setup};
-use served::Served;
+use served::{Exit, Served};
 
 use crate::cluster::{Cluster, member};
 
@@ -59,4 +59,16 @@ fn a_list_that_follows_the_members_changes_no_voter() {
     for hosts in ["n0", "n0 n1 n2 n3 n4"] {
         assert!(restart_with(&mut cluster, hosts).is_err(), "{hosts}");
     }
+}
+
+#[test]
+fn a_wiped_founder_that_lists_only_itself_stops_when_the_others_reach_it() {
+    let mut cluster = Cluster::new(None).found(3);
+    cluster.update(ReplicatedCommand::Machine(1));
+    cluster.isolated = vec![ME];
+    cluster.create(Setup::founder(ME, vec![member("n0")]));
+    assert!(cluster.run_until(|it| it.get(ME).is_ready()));
+    cluster.update(ReplicatedCommand::Machine(1));
+    cluster.isolated.clear();
+    assert!(cluster.run_until(|it| matches!(it.exit(ME), Some(Exit::LostData { .. }))));
 }
