@@ -37,6 +37,8 @@ const UNSTEADY: &[&str] = &[
     ".drawing.bars[].",
     ".elections[]",
     ".first_error (string)",
+    ".indefinite (array)",
+    ".indefinite[]",
     ".refusals[]",
     ".traces[] (array)",
     ".traces[].services.",
