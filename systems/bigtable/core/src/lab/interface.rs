@@ -8,7 +8,7 @@ use bigtable_rows::{
 };
 use bytes::Bytes;
 use model::NodeId;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// The table of all operations.
 pub const TABLE: &str = "t";
@@ -29,17 +29,17 @@ pub struct Request {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Operates on one row.
-    Row(u8, Operation),
+    Row(#[serde(deserialize_with = "known_row")] u8, Operation),
     /// Puts a value into three rows with one request: this one, and the fourth and eighth after it.
-    Batch(u8, u8),
+    Batch(#[serde(deserialize_with = "known_row")] u8, u8),
     /// Reads all rows, in descending order if this is true.
     Scan(bool),
     /// Drops the three rows with the prefix of this one.
-    Drop(u8),
+    Drop(#[serde(deserialize_with = "known_row")] u8),
     /// Splits a tablet at this row.
-    Split(u8),
+    Split(#[serde(deserialize_with = "known_row")] u8),
     /// Moves the tablet of this row.
-    Move(u8, NodeId),
+    Move(#[serde(deserialize_with = "known_row")] u8, NodeId),
     /// Compacts the table.
     Compact,
     /// Creates another table, writes to it, and deletes it.
@@ -105,6 +105,12 @@ pub enum Outcome {
     Failed,
     /// It may or may not take effect.
     Unknown,
+}
+
+/// Refuses a row that scans and checks do not cover, so that no story can name one.
+fn known_row<'de, D: Deserializer<'de>>(input: D) -> Result<u8, D::Error> {
+    let row = u8::deserialize(input)?;
+    if row < ROWS { Ok(row) } else { Err(serde::de::Error::custom("the rows are a0 to d2")) }
 }
 
 /// Returns the key of a row.

@@ -117,3 +117,11 @@ fn a_row_that_is_larger_than_a_message_is_read_at_every_node() {
         assert!(postcard::to_allocvec(packet).unwrap().len() < 8 << 20);
     }
 }
+
+#[test]
+fn a_request_of_the_lab_names_only_rows_that_its_checks_cover() {
+    // These are the number of the request, the action on one row, that row, and a read.
+    let read = |row| postcard::from_bytes::<bigtable::lab::Request>(&[1, 0, row, 0]);
+    assert_eq!(read(11).unwrap().to_string(), "#1 d2: read");
+    assert!(read(12).is_err());
+}
