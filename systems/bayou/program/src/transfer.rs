@@ -2,7 +2,8 @@
 //!
 //! A transfer is a line that names the format, and then frames: a header, batches, and an end. A
 //! frame is a length of four bytes in little-endian order, and a sealed value. The image of a
-//! snapshot follows its batch in chunks, of which the last one is empty.
+//! snapshot follows its batch in chunks, of which the last one is empty. A backup has one more line
+//! after its end.
 
 use std::io::{self, Read, Seek, Write};
 use std::path::Path;
@@ -24,6 +25,9 @@ const MAGIC: &[u8] = b"synod-bayou transfer 2\n";
 
 /// That of format 1, which differs only in that its writes have no premises.
 const MAGIC_1: &[u8] = b"synod-bayou transfer 1\n";
+
+/// The last line of a backup, which keeps `export` and `invite` from replacing it.
+pub const BACKUP_MARK: &[u8] = b"synod-bayou backup\n";
 
 /// The default number of items in a batch. An interruption loses at most one batch.
 pub const BATCH_ITEMS: u32 = 1_000;
@@ -107,6 +111,14 @@ pub fn read_header(input: &mut dyn Read) -> Result<Header> {
             Err(invalid("this is no transfer: the commands export, invite and backup make one"))
         }
     }
+}
+
+/// Returns whether a transfer, whose header is intact, is a backup.
+pub fn is_backup(mut input: impl Read + Seek) -> Result<bool> {
+    let mut end = [0; BACKUP_MARK.len()];
+    input.seek(io::SeekFrom::End(-(end.len() as i64)))?;
+    input.read_exact(&mut end)?;
+    Ok(end == BACKUP_MARK)
 }
 
 /// Checks that a transfer is from a replica of the same database that executes writes alike.

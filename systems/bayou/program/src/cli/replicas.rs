@@ -8,7 +8,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::flags::{Secrets, Target, path};
-use super::synchronise;
+use super::synchronise::{self, Purpose};
 use crate::api;
 use crate::error::{Result, invalid};
 use crate::files;
@@ -117,7 +117,8 @@ fn accept(invitation: &Path, data: &Path) -> Result<Folder> {
 impl Invite {
     pub fn run(self) -> Result<()> {
         let (folder, mut name) = (self.target.open()?, String::new());
-        synchronise::export(&folder, &self.file, Summary::default(), Extent::ALL, || {
+        let receiver = Summary::default();
+        synchronise::export(&folder, &self.file, Purpose::Exchange, receiver, Extent::ALL, || {
             let id = folder.with(|replica| Ok(replica.create_replica()?))?;
             name = id.to_string();
             Ok(Some(id))
@@ -152,8 +153,14 @@ impl Retire {
 impl Backup {
     pub fn run(self) -> Result<()> {
         let folder = self.target.open()?;
-        let counts =
-            synchronise::export(&folder, &self.file, Summary::default(), Extent::ALL, || Ok(None))?;
+        let counts = synchronise::export(
+            &folder,
+            &self.file,
+            Purpose::Backup,
+            Summary::default(),
+            Extent::ALL,
+            || Ok(None),
+        )?;
         self.target.print(counts, format_args!("{} has {counts}", self.file.display()));
         Ok(())
     }

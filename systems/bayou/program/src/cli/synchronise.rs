@@ -58,6 +58,13 @@ pub struct Import {
     target: Target,
 }
 
+/// The use of a file with a transfer.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Purpose {
+    Exchange,
+    Backup,
+}
+
 impl Sync {
     pub fn run(self) -> Result<()> {
         let (folder, peer) = (self.target.open()?, self.secrets.peer(&self.url)?);
@@ -80,7 +87,7 @@ impl Export {
             receiver = header.summary;
         }
         let extent = if self.summary { Extent::NOTHING } else { Extent::ALL };
-        let counts = export(&folder, &self.file, receiver, extent, || Ok(None))?;
+        let counts = export(&folder, &self.file, Purpose::Exchange, receiver, extent, || Ok(None))?;
         self.target.print(counts, format_args!("{} has {counts}", self.file.display()));
         Ok(())
     }
@@ -122,6 +129,7 @@ pub fn import(folder: &Folder, header: &Header, input: &mut BufReader<File>) -> 
 pub fn export(
     folder: &Folder,
     path: &Path,
+    purpose: Purpose,
     receiver: Summary,
     extent: Extent,
     invite: impl FnOnce() -> Result<Option<ReplicaId>>,
@@ -134,11 +142,17 @@ pub fn export(
                 path.display()
             )));
         }
+        if purpose != Purpose::Backup && transfer::is_backup(File::open(path)?)? {
+            return Err(invalid(format!("{} is a backup: choose another name", path.display())));
+        }
     }
     let file = files::temporary_file(files::parent(path));
     let mut file = file.map_err(|why| file::fail(path, format!("cannot be written: {why}")))?;
     let mut out = BufWriter::new(&mut file);
     let counts = transfer::export(folder, receiver, invite()?, extent, &mut out)?;
+    if purpose == Purpose::Backup {
+        out.write_all(transfer::BACKUP_MARK)?;
+    }
     out.flush()?;
     drop(out);
     files::persist(file, path).map(|()| counts)

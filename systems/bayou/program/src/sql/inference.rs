@@ -14,7 +14,7 @@ use super::journal::{Changes, Key, rowid_of};
 use super::mentions::Mentions;
 use super::migration::{self, Migration};
 use super::operation::{Operation, changes_schema};
-use super::table::Table;
+use super::table::{Table, quote};
 use super::tentative::TentativeIndex;
 use super::value::Value;
 
@@ -124,7 +124,15 @@ impl<'a> Inference<'a> {
                 let has_key = parent.rowid_names().any(|name| it.names.contains(name));
                 !(has_key && it.names.contains("select") && it.names.contains(&parent.name))
             });
-            for key in &changes.inserted {
+            // An upsert or a row value sets the column of an old row without a comparison.
+            let is_assigned = statements.iter().any(|it| {
+                it.names.contains(&column) && (it.is_indirect || it.names.contains("excluded"))
+            });
+            let mut rows = Vec::from_iter(&changes.inserted);
+            if is_assigned {
+                rows.extend(&changes.changed);
+            }
+            for key in rows {
                 let values = self.read(table, slice::from_ref(&column), key)?;
                 let rowid = values.and_then(|it| it[0].to_string().parse::<i64>().ok());
                 rowids.extend(rowid.filter(|rowid| given.contains(rowid)));
@@ -182,10 +190,27 @@ impl<'a> Inference<'a> {
             }));
             if found.is_empty() && has_suffix {
                 found.extend(parents().filter(|parent| parent.rowid_alias.is_some()));
+                if table.has_rowid
+                    && column != "parent_id"
+                    && !self.begins_with_root(table, column)?
+                {
+                    found.retain(|parent| parent.name != table.name);
+                }
             }
             links.extend(found.into_iter().map(|parent| Link { column: column.clone(), parent }));
         }
         Ok(links)
+    }
+
+    /// Returns whether the first row has no key in a column, as the root of a tree has none. That
+    /// tells `manager_id`, which refers to its own table, from `sensor_id`, which does not.
+    fn begins_with_root(&self, table: &Table, column: &str) -> Result<bool> {
+        let query = format!(
+            "SELECT ifnull((SELECT {} < 1 FROM {} ORDER BY _rowid_ LIMIT 1), TRUE)",
+            quote(column),
+            quote(&table.name)
+        );
+        own(self.executed.connection, &query)?.query_row([], |row| row.get(0))
     }
 
     /// Returns the tables whose rowids a column holds, by itself or through its foreign keys.

@@ -11,6 +11,10 @@ use super::value::{Parameters, Value};
 const EQUALITY: [&str; 12] =
     ["=", "!", "IS", "IN", "NOT", "WHEN", "CAST", "AS", "INT", "INTEGER", ".", "NULL"];
 
+/// Further words that can stand there, as in `IS NOT DISTINCT FROM 7` and `= coalesce(:id, 0)`.
+const FILLERS: [&str; 9] =
+    ["DISTINCT", "FROM", "LIKE", "GLOB", "UNION", "ALL", "coalesce", "ifnull", "abs"];
+
 /// The tokens with which a comparison also finds other values than its constants.
 const RANGE: [&str; 6] = ["<", ">", "BETWEEN", "+", "-", "*"];
 
@@ -77,19 +81,22 @@ impl Mentions {
         parameters: &Parameters,
     ) {
         let mut side = side.peekable();
-        let operators = ["=", "!", "<", ">", "IS", "IN", "NOT", "BETWEEN", "WHEN"];
+        let operators = ["=", "!", "<", ">", "IS", "IN", "NOT", "BETWEEN", "WHEN", "LIKE", "GLOB"];
         if !side.peek().is_some_and(|first| first.is_any(&operators)) {
             return;
         }
         let mut found = Comparison::default();
         let mut depth = 0;
-        for token in side {
+        while let Some(token) = side.next() {
+            let selects_constant = token.is("SELECT")
+                && side.peek().is_some_and(|it| constant(it, parameters).is_some());
             match constant(token, parameters) {
                 Some(constant) => _ = found.constants.insert(constant),
                 None if token.is("(") => depth += 1,
                 None if token.is(")") && depth > 0 => depth -= 1,
                 None if token.is_any(&RANGE) => found.is_range = true,
                 None if token.is_any(&EQUALITY) || (token.is(",") && depth > 0) => {}
+                None if token.is_any(&FILLERS) || selects_constant => {}
                 None => break,
             }
         }
@@ -114,13 +121,21 @@ pub fn maximised_columns(sql: &str) -> Vec<String> {
 fn constant(token: &Token<'_>, parameters: &Parameters) -> Option<String> {
     match token.kind {
         Kind::String => Some(token.text.replace("''", "'")),
-        Kind::Word => token.text.parse::<i64>().ok().map(|number| number.to_string()),
+        Kind::Word => integer(token.text).map(|number| number.to_string()),
         Kind::Parameter => parameters.get(&token.text[1..]).map(|value| match value {
             // This prints 7.0 as 7.
             Value::Real(bits) => f64::from_bits(*bits).to_string(),
             value => value.to_string(),
         }),
         Kind::Quoted | Kind::Symbol => None,
+    }
+}
+
+fn integer(word: &str) -> Option<i64> {
+    let digits = word.to_ascii_lowercase();
+    match digits.strip_prefix("0x") {
+        Some(hexadecimal) => i64::from_str_radix(hexadecimal, 16).ok(),
+        None => digits.parse().ok(),
     }
 }
 

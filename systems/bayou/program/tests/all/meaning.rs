@@ -54,6 +54,10 @@ fn a_key_that_has_gone_to_another_row_fails_every_write_that_names_it() {
         "UPDATE notes SET done = 3 WHERE '1' = notes.rowid",
         "UPDATE notes SET done = 4 WHERE id BETWEEN 0 AND 7",
         "UPDATE notes SET done = 5 WHERE id IN (SELECT value FROM json_each('[1]'))",
+        "UPDATE notes SET done = 7 WHERE id IS NOT DISTINCT FROM 1",
+        "UPDATE notes SET done = 7 WHERE id LIKE '1'",
+        "UPDATE notes SET done = 7 WHERE id = (SELECT 1)",
+        "UPDATE notes SET done = 7 WHERE id = coalesce(0x1, 0)",
         "DELETE FROM open WHERE number = 1",
         "REPLACE INTO notes VALUES (1, 'edited', 0)",
         "INSERT INTO notes (id) VALUES (1) ON CONFLICT DO UPDATE SET done = 6",
@@ -85,6 +89,30 @@ fn writes_that_name_no_moved_key_apply() {
     let it = meet(&schema, &[CONTRACT, count], &offline);
     let all = "SELECT notes.*, about, n, url FROM notes, comments, counts, links";
     expect(&it, all, "1:contract:0:2:3:new 2:draft:1:2:3:new", 0);
+}
+
+#[test]
+fn an_old_row_does_not_come_to_refer_to_the_row_of_another_replica() {
+    let schema = format!(
+        "{NOTES}; CREATE TABLE pins (name PRIMARY KEY, target REFERENCES notes, n);
+         INSERT INTO pins (name) VALUES ('top')"
+    );
+    let offline = [
+        DRAFT,
+        "INSERT INTO pins VALUES ('top', 1, 0) ON CONFLICT DO UPDATE SET target = excluded.target",
+        "UPDATE pins SET (target, n) = (1, 5)",
+    ];
+    expect(&meet(&schema, &[CONTRACT], &offline), "SELECT target FROM pins", "NULL", 2);
+}
+
+#[test]
+fn an_undeclared_identifier_refers_to_its_own_table_only_in_a_tree() {
+    for (first, rows, failed) in [("1", "3", 0), ("NULL", "2", 1)] {
+        let insert = |value| format!("INSERT INTO t (other_id) VALUES ({value})");
+        let schema = "CREATE TABLE t (id INTEGER PRIMARY KEY, other_id)";
+        let it = meet(schema, &[&insert(first)], &[&insert(first), &insert("1")]);
+        expect(&it, "SELECT count(*) FROM t", rows, failed);
+    }
 }
 
 #[test]

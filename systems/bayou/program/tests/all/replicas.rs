@@ -91,6 +91,9 @@ fn a_backup_founds_a_new_database() {
     it.reserve("a", "Budget");
     it.ok("a", &["truncate"]);
     it.ok("a", &["backup", "backup"]);
+    it.refuses("a", &["export", "backup", "--summary"], "is a backup");
+    it.refuses("p", &["invite", "backup"], "is a backup");
+    it.ok("a", &["backup", "backup"]);
     let bytes = fs::read(it.path("backup")).unwrap();
     fs::write(it.path("cut"), &bytes[..bytes.len() - 20]).unwrap();
     it.refuses("new", &["restore", "cut"], "ends early");
