@@ -48,7 +48,7 @@ impl Node {
     }
 
     /// Returns whether enough homes have answered an operation. While the ring changes, too few
-    /// may be complete; the answers of all members then do as well.
+    /// may be complete; the answers of the other members then do as well.
     pub(super) fn has_evidence(&self, operation: &Operation, evidence: Evidence) -> bool {
         let in_every_majority = self.ring.replicas().div_ceil(2);
         let (read, _) = self.quorums(operation.request.consistency);
@@ -64,16 +64,23 @@ impl Node {
             && read > 1
             && self.is_in_minority();
         (self.votes(operation) >= needed && !may_be_bypassed)
-            || self.exchanges.keys().all(|node| operation.has_answer(*node))
+            || self.has_heard_enough_members(operation)
             || matches!(self.mutant, Some(Mutant::InventsAbsence | Mutant::CountsStandIns))
     }
 
     /// Returns whether enough homes have stored the change of an operation.
     pub(super) fn is_on_enough_homes(&self, operation: &Operation) -> bool {
         let homes = self.ring.homes(self.partition(operation.request.place()));
-        let has_stored = |home: &NodeId| *home == self.me || operation.has_answer(*home);
-        self.votes(operation) >= self.homes_to_store(&operation.request)
-            || homes.iter().all(has_stored)
+        let has_stored = |node: &NodeId| *node == self.me || operation.has_answer(*node);
+        let needed = self.homes_to_store(&operation.request);
+        if self.votes(operation) >= needed || homes.iter().all(has_stored) {
+            return true;
+        }
+        // A home that still fetches counts if the stand-ins, its predecessors, have the change too.
+        let preference = self.ring.preference(self.partition(operation.request.place()));
+        self.reaches_every_majority()
+            && homes.iter().filter(|home| has_stored(home)).count() >= needed
+            && preference.iter().filter(|it| self.can_reach(**it)).take(homes.len()).all(has_stored)
     }
 
     /// Returns the number of complete homes that have answered an operation, this node included.
@@ -82,9 +89,32 @@ impl Node {
             + usize::from(self.standing(operation.request.place()).is_some())
     }
 
+    /// Returns whether the members that have not answered are too few to hide a write.
+    fn has_heard_enough_members(&self, operation: &Operation) -> bool {
+        let mut silent = self.exchanges.keys().filter(|node| !operation.has_answer(**node));
+        let answers = self.exchanges.len() + 1 - silent.clone().count();
+        if answers > self.exchanges.len() {
+            return true;
+        }
+        if silent.any(|node| self.can_reach(*node)) || !self.reaches_every_majority() {
+            return false;
+        }
+        // One of them may have lost its disk, so it takes N answers. In a cluster that still waits
+        // for a founder, no home is complete.
+        answers >= self.ring.replicas() || self.votes(operation) == 0
+    }
+
+    /// Returns whether this node reaches a majority of any N members.
+    fn reaches_every_majority(&self) -> bool {
+        2 * self.unreachable_members() < self.ring.replicas()
+    }
+
     fn is_in_minority(&self) -> bool {
-        let unreachable = self.exchanges.keys().filter(|node| !self.can_reach(**node)).count();
-        2 * unreachable > self.exchanges.len() + 1
+        2 * self.unreachable_members() > self.exchanges.len() + 1
+    }
+
+    fn unreachable_members(&self) -> usize {
+        self.exchanges.keys().filter(|node| !self.can_reach(**node)).count()
     }
 
     fn homes_to_store(&self, request: &Request) -> usize {

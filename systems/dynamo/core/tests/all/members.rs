@@ -86,3 +86,47 @@ fn a_key_that_only_a_leaving_member_has_is_not_absent() {
     cluster.run(CALM);
     assert_eq!(cluster.ask(nodes[1], USUAL, "incr k"), "1001");
 }
+
+#[track_caller]
+fn assert_serves_an_absent_key(cluster: &mut Cluster, node: NodeId) {
+    for (line, reply) in [
+        ("get k", "nil"),
+        ("incr k", "1"),
+        ("expire k 60", "1"),
+        ("del k", "1"),
+        ("set k v nx", "OK"),
+    ] {
+        assert_eq!(cluster.ask(node, USUAL, line), reply, "{line}");
+    }
+}
+
+#[test]
+fn two_founders_serve_before_they_have_heard_from_the_third() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    cluster.split(&[NodeId(2)]);
+    NodeId::first(3).for_each(|node| cluster.wipe(node));
+    cluster.run(CALM);
+    assert_serves_an_absent_key(&mut cluster, NodeId(0));
+    cluster.heal();
+    assert_eq!(cluster.ask(NodeId(2), USUAL, "get k"), "v");
+}
+
+#[test]
+fn a_key_is_served_while_one_home_is_down_and_another_is_new() {
+    let mut cluster = Cluster::new(5, Settings::default(), None);
+    let nodes = cluster.preference("k");
+    cluster.split(&nodes[..1]);
+    cluster.call(nodes[2], Call::Remove(nodes[1]));
+    cluster.run(CALM);
+    assert_serves_an_absent_key(&mut cluster, nodes[2]);
+}
+
+#[test]
+fn an_empty_disk_and_a_stale_home_do_not_take_a_key_for_absent() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    cluster.split(&[NodeId(2)]);
+    assert_eq!(cluster.ask(NodeId(0), USUAL, "set k 1000"), "OK");
+    cluster.wipe(NodeId(1));
+    cluster.split(&[NodeId(0)]);
+    assert_eq!(cluster.ask(NodeId(1), USUAL, "incr k"), "Err(Unavailable)");
+}

@@ -10,7 +10,15 @@ fn kept(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
 }
 
-/// Checks the keys that both samples have.
+fn copy_of(sample: &str) -> tempfile::TempDir {
+    let copy = tempfile::tempdir().unwrap();
+    for file in fs::read_dir(kept(sample)).unwrap().map(Result::unwrap) {
+        fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
+    }
+    copy
+}
+
+/// Checks the keys that both samples of format 1 have.
 fn assert_has_sample(client: &mut Connection) {
     client.expect(&[
         ("dbsize", "6"),
@@ -30,10 +38,8 @@ fn assert_has_sample(client: &mut Connection) {
 /// The sample has a checkpoint, and a log with further writes after it.
 #[test]
 fn the_sample_of_format_1_is_served_and_its_backup_restores() {
-    let (copy, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    for file in fs::read_dir(kept("tests/samples/v1")).unwrap().map(Result::unwrap) {
-        fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
-    }
+    let copy = copy_of("tests/samples/v1");
+    let folder = tempfile::tempdir().unwrap();
     let node = Single::start(copy.path(), &[]);
     assert_has_sample(&mut node.connect());
     let (backup, from) = (folder.path().join("monday"), format!("--from=127.0.0.1:{}", node.port));
@@ -50,6 +56,21 @@ fn the_sample_of_format_1_is_served_and_its_backup_restores() {
         assert_eq!(run(&["restore", file.to_str().unwrap(), &into]).0, 0);
         assert_has_sample(&mut Connection::new(&new, 0));
     }
+}
+
+/// `fenced0` has a fence and a voided member, `fragment0` a fragment, `lasting0` an empty expiry.
+#[test]
+fn the_markers_in_the_sample_of_format_2_take_effect_and_do_not_show() {
+    let copy = copy_of("tests/samples/v2");
+    let node = Single::start(copy.path(), &[]);
+    node.connect().expect(&[
+        ("dbsize", "24"),
+        ("smembers fenced0", "[a]"),
+        ("smembers fragment0", "[a]"),
+        ("ttl fragment0", "-1"),
+        ("get lasting0", "v"),
+        ("ttl lasting0", "-1"),
+    ]);
 }
 
 #[test]
