@@ -32,8 +32,8 @@ pub struct ZooKeeper {
     /// Let clients that may write /zookeeper/config promote observers and remove members
     #[arg(long)]
     pub reconfig_enabled: bool,
-    /// While this node is the only member, list nobody in /zookeeper/config, and answer only its
-    /// own user and root on the peer port
+    /// While this node is the only member, list nobody in /zookeeper/config, and let no local
+    /// user but its own and root back up, import or change the members
     #[arg(long)]
     pub standalone: bool,
     /// Leave the client addresses out of /zookeeper/config, so that clients behind a proxy or NAT

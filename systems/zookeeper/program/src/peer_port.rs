@@ -1,17 +1,21 @@
 //! Decides who may back up, import and change the members. All three bypass the ACLs.
 //!
 //! A firewall protects the peer port of a cluster on a network, but none separates the users of one
-//! machine. Nor does the operator of a standalone server expect a peer port at all.
+//! machine. Other machines still reach a standalone server, to back it up or to join it.
+
+use std::io::ErrorKind;
+use std::net::{SocketAddr, UdpSocket};
 
 use node::peers::Question;
 use node::{Config, Status};
+use replica::joiner::{Inquiry, MemberCall};
 use rustix::process::geteuid;
 
 use crate::socket_owner;
 
 const ROOT: u32 = 0;
 
-const REFUSAL: &str = "its peer port answers only the node's own user and root, on its machine. \
+const REFUSAL: &str = "on its machine, only the node's own user and root may do this. \
     Run the command as one of them, or start the node with --open-peer-port";
 
 /// The flags that concern the peer port.
@@ -35,7 +39,10 @@ impl Policy {
         let mut ports = config.listen.iter().filter_map(|url| url.address());
         let is_on_loopback = ports.all(|address| address.listen().ip().is_loopback());
         let is_alone = self.is_standalone && status.connected().len() <= 1;
-        if !is_on_loopback && !is_alone {
+        if (!is_on_loopback && !is_alone) || only_reads_members(&question.bytes) {
+            return Ok(());
+        }
+        if !is_on_loopback && question.addresses().is_ok_and(|(_, sender)| is_remote(sender)) {
             return Ok(());
         }
         match question.addresses().and_then(|(own, sender)| socket_owner::find(sender, own)) {
@@ -43,5 +50,32 @@ impl Policy {
             Ok(_) => Err(REFUSAL.into()),
             Err(error) => Err(format!("it cannot identify the caller ({error}), and {REFUSAL}")),
         }
+    }
+}
+
+fn only_reads_members(question: &[u8]) -> bool {
+    matches!(
+        serde_json::from_slice(question),
+        Ok(Inquiry::Identity | Inquiry::Roster | Inquiry::Call { call: MemberCall::List, .. })
+    )
+}
+
+/// Returns whether this machine certainly lacks an address. A socket without an owner does not show
+/// that, because a local user may have closed half of it.
+fn is_remote(mut address: SocketAddr) -> bool {
+    address.set_port(0);
+    UdpSocket::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_address_of_another_machine_is_remote() {
+        assert!(!is_remote(([127, 0, 0, 2], 2888).into()));
+        // With this setting, every address counts as local.
+        let binds_any = std::fs::read("/proc/sys/net/ipv4/ip_nonlocal_bind").unwrap() == b"1\n";
+        assert_eq!(is_remote(([203, 0, 113, 7], 2888).into()), !binds_any);
     }
 }

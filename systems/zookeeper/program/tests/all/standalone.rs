@@ -153,7 +153,8 @@ fn its_peer_port_refuses_another_user() {
         let mut command = Command::new(machine.path("program"));
         machine.run(command.uid(NOBODY).gid(NOBODY), &format!("{line} {peers}"))
     };
-    for line in ["backup copy --from", "restore own --into", "members"] {
+    assert!(as_nobody("members").unwrap().contains(&peers));
+    for line in ["backup copy --from", "restore own --into", "members --remove n0"] {
         let text = as_nobody(line).unwrap_err();
         assert!(text.contains("own user and root"), "{line}: {text}");
     }
