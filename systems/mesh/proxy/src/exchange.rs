@@ -113,7 +113,14 @@ impl Exchange<'_> {
         }
     }
 
-    /// Waits for the head of a response. Until the request has ended, only `idle_timeout` applies.
+    /// Returns whether the request has ended, or is a small one that only the instance holds up.
+    fn is_response_due(&self, upload: &Upload) -> bool {
+        let buffer = self.route.settings.retry_buffer as u64;
+        let is_small = upload.length.is_some_and(|length| length <= buffer);
+        upload.has_ended() || (is_small && !upload.progress().waits_for_client)
+    }
+
+    /// Waits for the head of a response. Until that is due, only `idle_timeout` applies.
     async fn send_in_time(
         &self,
         at: &Attempt<Arc<Pool>>,
@@ -131,8 +138,12 @@ impl Exchange<'_> {
                 return result.map_err(|problem| self.blame(problem));
             }
             let Some(upload) = &self.upload else { break };
-            if upload.has_ended() {
-                idle_left = Duration::MAX;
+            if self.is_response_due(upload) {
+                // The instance may read on, and the client may then stand still.
+                idle_left = self.route.settings.idle_timeout;
+                if upload.has_ended() {
+                    idle_left = Duration::MAX;
+                }
                 deadline = deadline.max(place.extend(upload.progress().moved, self.can_replay()));
                 if deadline <= Instant::now() {
                     break;

@@ -132,6 +132,22 @@ async fn the_timeout_begins_at_the_end_of_an_upload() {
 }
 
 #[tokio::test]
+async fn an_instance_that_does_not_read_a_small_upload_times_out() {
+    let frozen = Instance::new();
+    let mut settings = settings(Protocol::Http2);
+    settings.policy.timeout = Duration::from_millis(50);
+    settings.retry_buffer = 4 << 20;
+    let body = vec![0; settings.retry_buffer];
+    let proxy = Proxy::new(settings, &[frozen.address]);
+    let head = format!("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: {}\r\n\r\n", body.len());
+    let (mut input, mut output) = proxy.send(&head).await.0.into_split();
+    let _upload = tokio::spawn(async move { (output.write_all(&body).await, output) });
+    let mut status = [0; 12];
+    soon(input.read_exact(&mut status)).await.unwrap();
+    assert_eq!(&status, b"HTTP/1.1 504");
+}
+
+#[tokio::test]
 async fn a_call_is_idle_only_while_both_directions_stand_still() {
     // On a busy machine, the test itself may stand still for longer than a short limit.
     for millis in [300, 3_000, 15_000] {
