@@ -99,9 +99,8 @@ impl Node {
         if silent.any(|node| self.can_reach(*node)) || !self.reaches_every_majority() {
             return false;
         }
-        // One of them may have lost its disk, so it takes N answers. In a cluster that still waits
-        // for a founder, no home is complete.
-        answers >= self.ring.replicas() || self.votes(operation) == 0
+        // Some of them may have lost their disks, so it takes N answers.
+        answers >= self.ring.replicas()
     }
 
     /// Returns whether this node reaches a majority of any N members.

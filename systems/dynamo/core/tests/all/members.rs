@@ -101,14 +101,16 @@ fn assert_serves_an_absent_key(cluster: &mut Cluster, node: NodeId) {
 }
 
 #[test]
-fn two_founders_serve_before_they_have_heard_from_the_third() {
+fn two_empty_disks_do_not_take_a_key_of_the_third_for_absent() {
     let mut cluster = Cluster::new(3, Settings::default(), None);
-    cluster.split(&[NodeId(2)]);
-    NodeId::first(3).for_each(|node| cluster.wipe(node));
+    assert_eq!(cluster.ask(NodeId(0), USUAL, "set k 1000"), "OK");
     cluster.run(CALM);
-    assert_serves_an_absent_key(&mut cluster, NodeId(0));
+    cluster.split(&[NodeId(2)]);
+    NodeId::first(2).for_each(|node| cluster.wipe(node));
+    cluster.run(CALM);
+    assert_eq!(cluster.ask(NodeId(0), USUAL, "incr k"), "Err(Unavailable)");
     cluster.heal();
-    assert_eq!(cluster.ask(NodeId(2), USUAL, "get k"), "v");
+    assert_eq!(cluster.ask(NodeId(0), USUAL, "incr k"), "1001");
 }
 
 #[test]
