@@ -42,7 +42,8 @@ impl Application for StoreServers {
         // mistakes that this operator does not make.
         runs: &[
             ("keeps-number", 10),
-            ("same-cluster", 120),
+            // The founder then stops at the first message of an earlier member.
+            ("same-cluster", 0),
             ("sets-aside-first", 0),
             ("forgets-learner", 200),
             ("forgets-rejoining", 0),
