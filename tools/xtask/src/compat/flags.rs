@@ -62,8 +62,11 @@ fn holds_unlisted(folder: &Path, words: &str, fact: &str, present: &BTreeSet<Str
         [flag, "accepts", value] => accepts(&format!("{flag}={value}")),
         // A default that is described in words may be described better.
         [_, "default", value] if value.contains(' ') && value.contains(char::is_alphabetic) => true,
-        // The default of a hidden flag cannot be seen.
-        [flag, "default", _] => !present.contains(&format!("{flag} VALUE")),
+        [flag, "default", _] => {
+            // The default of a hidden flag cannot be seen. A new mode may add one of its own.
+            !present.contains(&format!("{flag} VALUE"))
+                || present.iter().any(|other| other.starts_with(&format!("{fact};")))
+        }
         _ => false,
     }
 }

@@ -21,7 +21,7 @@ use crate::workspace::in_root;
 
 const EXAMPLES: &str = "\
 A change affects its crate, the crates that use it, and the systems whose tests start its program.
-A change to a page affects the crates that name the page. These are the tests that `cargo test` runs,
+A change to a page affects the crates that name the page. These are the tests of `cargo test`,
 but their programs overlap, because many of them wait for clusters.
 
   cargo xtask test                  what differs from main, committed or not
