@@ -12,6 +12,13 @@ use regex_lite::Regex;
 use crate::process::{Run, command};
 use crate::systems::programs;
 
+/// The store's help states this rule once, instead of a variable for each flag.
+const ETCD_RULE: &str = "Each flag of etcd can also be a variable";
+
+/// Released facts, each with the one that now says the same. As in etcd, a quota of 0 is 2 GiB.
+const RESPELLED: &[(&str, &str)] =
+    &[("--quota-backend-bytes default 2147483648", "--quota-backend-bytes default 0")];
+
 /// Returns the list for the programs in a directory.
 pub fn record(folder: &Path) -> Result<String> {
     let reader = HelpReader::new()?;
@@ -55,6 +62,9 @@ pub fn check(list: &str, folder: &Path) -> Result<()> {
 
 /// Tries a fact that the help does not state: a flag or a value may be a hidden alias.
 fn holds_unlisted(folder: &Path, words: &str, fact: &str, present: &BTreeSet<String>) -> bool {
+    if RESPELLED.iter().any(|(old, new)| *old == fact && present.contains(*new)) {
+        return true;
+    }
     let accepts = |arguments: &str| help(folder, &format!("{words} {arguments}")).is_ok();
     match Vec::from_iter(fact.splitn(3, ' '))[..] {
         [flag] => accepts(flag),
@@ -67,6 +77,9 @@ fn holds_unlisted(folder: &Path, words: &str, fact: &str, present: &BTreeSet<Str
             !present.contains(&format!("{flag} VALUE"))
                 || present.iter().any(|other| other.starts_with(&format!("{fact};")))
         }
+        [_, "env", variable] => help(folder, words).is_ok_and(|text| {
+            text.contains(variable) || (variable.starts_with("ETCD_") && text.contains(ETCD_RULE))
+        }),
         _ => false,
     }
 }
