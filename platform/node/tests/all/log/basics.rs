@@ -159,12 +159,14 @@ fn an_interrupted_removal_is_completed() {
 
 #[test]
 fn the_log_is_unusable_after_a_failed_write() {
-    let dir = tempfile::tempdir().unwrap();
-    let (mut log, ..) = open(dir.path()).unwrap();
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("log");
+    let (mut log, ..) = open(&dir).unwrap();
     append(&mut log, b"one");
     write_and_sync(&mut log);
-    // Without the folder, the next segment cannot be created.
-    fs::remove_dir_all(dir.path()).unwrap();
+    // Without the folder, the next segment cannot be created. A removal would race with the thread
+    // that prepares it, but a rename is atomic.
+    fs::rename(&dir, parent.path().join("gone")).unwrap();
     append(&mut log, &[0; 2 * SEGMENT as usize]);
     let error = log.write().unwrap_err();
     assert!(matches!(error, LogError::Io { .. }), "{error}");

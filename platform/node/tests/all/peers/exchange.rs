@@ -1,6 +1,6 @@
 //! Tests of regular use: exchange of frames, restarts, full queues and invalid arguments.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use mio::Poll;
 use model::NodeId;
@@ -65,16 +65,16 @@ fn a_node_reconnects_at_once_to_a_restarted_peer() {
         });
         cluster.send(0, 1, b"lost");
         // Long enough for the delay between connection attempts to reach its maximum.
-        let down_until = Instant::now() + Duration::from_millis(700);
-        cluster.until("the peer was down for a while", |_| Instant::now() > down_until);
+        let down_until = cluster.now + Duration::from_millis(700);
+        cluster.until("the peer was down for a while", |cluster| cluster.now > down_until);
         cluster.received[1].clear();
-        let start = Instant::now();
+        // A node that waits for its next attempt never connects now.
+        cluster.is_clock_stopped = true;
         cluster.start(1);
         cluster.until("both are connected", |cluster| {
             cluster.nodes.iter().flatten().all(|node| node.counters().connected == 1)
         });
-        let took = start.elapsed();
-        assert!(took < Duration::from_millis(250), "it took {took:?}");
+        cluster.is_clock_stopped = false;
         cluster.send(0, 1, &[round]);
         cluster.send(1, 0, &[round]);
         cluster.until("the frame has arrived", |cluster| cluster.received[1].len() == 1);

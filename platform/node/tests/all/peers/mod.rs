@@ -17,7 +17,10 @@ const CLUSTER: u64 = 0xc0ffee;
 const TOKENS: usize = Peers::REQUIRED_TOKENS;
 
 /// The time after which a test that waits for an event fails.
-const TIMEOUT: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The most time that passes for the nodes in one iteration, so a busy machine causes no timeout.
+const MAX_STEP: Duration = Duration::from_millis(50);
 
 /// Nodes that share one thread and one poll.
 struct TestCluster {
@@ -30,6 +33,9 @@ struct TestCluster {
     events: Vec<PeerEvent>,
     /// The nodes that process no events: they are up but do not read.
     paused: Vec<usize>,
+    /// The time that the nodes see.
+    now: Instant,
+    is_clock_stopped: bool,
 }
 
 impl TestCluster {
@@ -43,6 +49,8 @@ impl TestCluster {
             received: vec![Vec::new(); count],
             events: Vec::new(),
             paused: Vec::new(),
+            now: Instant::now(),
+            is_clock_stopped: false,
         }
     }
 
@@ -87,8 +95,9 @@ impl TestCluster {
 
     /// Runs one iteration of the event loop.
     fn run_iteration(&mut self) {
-        let now = Instant::now();
-        let mut sleep = Duration::from_millis(50);
+        let began = Instant::now();
+        let now = self.now;
+        let mut sleep = MAX_STEP;
         for node in self.nodes.iter_mut().flatten() {
             node.flush();
             if let Some(at) = node.tick(now) {
@@ -97,6 +106,9 @@ impl TestCluster {
             self.events.extend(node.take_events());
         }
         self.poll.poll(&mut self.poll_events, Some(sleep)).unwrap();
+        if !self.is_clock_stopped {
+            self.now += began.elapsed().min(MAX_STEP);
+        }
         for event in &self.poll_events {
             let index = event.token().0 / TOKENS;
             if self.paused.contains(&index) {

@@ -45,6 +45,17 @@ impl Running {
         self.handle.call(Call::Add(to, amount), 0).await.unwrap()
     }
 
+    /// Returns a gauge of the next report. A busy node has no report.
+    async fn gauge(&self, name: &str) -> i64 {
+        let mut report = None;
+        until(async || {
+            report = self.handle.report().await;
+            report.is_some()
+        })
+        .await;
+        report.unwrap().gauges.iter().find(|gauge| gauge.0 == name).unwrap().2
+    }
+
     fn address(&self) -> Address {
         self.config.listen[0].address().unwrap().clone()
     }
@@ -72,7 +83,7 @@ impl Running {
 async fn until(mut is_done: impl AsyncFnMut() -> bool) {
     let wait = async {
         while !is_done().await {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
     tokio::time::timeout(TIMEOUT, wait).await.unwrap();
@@ -85,7 +96,7 @@ async fn a_node_replies_reports_and_remembers() {
     let node = Running::start(&config).await;
     assert_eq!(node.add(config.me, 3).await, 3);
     assert_eq!(node.add(config.me, 4).await, 7);
-    assert_eq!(node.handle.report().await.unwrap().gauges[0].2, 7);
+    assert_eq!(node.gauge("sum").await, 7);
     let handle = node.handle.clone();
     node.stop().await;
     assert_eq!(handle.call(Call::IgnoreStop, 0).await, Err(RequestError::Stopping));
@@ -106,7 +117,7 @@ async fn a_checkpoint_replaces_the_log() {
     .await;
     node.stop().await;
     let node = Running::start(&config).await;
-    let recovered = node.handle.report().await.unwrap().gauges[1].2;
+    let recovered = node.gauge("recovered").await;
     assert!(recovered < sum as i64, "{recovered} records after {sum} additions");
     assert_eq!(node.add(config.me, 0).await, sum);
 }
