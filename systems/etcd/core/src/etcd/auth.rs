@@ -303,7 +303,13 @@ impl Display for AuthChange {
             AuthChange::AddRole { name } => write!(f, "Add role {name}"),
             AuthChange::DeleteRole { name } => write!(f, "Delete role {name}"),
             AuthChange::GrantPermission { role, permission } => {
-                write!(f, "Permit {role} to use {}", permission.keys)
+                let access = match (permission.read, permission.write) {
+                    (true, true) => "use",
+                    (true, false) => "read",
+                    (false, true) => "write",
+                    (false, false) => "do nothing with",
+                };
+                write!(f, "Permit {role} to {access} {}", permission.keys)
             }
             AuthChange::RevokePermission { role, keys } => {
                 write!(f, "Forbid {role} to use {keys}")

@@ -465,11 +465,7 @@ impl Display for Operation {
             Self::Range(range) => range.fmt(f),
             Self::Put(put) => put.fmt(f),
             Self::DeleteRange(delete) => delete.fmt(f),
-            // Only the lengths: nested lists would not fit into one short line.
-            Self::Txn(Txn { compare, success, failure }) => {
-                let (if_, then, else_) = (compare.len(), success.len(), failure.len());
-                write!(f, "Txn if {if_} then {then} else {else_}")
-            }
+            Self::Txn(txn) => txn.fmt(f),
         }
     }
 }
@@ -527,7 +523,8 @@ impl Display for DeleteRange {
 impl Display for Txn {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (then, otherwise) = (List(&self.success), List(&self.failure));
-        write!(f, "Txn if {} then {then} else {otherwise}", List(&self.compare))
+        // A story names a request by its line, and would fill a hidden part from a random example.
+        write!(f, "Txn if {:#} then {then:#} else {otherwise:#}", List(&self.compare))
     }
 }
 

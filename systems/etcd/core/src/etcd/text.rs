@@ -26,12 +26,12 @@ impl Display for Text<'_> {
     }
 }
 
-/// Prints a list in brackets, abbreviated if it is long (`[a b c d ..+120]`).
+/// Prints a list in brackets, abbreviated if it is long (`[a b c d ..+120]`). `{:#}` prints all.
 pub(super) struct List<'a, T>(pub &'a [T]);
 
 impl<T: Display> Display for List<'_, T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let shown = self.0.len().min(SHOWN_ITEMS);
+        let shown = if f.alternate() { self.0.len() } else { self.0.len().min(SHOWN_ITEMS) };
         f.write_str("[")?;
         for (i, item) in self.0[..shown].iter().enumerate() {
             write!(f, "{}{item}", if i == 0 { "" } else { " " })?;

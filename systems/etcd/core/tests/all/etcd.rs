@@ -514,19 +514,44 @@ fn the_size_grows_with_writes_and_shrinks_with_compaction() {
 }
 
 #[test]
-fn requests_and_replies_are_shown_in_one_short_line() {
+fn a_line_shortens_values_but_shows_every_operation() {
     let long: Bytes = vec![b'\n'; 1_000_000].into();
     let put = Put { lease: 5, prev_kv: true, ..Put::new(bytes("k\u{e9}y"), long) };
     let shown = Command::Put(put.clone()).to_string();
     let newlines = r"\n".repeat(24);
     assert_eq!(shown, format!(r"Put k\xc3\xa9y={newlines}..+999976 lease=5 prev"));
     let compare = compare(keys("a", "b"), Relation::NotEqual, Operand::Mod(3));
-    let nested = vec![Operation::Txn(then([Operation::Put(put)])); 120];
+    let nested = vec![Operation::Txn(then([Operation::Put(put)])); 5];
     let txn = Txn { compare: [compare].into(), success: nested, failure: [].into() };
-    let shown = Query::Txn(txn).to_string();
+    let nested = vec![format!("Txn if [] then [{shown}] else []"); 5].join(" ");
     assert_eq!(
-        shown,
-        "Txn if [[a..b).mod!=3] then [Txn if 0 then 1 else 0 Txn if 0 then 1 else 0 \
-         Txn if 0 then 1 else 0 Txn if 0 then 1 else 0 ..+116] else []"
+        Query::Txn(txn).to_string(),
+        format!("Txn if [[a..b).mod!=3] then [{nested}] else []")
     );
+}
+
+#[test]
+fn a_story_executes_a_nested_transaction_as_written_or_refuses_it() {
+    let runs = crate::find("store").and_then(|entry| entry.runs()).unwrap();
+    let replay = |inner: &str| {
+        let story = format!(
+            "nodes store 1 auto-flush\nfire n0 election\nsettle\n\
+             request n0 #5 Txn if [] then [{inner}] else []\nsettle\n\
+             request n0 #6 Range pears\nsettle\n"
+        );
+        runs.story(&exhibit::Settings::default(), &story)
+    };
+    let effects = replay("Txn if [] then [Put pears=8] else []").unwrap();
+    assert!(effects.contains("count=1 [pears=8"), "{effects}");
+    assert!(replay("Txn if 0 then 1 else 0").unwrap_err().contains("is not a request"));
+}
+
+#[test]
+fn the_line_of_a_permission_says_what_it_permits() {
+    for (read, write, verb) in [(true, true, "use"), (true, false, "read"), (false, true, "write")]
+    {
+        let permission = Permission { keys: one("a"), read, write };
+        let change = AuthChange::GrantPermission { role: "staff".into(), permission };
+        assert_eq!(change.to_string(), format!("Permit staff to {verb} a"));
+    }
 }
