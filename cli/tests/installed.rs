@@ -99,7 +99,10 @@ fn completions_and_manual_pages_have_the_flags_of_both_programs() {
             assert_eq!(script.contains("impossible"), has_lessons, "{shell}, {program}");
         }
     }
-    assert_eq!(synod.run(&["manual", "man"]).0, Some(0));
+    // The second run replaces the pages of the first.
+    for _ in 0..2 {
+        assert_eq!(synod.run(&["manual", "man"]).0, Some(0));
+    }
     for (page, text) in [
         ("synod", "synod\\-check(1)"),
         ("synod-verify", "\n.nf\n"),
@@ -131,4 +134,29 @@ fn a_missing_system_gets_the_command_that_installs_it() {
     let (code, error) = installed().0.run(&["counter", "up"]);
     let hint = "cargo install --locked --git URL synod-counter";
     assert!(code == Some(2) && error.contains(hint), "{error}");
+}
+
+#[test]
+fn a_file_whose_name_the_command_chooses_is_not_replaced_if_it_is_foreign() {
+    let (synod, folder) = installed();
+    let sim = "sim paxos --mutant fewer-votes --save lab/own.json";
+    for (command, file, content) in [
+        ("manual man", "man/synod-verify.1", ".TH NOTES 1\n"),
+        ("learn --write site", "site/index.html", "<!doctype html>\n<title>Home</title>\n"),
+        (sim, "lab/own.story", "# An exercise.\nnodes paxos 3\n"),
+    ] {
+        let file = folder.join(file);
+        let parent = file.parent().unwrap();
+        fs::create_dir(parent).unwrap();
+        fs::write(&file, content).unwrap();
+        let (code, error) = synod.run(&Vec::from_iter(command.split(' ')));
+        assert!(code == Some(2) && error.contains("no earlier output"), "{command}: {error}");
+        assert_eq!(fs::read_to_string(&file).unwrap(), content);
+        assert_eq!(parent.read_dir().unwrap().count(), 1, "{command} writes nothing.");
+    }
+    fs::remove_file(folder.join("lab/own.story")).unwrap();
+    for _ in 0..2 {
+        assert_eq!(synod.run(&Vec::from_iter(sim.split(' '))).0, Some(1));
+        assert!(folder.join("lab/own.story").exists());
+    }
 }

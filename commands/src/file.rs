@@ -11,7 +11,7 @@ use std::path::Path;
 
 use crate::failure::Failure;
 pub use backup::BackupFile;
-pub use output::Output;
+pub use output::{Output, check_marked};
 
 /// Reads a text file, or standard input for `-`. Every history, plan, story and configuration is
 /// read here, so all may have byte-order marks, UTF-16 and any line ends. The text has none of

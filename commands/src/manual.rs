@@ -1,5 +1,6 @@
 //! `manual`: turns the command lines into pages for `man`.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 
@@ -11,6 +12,9 @@ use serde_json::json;
 use crate::failure::Failure;
 use crate::file;
 use crate::print::print_line;
+
+/// The title of the manual, which is in the header of every page.
+const TITLE: &str = "Synod Manual";
 
 /// Where to write the manual pages.
 #[derive(Args)]
@@ -31,18 +35,20 @@ impl Manual {
     /// Writes a page for each of these programs, and for each of their commands.
     ///
     /// # Errors
-    /// Fails if a page cannot be written.
+    /// Fails if a page cannot be written, or if another file has its name.
     pub fn run(self, programs: Vec<Command>) -> Result<(), Failure> {
         let fail = |error| file::fail(&self.folder, format_args!("cannot be created: {error}"));
         std::fs::create_dir_all(&self.folder).map_err(fail)?;
-        let mut names = Vec::new();
+        let mut pages = BTreeMap::new();
         // The page of the program synod-etcd comes first, and also serves `synod etcd`.
         for program in programs.into_iter().rev() {
             let mut program = program.disable_help_subcommand(true);
             program.build();
-            self.write_pages(&program, &mut names)?;
+            self.add_pages(&program, &mut pages);
         }
-        let (pages, folder) = (names.len(), &self.folder);
+        pages.keys().try_for_each(|path| file::check_marked(path, &[TITLE]))?;
+        pages.iter().try_for_each(|(path, page)| file::write(path, page))?;
+        let (pages, folder) = (pages.len(), &self.folder);
         match self.json {
             true => print_line(json!({ "pages": pages, "folder": folder.to_string_lossy() })),
             false => print_line(format_args!("{pages} pages in {}", folder.display())),
@@ -50,21 +56,18 @@ impl Manual {
         Ok(())
     }
 
-    /// Writes the pages of a command and its subcommands, except for those in `names`.
-    fn write_pages(&self, command: &Command, names: &mut Vec<String>) -> Result<(), Failure> {
-        let name = command.get_display_name().unwrap_or(command.get_name()).to_string();
-        if !names.contains(&name) {
-            let page = render(command, &name).expect("Writing to memory succeeds.");
-            file::write(&self.folder.join(format!("{name}.1")), page)?;
-            names.push(name);
-        }
-        let mut visible = command.get_subcommands().filter(|it| !it.is_hide_set());
-        visible.try_for_each(|it| self.write_pages(it, names))
+    /// Adds the pages of a command and its subcommands, unless `pages` has their files already.
+    fn add_pages(&self, command: &Command, pages: &mut BTreeMap<PathBuf, Vec<u8>>) {
+        let name = command.get_display_name().unwrap_or(command.get_name());
+        let page = || render(command, name).expect("Writing to memory succeeds.");
+        pages.entry(self.folder.join(format!("{name}.1"))).or_insert_with(page);
+        let visible = command.get_subcommands().filter(|it| !it.is_hide_set());
+        visible.for_each(|it| self.add_pages(it, pages));
     }
 }
 
 fn render(command: &Command, name: &str) -> io::Result<Vec<u8>> {
-    let man = Man::new(command.clone()).title(name.to_uppercase()).manual("Synod Manual");
+    let man = Man::new(command.clone()).title(name.to_uppercase()).manual(TITLE);
     // The version takes the place of the date, so that a page is the same on every day.
     let man = man.source("Synod").date(env!("CARGO_PKG_VERSION"));
     let mut page = Vec::new();

@@ -105,11 +105,12 @@ impl Learn {
     }
 }
 
-/// Writes all pages to a folder, which is created.
+/// Writes all pages to a folder, which is created. They replace only earlier pages.
 fn write_site(folder: &Path, as_json: bool) -> Result<(), Failure> {
+    let paths = pages::paths();
+    paths.iter().try_for_each(|path| file::check_marked(&folder.join(path), pages::MARKS))?;
     let fail = |error| file::fail(folder, format_args!("cannot be created: {error}"));
     fs::create_dir_all(folder.join(pages::RUNS)).map_err(fail)?;
-    let paths = pages::paths();
     for path in &paths {
         let page = pages::page(path, false).map_err(Failure::new)?;
         let page = page.expect("Every listed page exists.");

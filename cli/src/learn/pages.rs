@@ -16,6 +16,10 @@ pub const EXPLORERS: &str = "explore/";
 /// The folder of the diagrams.
 pub const RUNS: &str = "runs";
 
+/// Texts by which a file is recognised as the index, a lesson or a diagram.
+pub const MARKS: &[&str] =
+    &["<title>Synod: lessons</title>", " – Synod</title>", "<h1 id=\"subject\"></h1>"];
+
 const STYLE: &str = include_str!("site.css");
 const SEARCH: &str = include_str!("search.js");
 

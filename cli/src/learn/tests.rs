@@ -98,3 +98,14 @@ fn a_lesson_opens_by_any_name_of_its_protocols() {
     }
     assert!(topics::find("maekava").is_err_and(|why| why.ends_with("did you mean maekawa?")));
 }
+
+#[test]
+fn each_kind_of_page_may_be_written_again() {
+    let paths = pages::paths();
+    let diagram = paths.iter().find(|path| path.starts_with(pages::RUNS)).unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for path in ["index.html", "maekawa.html", diagram] {
+        fs::write(&file, pages::page(path, false).unwrap().unwrap()).unwrap();
+        assert!(commands::file::check_marked(file.path(), pages::MARKS).is_ok(), "{path}");
+    }
+}

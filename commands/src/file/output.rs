@@ -37,15 +37,7 @@ impl Output {
     pub fn check(self, file: Option<&Path>) -> Result<(), Failure> {
         let Some(file) = file else { return Ok(()) };
         can_write(file)?;
-        // A pipe or a terminal loses nothing.
-        if !file.is_file() {
-            return Ok(());
-        }
-        let beginning = read_beginning(file).map_err(|error| fail(file, error))?;
-        if beginning.trim_ascii().is_empty() || self.describes(file, &beginning) {
-            return Ok(());
-        }
-        Err(fail(file, "it exists, and is no earlier output of this kind. Name another file"))
+        check_replaceable(file, |beginning| self.describes(file, beginning), "Name another file")
     }
 
     fn describes(self, file: &Path, beginning: &[u8]) -> bool {
@@ -66,6 +58,35 @@ impl Output {
             Output::Checkpoint => beginning[1..].starts_with(CHECKPOINT_MAGIC),
         }
     }
+}
+
+/// Checks a file whose name the command chooses, such as a page of a site. Earlier output has one
+/// of `marks` near its beginning. Check all such files before the first is written.
+///
+/// # Errors
+/// Fails if the file exists and has something else.
+pub fn check_marked(file: &Path, marks: &[&str]) -> Result<(), Failure> {
+    let has_mark = |beginning: &[u8]| {
+        let text = String::from_utf8_lossy(beginning);
+        marks.iter().any(|mark| text.contains(mark))
+    };
+    check_replaceable(file, has_mark, "Move it away, or write to another place")
+}
+
+fn check_replaceable(
+    file: &Path,
+    is_output: impl Fn(&[u8]) -> bool,
+    advice: &str,
+) -> Result<(), Failure> {
+    // A pipe or a terminal loses nothing.
+    if !file.is_file() {
+        return Ok(());
+    }
+    let beginning = read_beginning(file).map_err(|error| fail(file, error))?;
+    if beginning.trim_ascii().is_empty() || is_output(&beginning) {
+        return Ok(());
+    }
+    Err(fail(file, format_args!("it exists, and is no earlier output of this kind. {advice}")))
 }
 
 /// Returns the first bytes of a file.

@@ -118,8 +118,10 @@ impl Sim {
     /// kind of failure, or with 2 if it was stopped before a failure.
     pub fn run(self) -> Result<(), Failure> {
         crate::lab::trace::can_draw(self.diagram.as_deref())?;
-        crate::file::Output::Plan.check(Some(&self.save))?;
         crate::file::Output::Plan.check(self.draw.as_deref())?;
+        if self.replay.is_none() && self.plan.is_none() && self.draw.is_none() {
+            self.check_failure_files()?;
+        }
         if self.all {
             return self.run_all();
         }
@@ -269,6 +271,14 @@ impl Sim {
             None if is_unknown(report) => Err(Failure::verdict(UNKNOWN)),
             None => Ok(()),
         }
+    }
+
+    /// Checks that a failure and its story replace only earlier ones.
+    fn check_failure_files(&self) -> Result<(), Failure> {
+        let story_file = self.save.with_extension("story");
+        let failure = crate::file::Output::Plan.check(Some(&self.save));
+        let story = crate::file::check_marked(&story_file, &["# Found by seed "]);
+        if story_file == self.save { failure.or(story) } else { failure.and(story) }
     }
 
     /// Writes a failure to its files, and prints how to replay it.

@@ -11,6 +11,8 @@ use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
+use super::source::{Source, Trailer};
+use super::{bolt, parts};
 use crate::error::Error;
 use crate::private;
 use crate::tls::Tls;
@@ -29,16 +31,16 @@ pub struct Download {
     is_current: bool,
 }
 
-/// Writes a backup of the member with this URL to a file. Returns its size in bytes.
+/// Writes a backup of the member with this URL to a file. Returns its size in bytes. Only a
+/// complete backup replaces an earlier one. A symbolic link stays, and its target is replaced.
 ///
 /// # Errors
-/// Fails if the member does not send a complete backup, or if the file cannot be written.
+/// Fails if the member does not send a complete backup, if the file cannot be written, or if it
+/// has something other than a backup.
 pub fn fetch_backup(url: &str, tls: &Tls, file: &Path) -> Result<u64, Error> {
     let unwritten = |error| Error::Backup(format!("cannot write {}: {error}", file.display()));
     let mut download = Download::fetch(url, tls, None, |_, _| {})?;
-    let mut file = private::create(file).map_err(unwritten)?;
-    io::Seek::rewind(&mut download.file).map_err(unwritten)?;
-    io::copy(&mut download.file, &mut file).and_then(|_| file.sync_all()).map_err(unwritten)?;
+    save(&mut download.file, file).map_err(unwritten)?;
     Ok(download.size)
 }
 
@@ -100,6 +102,42 @@ impl Download {
     pub fn is_current(&self) -> bool {
         self.is_current
     }
+}
+
+/// Copies a backup to a private file beside `path`, and renames that once it is durable.
+fn save(backup: &mut File, path: &Path) -> io::Result<()> {
+    let target = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
+    let directory = target.parent().ok_or(io::ErrorKind::InvalidFilename)?;
+    let mut partial =
+        tempfile::Builder::new().prefix("backup-").suffix(".partial").tempfile_in(directory)?;
+    io::Seek::rewind(backup)?;
+    io::copy(backup, partial.as_file_mut())?;
+    partial.as_file().sync_all()?;
+    if !is_replaceable(&target)? {
+        return Err(io::Error::other(
+            "it exists already, and is no intact backup. Name a new file",
+        ));
+    }
+    partial.persist(&target)?;
+    File::open(directory)?.sync_all()
+}
+
+/// Returns whether a path is free, or has an empty file or a backup.
+fn is_replaceable(path: &Path) -> io::Result<bool> {
+    let found = match path.symlink_metadata() {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(true),
+        found => found?,
+    };
+    if !found.is_file() {
+        return Ok(false);
+    }
+    let source = Source::open(File::open(path)?)?;
+    if source.size() == 0 || parts::version(&source).is_some() {
+        return Ok(true);
+    }
+    // Only the checksum at its end tells a backup from the database of a member of etcd.
+    let is_database = matches!(bolt::Reader::open(&source), Ok(Some(_)));
+    Ok(is_database && source.check_trailer().map_err(io::Error::other)?.0 == Trailer::Right)
 }
 
 fn nameless_file(folder: &Path) -> io::Result<File> {
