@@ -69,6 +69,7 @@ fn ricart_agrawala_runs_as_processes_over_tcp() {
         "40",
         "--think-time",
         "0",
+        "--timeout=60000",
         "--diagram",
         &page_name,
     ]);
@@ -180,7 +181,8 @@ fn our_protocols_serve_maelstroms_workloads() {
         let child = Command::new(program)
             .args(["maelstrom", "test", workload, "--protocol", protocol, "--json"])
             .args(["--seconds", "8", "--rate", "30", "--latency", "3", "--concurrency", "4n"])
-            .args(["--partition", "--partition-interval", "2", "--loss", "2", "--recovery", "3"])
+            .args(["--partition", "--partition-interval", "2", "--loss", "2", "--recovery", "5"])
+            .args(["--init", "60"])
             .args(more)
             .stdout(Stdio::piped())
             .spawn();

@@ -137,6 +137,7 @@ fn a_damaged_log_is_repaired_or_refused_and_the_others_serve() {
     damage::flip_last_bit(&cluster.node_data(node)).unwrap();
     cluster.restart_with(node, &rejoin).unwrap_or_else(|exit| panic!("it joins again: {exit}"));
     workload.wait_for_writes();
+    cluster.wait_until_ready(node);
     let other = (node + 1) % 3;
     cluster.kill(other);
     fs::remove_dir_all(cluster.node_data(other)).unwrap();

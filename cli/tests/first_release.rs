@@ -22,7 +22,10 @@ fn former_flags_are_hidden_aliases() {
             assert!(help.code == 0 && !help.out.contains(flag), "{command} {flag}: {help:?}");
         }
     }
-    let bounds = |flag| json(&format!("check paxos --quick {flag} 0"), "").1["bounds"].clone();
+    // The violation ends each check early.
+    let check = "check paxos --quick --mutant fewer-promises";
+    let bounds = |flag| json(&format!("{check} {flag} 1"), "").1["bounds"].clone();
+    assert_ne!(bounds("--alarms"), json(check, "").1["bounds"]);
     assert_eq!(bounds("--alarms"), bounds("--timeouts"));
 }
 

@@ -66,13 +66,14 @@ fn no_program_replaces_what_is_built_in() {
 fn the_help_and_the_list_show_installed_systems() {
     let synod = synod();
     assert!(!synod.run(&["--help"]).1.contains("Installed"));
-    let json = synod.run(&["list", "--json"]);
     synod.add_script("path/synod-toy", ECHO);
     for arguments in [&["--help"][..], &["-h"], &["help"], &[], &["list"]] {
         let (_, text) = synod.run(arguments);
         assert!(text.contains("synod toy") && text.contains("path/synod-toy"), "{text}");
     }
-    assert_eq!(synod.run(&["list", "--json"]), json);
+    let (code, json) = synod.run(&["list", "--json"]);
+    assert_eq!((code, json.lines().count()), (Some(0), lab::REGISTRY.iter().count()));
+    assert!(!json.contains("synod-toy"));
 }
 
 #[test]

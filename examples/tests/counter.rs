@@ -188,6 +188,10 @@ fn nodes_join_over_tls_and_the_founder_leaves() {
 fn a_wiped_node_is_refused_unless_it_may_join_again() {
     let mut cluster = Cluster::new(PROGRAM, 3);
     assert_eq!(send(&cluster.endpoint(2), "add 3\n"), "3\n");
+    // A founder takes part only once the others have welcomed it, so none may die before that.
+    for node in cluster.nodes() {
+        assert_eq!(send(&cluster.endpoint(node), "get\n"), "3\n");
+    }
     cluster.kill(2);
     std::fs::remove_dir_all(cluster.node_data(2)).unwrap();
     let exit = Running::spawn(PROGRAM, &cluster.serve_arguments(2)).wait_for_exit();
@@ -270,7 +274,9 @@ fn an_output_flag_replaces_only_its_own_output() {
 
 #[test]
 fn the_admin_port_shows_the_sum_and_the_loss_of_the_majority() {
-    let mut cluster = Cluster::new(PROGRAM, 3);
+    // With the usual timers, a busy machine may elect another leader.
+    let timers = ["--heartbeat-interval=100", "--election-timeout=2000"];
+    let mut cluster = Cluster::prepared(PROGRAM, 3, &timers, |_| {});
     let leader = cluster.leader_after(0).node;
     let port = admin(&cluster, leader);
     assert_eq!(send(&cluster.endpoint(leader), "add 42\nget\n"), "42\n42\n");

@@ -45,6 +45,12 @@ const TESTS: &[(&str, fn())] = &[
 /// How long a test waits for something that never comes. Other requests need much less.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
+/// How long a test waits for something that must come.
+const DEADLINE: Duration = Duration::from_secs(60);
+
+/// The number of requests from which every fault shows: half of those of an idle machine.
+const MIN_REQUESTS: u64 = 160;
+
 /// Returns a short test of one of the nodes.
 fn config(workload: Workload, node: &str, nodes: usize) -> Config {
     let program = std::env::current_exe().expect("This program has a path.");
@@ -52,7 +58,8 @@ fn config(workload: Workload, node: &str, nodes: usize) -> Config {
     Config {
         duration: Duration::from_millis(800),
         rate: 400,
-        request_timeout: TIMEOUT,
+        init_timeout: DEADLINE,
+        request_timeout: DEADLINE,
         recovery_time: Duration::from_millis(50),
         ..Config::new(workload, program, arguments, nodes)
     }
@@ -70,7 +77,18 @@ fn for_all<T: Sync>(cases: &[T], check: impl Fn(&T) + Sync) {
 /// Runs a test, which must violate this property, or none.
 fn check(config: &Config, property: Option<&str>) {
     let node = &config.arguments[1];
-    let report = test(config).unwrap_or_else(|why| panic!("{node}: {why}"));
+    // The harness waits in vain only for a faulty node.
+    let request_timeout = if property.is_some() { TIMEOUT } else { DEADLINE };
+    let mut config = Config { request_timeout, ..config.clone() };
+    // A run has a duration, and a busy machine needs a longer one for the same number of requests.
+    let report = loop {
+        let report = test(&config).unwrap_or_else(|why| panic!("{node}: {why}"));
+        if report.ok + report.failed >= MIN_REQUESTS {
+            break report;
+        }
+        config.duration *= 3;
+        assert!(config.duration < DEADLINE, "{node} serves too few requests: {report}");
+    };
     let is_expected = match property {
         None => report.is_valid() && report.ok > 20,
         Some(property) => report.findings.iter().any(|finding| finding.property == property),
@@ -93,7 +111,12 @@ fn invalid_nodes() {
         ("ignores-topology", "n0 did not respond to topology within 2 s"),
     ];
     for_all(&cases, |(node, words)| {
-        let config = Config { init_timeout: TIMEOUT, ..config(Workload::Broadcast, node, 1) };
+        let mut config = config(Workload::Broadcast, node, 1);
+        match *node {
+            "silent" | "floods" => config.init_timeout = TIMEOUT,
+            "ignores-topology" => config.request_timeout = TIMEOUT,
+            _ => {}
+        }
         let why = test(&config).map(|report| report.to_string()).expect_err(node);
         assert!(why.contains(words), "{node}: {why}");
     });

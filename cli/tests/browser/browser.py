@@ -21,7 +21,7 @@ class Browser:
     def __init__(self, path, width=1400, height=900):
         commands_in, commands_out = os.pipe()
         answers_in, answers_out = os.pipe()
-        self.profile = tempfile.TemporaryDirectory()
+        self.profile = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
 
         def connect():
             # The browser reads commands from descriptor 3 and writes answers to 4.
@@ -41,13 +41,17 @@ class Browser:
         self.commands, self.answers = commands_out, os.fdopen(answers_in, "rb", 0)
         self.number, self.rest, self.session = 0, b"", None
         self.errors, self.loaded = [], False
-        targets = self.call("Target.getTargets")["targetInfos"]
-        page = next(target for target in targets if target["type"] == "page")
+        page = None
+        while not page:  # The browser responds before it has opened its page.
+            targets = self.call("Target.getTargets")["targetInfos"]
+            page = next((target for target in targets if target["type"] == "page"), None)
         attach = self.call("Target.attachToTarget", targetId=page["targetId"], flatten=True)
         self.session = attach["sessionId"]
         for domain in ("Page", "Runtime", "Log", "Network"):
             self.call(f"{domain}.enable")
         self.resize(width, height)
+        # Otherwise `open` could take the load of the empty page for that of its own.
+        wait_for(self, "document.readyState", "complete")
 
     def receive(self):
         while b"\0" not in self.rest:
@@ -89,9 +93,13 @@ class Browser:
 
     def open(self, page):
         """Opens a file or a URL."""
-        self.loaded = False
         url = page if isinstance(page, str) else page.resolve().as_uri()
-        self.call("Page.navigate", url=url)
+        self.load("Page.navigate", url=url)
+
+    def load(self, method: str, **params: str) -> None:
+        """Calls a method that replaces the page, and waits for the new page."""
+        self.loaded = False
+        self.call(method, **params)
         while not self.loaded:
             self.receive()
 
@@ -159,6 +167,7 @@ def wait_for(browser, script, expected):
     while (actual := browser.evaluate(script)) != expected:
         if time.monotonic() > deadline:
             expect(actual, expected, script)
+        time.sleep(0.02)
 
 
 def parse_options(parser):

@@ -21,7 +21,8 @@ import urllib.request
 
 from browser import ROOT, expect, parse_options, run_checks, wait_for
 
-PORT = 23490
+# This lies below the ports that other tests reserve (platform/ports).
+PORT = 10490
 
 
 def encode(text):
@@ -31,7 +32,7 @@ def encode(text):
 def call(path, request, token=None):
     data, headers = json.dumps(request).encode(), {"authorization": token} if token else {}
     request = urllib.request.Request(f"http://127.0.0.1:{PORT}/v3/{path}", data, headers)
-    return urllib.request.urlopen(request, timeout=10)
+    return urllib.request.urlopen(request, timeout=60)
 
 
 def put(key, value):
@@ -97,7 +98,7 @@ def check_console(browser, options):
         os.kill(third, signal.SIGKILL)
         silent = "document.querySelector('#health').textContent.includes('n2 did not respond')"
         wait_for(browser, silent, True)
-        wait_for(browser, "document.querySelector('#members .dead').cells[1].textContent", "dead")
+        wait_for(browser, "document.querySelector('#members .dead')?.cells[1].textContent", "dead")
         watcher.close()
         browser.open("about:blank")
 

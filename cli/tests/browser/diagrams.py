@@ -20,7 +20,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from browser import ROOT, expect, parse_options, run_checks
+from browser import ROOT, expect, parse_options, run_checks, wait_for
 
 
 class Run:
@@ -370,9 +370,7 @@ def check_pair(browser, options):
     expect(tops[0], tops[1], "both panes show the same events before the difference")
     expect(browser.evaluate("location.hash"), "#event-2", "the address names the event")
     browser.evaluate("location.hash = '#right-12'")
-    browser.wait_for_frame()
-    state = browser.evaluate("[app.active.number, app.active.selected]")
-    expect(state, [1, 11], "the page follows its address")
+    wait_for(browser, "[app.active.number, app.active.selected]", [1, 11])
 
 
 TIMED = """(async () => {

@@ -84,7 +84,7 @@ def check_by_hand(browser, options):
         expect("Inside" in changed, True, "the first field is one that changed")
         check_layout(browser, options, "explore")
         # The address has the run, so that it survives a reload.
-        browser.call("Page.reload")
+        browser.load("Page.reload")
         wait_for(browser, "typeof app === 'object' && app.current?.path.length", 3)
         browser.press("Left")
         wait_for(browser, LENGTH, 2)
@@ -131,7 +131,7 @@ def check_own_run(browser, options):
         wait_for(browser, LENGTH, 1)
         expect(browser.evaluate(error), "", "the error after a right request")
         expect("request n2 enter" in commands(browser), False, "a node that waits may enter")
-        browser.call("Page.reload")
+        browser.load("Page.reload")
         wait_for(browser, "typeof app === 'object' && app.current?.path.length", 1)
         expect(browser.evaluate("document.querySelector('#next .act span').textContent"),
                "P3 → P1: Request #12", "the names and parameters after a reload")

@@ -2,15 +2,13 @@
 
 use std::net::TcpListener;
 use std::path::Path;
-use std::time::Instant;
 
 use etcd_client::{
     Client, CompactionOptions, Compare, CompareOp, DeleteOptions, Error, GetOptions, KeyValue,
     PutOptions, SortOrder, SortTarget, Txn, TxnOp, TxnOpResponse,
 };
-use testkit::DEADLINE;
 
-use crate::cluster::{self, Cluster};
+use crate::cluster::{self, Cluster, eventually};
 
 /// gRPC's status codes.
 const INVALID_ARGUMENT: i32 = 3;
@@ -307,23 +305,22 @@ async fn local_reads_are_never_stale_after_linearizable_ones(clients: &mut [Clie
 }
 
 async fn status_and_members(cluster: &Cluster, clients: &mut [Client]) {
-    let mut statuses = Vec::new();
-    for client in &mut *clients {
-        // A node may be without a leader for a moment.
-        let deadline = Instant::now() + DEADLINE;
-        let status = loop {
-            client.get("any", None).await.unwrap();
-            let status = client.status().await.unwrap();
-            if status.leader() != 0 || Instant::now() > deadline {
-                break status;
-            }
-        };
+    // A busy machine may be in an election.
+    let statuses = eventually("all nodes to know one leader", async || {
+        let mut statuses = Vec::new();
+        for client in &mut *clients {
+            statuses.push(client.status().await.unwrap());
+        }
+        let leader = statuses[0].leader();
+        (leader != 0 && statuses.iter().all(|it| it.leader() == leader)).then_some(statuses)
+    })
+    .await;
+    for status in &statuses {
         assert!(status.errors().is_empty(), "{:?}", status.errors());
         assert!(status.db_size() > 0 && status.raft_index() >= status.raft_applied_index());
-        statuses.push(status);
     }
     let leader = statuses[0].leader();
-    assert!(statuses.iter().all(|s| s.leader() == leader && s.raft_term() > 0));
+    assert!(statuses.iter().all(|s| s.raft_term() > 0));
     let ids: Vec<u64> = statuses.iter().map(|s| s.header().unwrap().member_id()).collect();
     assert_eq!(ids.iter().filter(|id| **id == leader).count(), 1, "one member is the leader");
     for client in clients {

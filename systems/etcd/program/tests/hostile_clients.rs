@@ -16,7 +16,7 @@ use testkit::DEADLINE;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, PAUSE};
 
 /// The beginning of an HTTP/2 connection.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -102,12 +102,16 @@ fn malformed_requests_get_a_response_and_the_connection_stays_open() {
     let mut attack = Attack::new();
     let clients: Vec<String> =
         attack.cluster.nodes().map(|node| attack.cluster.endpoint(node)).collect();
-    for address in clients {
-        let handle = attack.runtime.handle().clone();
-        handle.block_on(send_malformed(&address));
-        handle.block_on(abandon_requests(&address));
-        attack.recover();
+    let start = |address: String| {
+        attack.runtime.spawn(async move {
+            send_malformed(&address).await;
+            abandon_requests(&address).await;
+        })
+    };
+    for task in Vec::from_iter(clients.into_iter().map(start)) {
+        attack.runtime.block_on(task).unwrap();
     }
+    attack.recover();
     attack.close();
 }
 
@@ -259,6 +263,7 @@ async fn write_and_read(
         assert_eq!(got.kvs()[0].value(), value.as_bytes());
         slowest = slowest.max(begin.elapsed());
         on_round();
+        tokio::time::sleep(PAUSE).await;
     }
     slowest
 }

@@ -1,12 +1,10 @@
 //! Stores that are large enough for checkpoints, long transfers and huge responses.
 
 use std::fs;
-use std::time::{Duration, Instant};
 
 use etcd_client::{Client, GetOptions, Txn, TxnOp};
-use testkit::DEADLINE;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, eventually};
 
 /// Writes this many keys of 64 KiB each.
 async fn fill(client: &mut Client, keys: usize) {
@@ -22,28 +20,19 @@ async fn count(cluster: &Cluster, node: u16) -> i64 {
     eventually("a read", get).await.count()
 }
 
-/// Polls for a state that no event announces.
-async fn eventually<T>(what: &str, mut find: impl AsyncFnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + DEADLINE;
-    loop {
-        if let Some(found) = find().await {
-            return found;
-        }
-        assert!(Instant::now() < deadline, "The test has waited for {what} in vain.");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-}
-
 /// A checkpoint once replaced the first parts of a transfer, and the node could not start again.
 #[tokio::test]
 async fn a_node_restarts_after_each_of_two_long_transfers() {
     let mut cluster = Cluster::new(3);
-    for keys in [660, 320] {
+    // The node misses 10 and 9 MiB, more than the 8 MiB that the others keep in their logs. With
+    // this flag, a checkpoint is due in the middle of each transfer.
+    let flags = [format!("--checkpoint-bytes={}", 2 << 20)];
+    for keys in [160, 144] {
         cluster.kill(2);
         fill(&mut cluster.client(0).await, keys).await;
         for is_last in [false, true] {
-            cluster.restart(2).unwrap_or_else(|exit| panic!("{exit}"));
-            assert_eq!(count(&cluster, 2).await, 660);
+            cluster.restart_with(2, &flags).unwrap_or_else(|exit| panic!("{exit}"));
+            assert_eq!(count(&cluster, 2).await, 160);
             if !is_last {
                 cluster.kill(2);
             }

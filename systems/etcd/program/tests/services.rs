@@ -10,16 +10,15 @@ use etcd_client::{
 };
 use testkit::DEADLINE;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, with_short_lease};
 
-/// Waits for a lock with a lease of this many seconds, and returns its key and its fencing token.
-async fn lock(client: &mut Client, ttl: i64) -> (Vec<u8>, i64) {
-    let lease = client.lease_grant(ttl, None).await.unwrap().id();
-    let options = Some(LockOptions::new().with_lease(lease));
-    let locked = tokio::time::timeout(DEADLINE, client.lock("resource", options)).await;
-    let key = locked.expect("The lock is free in the end.").unwrap().key().to_vec();
-    let kv = client.get(key.clone(), None).await.unwrap();
-    (key, kv.kvs()[0].create_revision())
+/// Waits for a lock, and returns its key and its fencing token.
+async fn lock(client: &mut Client, lease: i64) -> Result<(Vec<u8>, i64), etcd_client::Error> {
+    let locked = client.lock("resource", Some(LockOptions::new().with_lease(lease))).await?;
+    // The lease may have expired since.
+    let then = GetOptions::new().with_revision(locked.header().unwrap().revision());
+    let kv = client.get(locked.key(), Some(then)).await?;
+    Ok((locked.key().to_vec(), kv.kvs()[0].create_revision()))
 }
 
 /// Writes to a resource that remembers the highest token it has seen, and refuses lower ones.
@@ -38,24 +37,26 @@ async fn write(client: &mut Client, token: i64, value: &str) -> bool {
 async fn a_fencing_token_stops_a_paused_holder() {
     let cluster = Cluster::new(3);
     let mut clients = cluster.clients().await;
-    let (_, paused) = lock(&mut clients[0], 2).await;
+    let second = clients[1].lease_grant(600, None).await.unwrap().id();
+    let third = clients[2].lease_grant(600, None).await.unwrap().id();
+    let ((_, paused), _) = with_short_lease(&mut clients[0], lock).await;
     assert!(write(&mut clients[0], paused, "first").await);
     // The first client does nothing until its lease has expired.
-    let (key, token) = lock(&mut clients[1], 60).await;
+    let (key, token) = lock(&mut clients[1], second).await.unwrap();
     assert!(token > paused);
     assert!(write(&mut clients[1], token, "second").await);
     assert!(!write(&mut clients[0], paused, "late").await);
     let content = clients[2].get("content", None).await.unwrap();
     assert_eq!(content.kvs()[0].value(), b"second");
     clients[1].unlock(key).await.unwrap();
-    lock(&mut clients[2], 60).await;
+    lock(&mut clients[2], third).await.unwrap();
 }
 
 #[tokio::test]
 async fn the_candidates_lead_one_after_the_other() {
     let cluster = Cluster::new(1);
     let (mut first, mut second) = (cluster.client(0).await, cluster.client(0).await);
-    let lease = first.lease_grant(60, None).await.unwrap().id();
+    let lease = first.lease_grant(600, None).await.unwrap().id();
     let leader = first.campaign("election", "a", lease).await.unwrap();
     let mut observed = second.observe("election").await.unwrap();
     let mut next = async || {
@@ -64,7 +65,7 @@ async fn the_candidates_lead_one_after_the_other() {
         response.kv().unwrap().value().to_vec()
     };
     assert_eq!(next().await, b"a");
-    let other = second.lease_grant(60, None).await.unwrap().id();
+    let other = second.lease_grant(600, None).await.unwrap().id();
     let campaign = tokio::spawn(async move {
         second.campaign("election", "b", other).await.unwrap();
         second
@@ -80,10 +81,14 @@ async fn the_candidates_lead_one_after_the_other() {
 async fn a_new_cluster_begins_with_a_backup() {
     let cluster = Cluster::new(3);
     let mut client = cluster.client(1).await;
-    let lease = client.lease_grant(60, None).await.unwrap().id();
-    for number in 0..300 {
-        let options = Some(PutOptions::new().with_lease(lease * i64::from(number % 2)));
-        client.put(format!("key{number}"), vec![b'x'; 2000], options).await.unwrap();
+    let lease = client.lease_grant(600, None).await.unwrap().id();
+    let put = |number: i64| {
+        let options = Some(PutOptions::new().with_lease(lease * (number % 2)));
+        TxnOp::put(format!("key{number}"), vec![b'x'; 2000], options)
+    };
+    for first in (0..300).step_by(10) {
+        let puts = Vec::from_iter((first..first + 10).map(put));
+        client.txn(Txn::new().and_then(puts)).await.unwrap();
     }
     let mut backup = client.snapshot().await.unwrap();
     let mut bytes = Vec::new();
@@ -154,15 +159,15 @@ async fn users_do_only_what_their_roles_permit() {
     assert_eq!(message(alice.user_add("bob", "", None).await.unwrap_err()), denied);
     let mut root = log_in("root", "secret").await.unwrap();
     // A lease can delete its keys, so whoever may not write these may not revoke it.
-    let lease = root.lease_grant(60, None).await.unwrap().id();
+    let lease = root.lease_grant(600, None).await.unwrap().id();
     let with_lease = Some(PutOptions::new().with_lease(lease));
     root.put("private", "1", with_lease).await.unwrap();
     assert_eq!(message(alice.lease_revoke(lease).await.unwrap_err()), denied);
     assert_eq!(message(alice.leases().await.unwrap_err()), denied);
     assert_eq!(message(alice.compact(1, None).await.unwrap_err()), denied);
-    alice.lease_grant(60, None).await.unwrap();
+    alice.lease_grant(600, None).await.unwrap();
     let anonymous = [
-        admin.lease_grant(60, None).await.err(),
+        admin.lease_grant(600, None).await.err(),
         admin.lease_revoke(lease).await.err(),
         admin.member_list().await.err(),
         admin.status().await.err(),

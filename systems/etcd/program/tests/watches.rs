@@ -11,7 +11,7 @@ use etcd_client::{
 use serde_json::{Value, json};
 use testkit::DEADLINE;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, PAUSE};
 
 /// An event: its revision, its key and its new value, or `None` if the key was deleted.
 type Change = (i64, String, Option<String>);
@@ -127,30 +127,35 @@ async fn a_slow_watcher_catches_up() {
 
 #[tokio::test]
 async fn leases_expire_on_time_even_if_the_leader_fails() {
+    /// The seconds of the lease: twice the time after which a node repeats a lost request.
+    const TTL: i64 = 4;
+    let ttl = Duration::from_secs(TTL as u64);
     let mut cluster = Cluster::new(3);
     let leader = cluster.leader_after(0).node;
     let mut client = cluster.client((leader + 1) % 3).await;
-    let lease = client.lease_grant(2, None).await.unwrap().id();
+    let deletions = WatchOptions::new().with_filters([WatchFilterType::NoPut]);
+    let (_watcher, mut stream) = client.watch("leased", Some(deletions)).await.unwrap();
+    let lease = client.lease_grant(TTL, None).await.unwrap().id();
     let attached = Some(PutOptions::new().with_lease(lease));
     client.put("leased", "x", attached).await.unwrap();
     let (mut keeper, mut kept) = client.lease_keep_alive(lease).await.unwrap();
     cluster.kill(leader);
     let mut last = Instant::now();
     // The lease lasts for as long as it is kept, whoever leads.
-    let end = Instant::now() + Duration::from_secs(4);
-    while Instant::now() < end {
+    let end = Instant::now() + ttl + Duration::from_secs(1);
+    while last < end {
+        tokio::time::sleep(PAUSE).await;
         last = Instant::now();
         keeper.keep_alive().await.unwrap();
-        assert_eq!(kept.message().await.unwrap().expect("It is kept.").ttl(), 2);
+        assert_eq!(kept.message().await.unwrap().expect("It is kept.").ttl(), TTL);
     }
     let options = Some(LeaseTimeToLiveOptions::new().with_keys());
     let time = client.lease_time_to_live(lease, options).await.unwrap();
-    assert_eq!((time.granted_ttl(), time.keys().len()), (2, 1));
-    let (_watcher, mut stream) = client.watch("leased", None).await.unwrap();
+    assert_eq!((time.granted_ttl(), time.keys().len()), (TTL, 1));
     assert_eq!(client.get("leased", Some(GetOptions::new())).await.unwrap().count(), 1);
     let (_, key, value) = next(&mut stream, 1).await.remove(0);
     assert_eq!((key.as_str(), value), ("leased", None));
-    assert!(last.elapsed() >= Duration::from_secs(2), "It expired after {:?}", last.elapsed());
+    assert!(last.elapsed() >= ttl, "It expired after {:?}", last.elapsed());
     assert_eq!(client.lease_time_to_live(lease, None).await.unwrap().ttl(), -1);
 }
 

@@ -1,14 +1,10 @@
 //! Nodes that are killed, that lag, or that are restored from a backup.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
-use std::time::{Duration, Instant};
-
 use etcd_client::Client;
 use server::StoreOrder;
 
 use super::{assert_content, content, keys_flag, known_leader, restart, run, start, use_store};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, eventually};
 
 /// The number of values of 1 MiB that a node misses: more than the others keep in their logs.
 const MISSED_WRITES: usize = 20;
@@ -94,11 +90,11 @@ async fn a_node_whose_state_differs_refuses_requests_and_the_others_go_on() {
     cluster.kill(3);
     let flags = [keys_flag(&cluster), vec!["--corrupt-check-time=1s".into()]].concat();
     cluster.restart_with(3, &flags).unwrap_or_else(|exit| panic!("{exit}"));
-    let (mut wrong, deadline) = (cluster.client(3).await, Instant::now() + testkit::DEADLINE);
-    while !wrong.get("a", None).await.is_err_and(|error| error.to_string().contains("corrupt")) {
-        assert!(Instant::now() < deadline, "The node goes on serving its wrong state.");
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    let mut wrong = cluster.client(3).await;
+    eventually("the node to refuse its wrong state", async || {
+        wrong.get("a", None).await.err().filter(|error| error.to_string().contains("corrupt"))
+    })
+    .await;
     cluster.client(1).await.put("b", "", None).await.unwrap();
 }
 
@@ -131,7 +127,6 @@ async fn catches_up(order: StoreOrder) {
     let (mut cluster, last) = (start(order, |_| {}), order.usual_nodes() - 1);
     let mut client = cluster.client(0).await;
     cluster.client(last).await.put("first", "", None).await.unwrap();
-    // A founder takes part only once the others have welcomed it, so none may die before that.
     assert_content(&mut cluster.clients().await, "2: first").await;
     cluster.kill(last);
     for round in 0..MISSED_WRITES {
@@ -152,10 +147,7 @@ async fn catches_up(order: StoreOrder) {
 
 /// Returns what a node has received from its peers since it started.
 fn received_mib(cluster: &Cluster, node: u16) -> usize {
-    let (mut stream, mut text) =
-        (TcpStream::connect(cluster.endpoint(node)).unwrap(), String::new());
-    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
-    stream.read_to_string(&mut text).unwrap();
+    let text = cluster.http_get(node, "/metrics");
     let lines = text.lines().filter(|line| line.starts_with("etcd_network_peer_received_bytes"));
     let bytes = lines.map(|line| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap());
     bytes.reduce(|sum, bytes| sum + bytes).expect("It has peers.") >> 20

@@ -40,6 +40,7 @@ fn only_the_first_node_lies_and_it_says_so() {
         testkit::Running::spawn(crate::PROGRAM, &Vec::from_iter(line.split(' ').map(String::from)));
     up.wait_for("Synod: 4 nodes");
     up.wait_for("Ctrl-C");
+    up.wait_for("LIES");
     let lines = Vec::from_iter(up.log().lines().filter(|line| line.contains("LIES")));
     assert_eq!(lines, ["n0: this node LIES to its peers, because of --lie clock"]);
     up.stop();

@@ -14,7 +14,7 @@ use etcd_client::{Client, EventType, GetOptions, Member, PutOptions, WatchOption
 use server::StoreOrder;
 use testkit::DEADLINE;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, eventually, with_short_lease};
 
 const ORDERS: [StoreOrder; 3] = [StoreOrder::Viewstamped, StoreOrder::Pbft, StoreOrder::HotStuff];
 
@@ -43,16 +43,13 @@ fn run(folder: &Path, line: &str) -> (Option<i32>, String) {
 
 /// Waits until a node knows its leader. It knows none while the view changes.
 async fn known_leader(client: &mut Client) -> Member {
-    let began = Instant::now();
-    loop {
+    eventually("a leader", async || {
         client.get("any", None).await.unwrap();
         let leader = client.status().await.unwrap().leader();
         let members = client.member_list().await.unwrap();
-        if let Some(member) = members.members().iter().find(|member| member.id() == leader) {
-            return member.clone();
-        }
-        assert!(began.elapsed() < DEADLINE, "The node knows no leader.");
-    }
+        members.members().iter().find(|member| member.id() == leader).cloned()
+    })
+    .await
 }
 
 /// Returns the revision and all keys.
@@ -81,15 +78,17 @@ async fn use_store(clients: &mut [Client]) {
     }
     let lasting = clients[0].lease_grant(1800, None).await.unwrap().id();
     clients[0].put("lasting", "", Some(PutOptions::new().with_lease(lasting))).await.unwrap();
-    let (granted, mut events) = (std::time::Instant::now(), Vec::new());
-    let lease = clients[0].lease_grant(3, None).await.unwrap().id();
-    clients[0].put("leased", "", Some(PutOptions::new().with_lease(lease))).await.unwrap();
+    let (_, expiry) = with_short_lease(&mut clients[0], async |client, lease| {
+        client.put("leased", "", Some(PutOptions::new().with_lease(lease))).await
+    })
+    .await;
+    let mut events = Vec::new();
     while events.len() < count + 3 {
         let response = tokio::time::timeout(DEADLINE, stream.message()).await;
         let response = response.expect("An event arrives.").unwrap().unwrap();
         events.extend(response.events().iter().map(|event| event.event_type()));
     }
-    assert!(granted.elapsed().as_secs() >= 3, "The lease has expired early.");
+    assert!(Instant::now() >= expiry, "The lease has expired early.");
     assert_eq!(events, [vec![EventType::Put; count + 2], vec![EventType::Delete]].concat());
     assert_content(clients, &format!("{}: key lasting", count + 4)).await;
 }

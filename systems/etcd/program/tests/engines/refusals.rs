@@ -4,6 +4,7 @@ use etcd_client::{AlarmAction, AlarmOptions, AlarmType, MemberAddOptions};
 use server::StoreOrder;
 
 use super::{ORDERS, known_leader, run, start};
+use crate::cluster::{eventually, hand_over};
 
 #[tokio::test]
 async fn the_members_are_fixed_and_a_byzantine_leader_is_not_moved() {
@@ -25,10 +26,18 @@ async fn the_members_are_fixed_and_a_byzantine_leader_is_not_moved() {
         }
         let fixed = format!("the members are fixed with --order {order}");
         assert!(errors.iter().all(|error| error.to_string().contains(&fixed)), "{errors:?}");
-        let name = members.members().iter().find(|it| it.id() == leader).unwrap().name();
-        let moved = cluster.client(name[1..].parse().unwrap()).await.move_leader(other).await;
-        let refusal = moved.err().map(|error| error.to_string().contains("cannot hand over"));
-        assert_eq!(refusal, order.is_byzantine().then_some(true), "{order}");
+        if order.is_byzantine() {
+            let refusal = client.move_leader(other).await.unwrap_err().to_string();
+            assert!(refusal.contains("cannot hand over"), "{order}: {refusal}");
+            continue;
+        }
+        eventually("a handover", async || {
+            let leader = known_leader(&mut client).await;
+            let target = members.members().iter().find(|it| it.id() != leader.id())?.id();
+            let mut leader = cluster.client(leader.name()[1..].parse().unwrap()).await;
+            hand_over(&mut leader, target).await.then_some(())
+        })
+        .await;
     }
 }
 

@@ -19,6 +19,8 @@ async fn one_node_with_users_grows_to_three() {
     assert_eq!(members(&mut root).await[1], (learner, "b".into(), true));
     let refusal = root.move_leader(learner).await.unwrap_err().to_string();
     assert!(refusal.contains("bad leader transferee"), "{refusal}");
+    // Only a learner that has caught up is promoted, and a read waits for that.
+    assert!(has(&mut b.root().await, "key").await);
     root.member_promote(learner).await.unwrap();
     wait_for_voters(&mut root, 2).await;
 

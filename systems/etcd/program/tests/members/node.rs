@@ -5,10 +5,9 @@ use std::path::PathBuf;
 
 use etcd_client::{Client, ConnectOptions, MemberAddOptions};
 use tempfile::TempDir;
-use testkit::Running;
-use testkit::{DEADLINE, free_ports};
+use testkit::{Running, free_ports};
 
-use crate::cluster::CLIENT_TIMEOUT;
+use crate::cluster::{CLIENT_TIMEOUT, eventually};
 
 pub const EXISTING: &str = "--initial-cluster-state=existing";
 
@@ -140,9 +139,9 @@ pub async fn members(client: &mut Client) -> Vec<(u64, String, bool)> {
 
 /// Waits until a cluster has this many members that have started and vote.
 pub async fn wait_for_voters(client: &mut Client, count: usize) {
-    let deadline = std::time::Instant::now() + DEADLINE;
     let votes = |(_, name, is_learner): &&(u64, String, bool)| !name.is_empty() && !is_learner;
-    while members(client).await.iter().filter(votes).count() != count {
-        assert!(std::time::Instant::now() < deadline, "The members vote in time.");
-    }
+    eventually("the members to vote", async || {
+        (members(client).await.iter().filter(votes).count() == count).then_some(())
+    })
+    .await;
 }

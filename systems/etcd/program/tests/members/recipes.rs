@@ -11,7 +11,7 @@ use std::time::Instant;
 use testkit::DEADLINE;
 
 use super::node::{EXISTING, Node, found, has, list, members, wait_for_voters};
-use crate::cluster::run_until_exit;
+use crate::cluster::{eventually, run_until_exit};
 
 /// The exit code of a node that has lost its data.
 const LOST_DATA: Option<i32> = Some(3);
@@ -215,16 +215,16 @@ async fn remove(via: &Node, name: &str) -> Result<(), String> {
 
 /// Returns the position of the node that leads.
 async fn wait_for_leader(nodes: &[Node]) -> usize {
-    let deadline = Instant::now() + DEADLINE;
-    loop {
+    eventually("one of these nodes to lead", async || {
         for (position, node) in nodes.iter().enumerate() {
             let status = node.client().await.status().await.unwrap();
             if status.leader() == status.header().unwrap().member_id() {
-                return position;
+                return Some(position);
             }
         }
-        assert!(Instant::now() < deadline, "One of these nodes leads in time.");
-    }
+        None
+    })
+    .await
 }
 
 /// Returns a port that passes one connection on to a node. It closes the connection at the first

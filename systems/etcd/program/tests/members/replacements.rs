@@ -3,6 +3,7 @@
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType, Client, GetOptions};
 
 use super::node::{EXISTING, Node, found, has, list, members, wait_for_voters};
+use crate::cluster::{eventually, hand_over};
 
 /// Adds and removes members that never start, so that the next one gets at least this number.
 async fn use_numbers(client: &mut Client, founders: usize, next: usize) {
@@ -60,8 +61,11 @@ async fn a_member_with_a_high_number_learns_leads_and_survives_alone() {
     assert!(b.client().await.status().await.unwrap().is_learner());
     client.member_promote(id).await.unwrap();
     wait_for_voters(&mut client, 2).await;
-    client.move_leader(id).await.unwrap();
-    assert_eq!(client.status().await.unwrap().leader(), id);
+    eventually("the new member to lead", async || {
+        hand_over(&mut client, id).await;
+        (client.status().await.unwrap().leader() == id).then_some(())
+    })
+    .await;
 
     let mut about_b = AlarmOptions::new();
     about_b.with_member(id);

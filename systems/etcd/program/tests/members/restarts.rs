@@ -1,6 +1,7 @@
 //! The flags of a first start: a new node checks them, and a node with data ignores them.
 
 use std::fs;
+use std::process::Command;
 
 use super::node::{EXISTING, Node, found, has, list, members};
 
@@ -86,5 +87,22 @@ fn a_list_that_contradicts_itself_or_the_node_is_refused() {
         let (code, output) = node.run(&[&format!("--initial-cluster={entries}")]);
         assert!(code == Some(2) && output.contains(reason), "{entries}: {output}");
         assert!(!node.data().exists());
+    }
+}
+
+#[tokio::test]
+async fn another_wal_dir_is_refused_with_a_command_that_moves_the_segments() {
+    let mut node = Node::new("a");
+    let flag = |name| format!("--wal-dir={}", node.data().with_file_name(name).display());
+    let [first, second] = ["first", "it's second"].map(flag);
+    node.start(&[&first]);
+    node.client().await.put("key", "", None).await.unwrap();
+    for flags in [&[&*second][..], &[], &[&*first]] {
+        let (_, refusal) = node.run(flags);
+        let command = refusal.rsplit('`').nth(1).expect("The message has a command.");
+        let command = command.trim_end_matches(" && sync"); // It would wait for all other tests.
+        assert!(Command::new("sh").args(["-c", command]).status().unwrap().success(), "{command}");
+        node.start(flags);
+        assert!(has(&mut node.client().await, "key").await);
     }
 }

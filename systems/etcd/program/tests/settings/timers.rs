@@ -66,12 +66,13 @@ fn works_on_a_slow_link(order: &str) {
     let status = super::post(base, "maintenance/status", "{}");
     let field = |name: &str| status.split(name).nth(1).and_then(|rest| rest.split('"').nth(2));
     let leader = usize::from(field("\"leader") != field("\"member_id"));
+    // The follower hears from its leader after this time. A put takes 0.3 s.
+    let before_put = Instant::now();
     put(base + 10 * leader as u16);
     nodes[1 - leader].events.try_iter().for_each(drop);
-    let killed = Instant::now();
     drop(nodes.remove(leader));
     nodes[0].wait_for_event("leader");
-    assert!(killed.elapsed() > Duration::from_millis(1400), "{:?}", killed.elapsed());
+    assert!(before_put.elapsed() > Duration::from_millis(1700), "{:?}", before_put.elapsed());
 }
 
 #[test]

@@ -25,9 +25,8 @@ fn everything_that_nodes_and_commands_write_is_private() {
     let put = format!(r#"{{"key": "a2V5", "value": "{}"}}"#, "dmFs".repeat(10_000));
     let has_checkpoint =
         || modes(&machine.path("all")).iter().any(|it| it.1.ends_with(".checkpoint"));
-    let mut puts = (0..10_000)
-        .map(|_| machine.http(&machine.client(None), "http://127.0.0.1:@0", "/v3/kv/put", &put));
-    assert!(puts.any(|put| put.is_ok() && has_checkpoint()));
+    machine.http(&machine.client(None), "http://127.0.0.1:@0", "/v3/kv/put", &put).unwrap();
+    testkit::wait_for("a checkpoint", || has_checkpoint().then_some(()));
     let joined = machine.serve(
         "--data=all/b --join=127.0.0.1:@0 --peer-auto-tls \
             --listen-peer-urls=127.0.0.1:@2 --listen-client-urls=127.0.0.1:@1",

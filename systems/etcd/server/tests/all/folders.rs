@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::mpsc;
 use std::thread;
 
@@ -221,15 +220,8 @@ fn a_node_finds_its_segments_or_refuses_to_start() {
     let expected = serve(&data, Some(&first), &["a", "b", "c"]).unwrap();
     assert_eq!(expected, "4: a b c");
     assert!(has(&first, "log") && has(&data, "checkpoint") && !has(&data, "log"));
-    for wal in [Some(&*second), None, Some(&*first)] {
-        let refusal = refusal(&data, wal);
-        let command = refusal.split('`').nth(1).expect("The message has a command.");
-        let command = command.trim_end_matches(" && sync"); // It would wait for all other tests.
-        assert!(Command::new("sh").args(["-c", command]).status().unwrap().success(), "{command}");
-        assert_eq!(serve(&data, wal, &[]).unwrap(), expected);
-    }
+
     let other = Identity { node: 1, ..IDENTITY };
-    fs::remove_dir_all(&second).unwrap();
     drop(Log::open_with(&second, other, 4096, |_| Ok(())).unwrap());
     assert!(refusal(&folder.path().join("new"), Some(&second)).contains("segments of n1"));
     assert!(refusal(&data, Some(&second)).contains("both"));

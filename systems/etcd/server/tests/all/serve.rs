@@ -7,7 +7,6 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
 
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::{CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest};
@@ -17,8 +16,7 @@ use tokio::sync::oneshot;
 use tonic::Code;
 use tonic::transport::{Channel, Endpoint};
 
-/// The time after which a request fails. An election takes about a second.
-const TIMEOUT: Duration = Duration::from_secs(10);
+use crate::members::node::{TIMEOUT, eventually};
 
 /// A running node. Dropping `stop` stops it.
 struct Node {
@@ -141,9 +139,10 @@ fn a_checkpoint_replaces_the_beginning_of_the_log() {
     runtime.block_on(async {
         put(&members[0], "first", "1").await;
         // The node begins a checkpoint after 16 MiB, and removes segments when it is complete.
-        while !has_file(".first") {
+        for _ in 0..17 {
             put(&members[0], "large", &large).await;
         }
+        eventually("the checkpoint", || has_file(".first").then_some(()));
         put(&members[0], "last", "2").await;
     });
     stop(nodes);

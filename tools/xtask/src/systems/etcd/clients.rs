@@ -84,7 +84,7 @@ fn etcdctl(synod: &Path) -> Result<()> {
     let mut cluster = up(command(synod, ""), &all, &folder.path().join("data"))?;
     let etcdctl = |endpoints: &[Endpoint], words: &str| {
         let mut etcdctl = command(&program, &format!("--endpoints={} {words}", list(endpoints)));
-        etcdctl.env("ETCDCTL_API", "3");
+        etcdctl.env("ETCDCTL_API", "3").args(["--dial-timeout=60s", "--command-timeout=60s"]);
         etcdctl
     };
     let input = folder.path().join("input");

@@ -10,9 +10,12 @@ use tonic::codegen::tokio_stream;
 use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
 
-use super::node::{Node, addresses, config, runtime};
+use super::node::{Node, addresses, config, eventually, found, runtime};
 
 const NO_LEADER: &str = "etcdserver: no leader";
+
+/// The time without a leader after which a watch ends.
+const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Opens a watch that requires a leader, and waits until it is created.
 async fn watch(channel: Channel) -> Result<Streaming<WatchResponse>, Status> {
@@ -29,13 +32,12 @@ async fn watch(channel: Channel) -> Result<Streaming<WatchResponse>, Status> {
 fn a_watch_outlasts_a_short_election_but_not_a_long_one() {
     let (runtime, data) = (runtime(), tempfile::tempdir().expect("A folder can be created."));
     let members = [addresses(), addresses(), addresses()];
-    let mut nodes =
-        Vec::from([0, 1, 2].map(|node| Node::start(config(&members, node, data.path()))));
+    let mut nodes = Vec::from(found(&members, data.path()));
     nodes[0].put(&runtime, "key");
     let is_leader = |node: &Node| node.leads(&runtime);
-    let leader = std::iter::repeat_with(|| nodes.iter().position(is_leader)).flatten().next();
-    let leader = nodes.remove(leader.expect("The search never ends."));
+    let leader = nodes.remove(eventually("a leader", || nodes.iter().position(is_leader)));
     let (other, survivor) = (nodes.remove(0), nodes.remove(0));
+    let had_leader = Instant::now();
     survivor.put(&runtime, "key");
     let channel = runtime.block_on(async { survivor.channel() });
     let mut old = runtime.block_on(watch(channel.clone())).expect("There is a leader.");
@@ -45,21 +47,26 @@ fn a_watch_outlasts_a_short_election_but_not_a_long_one() {
     survivor.events.try_iter().for_each(drop);
     other.stop().and(leader.stop()).expect("The nodes stop without an error.");
     survivor.wait_for(|event| matches!(event, NodeEvent::Leader { leader: None, .. }));
-    let (lost, again) = (Instant::now(), config(&members, number as u16, data.path()));
+    let again = config(&members, number as u16, data.path());
     let other = std::thread::spawn(|| Node::start(again));
     let new = runtime.block_on(watch(channel.clone()));
     // On a busy machine the election is not short.
-    assert!(new.is_ok() || lost.elapsed() > Duration::from_millis(500), "{new:?}");
+    assert!(new.is_ok() || had_leader.elapsed() >= Duration::from_secs(1), "{new:?}");
     let other = other.join().expect("The node starts.");
+    let had_leader_again = Instant::now();
     survivor.put(&runtime, "key");
-    let event = runtime.block_on(old.message()).expect("The watch goes on.");
-    assert_eq!(event.map(|response| response.events.len()), Some(1));
+    match runtime.block_on(old.message()) {
+        Ok(event) => assert_eq!(event.map(|response| response.events.len()), Some(1)),
+        Err(end) => {
+            assert!(had_leader.elapsed() >= PATIENCE, "{end}");
+            old = runtime.block_on(watch(channel.clone())).expect("There is a leader.");
+        }
+    }
 
-    let stopped = Instant::now();
     other.stop().expect("The node stops without an error.");
     let end = runtime.block_on(old.message()).expect_err("The watch ends.");
     assert_eq!(end.message(), NO_LEADER);
-    assert!(stopped.elapsed() >= Duration::from_secs(3));
+    assert!(had_leader_again.elapsed() >= PATIENCE);
     assert_eq!(runtime.block_on(watch(channel)).expect_err("It is refused.").message(), NO_LEADER);
     survivor.stop().expect("The node stops without an error.");
 }

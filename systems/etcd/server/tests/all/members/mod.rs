@@ -12,9 +12,9 @@ use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::{MemberAddRequest, MemberUpdateRequest, PutRequest, RangeRequest};
 use model::NodeId;
-use server::{Config, Error, Founder, Retention};
+use server::{Config, Error, Founder, JoinVia, Listen, Retention, Tls};
 
-use node::{Node, addresses, config, runtime};
+use node::{Node, addresses, config, eventually, found, runtime};
 
 /// One node becomes three, and then all of the first members leave, the leader among them.
 #[test]
@@ -41,6 +41,26 @@ fn a_cluster_grows_and_replaces_its_leader() {
     let third = Node::join(&second, own, &folder);
     assert!(third.has(&runtime, "two"));
     second.stop().and(third.stop()).expect("The nodes stop without an error.");
+}
+
+/// The only voter stops before the new member starts, so nobody can make that one a voter.
+#[test]
+fn a_member_that_has_joined_is_ready_only_once_it_votes() {
+    let data = tempfile::tempdir().expect("A folder can be created.");
+    let founders = [addresses()];
+    let [first] = found(&founders, data.path());
+    let via = JoinVia { members: vec![first.own.clients.clone()], user: None };
+    let folder = data.path().join("n1");
+    let joined = server::join(&folder, addresses(), Listen::default(), &via, Tls::default());
+    first.stop().expect("The node stops without an error.");
+    let second = Node::start(joined.expect("The cluster accepts the node."));
+    let probe = second.http_get("/readyz/non_learner");
+    assert!(probe.starts_with("HTTP/1.0 503") && probe.contains("does not vote yet"), "{probe}");
+
+    let first = Node::start(config(&founders, 0, data.path()));
+    eventually("readiness", || second.http_get("/readyz").ends_with("\r\nok\n").then_some(()));
+    assert_eq!(second.count_voters(&runtime()), 2);
+    first.stop().and(second.stop()).expect("The nodes stop without an error.");
 }
 
 /// Such a member once became `n0`, and the real founders were never listed.
@@ -94,7 +114,7 @@ fn a_member_without_its_data_is_refused_and_joins_again() {
     let (runtime, data) = (runtime(), tempfile::tempdir().expect("A folder can be created."));
     let members = [addresses(), addresses(), addresses()];
     let start = |node| Node::start(config(&members, node, data.path()));
-    let (first, second, third) = (start(0), start(1), start(2));
+    let [first, second, third] = found(&members, data.path());
     first.put(&runtime, "key");
     third.stop().expect("The node stops without an error.");
 
@@ -106,7 +126,7 @@ fn a_member_without_its_data_is_refused_and_joins_again() {
     let new = Node::join(&first, members[2].clone(), &folder);
     new.wait_for_members(&[0, 1, 3]);
     assert!(new.has(&runtime, "key"));
-    while new.count_voters(&runtime) < 3 {} // The list waits for a promotion.
+    eventually("the promotion", || (new.count_voters(&runtime) == 3).then_some(()));
     // The new member counts: it forms a majority with one founder.
     second.stop().expect("The node stops without an error.");
     new.put(&runtime, "other");
@@ -165,8 +185,7 @@ fn members_with_different_states_are_noticed() {
         .collect();
     let request = PutRequest { key: "key".into(), ..PutRequest::default() };
     let mut kv = KvClient::new(runtime.block_on(async { nodes[0].channel() }));
-    let refusal = (0..1000).find_map(|_| runtime.block_on(kv.put(request.clone())).err());
-    let refusal = refusal.expect("The writes stop.");
+    let refusal = eventually("a refusal", || runtime.block_on(kv.put(request.clone())).err());
     assert_eq!(refusal.message(), "etcdserver: corrupt cluster");
     for node in nodes {
         node.stop().expect("The node stops without an error.");
@@ -182,8 +201,7 @@ fn the_history_is_compacted_by_itself() {
     ["one", "two"].into_iter().for_each(|key| node.put(&runtime, key));
     let request = RangeRequest { key: "one".into(), revision: 2, ..RangeRequest::default() };
     let mut kv = KvClient::new(runtime.block_on(async { node.channel() }));
-    let refusal = (0..100_000).find_map(|_| runtime.block_on(kv.range(request.clone())).err());
-    let refusal = refusal.expect("The revision is compacted.");
+    let refusal = eventually("a compaction", || runtime.block_on(kv.range(request.clone())).err());
     assert_eq!(refusal.message(), "etcdserver: mvcc: required revision has been compacted");
     assert!(node.has(&runtime, "one"), "The current value remains.");
     node.stop().expect("The node stops without an error.");

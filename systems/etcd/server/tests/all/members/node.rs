@@ -1,5 +1,7 @@
 //! A node of the tests, and requests to it.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 use std::thread::{self, JoinHandle};
@@ -19,7 +21,7 @@ use tokio::sync::oneshot;
 use tonic::transport::Channel;
 
 /// The time after which a request fails: several elections on a busy machine.
-pub const TIMEOUT: Duration = Duration::from_secs(20);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running node. Dropping `stop` stops it.
 pub struct Node {
@@ -107,6 +109,15 @@ impl Node {
         std::fs::write(file, bytes).expect("A file can be written.");
     }
 
+    /// Returns the whole response to a GET.
+    pub fn http_get(&self, path: &str) -> String {
+        let mut stream = TcpStream::connect(self.own.clients.to_string()).expect("It listens.");
+        stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).expect("It reads.");
+        let mut response = String::new();
+        stream.read_to_string(&mut response).expect("It responds.");
+        response
+    }
+
     pub fn leads(&self, runtime: &Runtime) -> bool {
         let mut maintenance = MaintenanceClient::new(runtime.block_on(async { self.channel() }));
         let status = runtime.block_on(maintenance.status(StatusRequest {}));
@@ -126,6 +137,29 @@ impl Node {
         let mut cluster = ClusterClient::new(runtime.block_on(async { self.channel() }));
         let removed = runtime.block_on(cluster.member_remove(MemberRemoveRequest { id }));
         removed.expect("The member is removed.");
+    }
+}
+
+/// Starts a cluster, and waits until every founder is ready. A founder takes part only once all
+/// others have welcomed it, so none may stop before that.
+pub fn found<const N: usize>(members: &[Addresses; N], data: &Path) -> [Node; N] {
+    let nodes = std::array::from_fn(|node| Node::start(config(members, node as u16, data)));
+    for node in &nodes {
+        node.wait_for(|event| matches!(event, NodeEvent::Ready));
+    }
+    nodes
+}
+
+/// Polls for a state that no event announces.
+#[track_caller]
+pub fn eventually<T>(what: &str, mut find: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + TIMEOUT;
+    loop {
+        if let Some(found) = find() {
+            return found;
+        }
+        assert!(Instant::now() < deadline, "The test has waited for {what} in vain.");
+        thread::park_timeout(Duration::from_millis(10));
     }
 }
 

@@ -9,7 +9,7 @@ use server::NodeEvent;
 use server::log::damage;
 use tokio::time::timeout;
 
-use super::node::{Node, addresses, config, runtime};
+use super::node::{Node, addresses, config, found, runtime};
 
 /// The time for which a node must not respond: several elections.
 const SILENCE: Duration = Duration::from_secs(1);
@@ -20,7 +20,7 @@ fn a_damaged_majority_waits_for_the_last_copy_of_a_write() {
     let (runtime, data) = (runtime(), tempfile::tempdir().expect("A folder can be created."));
     let members = [addresses(), addresses(), addresses()];
     let start = |node| Node::start(config(&members, node, data.path()));
-    let [first, second, third] = [0, 1, 2].map(start);
+    let [first, second, third] = found(&members, data.path());
     third.put(&runtime, "early");
     third.stop().expect("The node stops without an error.");
     first.put(&runtime, "key");

@@ -8,6 +8,7 @@ use server::{Credentials, TlsFiles};
 
 use super::node::{DENIED, INVALID_TOKEN, NO_USER, Node, encode};
 use super::tokens::jwt_keys;
+use crate::members::node::eventually;
 
 #[test]
 fn the_console_needs_a_user() {
@@ -48,10 +49,13 @@ fn members_report_to_a_node_that_cannot_sign_tokens() {
         node.read(&root, "key").expect("The node has caught up.");
     }
     for node in &nodes {
-        let state = node.http(&root, "GET /console", "").unwrap();
-        let members = state["members"].as_array().unwrap();
-        let reports = members.iter().filter(|member| member["report"].is_object());
-        assert_eq!(reports.count(), 3, "{members:?}");
+        // The console leaves out a member that is slow.
+        eventually("the reports of all members", || {
+            let state = node.http(&root, "GET /console", "").unwrap();
+            let members = state["members"].as_array().unwrap();
+            let reports = members.iter().filter(|member| member["report"].is_object());
+            (reports.count() == 3).then_some(())
+        });
     }
 }
 

@@ -68,9 +68,12 @@ async fn errors_have_the_codes_of_etcd() {
         let error: Value = serde_json::from_str(&error).unwrap();
         assert_eq!((status, error["code"].as_i64().unwrap()), expected, "{line} {error}");
     }
-    let soon = "Grpc-Timeout: 500m\r\n";
-    for (path, content, expected) in [("watch", CREATE, 200), ("election/observe", "", 504)] {
-        let (status, last) = post(&node, path, soon, content).await;
+    // The status is 200 once a stream has had a response, or has lasted for a second.
+    for (path, timeout, content, expected) in
+        [("watch", "2S", CREATE, 200), ("election/observe", "100m", "", 504)]
+    {
+        let header = format!("Grpc-Timeout: {timeout}\r\n");
+        let (status, last) = post(&node, path, &header, content).await;
         assert_eq!((status, &last["error"]["code"]), (expected, &json!(4)), "{path}");
     }
 }

@@ -92,8 +92,11 @@ async fn a_candidate_that_is_given_up_withdraws() {
     client.wait_for_watchers(1).await;
     drop(without_lease);
     expect(&["l/1"]).await;
-    let leases = client.succeed("/etcdserverpb.Lease/LeaseLeases", &()).await;
-    assert_eq!(LeaseLeasesResponse::decode(leases).unwrap().leases.len(), 2);
+    eventually(async || {
+        let leases = client.succeed("/etcdserverpb.Lease/LeaseLeases", &()).await;
+        LeaseLeasesResponse::decode(leases).unwrap().leases.len() == 2
+    })
+    .await;
 }
 
 #[tokio::test]
