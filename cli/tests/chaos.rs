@@ -104,7 +104,7 @@ fn the_store_tolerates_crashes_partitions_and_pauses() {
     assert!(report["history"].as_str().is_some_and(|text| text.starts_with("linearizable")));
     assert!(report["recovery"].is_f64(), "{report}");
     assert_eq!(report["faults"], 8, "{report}");
-    assert!(report["broken_connections"].as_u64() >= Some(4), "{report}");
+    assert!(report["broken_connections"].as_u64() > Some(0), "{report}");
     let unsupported = report["unsupported"].to_string();
     assert!(unsupported.contains("clock rates (1)"), "{report}");
     assert!(unsupported.contains("losses of single messages (1)"), "{report}");

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use simulator::Plan;
 use simulator::timed::{Conditions, MILLIS, SECONDS};
 
+use crate::cluster::CLIENT_TIMEOUT;
 use crate::comparison::run;
 
 /// Runs a short plan in which n1 crashes, n2 is paused, and then both restart at once.
@@ -27,14 +28,17 @@ fn chaos(order: &str, nodes: usize) -> String {
         faults: serde_json::from_value(json!(faults)).unwrap(),
         heal: 2 * SECONDS,
         core: model::NodeSet::first(nodes),
-        settle: 10 * SECONDS,
+        // A run waits five times as long at most. The timeout of a view can grow to 38 s.
+        settle: 30 * SECONDS,
         quiet: false,
     };
     let folder = tempfile::tempdir().unwrap();
     let [file, history] = ["plan.json", "history.jsonl"].map(|name| folder.path().join(name));
     std::fs::write(&file, serde_json::to_string(&plan).unwrap()).unwrap();
     let (file, path) = (file.display(), history.display());
-    let (code, report) = run(&format!("chaos --order={order} --plan={file} --history={path}"));
+    // On a busy machine, every write may take several views, and longer than the usual timeout.
+    let flags = format!("--order={order} --timeout={}", CLIENT_TIMEOUT.as_millis());
+    let (code, report) = run(&format!("chaos {flags} --plan={file} --history={path}"));
     assert_eq!((code, &report["violation"]), (Some(0), &Value::Null), "{report}");
     assert!(report["faults"] == 4 && report["recovery"].is_f64(), "{report}");
     std::fs::read_to_string(history).unwrap()

@@ -399,7 +399,7 @@ fn facts(kvs: &[KeyValue]) -> Vec<String> {
 fn a_cluster_refuses_a_folder_of_another_cluster() {
     let mut cluster = Cluster::new(1);
     cluster.stop();
-    let exit = cluster::run_until_exit(&cluster.up_arguments(3, cluster.base_port()));
+    let exit = cluster::run_until_exit(&cluster.up_arguments(3, testkit::free_ports(3)));
     assert_eq!(exit.code, Some(2), "{exit}");
     assert!(
         exit.stderr.contains("contains a cluster of 1 nodes: start it with --nodes 1"),

@@ -52,8 +52,9 @@ fn the_text_of_a_user_stays_as_it_is_beside_a_hint() {
     std::fs::create_dir(&data).unwrap();
     std::fs::write(data.join("RESTORING"), "").unwrap();
     let data = data.to_str().unwrap();
+    let ports = format!("--base-port={}", testkit::free_ports(3));
     for (arguments, hint) in [
-        (&["up", "--data", data][..], "`synod-etcd restore` again"),
+        (&["up", "--data", data, &ports][..], "`synod-etcd restore` again"),
         (&["serve", data], "`synod-etcd serve --help`"),
         (&["serve", data, "--json"], "`synod-etcd serve --help`"),
     ] {

@@ -77,7 +77,9 @@ fn flags_that_an_order_cannot_obey_are_refused() {
         ("serve --order viewstamped --join 127.0.0.1:1", "--join needs the order raft or zab"),
     ] {
         let line = line.replace("NODE", &node).replace("PBFT", "--order pbft --keys keys");
-        let (code, output) = run(folder.path(), &line);
+        let ports =
+            if line.starts_with("up") { format!(" --base-port={port}") } else { String::new() };
+        let (code, output) = run(folder.path(), &format!("{line}{ports}"));
         assert!(code == Some(2) && output.contains(reason), "{line}: {output}");
     }
     assert!(!folder.path().join("synod-data").exists());
