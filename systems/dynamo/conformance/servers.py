@@ -17,6 +17,8 @@ def cluster(program: str, port: int, *flags: str) -> Iterator[list[int]]:
     """Runs three nodes of Synod, and yields their ports for clients."""
     with tempfile.TemporaryDirectory() as folder:
         own = ["up", "--json", f"--base-port={port}", f"--data={folder}/data"]
+        # A slow node must not count as failed, because a write then gets UNKNOWN.
+        own += ["--heartbeat-interval=100", "--election-timeout=30000"]
         with subprocess.Popen([program, *own, *flags], stdout=subprocess.PIPE) as up:
             try:
                 assert up.stdout is not None

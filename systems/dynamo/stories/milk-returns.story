@@ -20,6 +20,7 @@ n0 sets heartbeat 100ms
 n0 sets period 260ms
 n0 sends n1 Join [n0 alive incarnation=0]
 n0 outputs peers n1 n2
+n0 saves format 2
 n0 saves 3 members
 n0 saves p0 []
 n0 saves p1 []
@@ -40,6 +41,7 @@ n1 sets heartbeat 100ms
 n1 sets period 260ms
 n1 sends n0 Join [n1 alive incarnation=0]
 n1 outputs peers n0 n2
+n1 saves format 2
 n1 saves 3 members
 n1 saves p0 []
 n1 saves p1 []
@@ -60,6 +62,7 @@ n2 sets heartbeat 100ms
 n2 sets period 260ms
 n2 sends n0 Join [n2 alive incarnation=0]
 n2 outputs peers n0 n1
+n2 saves format 2
 n2 saves 3 members
 n2 saves p0 []
 n2 saves p1 []
@@ -109,34 +112,43 @@ n1 sets n2 suspected 330.5ms
 n1 sets n2 failed 461.05ms
 n0 sends n1 Survey
 n0 sends n2 Survey
+n1 saves met n0
 n1 waits to send n0 Offers of 4
+n2 saves met n0
 n2 waits to send n0 Offers of 4
 n1 sends n0 Survey
 n1 sends n2 Survey
-n1 sends n0 Offers of 4
-n0 sends n1 Offers of 4
+n0 saves met n1
+n0 waits to send n1 Offers of 4
+n2 saves met n1
 n2 waits to send n1 Offers of 4
+n0 sends n1 Offers of 4
+n1 sends n0 Offers of 4
 n2 sends n0 Survey
 n2 sends n1 Survey
-n2 sends n0 Offers of 4
-n2 sends n1 Offers of 4
+n0 saves met n2
+n0 waits to send n2 Offers of 4
+n1 saves met n2
+n1 waits to send n2 Offers of 4
 n0 sends n2 Offers of 4
 n1 sends n2 Offers of 4
-n0 outputs ready
-n0 saves p0 [] complete
-n0 saves p1 [] complete
-n0 saves p2 [] complete
-n0 saves p3 [] complete
-n1 outputs ready
-n1 saves p0 [] complete
-n1 saves p1 [] complete
-n1 saves p2 [] complete
-n1 saves p3 [] complete
 n2 outputs ready
 n2 saves p0 [] complete
 n2 saves p1 [] complete
 n2 saves p2 [] complete
 n2 saves p3 [] complete
+n2 sends n0 Offers of 4
+n0 outputs ready
+n0 saves p0 [] complete
+n0 saves p1 [] complete
+n0 saves p2 [] complete
+n0 saves p3 [] complete
+n2 sends n1 Offers of 4
+n1 outputs ready
+n1 saves p0 [] complete
+n1 saves p1 [] complete
+n1 saves p2 [] complete
+n1 saves p3 [] complete
 
 # The customer adds milk. n0 coordinates the cart, and n1 misses the write.
 request n0 #2 sadd cart milk sloppy R=1 W=2

@@ -10,11 +10,17 @@ use model::{Fingerprint, Random};
 
 use crate::causality::{Dot, VersionVector};
 use crate::entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
+use crate::flags::Flag;
 use crate::markers::{self, Subject};
 use crate::object::{Object, latest};
+use crate::outage::{self, Total};
 
 /// The most fences of one key: more than the 800 clients of a node can abandon at once.
 const MAX_FENCES: usize = 1_024;
+
+/// The most outage markers of one key, and the longest name of one: together about 1 MiB.
+const MAX_OUTAGE_MARKERS: usize = 1_024;
+const MAX_MARKER_BYTES: usize = 1_024;
 
 /// The circumstances of a write.
 #[derive(Clone, Copy, Debug)]
@@ -34,12 +40,80 @@ pub struct Edit<'a> {
     removed: Vec<(Field, Dot)>,
     added: BTreeMap<Field, Version>,
     draws: Cell<u64>,
+    /// The stamp with the flags that all its versions have, if it writes flags.
+    flagged: Option<Stamp>,
+    leaves_outage_markers: bool,
+    has_cleared: bool,
+    /// Whether the current command would write something else if its field had a value.
+    pub(crate) is_conditional: bool,
 }
 
 impl<'a> Edit<'a> {
     /// Begins a write. The object is copied only if it changes while a checkpoint shares it.
     pub fn new(object: &'a mut Arc<Object>, author: Author) -> Edit<'a> {
-        Edit { object, author, removed: Vec::new(), added: BTreeMap::new(), draws: Cell::new(0) }
+        Edit {
+            object,
+            author,
+            removed: Vec::new(),
+            added: BTreeMap::new(),
+            draws: Cell::new(0),
+            flagged: None,
+            leaves_outage_markers: false,
+            has_cleared: false,
+            is_conditional: false,
+        }
+    }
+
+    /// Lets its versions store what their writer knew. `is_majority` promises that the write is
+    /// acknowledged only after it has read and written a majority of the homes.
+    pub fn enable_flags(&mut self, is_majority: bool) {
+        let mut stamp = self.author.stamp;
+        if is_majority {
+            stamp.set(Flag::Majority);
+        }
+        // The hybrid clock can be past an expiry that the time of day has not reached.
+        let ahead = self.author.now..=stamp.time / 1_000;
+        if !self.object.expiry().is_some_and(|expiry| ahead.contains(&expiry)) {
+            stamp.set(Flag::Unexpired);
+        }
+        self.flagged = Some(stamp);
+    }
+
+    /// Lets removals and increments leave markers for the writes of unreachable nodes.
+    pub fn enable_outage_markers(&mut self) {
+        self.leaves_outage_markers = true;
+    }
+
+    /// Applies the outage markers to the versions that have arrived since. It reads the whole key.
+    pub fn apply_outage_markers(&mut self) {
+        let removed = self.find(|field, version| outage::is_removed(self.object, field, version));
+        for (field, dot) in removed {
+            self.remove_version(&field, dot);
+        }
+        for (field, Total { value, expiry }) in outage::lost_totals(self.object) {
+            self.set(field, value);
+            if expiry.is_some() && !self.object.has(&Field::first(Kind::Expiry)) {
+                self.set_expiry(expiry);
+            }
+        }
+    }
+
+    /// Removes the outage markers.
+    pub fn remove_outage_markers(&mut self) {
+        self.remove_where(|field, _| markers::is_of_outage(field));
+    }
+
+    /// Removes what has expired. A write that has missed the expiry, and came after its time, has
+    /// begun a new key.
+    pub fn remove_expired(&mut self) {
+        while let Some(expiry) = self.object.expiry().filter(|time| *time < self.author.now) {
+            let version = latest(self.object.versions(&Field::first(Kind::Expiry)));
+            let set_at = version.expect("An expiry has a version.").stamp.time;
+            let is_newer = |stamp: Stamp| {
+                stamp.has(Flag::Unexpired) && stamp.time > set_at && stamp.time / 1_000 > expiry
+            };
+            self.remove_where(|field, it| field.kind != Kind::Void && !is_newer(it.stamp));
+        }
     }
 
     /// Returns the object, with the changes so far. It may have fields that do not show.
@@ -60,6 +134,10 @@ impl<'a> Edit<'a> {
     /// Removes the fields that do not show: those of other types, or all if the key does not exist.
     /// It precedes and follows a command that writes, so that they never show again.
     pub fn remove_hidden(&mut self) {
+        if self.object.has_hidden_expiry() {
+            self.remove_versions(&Field::first(Kind::Expiry));
+        }
+        self.remove_expired();
         match self.kind() {
             None => self.remove_all(),
             Some(shown) => {
@@ -71,9 +149,16 @@ impl<'a> Edit<'a> {
         }
     }
 
+    /// Returns whether it has deleted or replaced the whole key.
+    pub fn has_cleared(&self) -> bool {
+        self.has_cleared
+    }
+
     /// Deletes the key.
     pub fn clear(&mut self) {
         self.remove_all();
+        self.has_cleared = true;
+        self.mark(markers::deletion(), Bytes::new());
         for tag in self.fenced_writes(|subjects| !subjects.is_empty()) {
             self.remove_versions(&markers::fence(tag));
             self.void(tag);
@@ -82,8 +167,10 @@ impl<'a> Edit<'a> {
 
     /// Replaces all versions of a field by a value.
     pub fn set(&mut self, field: Field, value: Bytes) {
-        self.remove(&field);
-        self.insert(field, Content::Value(value));
+        let is_if_absent = self.is_conditional
+            && latest(self.object.versions(&field)).is_none_or(|it| it.stamp.has(Flag::IfAbsent));
+        self.remove_and_void(&field);
+        self.insert_flagged(field, Content::Value(value), is_if_absent);
     }
 
     /// Replaces those versions of a field that a client has seen. The others stay as siblings.
@@ -95,6 +182,19 @@ impl<'a> Edit<'a> {
 
     /// Removes all versions of a field. Returns whether it had a value.
     pub fn remove(&mut self, field: &Field) -> bool {
+        if self.leaves_outage_markers && field.kind != Kind::List {
+            self.mark(markers::removal(field.kind, &field.name), Bytes::new());
+        }
+        self.remove_and_void(field)
+    }
+
+    /// Removes an element from abandoned writes. The caller removes all that the list has.
+    pub(crate) fn void_element(&mut self, element: &[u8]) {
+        self.void_subject(markers::subject_of_word(element));
+        self.mark(markers::removal(Kind::List, element), Bytes::new());
+    }
+
+    fn remove_and_void(&mut self, field: &Field) -> bool {
         if let Some(subject) = markers::subject_of_field(field) {
             self.void_subject(subject);
         }
@@ -138,7 +238,14 @@ impl<'a> Edit<'a> {
         });
         earlier.inspect(|(dot, _)| self.remove_version(&field, *dot));
         let sum = earlier.map_or(0, |(_, sum)| sum).wrapping_add(amount);
-        self.insert(field, Content::Increments(base, sum));
+        self.insert(field.clone(), Content::Increments(base, sum));
+        if self.leaves_outage_markers
+            && self.flagged.is_some_and(|stamp| stamp.has(Flag::Majority))
+            && let Some(value) = self.object.value(&field)
+        {
+            let total = Total { value, expiry: self.object.expiry() };
+            self.mark(markers::total(&field), total.encode());
+        }
     }
 
     /// Sets or removes the last millisecond of the key's life.
@@ -189,7 +296,7 @@ impl<'a> Edit<'a> {
 
     /// Voids what abandoned writes have written about a subject. The caller removes all versions
     /// with that subject that the key has.
-    pub(crate) fn void_subject(&mut self, subject: Subject) {
+    fn void_subject(&mut self, subject: Subject) {
         for tag in self.fenced_writes(|subjects| subjects.binary_search(&subject).is_ok()) {
             let marker = markers::void_subject(tag, subject);
             if !self.object.has(&marker) {
@@ -225,15 +332,42 @@ impl<'a> Edit<'a> {
         self.remove_where(|field, _| field.kind != Kind::Void);
     }
 
+    /// Stores an outage marker if there is room. Abandoned writes date from the start of an outage,
+    /// so the first markers matter most.
+    fn mark(&mut self, marker: Field, value: Bytes) {
+        if !self.leaves_outage_markers || marker.name.len() > MAX_MARKER_BYTES {
+            return;
+        }
+        self.remove_versions(&marker);
+        let first = markers::deletion();
+        let count = self.object.rank(&markers::before_fences()) - self.object.rank(&first);
+        if count < MAX_OUTAGE_MARKERS || marker == first {
+            self.insert(marker, Content::Value(value));
+        }
+    }
+
     fn insert(&mut self, field: Field, content: Content) {
-        let version = Version { dot: self.author.dot, stamp: self.author.stamp, content };
+        let is_if_absent = matches!(content, Content::Counter(_));
+        self.insert_flagged(field, content, is_if_absent);
+    }
+
+    fn insert_flagged(&mut self, field: Field, content: Content, is_if_absent: bool) {
+        let mut stamp = self.flagged.unwrap_or(self.author.stamp);
+        if is_if_absent && self.flagged.is_some() {
+            stamp.set(Flag::IfAbsent);
+        }
+        let version = Version { dot: self.author.dot, stamp, content };
         self.added.insert(field.clone(), version.clone());
         Arc::make_mut(self.object).insert(Entry { field, version });
     }
 
-    fn remove_where(&mut self, is_meant: impl Fn(&Field, &Version) -> bool) {
+    fn find(&self, is_meant: impl Fn(&Field, &Version) -> bool) -> Vec<(Field, Dot)> {
         let meant = self.object.iter().filter(|(field, version)| is_meant(field, version));
-        for (field, dot) in Vec::from_iter(meant.map(|(field, it)| (field.clone(), it.dot))) {
+        meant.map(|(field, it)| (field.clone(), it.dot)).collect()
+    }
+
+    fn remove_where(&mut self, is_meant: impl Fn(&Field, &Version) -> bool) {
+        for (field, dot) in self.find(is_meant) {
             self.remove_version(&field, dot);
         }
     }

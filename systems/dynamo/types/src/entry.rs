@@ -45,7 +45,7 @@ pub struct Field {
 pub struct Stamp {
     /// A hybrid clock: microseconds since 1970, but later than all that the writer has heard of.
     pub time: u64,
-    /// The number of the request, which no other one has.
+    /// The number of the request, which no other one has. A version adds flags to it.
     pub tag: u64,
 }
 

@@ -18,8 +18,10 @@ mod causality;
 pub mod commands;
 mod edit;
 mod entry;
+mod flags;
 mod markers;
 mod object;
+mod outage;
 mod reply;
 mod sorted_list;
 

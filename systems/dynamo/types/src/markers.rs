@@ -11,6 +11,9 @@
 //! | void subject | `Void` | tag, subject | its versions with that subject do not count |
 //! | fence | `Void` | [`FENCES`], tag | it must not be executed; the value lists its subjects |
 //! | fragment | `Expiry` | type | nodes that could not know the key have begun that type |
+//! | deletion | `Void` | [`OUTAGE`] | the key was deleted or replaced during an outage |
+//! | removal | `Void` | [`OUTAGE`], 0, type, name | that member was removed during an outage |
+//! | total | `Void` | [`OUTAGE`], 1, type, name | that counter had this value during an outage |
 
 use core::hash::Hasher;
 
@@ -21,6 +24,9 @@ use crate::entry::{Content, Field, Kind, Version};
 
 /// The first byte of a fence's name. Tags are below 2^63, so fences follow all other fields.
 const FENCES: u8 = 0xff;
+
+/// The first byte of an outage marker's name. These directly precede the fences.
+const OUTAGE: u8 = 0xfe;
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
 pub(crate) type Subject = [u8; 8];
@@ -46,9 +52,30 @@ pub(crate) fn fragment(kind: Kind) -> Field {
     Field { kind: Kind::Expiry, name: Bytes::copy_from_slice(&[kind as u8]) }
 }
 
+/// Returns the first of all outage markers.
+pub(crate) fn deletion() -> Field {
+    Field { kind: Kind::Void, name: Bytes::from_static(&[OUTAGE]) }
+}
+
+/// Returns the marker for the name of a field, or for an element of a list.
+pub(crate) fn removal(kind: Kind, name: &[u8]) -> Field {
+    Field { kind: Kind::Void, name: [&[OUTAGE, 0, kind as u8], name].concat().into() }
+}
+
+pub(crate) fn total(Field { kind, name }: &Field) -> Field {
+    Field { kind: Kind::Void, name: [&[OUTAGE, 1, *kind as u8], &name[..]].concat().into() }
+}
+
+pub(crate) fn is_of_outage(field: &Field) -> bool {
+    field.kind == Kind::Void && field.name.starts_with(&[OUTAGE])
+}
+
 /// Returns the write whose versions a field voids, in whole or in part.
 pub(crate) fn voided_tag(field: &Field) -> Option<u64> {
-    if field.kind != Kind::Void || !field.name.len().is_multiple_of(size_of::<u64>()) {
+    if field.kind != Kind::Void
+        || is_of_outage(field)
+        || !field.name.len().is_multiple_of(size_of::<u64>())
+    {
         return None;
     }
     field.name.first_chunk().copied().map(u64::from_be_bytes)

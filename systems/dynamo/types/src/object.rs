@@ -10,7 +10,8 @@ use bytes::Bytes;
 use model::Fingerprint;
 
 use crate::causality::{Dot, VersionVector};
-use crate::entry::{Change, Content, Entry, Field, Kind, Version};
+use crate::entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
+use crate::flags::Flag;
 use crate::markers;
 use crate::sorted_list::{Place, SortedList};
 
@@ -54,6 +55,11 @@ impl Object {
         if self.has_expired(now) {
             return None;
         }
+        self.first_kind()
+    }
+
+    /// Returns the type that shows until the key expires.
+    fn first_kind(&self) -> Option<Kind> {
         let kinds = Kind::TYPES.into_iter().filter(|kind| self.length(*kind) > 0);
         kinds.min_by(|one, other| self.is_fragment(*one).cmp(&self.is_fragment(*other)))
     }
@@ -76,7 +82,24 @@ impl Object {
     /// Returns the last millisecond of its life.
     pub fn expiry(&self) -> Option<u64> {
         let time = self.value(&Field::first(Kind::Expiry))?;
-        Some(u64::from_be_bytes(time[..].try_into().ok()?))
+        let time = u64::from_be_bytes(time[..].try_into().ok()?);
+        (!self.has_hidden_expiry()).then_some(time)
+    }
+
+    /// Returns whether the expiry came with a `SET NX` whose value has lost to a concurrent one.
+    pub(crate) fn has_hidden_expiry(&self) -> bool {
+        let expiry = latest(self.versions(&Field::first(Kind::Expiry)));
+        let Some(expiry) = expiry.filter(|it| it.stamp.has(Flag::IfAbsent)) else { return false };
+        let values = self.versions(&Field::first(Kind::String));
+        let is_own = |value: &Version| value.dot == expiry.dot;
+        let shows = latest(values).is_some_and(is_own) && self.first_kind() == Some(Kind::String);
+        values.iter().any(is_own) && !shows
+    }
+
+    /// Returns whether it has markers of removals or increments during an outage.
+    pub fn has_outage_markers(&self) -> bool {
+        let first = self.fields.get(self.place(&markers::deletion()));
+        first.is_some_and(|(field, _)| markers::is_of_outage(field))
     }
 
     /// Returns whether the write with this tag must not be executed, because it was repeated
@@ -116,7 +139,7 @@ impl Object {
     pub fn siblings(&self, field: &Field) -> Vec<Bytes> {
         let versions = self.versions(field);
         let mut bases = Vec::from_iter(bases(versions));
-        bases.sort_unstable_by_key(|it| core::cmp::Reverse((it.stamp, it.dot)));
+        bases.sort_unstable_by_key(|it| core::cmp::Reverse(priority(it, versions)));
         let mut has_counter = false;
         let is_counter = |it: &Version| matches!(it.content, Content::Counter(_));
         bases.retain(|it| !is_counter(it) || !core::mem::replace(&mut has_counter, true));
@@ -202,7 +225,7 @@ impl Object {
             BTreeSet::from_iter(added.iter().filter_map(|it| markers::voided_tag(&it.field)));
         let mut suspects = Vec::from_iter(added.iter().map(|it| (&it.field, &it.version)));
         if !tags.is_empty() {
-            suspects.extend(self.iter().filter(|(_, it)| tags.contains(&it.stamp.tag)));
+            suspects.extend(self.iter().filter(|(_, it)| tags.contains(&it.stamp.request())));
         }
         suspects.retain(|(field, version)| self.is_void_version(field, version));
         for (field, dot) in
@@ -217,7 +240,7 @@ impl Object {
         if field.kind == Kind::Void || matches!(version.content, Content::Increments(..)) {
             return false;
         }
-        let tag = version.stamp.tag;
+        let tag = version.stamp.request();
         let subject = markers::subject_of_version(field, version);
         self.has(&markers::void(tag))
             || subject.is_some_and(|it| self.has(&markers::void_subject(tag, it)))
@@ -307,7 +330,24 @@ impl Object {
 
 /// Returns the version that a field shows, with the increments that belong to it.
 pub(crate) fn latest(versions: &[Version]) -> Option<&Version> {
-    bases(versions).max_by_key(|it| (it.stamp, it.dot))
+    bases(versions).max_by_key(|it| priority(it, versions))
+}
+
+/// Returns the place of a value among concurrent ones. The highest shows.
+fn priority(version: &Version, versions: &[Version]) -> (bool, Stamp, Dot) {
+    let yields =
+        version.stamp.has(Flag::IfAbsent) && bases(versions).any(|it| yields_to(version, it));
+    (!yields, version.stamp, version.dot)
+}
+
+/// Returns whether a value that took its field for absent loses to another, whatever their stamps.
+/// `SET` and `SET NX` leave the value of the `SET` in either order.
+fn yields_to(version: &Version, other: &Version) -> bool {
+    // Intersecting quorums show that the other value was not acknowledged before.
+    let is_ordered = version.stamp.has(Flag::Majority) && other.stamp.has(Flag::Majority);
+    let adds_up = matches!(version.content, Content::Counter(_))
+        && str::from_utf8(&value_of(other, &[])).is_ok_and(|it| it.parse::<i64>().is_ok());
+    !other.stamp.has(Flag::IfAbsent) && !is_ordered && !adds_up
 }
 
 fn bases(versions: &[Version]) -> impl Iterator<Item = &Version> {
@@ -348,7 +388,7 @@ fn value_of(base: &Version, versions: &[Version]) -> Bytes {
 /// Returns the number that was set while a counter began elsewhere. The counter adds to it.
 fn concurrent_number(versions: &[Version]) -> Option<i64> {
     let values = versions.iter().filter(|it| matches!(it.content, Content::Value(_)));
-    let last = values.max_by_key(|it| (it.stamp, it.dot))?;
+    let last = values.max_by_key(|it| priority(it, versions))?;
     str::from_utf8(&value_of(last, versions)).ok()?.parse().ok()
 }
 

@@ -110,6 +110,9 @@ impl Node {
         receipts: Vec<(Partition, u64)>,
         out: &mut Out<Self>,
     ) {
+        if !self.store.has_met(to) {
+            self.save(Record::Met(to), out);
+        }
         self.exchanges.entry(to).and_modify(|it| it.receipts = receipts.into_iter().collect());
         let wanted = self.store.replicas().iter().filter(|(at, _)| self.ring.is_home(to, **at));
         let offers = wanted.map(|(partition, replica)| offer(*partition, replica)).collect();
@@ -133,6 +136,7 @@ impl Node {
         (exchange.offers, exchange.place, exchange.is_whole) =
             (offers, None, view == self.ring.view());
         exchange.has_offered = true;
+        self.peers.entry(from).and_modify(|peer| peer.is_fresh = true);
         let is_drained = exchange.is_drained;
         let knows_more = |offer: &Offer| {
             let own = self.store.replicas().get(&offer.partition).map(Replica::header);

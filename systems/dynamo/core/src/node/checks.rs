@@ -59,7 +59,7 @@ named! {
         InventsAbsence,
         /// Stand-ins count for a change of an expiry, which a majority of the homes then misses.
         RenewsAtStandIns,
-        /// An abandoned write gets no fence, so it can overtake later ones.
+        /// Nothing orders an abandoned write, so it can overtake later ones.
         NoFences,
     }
 }
@@ -103,6 +103,7 @@ impl Node {
                     () if !replica.header().is_complete => "has not filled",
                     () if other.map(versions) != Some(versions(replica)) => "differs in",
                     () if replica.counts().1 > 0 && !has_gap(replica) => "has tombstones in",
+                    () if !replica.marked().is_empty() => "has outage markers in",
                     () => continue,
                 };
                 return Err(format!("{me} {problem} its replica of partition {partition}."));

@@ -12,7 +12,6 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use dynamo_types::commands::Evidence;
 use dynamo_types::{Change, VersionVector};
 use model::{NodeId, Out};
 
@@ -52,6 +51,9 @@ impl Node {
             began,
             stale_after: Some(out.now() + FRESH_TICKS * self.settings.tick),
             has_written: false,
+            is_in_doubt: false,
+            is_majority: false,
+            has_met_complete: false,
             repaired: Vec::new(),
             asked,
         });
@@ -113,6 +115,7 @@ impl Node {
         out: &mut Out<Self>,
     ) {
         let Some(mut operation) = self.operations.remove(&id) else { return };
+        operation.has_met_complete |= view.is_some();
         if let Some((_, vote)) = operation.asked.iter_mut().find(|(node, _)| *node == from) {
             *vote = Some(view == Some(self.ring.view()));
         }
@@ -206,6 +209,10 @@ impl Node {
         match self.next_step(&operation, out) {
             Step::Proceed if self.is_step_full() => out.send(self.me, Message::Continue(id)),
             Step::Proceed => return self.proceed(operation, false, out),
+            Step::Rewrite if age < OPERATION_TICKS => {
+                operation.phase = Phase::Reading;
+                return self.begin_phase(operation, out);
+            }
             Step::Ask(nodes) if age < OPERATION_TICKS => {
                 for node in nodes {
                     self.ask(id, &operation, node, out);
@@ -258,6 +265,7 @@ impl Node {
                 Step::Proceed
             }
             Phase::Writing { .. } if reachable < write => Step::Stall,
+            Phase::Writing { .. } if self.has_lost_majority(operation) => Step::Rewrite,
             Phase::Writing { .. } => ask(usual),
             Phase::Reading if reachable < read || (reachable < write && self.writes(operation)) => {
                 Step::Stall
@@ -343,6 +351,9 @@ impl Node {
         {
             return self.finish(&operation, Ok(answer), out);
         }
+        if self.may_be_abandoned(&operation) {
+            return self.drop_write(&operation, out);
+        }
         if operation.stale_after.take().is_some_and(|time| time < out.now())
             && operation.request.action.writes()
         {
@@ -350,7 +361,8 @@ impl Node {
             operation.phase = Phase::Reading;
             return self.begin_phase(operation, out);
         }
-        let Operation { origin, request, earlier, .. } = &*operation;
+        operation.is_majority = self.is_majority_write(&operation, is_blind);
+        let request = &operation.request;
         if request.action == Action::Wait && !self.exists(&request.key, out) {
             return self.begin_phase(operation, out);
         }
@@ -359,8 +371,7 @@ impl Node {
             operation.asked.clear();
             return self.finish(&operation, outcome, out);
         }
-        let knows_key = self.has_evidence(&operation, Evidence::ReadQuorum);
-        match self.write(origin.map(|it| it.tag), request, earlier, knows_key, out) {
+        match self.write(&operation, out) {
             Err(failure) => self.finish(&operation, Err(failure), out),
             Ok((answer, before, update)) => {
                 let (key, has_written) = (request.key.clone(), request.action.writes());
@@ -371,6 +382,18 @@ impl Node {
                 self.begin_phase(operation, out);
                 self.wake(&key, out);
             }
+        }
+    }
+
+    /// Ends a write that may be abandoned. Another node retries it if that still waits.
+    fn drop_write(&mut self, operation: &Operation, out: &mut Out<Self>) {
+        if !operation.has_written
+            && let Some(Origin { node, boot, tag }) = operation.origin
+            && let Some(window) = self.accepted.get_mut(&(node, boot))
+        {
+            window.results.remove(&tag);
+        } else {
+            self.finish(operation, Err(Failure::Unavailable), out);
         }
     }
 

@@ -4,10 +4,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use dynamo_types::commands::{self, MAX_KEY_BYTES};
-use dynamo_types::{Author, Dot, Edit, Field, Kind, Reply, Stamp};
+use dynamo_types::commands::{self, Evidence, MAX_KEY_BYTES};
+use dynamo_types::{Author, Dot, Edit, Field, Kind, Object, Reply, Stamp};
 use model::Out;
 
+use super::operation::Operation;
 use super::{Mutant, Node, micros};
 use crate::key::Key;
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
@@ -15,6 +16,9 @@ use crate::store::{Record, Update};
 
 /// The number of expired keys that a node deletes at once: 10,000 a second.
 const MAX_DELETIONS: usize = 1_000;
+
+/// The most keys of a partition that have outage markers: 262,144 in the whole ring.
+const MAX_MARKED_KEYS: usize = 1_024;
 
 /// The most keys that one listing examines, so that it takes a millisecond.
 const MAX_LISTED: usize = 10_000;
@@ -44,7 +48,10 @@ impl Node {
         };
         let (now, mut slots) = (micros(out) / 1_000, replica.slots(from).peekable());
         let kind = |slot: &crate::store::Slot| {
-            slot.object.kind(now).filter(|_| slot.key.database == key.database)
+            if slot.key.database != key.database {
+                return None;
+            }
+            self.visible(&slot.key, &slot.object, now).kind(now)
         };
         let Some(count) = count else {
             return Some(Ok(Answer::Count(slots.filter_map(kind).count() as u64)));
@@ -63,13 +70,36 @@ impl Node {
         self.store.get(key).0.is_some_and(|object| object.kind(micros(out) / 1_000).is_some())
     }
 
+    /// Returns the versions of a key that its next write would begin with.
+    fn visible(&self, key: &Key, object: &Arc<Object>, now: u64) -> Arc<Object> {
+        let needs_sweep = object.has_outage_markers() && !self.swept.contains(key);
+        let mut object = object.clone();
+        let author = Author { dot: Dot::default(), stamp: Stamp::default(), now };
+        let mut edit = Edit::new(&mut object, author);
+        if needs_sweep {
+            edit.apply_outage_markers();
+        }
+        edit.remove_expired();
+        object
+    }
+
+    /// Returns whether another coordinator may have an unacknowledged write of a key, and there is
+    /// room for markers.
+    fn leaves_outage_markers(&self, key: &Key) -> bool {
+        let is_first = self.ring.homes(self.partition(key.place())).first() == Some(&self.me);
+        let marked = self.store.replica(key.place()).map(|replica| replica.marked());
+        !(is_first && self.is_drained())
+            && marked.is_some_and(|it| it.len() < MAX_MARKED_KEYS || it.contains(key))
+            && !self.is(Mutant::NoFences)
+    }
+
     /// Executes a request that changes nothing.
     pub(super) fn read(&self, request: &Request, out: &Out<Self>) -> Outcome {
         let ((object, context), micros) = (self.store.get(&request.key), micros(out));
         let stamp = Stamp { time: micros, tag: self.last_number };
         let now = if self.is(Mutant::ReadsExpired) { 0 } else { micros / 1_000 };
         let author = Author { dot: Dot::default(), stamp, now };
-        let mut object = object.cloned().unwrap_or_default();
+        let mut object = object.map(|it| self.visible(&request.key, it, now)).unwrap_or_default();
         let mut answer = execute(&request.action, &mut Edit::new(&mut object, author))?;
         if let Answer::Replies(_, known) | Answer::Siblings(_, known) = &mut answer {
             *known = context;
@@ -81,41 +111,58 @@ impl Node {
     /// it, and the update for the other replicas.
     pub(super) fn write(
         &mut self,
-        tag: Option<u64>,
-        request: &Request,
-        earlier: &[u64],
-        knows_key: bool,
+        operation: &Operation,
         out: &mut Out<Self>,
     ) -> Result<(Answer, u64, Arc<Update>), Failure> {
-        let (Request { key, action, .. }, tag_or_zero) = (request, tag.unwrap_or(0));
+        let Operation { origin, request, earlier, is_majority, .. } = operation;
+        let Request { key, action, .. } = &**request;
+        let tag = origin.map_or(0, |it| it.tag);
+        let knows_key = self.has_evidence(operation, Evidence::ReadQuorum);
         self.open_replica(self.partition(key.place()), out);
         let is_full = self.store.bytes() as u64 >= self.settings.max_bytes;
         let overwrites = action.commands().iter().any(|words| commands::overwrites(words));
         let may_miss_writes = !self.is_drained();
+        let writes_flags = self.writes_flags();
+        let leaves_markers = writes_flags && !is_full && self.leaves_outage_markers(key);
         let oversized = self.store.oversized(key);
-        let ((answer, before), update) =
-            self.store.write(key, (micros(out), tag_or_zero), |edit| {
-                let before = edit.object().digest();
-                let answer = check_growth(action, edit, is_full).and_then(|()| {
-                    if edit.object().is_void(tag_or_zero) {
-                        return Err(Failure::Unknown);
+        let ((answer, before), update) = self.store.write(key, (micros(out), tag), |edit| {
+            let before = edit.object().digest();
+            let answer = check_growth(action, edit, is_full).and_then(|()| {
+                if edit.object().is_void(tag) {
+                    return Err(Failure::Unknown);
+                }
+                if edit.object().has_outage_markers() && self.swept.insert(key.clone()) {
+                    edit.apply_outage_markers();
+                }
+                if writes_flags {
+                    edit.enable_flags(*is_majority);
+                }
+                if leaves_markers {
+                    edit.enable_outage_markers();
+                }
+                if origin.is_none() {
+                    edit.remove_hidden();
+                    if !may_miss_writes {
+                        edit.remove_outage_markers();
                     }
-                    tag.is_none().then(|| edit.remove_hidden());
-                    earlier.iter().filter(|_| action.writes()).for_each(|tag| edit.void(*tag));
-                    let has_existed = edit.kind().is_some();
-                    let had_expiry = edit.object().expiry().is_some();
-                    let answer = execute(action, edit)?;
-                    let is_new = overwrites || (knows_key && !has_existed);
-                    if may_miss_writes && (is_new || had_expiry) {
-                        edit.confirm_no_expiry();
-                    }
-                    if !overwrites && (knows_key || !has_existed) {
-                        edit.set_fragment(!knows_key);
-                    }
-                    Ok(answer)
-                });
-                (answer, before)
+                }
+                earlier.iter().filter(|_| action.writes()).for_each(|tag| edit.void(*tag));
+                let has_existed = edit.kind().is_some();
+                let had_expiry = edit.object().expiry().is_some();
+                let answer = execute(action, edit)?;
+                // An addition must not take the expiry from a value that stand-ins have.
+                let ends_expiry = edit.has_cleared() || !is_majority;
+                let is_new = overwrites || (knows_key && !has_existed && ends_expiry);
+                if may_miss_writes && (is_new || had_expiry) {
+                    edit.confirm_no_expiry();
+                }
+                if !overwrites && (knows_key || !has_existed) {
+                    edit.set_fragment(!knows_key);
+                }
+                Ok(answer)
             });
+            (answer, before)
+        });
         let update = Arc::new(update);
         if update.dot.is_some() {
             self.saved_bytes += update.bytes();
@@ -130,6 +177,8 @@ impl Node {
 
     /// Deletes the expired keys that this node coordinates. Reads have ignored them already. It
     /// asks a majority of the homes, because one of them may know a later expiry.
+    ///
+    /// The same write ends a key's outage markers, once this node has fetched from all members.
     pub(super) fn delete_expired(&mut self, out: &mut Out<Self>) {
         let is_deleting = self.operations.values().any(|it| it.origin.is_none());
         if !self.is_ready || is_deleting || self.is(Mutant::KeepsExpired) {
@@ -142,9 +191,13 @@ impl Node {
             homes.next() == Some(&self.me) && homes.count() + 1 >= majority
         };
         let own = self.store.replicas().iter().filter(|(at, _)| is_first(**at));
-        let expired = own.flat_map(|(_, replica)| replica.expired(now)).take(MAX_DELETIONS);
+        let expired = own.clone().flat_map(|(_, replica)| replica.expired(now));
+        let mut keys = Vec::from_iter(expired.take(MAX_DELETIONS).cloned());
+        if self.is_drained() {
+            keys.extend(own.flat_map(|(_, replica)| replica.marked()).take(MAX_DELETIONS).cloned());
+        }
         let consistency = Consistency { read: majority as u8, write: 1, quorum: Quorum::Strict };
-        for key in Vec::from_iter(expired.cloned()) {
+        for key in keys {
             let request =
                 Request { key, action: Action::Commands(Vec::new()), consistency, past: None };
             self.coordinate(None, request.into(), Vec::new(), out);

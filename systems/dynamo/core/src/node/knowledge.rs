@@ -23,12 +23,12 @@ impl Node {
             // The deletion of an expired key has a strict quorum.
             return Step::Proceed;
         }
-        let homes = self.ring.homes(self.partition(request.place()));
-        if homes.iter().filter(|it| self.can_reach(**it)).count() < self.homes_to_store(request) {
+        if self.reachable_homes(request) < self.homes_to_store(request) {
             return Step::Stall;
         }
         let is_known = self.has_evidence(operation, Evidence::EveryMajority)
-            || self.has_evidence(operation, self.evidence(request, out));
+            || self.has_evidence(operation, self.evidence(request, out))
+            || self.is_founding(operation);
         let mut wanted = Vec::new();
         if !is_known {
             wanted.extend(self.exchanges.keys());
@@ -72,7 +72,11 @@ impl Node {
     pub(super) fn is_on_enough_homes(&self, operation: &Operation) -> bool {
         let homes = self.ring.homes(self.partition(operation.request.place()));
         let has_stored = |node: &NodeId| *node == self.me || operation.has_answer(*node);
-        let needed = self.homes_to_store(&operation.request);
+        let needed = if operation.is_majority {
+            self.majority()
+        } else {
+            self.homes_to_store(&operation.request)
+        };
         if self.votes(operation) >= needed || homes.iter().all(has_stored) {
             return true;
         }
@@ -81,6 +85,59 @@ impl Node {
         self.reaches_every_majority()
             && homes.iter().filter(|home| has_stored(home)).count() >= needed
             && preference.iter().filter(|it| self.can_reach(**it)).take(homes.len()).all(has_stored)
+    }
+
+    /// Returns whether a write has read a majority of the homes, and will be stored on one. The
+    /// acknowledgements of a blind write count as its reads.
+    pub(super) fn is_majority_write(&self, operation: &Operation, is_blind: bool) -> bool {
+        let request = &operation.request;
+        let homes = if is_blind { self.reachable_homes(request) } else { self.votes(operation) };
+        let (_, write) = self.quorums(request.consistency);
+        homes.min(self.reachable_homes(request)).min(write) >= self.majority()
+            && request.consistency.quorum != Quorum::Linearizable
+            && self.writes_flags()
+            && !self.is(Mutant::CountsStandIns)
+    }
+
+    /// Returns whether a plain `SET` waits in vain for homes, although stand-ins would do.
+    pub(super) fn has_lost_majority(&self, operation: &Operation) -> bool {
+        let request = &operation.request;
+        let homes = self.ring.homes(self.partition(request.place()));
+        let is_awaited =
+            |it: &NodeId| *it != self.me && self.can_reach(*it) && !operation.has_answer(*it);
+        operation.is_majority
+            && request.consistency.quorum == Quorum::Sloppy
+            && request.action.is_plain_set()
+            && !homes.iter().any(is_awaited)
+            && !self.is_on_enough_homes(operation)
+    }
+
+    /// Returns whether versions get flags. A program of format 1 would not recognise their tags.
+    pub(super) fn writes_flags(&self) -> bool {
+        self.peers.values().all(|peer| !peer.is_outdated)
+    }
+
+    /// Returns whether most founders have answered, and the others seem never to have started.
+    ///
+    /// A complete replica has surveyed every member. So a silent member has one only if this node
+    /// has lost its disk, and no replica that has answered is complete either. No node can tell
+    /// that from a new cluster. These answers are thus no evidence: new keys begin as fragments.
+    fn is_founding(&self, operation: &Operation) -> bool {
+        let mut silent = self.exchanges.keys().filter(|node| !operation.has_answer(**node));
+        !self.settings.has_joined
+            && !operation.has_met_complete
+            && 2 * silent.clone().count() <= self.exchanges.len()
+            && silent.all(|node| !self.can_reach(*node) && !self.store.has_met(*node))
+            && self.store.replicas().values().all(|it| !it.header().is_complete)
+    }
+
+    fn majority(&self) -> usize {
+        self.ring.replicas() / 2 + 1
+    }
+
+    fn reachable_homes(&self, request: &Request) -> usize {
+        let homes = self.ring.homes(self.partition(request.place()));
+        homes.iter().filter(|home| self.can_reach(**home)).count()
     }
 
     /// Returns the number of complete homes that have answered an operation, this node included.
@@ -122,7 +179,7 @@ impl Node {
             return 0;
         }
         let (_, write) = self.quorums(request.consistency);
-        write.min(self.ring.replicas() / 2 + 1)
+        write.min(self.majority())
     }
 
     /// Returns what a request needs, given what this node has of its key.

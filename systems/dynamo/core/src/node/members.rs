@@ -24,12 +24,19 @@ use crate::store::Record;
 /// The ticks after which a node serves although it has not heard from all members.
 pub(super) const START_TICKS: u64 = 10;
 
+/// The bit in the number of a start by which a node announces format 2. Format 1 never sets it.
+pub(super) const FORMAT_2_BOOT: u64 = 1 << 62;
+
 /// What a node has heard from another member.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Peer {
     /// The random number of its start, since its last heartbeat on this connection.
     pub boot: Option<u64>,
     pub is_reachable: bool,
+    /// Whether it has answered a survey since the last pause or partition.
+    pub is_fresh: bool,
+    /// Whether its last heartbeat came from a program of format 1.
+    pub is_outdated: bool,
 }
 
 /// Returns the failure detectors of a node.
@@ -89,6 +96,7 @@ impl Node {
         let Some(peer) = self.peers.get_mut(&from) else { return };
         let has_returned = !peer.is_reachable || peer.boot != Some(boot);
         peer.boot = Some(boot);
+        peer.is_outdated = boot & FORMAT_2_BOOT == 0;
         self.with_accrual(out, |accrual, out| match has_returned {
             true => accrual.watch(from, out),
             false => accrual.message(from, beat, out),
@@ -240,10 +248,12 @@ impl Node {
             }
         }
         if !changed.is_empty() {
-            changed
-                .iter()
-                .filter(|it| it.1)
-                .for_each(|(node, _)| self.restart_exchange(*node, out));
+            for (node, is_reachable) in changed {
+                self.doubt_writes_of(node);
+                if is_reachable {
+                    self.restart_exchange(node, out);
+                }
+            }
             self.become_ready(out);
             self.drive_attempts(out);
             self.drive_operations(out);

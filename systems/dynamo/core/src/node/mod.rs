@@ -28,6 +28,7 @@ mod checks;
 mod coordinator;
 mod execution;
 mod fences;
+mod freshness;
 mod interface;
 mod knowledge;
 mod members;
@@ -44,7 +45,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use dynamo_types::{Actor, VersionVector};
-use model::{NodeId, Out};
+use model::{Moment, NodeId, Out};
 use protocols_detector::accrual::AccrualDetector;
 use protocols_detector::swim::membership::Membership;
 
@@ -113,6 +114,7 @@ pub struct Node {
     boot: u64,
     last_number: u64,
     ticks: u64,
+    last_step: Option<Moment>,
     is_ready: bool,
     /// Whether it has fetched what it missed before its start, or while it was cut off.
     has_caught_up: bool,
@@ -134,6 +136,8 @@ pub struct Node {
     operations: BTreeMap<u64, Box<operation::Operation>>,
     /// Those that wait until their key exists.
     waiting: BTreeSet<(Key, u64)>,
+    /// The keys that have got no versions from others since it has applied their outage markers.
+    swept: BTreeSet<Key>,
     /// The repairs that may be in flight.
     sent_repairs: BTreeMap<(NodeId, Key), replicas::SentRepair>,
     /// The bytes of its replicas of other homes at the last tick, and those saved in this step.
@@ -157,6 +161,7 @@ impl Node {
             boot: 0,
             last_number: 0,
             ticks: 0,
+            last_step: None,
             is_ready: false,
             has_caught_up: false,
             is_new_and_alone: false,
@@ -169,6 +174,7 @@ impl Node {
             accepted: BTreeMap::new(),
             operations: BTreeMap::new(),
             waiting: BTreeSet::new(),
+            swept: BTreeSet::new(),
             sent_repairs: BTreeMap::new(),
             hint_bytes: 0,
             saved_bytes: 0,

@@ -22,6 +22,12 @@ pub(super) struct Operation {
     pub stale_after: Option<Moment>,
     /// Whether it has changed the key.
     pub has_written: bool,
+    /// Whether this node has paused, or has lost its origin, since it began.
+    pub is_in_doubt: bool,
+    /// Whether its change needs a majority of the homes, and says so in its flags.
+    pub is_majority: bool,
+    /// Whether a complete replica has answered, in any view.
+    pub has_met_complete: bool,
     /// The other nodes that it has asked in this phase, and their answers so far.
     pub asked: Vec<(NodeId, Option<Vote>)>,
     /// The replicas that have refused its change.
@@ -58,6 +64,8 @@ pub(super) enum Step {
     Ask(Vec<NodeId>),
     /// Too few nodes can be reached.
     Stall,
+    /// A plain `SET` begins again with the nodes that are left.
+    Rewrite,
     Proceed,
 }
 

@@ -99,7 +99,9 @@ impl Node {
     /// Takes a request as its coordinator, unless it is a write that it has taken before.
     pub(super) fn accept(&mut self, from: NodeId, forward: Forward, out: &mut Out<Self>) {
         let Forward { tag, oldest, boots: (boot, own), request, earlier } = forward;
+        let origin = Origin { node: from, boot, tag };
         if request.action.writes() && !self.is(Mutant::ExecutesTwice) {
+            let is_fresh = self.is_fresh(origin);
             let window = self.accepted.entry((from, boot)).or_default();
             window.oldest = window.oldest.max(oldest);
             while window.results.first_entry().is_some_and(|it| *it.key() < window.oldest) {
@@ -109,13 +111,13 @@ impl Node {
                 Some(Some(reply)) => {
                     return out.send_durable(from, Message::Result(tag, reply.clone()));
                 }
-                None if tag >= window.oldest && own == self.boot => {
+                None if tag >= window.oldest && own == self.boot && is_fresh => {
                     window.results.insert(tag, None)
                 }
                 _ => return,
             };
         }
-        self.coordinate(Some(Origin { node: from, boot, tag }), request, earlier, out);
+        self.coordinate(Some(origin), request, earlier, out);
     }
 
     /// Repeats the attempts that may have been lost, and gives up the old ones.
@@ -255,8 +257,10 @@ impl Node {
         let is_local = attempt.request.as_ref().is_some_and(|it| self.reads_alone(it));
         let list = self.ring.preference(self.partition(place)).iter().copied();
         let list = is_local.then_some(self.me).into_iter().chain(list);
-        let Some(node) = list.into_iter().find(|it| self.can_reach(*it) && !has_refused(*it))
-        else {
+        // A program of format 1 would take a fence for an unknown command.
+        let is_outdated = |node: &NodeId| self.peers.get(node).is_some_and(|it| it.is_outdated);
+        let mut list = list.filter(|node| attempt.fenced.is_empty() || !is_outdated(node));
+        let Some(node) = list.find(|it| self.can_reach(*it) && !has_refused(*it)) else {
             if failure == Failure::Incomplete && self.ticks - attempt.began < OPERATION_TICKS {
                 // The next tick finds no such coordinator, and begins again.
                 let tag = self.next_number();

@@ -9,6 +9,7 @@ use model::{NodeId, Out, Process};
 use served::{Connection, Exit, Input, Output};
 
 use super::interface::{Call, Reply};
+use super::members::FORMAT_2_BOOT;
 use super::message::{Message, Timer};
 use super::{Node, random};
 use crate::store::Record;
@@ -29,14 +30,16 @@ impl Process for Node {
     }
 
     fn start(&mut self, out: &mut Out<Self>) {
-        self.boot = random(out);
-        self.last_number = self.boot;
+        // With 59 bits at first, a tag leaves room for the flags of a version.
+        self.last_number = random(out) >> 3;
+        self.boot = self.last_number | FORMAT_2_BOOT;
+        self.save(Record::Format2, out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.start_member(out);
     }
 
     fn request(&mut self, input: Input<Call>, out: &mut Out<Self>) {
-        self.saved_bytes = 0;
+        self.begin_step(out);
         match input {
             Input::Call { id, call } => self.take_call(id, call, out),
             Input::Forget { before } => self.forget(before),
@@ -53,7 +56,7 @@ impl Process for Node {
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
-        self.saved_bytes = 0;
+        self.begin_step(out);
         let is_member = from == self.me || self.peers.contains_key(&from);
         match message {
             Message::Members(roster) => self.merge_roster(from, roster, out),
@@ -98,7 +101,7 @@ impl Process for Node {
     }
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
-        self.saved_bytes = 0;
+        self.begin_step(out);
         match timer {
             Timer::Accrual(timer) => self.with_accrual(out, |it, out| it.timer(timer, out)),
             Timer::Swim(timer) => self.with_swim(out, |it, out| it.timer(timer, out)),

@@ -168,6 +168,9 @@ impl Node {
 
     pub(super) fn tick_replicas(&mut self) {
         self.sent_repairs.retain(|_, repair| repair.until > self.ticks);
+        if self.is_drained() {
+            self.swept.clear();
+        }
         let hints =
             self.store.replicas().iter().filter(|(at, _)| !self.ring.is_home(self.me, **at));
         self.hint_bytes = hints.map(|(_, replica)| replica.counts().2).sum();
@@ -183,6 +186,7 @@ impl Node {
         self.open_replica(self.partition(update.key.place()), out);
         self.saved_bytes += update.bytes();
         self.save(self.store.record_of(update.clone()), out);
+        self.swept.remove(&update.key);
         self.note_late_versions(&update, source);
         self.wake(&update.key, out);
     }

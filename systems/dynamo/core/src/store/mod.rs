@@ -8,13 +8,14 @@
 mod oversized;
 mod replica;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use dynamo_types::commands::MAX_KEY_BYTES;
 use dynamo_types::{Author, Change, Content, Dot, Edit, Entry, Object, Stamp, VersionVector};
+use model::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::key::{Key, Layout, Partition};
@@ -35,6 +36,10 @@ pub enum Record {
     /// Changes an oversized key, whose removed versions may not fit into a frame. The update lacks
     /// them, and the bytes have one bit for each version that the key had, lowest first.
     Removal(Arc<Update>, Vec<u8>),
+    /// Makes a program of format 1 refuse the log, whose markers it would misread.
+    Format2,
+    /// Notes that a member has run, and so may have data.
+    Met(NodeId),
 }
 
 /// A change of one key, which leads to a state that reflects a context.
@@ -66,6 +71,7 @@ pub struct State {
 pub struct Store {
     layout: Layout,
     roster: Roster,
+    met: BTreeSet<NodeId>,
     replicas: BTreeMap<Partition, Replica>,
     bytes: usize,
     /// The latest time of a stamp that this node has made or heard of.
@@ -75,12 +81,24 @@ pub struct Store {
 impl Store {
     /// Returns a store without replicas.
     pub fn new(layout: Layout, roster: Roster) -> Store {
-        Store { layout, roster, replicas: BTreeMap::new(), bytes: 0, clock: 0 }
+        Store {
+            layout,
+            roster,
+            met: BTreeSet::new(),
+            replicas: BTreeMap::new(),
+            bytes: 0,
+            clock: 0,
+        }
     }
 
     /// Returns the roster.
     pub fn roster(&self) -> &Roster {
         &self.roster
+    }
+
+    /// Returns whether a member has ever surveyed this node.
+    pub(crate) fn has_met(&self, node: NodeId) -> bool {
+        self.met.contains(&node)
     }
 
     /// Returns all replicas.
@@ -180,6 +198,11 @@ impl Store {
     pub fn apply(&mut self, record: &Record) {
         let partition = match record {
             Record::Members(roster) => return self.roster.clone_from(roster),
+            Record::Format2 => return,
+            Record::Met(node) => {
+                self.met.insert(*node);
+                return;
+            }
             Record::Replica(partition, _) | Record::Drop(partition) => *partition,
             Record::Update(update) => self.layout.partition(update.key.place()),
             Record::Removal(update, bits) => {
@@ -240,7 +263,11 @@ impl Store {
                 });
                 [Record::Replica(partition, header)].into_iter().chain(keys)
             });
-        [Record::Members(self.roster.clone())].into_iter().chain(replicas)
+        let met = self.met.clone().into_iter().map(Record::Met);
+        [Record::Format2, Record::Members(self.roster.clone())]
+            .into_iter()
+            .chain(met)
+            .chain(replicas)
     }
 }
 
@@ -281,6 +308,8 @@ impl Display for Record {
                     if header.is_complete { " complete" } else { "" }
                 )
             }
+            Record::Format2 => f.write_str("format 2"),
+            Record::Met(node) => write!(f, "met {node}"),
             Record::Drop(partition) => write!(f, "drop p{partition}"),
             Record::Update(update) => write!(f, "{update}"),
             Record::Removal(update, bits) => {

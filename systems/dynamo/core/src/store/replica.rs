@@ -32,6 +32,8 @@ pub struct Replica {
     /// The keys whose context goes beyond that of the partition.
     unsettled: BTreeSet<Key>,
     deadlines: BTreeSet<(u64, Key)>,
+    /// The keys with outage markers.
+    marked: BTreeSet<Key>,
     keys: usize,
     bytes: usize,
 }
@@ -71,6 +73,7 @@ impl Replica {
             digests: alloc::vec![0; layout.leaves()],
             unsettled: BTreeSet::new(),
             deadlines: BTreeSet::new(),
+            marked: BTreeSet::new(),
             keys: 0,
             bytes: 0,
         }
@@ -124,6 +127,11 @@ impl Replica {
     /// Iterates over the keys that have expired at this time.
     pub fn expired(&self, now: u64) -> impl Iterator<Item = &Key> {
         self.deadlines.iter().take_while(move |(last, _)| *last < now).map(|(_, key)| key)
+    }
+
+    /// Returns the keys with outage markers.
+    pub(crate) fn marked(&self) -> &BTreeSet<Key> {
+        &self.marked
     }
 
     /// Notes a write that its key reflects.
@@ -187,6 +195,11 @@ impl Replica {
             (false, true) => _ = self.unsettled.insert(key.clone()),
             (true, false) => _ = self.unsettled.remove(key),
             _ => {}
+        }
+        if slot.object.has_outage_markers() {
+            self.marked.insert(key.clone());
+        } else {
+            self.marked.remove(key);
         }
         if slot.is_empty() {
             leaf.remove(at);

@@ -19,6 +19,11 @@ const STORIES: &[[&str; 5]] = &[
     ["zadd k 1 a", "zincrby k 1 a", "zpopmin k", "exists k", "0"],
     ["rpush k a", "rpush k b", "lrem k 0 b", "lrange k 0 -1", "[a]"],
     ["rpush k a", "rpush k b", "del k", "exists k", "0"],
+    ["set k 10", "del k", "incr k; incr k", "get k", "12"],
+    ["incrby k 10", "set k 5 ex 900", "incr k", "get k", "11"],
+    ["hset k a 10", "hset k a 5", "hincrby k a 1", "hget k a", "11"],
+    ["del k", "set k a ex 900", "setnx k b", "get k", "b"],
+    ["set k a", "del k", "expire k 900; set k b", "get k", "b"],
 ];
 
 fn loses_updates(message: &Message) -> Option<u64> {
@@ -83,4 +88,68 @@ fn a_write_that_only_its_coordinator_has_stored_does_not_survive_a_later_deletio
     assert_eq!(cluster.ask(homes[2], USUAL, "del k"), "0");
     cluster.heal();
     assert_eq!(cluster.ask(homes[0], USUAL, "exists k"), "0");
+}
+
+#[test]
+fn a_write_whose_origin_has_died_does_not_overtake_later_ones() {
+    let start = Cluster::new(3, Settings::default(), None);
+    let homes = start.preference("k");
+    let plain_set = ["set k a", "set k b", "del k", "exists k", "0"];
+    for [first, abandoned, later, read, expected] in STORIES.iter().chain([&plain_set]) {
+        for millis in [0, 2, 3] {
+            let mut cluster = start.clone();
+            cluster.ask(homes[2], (2, 3), first);
+            cluster.delay = loses_updates;
+            cluster.send(homes[2], USUAL, abandoned);
+            cluster.run(millis);
+            cluster.paused = Some(homes[0]);
+            cluster.delay = |_| Some(1);
+            cluster.restart(homes[2]);
+            cluster.run(1_500);
+            for line in later.split("; ") {
+                assert!(!cluster.ask(homes[1], USUAL, line).starts_with("Err"), "{line}");
+            }
+            cluster.heal();
+            let reply = cluster.ask(homes[0], USUAL, read);
+            assert_eq!(reply, *expected, "{abandoned}, paused after {millis} ms, then {later}");
+        }
+    }
+}
+
+#[test]
+fn a_set_at_a_node_that_is_cut_off_never_shows_after_a_deletion_elsewhere() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let homes = cluster.preference("k");
+    cluster.side = vec![homes[0]];
+    assert_eq!(cluster.ask(homes[0], USUAL, "set k a"), "Err(Unknown)");
+    cluster.restart(homes[0]);
+    assert_eq!(cluster.ask(homes[1], USUAL, "del k"), "0");
+    cluster.side.clear();
+    for _ in 0..200 {
+        assert_eq!(cluster.ask(homes[1], USUAL, "get k"), "nil");
+    }
+    cluster.heal();
+    assert!(!homes.iter().any(|home| cluster.stores(*home, "k")));
+}
+
+#[test]
+fn a_node_that_resumes_does_not_execute_the_write_of_its_own_client() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let homes = cluster.preference("k");
+    let call = cluster.send(homes[0], USUAL, "set k a ex 900");
+    cluster.paused = Some(homes[0]);
+    assert_eq!(cluster.ask(homes[1], USUAL, "set k b"), "OK");
+    cluster.heal();
+    assert_eq!(cluster.reply(call), "Err(Unavailable)");
+    assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "b");
+}
+
+#[test]
+fn a_node_of_format_1_does_not_coordinate_a_fence() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let homes = cluster.preference("k");
+    cluster.outdated = Some(homes[1]);
+    cluster.paused = Some(homes[0]);
+    assert_eq!(cluster.ask(homes[2], USUAL, "sadd k a"), "Err(Unknown)");
+    assert!(cluster.stores(homes[1], "k") && cluster.stores(homes[2], "k"));
 }

@@ -32,6 +32,8 @@ pub struct Cluster {
     pub paused: Option<NodeId>,
     /// The node that neither gets messages from others nor reaches them.
     pub isolated: Option<NodeId>,
+    /// The node whose heartbeats are those of a program with format 1.
+    pub outdated: Option<NodeId>,
     /// Returns the milliseconds that a message takes, unless it is lost between two nodes.
     pub delay: fn(&Message) -> Option<u64>,
     pub sent: Vec<Message>,
@@ -69,6 +71,7 @@ impl Cluster {
             paused: None,
             held: BTreeMap::new(),
             isolated: None,
+            outdated: None,
             delay: |_| Some(1),
             sent: Vec::new(),
             largest_step: 0,
@@ -169,7 +172,12 @@ impl Cluster {
         for _ in 0..millis {
             self.now += 1;
             while let Some(due) = self.in_flight.first_entry().filter(|it| it.key().0 <= self.now) {
-                let (time, (from, to, message)) = due.remove_entry();
+                let (time, (from, to, mut message)) = due.remove_entry();
+                if self.outdated == Some(from)
+                    && let Message::Heartbeat { boot, .. } = &mut message
+                {
+                    *boot = 1;
+                }
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.side.contains(&from) == self.side.contains(&to);
                 if paused == Some(to) {

@@ -2,6 +2,7 @@
 
 use dynamo::node::{Call, Message, Settings};
 use dynamo::roster::Stage;
+use dynamo::store::Record;
 use model::NodeId;
 use served::Served;
 
@@ -101,16 +102,47 @@ fn assert_serves_an_absent_key(cluster: &mut Cluster, node: NodeId) {
 }
 
 #[test]
-fn two_empty_disks_do_not_take_a_key_of_the_third_for_absent() {
+fn two_founders_serve_before_the_third_has_started() {
     let mut cluster = Cluster::new(3, Settings::default(), None);
-    assert_eq!(cluster.ask(NodeId(0), USUAL, "set k 1000"), "OK");
-    cluster.run(CALM);
     cluster.split(&[NodeId(2)]);
+    NodeId::first(3).for_each(|node| cluster.wipe(node));
+    cluster.run(CALM);
+    assert_serves_an_absent_key(&mut cluster, NodeId(0));
+    cluster.heal();
+    assert_eq!(cluster.ask(NodeId(2), USUAL, "get k"), "v");
+}
+
+/// The two nodes have the same inputs as the founders above.
+#[test]
+fn two_empty_disks_destroy_no_key_of_the_third() {
+    for (old, new, read, expected) in [
+        ("set k 1000", "incr k", "get k", "1001"),
+        ("set k a", "set k b nx px 1000", "get k", "a"),
+        ("set k a", "del k", "get k", "a"),
+        ("rpush k a", "setnx k b", "lpop k", "a"),
+    ] {
+        let mut cluster = Cluster::new(3, Settings::default(), None);
+        cluster.ask(NodeId(0), (2, 3), old);
+        cluster.split(&[NodeId(2)]);
+        NodeId::first(2).for_each(|node| cluster.wipe(node));
+        cluster.run(CALM);
+        assert!(!cluster.ask(NodeId(0), USUAL, new).starts_with("Err"), "{new}");
+        cluster.heal();
+        assert_eq!(cluster.ask(NodeId(0), USUAL, read), expected, "{new}");
+    }
+}
+
+#[test]
+fn two_empty_disks_that_have_met_the_third_do_not_take_its_key_for_absent() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    assert_eq!(cluster.ask(NodeId(0), (2, 3), "set k 1000"), "OK");
+    cluster.delay = loses_pages;
     NodeId::first(2).for_each(|node| cluster.wipe(node));
     cluster.run(CALM);
+    cluster.split(&[NodeId(2)]);
+    NodeId::first(2).for_each(|node| cluster.restart(node));
+    cluster.run(CALM);
     assert_eq!(cluster.ask(NodeId(0), USUAL, "incr k"), "Err(Unavailable)");
-    cluster.heal();
-    assert_eq!(cluster.ask(NodeId(0), USUAL, "incr k"), "1001");
 }
 
 #[test]
@@ -131,4 +163,11 @@ fn an_empty_disk_and_a_stale_home_do_not_take_a_key_for_absent() {
     cluster.wipe(NodeId(1));
     cluster.split(&[NodeId(0)]);
     assert_eq!(cluster.ask(NodeId(1), USUAL, "incr k"), "Err(Unavailable)");
+}
+
+#[test]
+fn logs_and_checkpoints_begin_with_a_record_that_format_1_lacks() {
+    let cluster = Cluster::new(1, Settings::default(), None);
+    assert_eq!(cluster.frames[0].1[0], Record::Format2);
+    assert_eq!(cluster.node(NodeId(0)).store().records().next(), Some(Record::Format2));
 }

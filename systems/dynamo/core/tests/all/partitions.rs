@@ -3,7 +3,7 @@
 use dynamo::node::{Message, Settings};
 use model::NodeId;
 
-use crate::cluster::{Cluster, USUAL};
+use crate::cluster::{CALM, Cluster, USUAL};
 
 const REFUSED: &str = "Err(Unavailable)";
 
@@ -111,11 +111,85 @@ fn homes_that_have_not_fetched_their_hints_ask_the_stand_ins() {
 
 #[test]
 fn a_new_key_does_not_end_with_one_that_has_expired_at_stand_ins() {
+    let (mut start, nodes) = five_nodes();
+    start.split(&nodes[3..]);
+    assert_eq!(start.ask(nodes[3], USUAL, "set k 7 px 100"), "OK");
+    start.run(200);
+    for (write, read) in [("setnx k 1", "get k"), ("incr k", "get k"), ("sadd k a", "scard k")] {
+        let mut cluster = start.clone();
+        assert_eq!(cluster.ask(nodes[0], USUAL, write), "1");
+        cluster.heal();
+        assert_eq!(cluster.ask(nodes[0], USUAL, read), "1", "{write}");
+    }
+}
+
+#[test]
+fn a_write_that_takes_a_value_for_absent_yields_to_that_of_the_other_side() {
+    let (mut start, nodes) = five_nodes();
+    start.split(&nodes[3..]);
+    for (small, large, read, expected) in [
+        ("set k a", "set k b nx", "get k", "a"),
+        ("set k a", "set k b ex 900 nx", "ttl k", "-1"),
+        ("set k a ex 900", "setnx k b", "get k", "a"),
+        ("set k a", "msetnx k b", "get k", "a"),
+        ("set k a", "append k b; append k c", "get k", "a"),
+        ("set k a", "incr k", "get k", "a"),
+        ("set k 1000", "incr k", "get k", "1001"),
+        ("hset k f a", "hsetnx k f b", "hget k f", "a"),
+        ("zadd k 9 m", "zadd k nx 1 m", "zscore k m", "9"),
+        ("zadd k 9 m", "zadd k ch 1 m", "zscore k m", "1"),
+        ("set k a", "setnx k b; set k c", "get k", "c"),
+        ("sadd k a", "srem k a; del k", "smembers k", "[a]"),
+    ] {
+        let mut cluster = start.clone();
+        assert!(!cluster.ask(nodes[3], USUAL, small).starts_with("Err"), "{small}");
+        for line in large.split("; ") {
+            assert!(!cluster.ask(nodes[0], USUAL, line).starts_with("Err"), "{line}");
+        }
+        cluster.heal();
+        assert_eq!(cluster.ask(nodes[0], USUAL, read), expected, "{small} beside {large}");
+    }
+}
+
+#[test]
+fn a_set_at_the_start_of_a_partition_is_acknowledged_and_kept() {
     let (mut cluster, nodes) = five_nodes();
-    cluster.split(&nodes[3..]);
-    assert_eq!(cluster.ask(nodes[3], USUAL, "set k old px 100"), "OK");
-    cluster.run(200);
-    assert_eq!(cluster.ask(nodes[0], USUAL, "setnx k new"), "1");
+    cluster.side = vec![nodes[0], nodes[3]];
+    assert_eq!(cluster.ask(nodes[0], USUAL, "set k a"), "OK");
+    cluster.run(500);
+    assert_eq!(cluster.ask(nodes[1], USUAL, "setnx k b"), "1");
     cluster.heal();
-    assert_eq!(cluster.ask(nodes[0], USUAL, "get k"), "new");
+    assert_eq!(cluster.ask(nodes[1], USUAL, "get k"), "a");
+}
+
+#[test]
+fn an_acknowledged_deletion_ends_the_increments_of_the_other_side() {
+    let (mut cluster, nodes) = five_nodes();
+    assert_eq!(cluster.ask(nodes[0], (2, 3), "set k 10"), "OK");
+    cluster.split(&nodes[2..4]);
+    assert_eq!(cluster.ask(nodes[2], USUAL, "del k"), "1");
+    assert_eq!(cluster.ask(nodes[0], USUAL, "incr k"), "11");
+    cluster.heal();
+    assert_eq!(cluster.ask(nodes[0], USUAL, "get k"), "nil");
+}
+
+#[test]
+fn an_expiry_ends_only_the_additions_before_its_time() {
+    let (mut cluster, nodes) = five_nodes();
+    assert_eq!(cluster.ask(nodes[0], USUAL, "sadd k old"), "1");
+    assert_eq!(cluster.ask(nodes[0], (2, 3), "expire k 4"), "1");
+    // No two homes reach each other, so none deletes the key.
+    cluster.isolated = Some(nodes[0]);
+    cluster.paused = Some(nodes[1]);
+    cluster.split(&nodes[3..]);
+    assert_eq!(cluster.ask(nodes[3], USUAL, "sadd k early"), "1");
+    cluster.run(2_000);
+    assert_eq!(cluster.ask(nodes[3], USUAL, "sadd k late"), "1");
+    cluster.split(&[]);
+    cluster.paused = None;
+    cluster.run(CALM);
+    cluster.isolated = None;
+    cluster.heal();
+    assert_eq!(cluster.ask(nodes[0], USUAL, "smembers k"), "[late]");
+    assert_eq!(cluster.ask(nodes[0], USUAL, "ttl k"), "-1");
 }

@@ -1,6 +1,7 @@
 //! Tests of real processes, through the bytes of the protocol. They form one program.
 
 mod connection;
+mod gauges;
 mod members;
 mod mutants;
 mod protocol;
@@ -15,8 +16,14 @@ use testkit::{Cluster, Running, free_ports};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-dynamo");
 
+/// With these flags, a slow node does not count as failed. A killed one does at once.
+const PATIENT: [&str; 2] = ["--heartbeat-interval=100", "--election-timeout=30000"];
+
+/// Returns nodes that reach each other and have their partitions.
 fn cluster(nodes: u16, flags: &[&str]) -> Cluster {
-    Cluster::prepared(PROGRAM, nodes, flags, |_| {})
+    let cluster = Cluster::prepared(PROGRAM, nodes, &[&PATIENT, flags].concat(), |_| {});
+    gauges::wait_until_whole(&gauges::ports(&cluster));
+    cluster
 }
 
 /// Runs the program. Returns its exit code, and what it has printed.
@@ -37,7 +44,8 @@ impl Single {
         let port = free_ports(1);
         let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
         let own = ["serve", "--with-parent", &listen, "--data", data.to_str().unwrap()];
-        let arguments = Vec::from_iter(own.iter().chain(flags).map(ToString::to_string));
+        let arguments =
+            Vec::from_iter(own.iter().chain(&PATIENT).chain(flags).map(ToString::to_string));
         let mut process = Running::spawn(PROGRAM, &arguments);
         process.wait_for("ready to serve");
         Single { _process: process, port }

@@ -4,12 +4,12 @@ use std::fs;
 use std::net::Shutdown;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::time::Instant;
 
-use testkit::{Cluster, DEADLINE};
+use testkit::Cluster;
 
 use crate::connection::Connection;
-use crate::{Single, cluster, run};
+use crate::gauges::{gauge, ports, wait_for_gauges, wait_until_whole};
+use crate::{PROGRAM, Single, cluster, run};
 
 const KEYS: usize = 300;
 
@@ -24,35 +24,13 @@ fn assert_is_filled(client: &mut Connection) {
     assert_eq!(client.ask(&format!("mget{names}")), format!("[{values}]"));
 }
 
-/// Returns the sum of a gauge over the nodes with these ports for clients.
-fn gauge(ports: &[u16], name: &str) -> u64 {
-    let read = |port: &u16| {
-        let mut admin = Connection::to(&format!("127.0.0.1:{}", port + 2));
-        admin.send("GET /metrics HTTP/1.0\r\n");
-        let text = std::io::read_to_string(admin.0).unwrap();
-        let line = text.lines().find_map(|line| line.strip_prefix(&format!("synod_{name} ")));
-        line.expect(&text).parse::<u64>().unwrap()
-    };
-    ports.iter().map(read).sum()
-}
-
-fn wait_for_gauges(ports: &[u16], expected: &[(&str, u64)]) {
-    let began = Instant::now();
-    while let Some((name, _)) = expected.iter().find(|(name, sum)| gauge(ports, name) != *sum) {
-        assert!(began.elapsed() < DEADLINE, "{name} stays {}", gauge(ports, name));
-    }
-}
-
-fn ports(cluster: &Cluster) -> Vec<u16> {
-    cluster.nodes().map(|node| cluster.base_port() + 10 * node).collect()
-}
-
 #[test]
 fn no_set_fails_while_a_node_is_killed_and_all_survive_the_whole_cluster() {
     let mut cluster = cluster(3, &[]);
     // This node will recover from a checkpoint, and the others from their logs.
     cluster.kill(2);
     cluster.restart_with(2, &["--checkpoint-bytes=4096".into()]).unwrap();
+    wait_until_whole(&ports(&cluster));
     let mut client = Connection::new(&cluster, 1);
     client.wait_for("dbsize", "0");
     let is_killed = AtomicBool::new(false);
@@ -70,6 +48,7 @@ fn no_set_fails_while_a_node_is_killed_and_all_survive_the_whole_cluster() {
     });
     cluster.kill_all();
     cluster.start().unwrap();
+    wait_until_whole(&ports(&cluster));
     assert_is_filled(&mut Connection::new(&cluster, 0));
     assert_eq!(Connection::new(&cluster, 0).ask("dbsize"), KEYS.to_string());
 }
@@ -80,6 +59,7 @@ fn both_sides_of_a_partition_take_writes_and_merge_them() {
     let mut client = Connection::new(&cluster, 0);
     client.expect(&[("dynamo.consistency w 2", "OK"), ("sadd cart milk", "1"), ("set n 10", "OK")]);
     cluster.kill(1);
+    wait_for_gauges(&ports(&cluster)[..1], &[("suspected_members", 1)]);
     client.expect(&[("incr n", "NOREPLICAS"), ("dynamo.consistency w 1", "OK"), ("incr n", "11")]);
     client.expect(&[("srem cart milk", "1"), ("set name left", "OK"), ("rpush list a", "1")]);
     cluster.kill(0);
@@ -110,12 +90,14 @@ fn hints_and_deletions_reach_a_node_that_returns_and_a_lost_disk_is_filled_again
     fill(&mut client);
     assert!(gauge(&ports[..3], "hints") > 0);
     cluster.restart(3).unwrap();
+    wait_for_gauges(&ports, &[("suspected_members", 0)]);
     assert_eq!(Connection::new(&cluster, 3).ask("keys old*"), "[]");
     let at_rest = [("keys", 3 * KEYS as u64), ("hints", 0), ("unsettled_keys", 0)];
     wait_for_gauges(&ports, &at_rest);
     cluster.kill(1);
     fs::remove_dir_all(cluster.node_data(1)).unwrap();
     cluster.restart(1).unwrap();
+    wait_for_gauges(&ports, &[("suspected_members", 0)]);
     assert_is_filled(&mut Connection::new(&cluster, 1));
     wait_for_gauges(&ports, &at_rest);
 }
@@ -126,7 +108,12 @@ fn a_node_joins_and_another_leaves_and_every_key_keeps_its_copies() {
     let mut client = Connection::new(&cluster, 1);
     fill(&mut client);
     let join = format!("--join={}", cluster.peer_endpoint(0));
-    let start = || Single::start(folder.path(), &["--replicas=2", "--name=new", &join]);
+    let start = || {
+        let new = Single::start(folder.path(), &["--replicas=2", "--name=new", &join]);
+        let all = [ports(&cluster), vec![new.port]].concat();
+        wait_for_gauges(&all, &[("members", 9), ("suspected_members", 0)]);
+        new
+    };
     assert_is_filled(&mut start().connect());
     // It starts again at another address.
     let new = start();
@@ -182,6 +169,7 @@ fn a_node_that_starts_from_an_older_copy_of_its_folder_corrupts_nothing() {
     fs::remove_dir_all(cluster.node_data(1)).unwrap();
     fs::rename(copy.path(), cluster.node_data(1)).unwrap();
     cluster.restart(1).unwrap();
+    wait_for_gauges(&ports(&cluster), &[("suspected_members", 0)]);
     Connection::new(&cluster, 1).expect(&[(&format!("mset{}", pairs("new")), "OK")]);
     wait_for_gauges(&ports(&cluster), &[("keys", 6 * KEYS as u64), ("unsettled_keys", 0)]);
     assert_is_filled(&mut client);
@@ -198,7 +186,9 @@ fn histories_under_real_faults_are_linearizable() {
 
 #[test]
 fn a_node_that_resumes_drops_the_commands_of_a_client_that_has_given_up() {
-    let cluster = cluster(2, &["--heartbeat-interval=100", "--election-timeout=2000"]);
+    let flags = ["--heartbeat-interval=100", "--election-timeout=2000"];
+    let cluster = Cluster::prepared(PROGRAM, 2, &flags, |_| {});
+    wait_until_whole(&ports(&cluster));
     let signal = |name| {
         let line = format!("kill -{name} {}", cluster.pids()[&1]);
         assert!(Command::new("sh").args(["-c", &line]).status().unwrap().success());

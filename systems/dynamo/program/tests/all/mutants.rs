@@ -41,7 +41,7 @@ fn a_later_read_is_older_if_a_linearizable_one_does_not_write_back() {
 fn an_acknowledged_value_survives_a_later_set_that_stays_blind() {
     let script = "fire n1 n0 suspected; request n1 #118 set; settle; request n0 #18 set; settle; \
         request n0 #19 siblings; settle";
-    assert_is_caught("stays-blind", script, &["outputs #18 OK", "n1 n0 at"]);
+    assert_is_caught("stays-blind", script, &["outputs #18 OK", "outputs #19 n1"]);
 }
 
 #[test]

@@ -9,6 +9,7 @@ use model::Random;
 use testkit::Cluster;
 
 use crate::connection::Connection;
+use crate::gauges::{ports, wait_for_gauges};
 use crate::{PROGRAM, cluster};
 
 /// Runs six clients at once, two at each node, and returns what they have collected.
@@ -90,7 +91,8 @@ fn siblings_quorums_and_sessions_have_commands() {
     ]);
     cluster.kill(1);
     cluster.kill(2);
-    a.wait_for("get cart", "NOREPLICAS");
+    wait_for_gauges(&ports(&cluster)[..1], &[("suspected_members", 2)]);
+    a.expect(&[("get cart", "NOREPLICAS")]);
     a.expect(&[("dynamo.consistency r 1 w 1", "OK"), ("incr alone", "1")]);
 }
 
@@ -172,7 +174,7 @@ fn a_client_may_send_a_long_pipeline_before_it_reads() {
 
 #[test]
 fn commands_that_overlap_have_the_replies_of_commands_in_order() {
-    let cluster = cluster(3, &[]);
+    let cluster = cluster(2, &[]);
     let random = &mut Random::new(1);
     let lines = Vec::from_iter((0..400).map(|number| {
         let (key, other) = (random.below(12), random.below(12));

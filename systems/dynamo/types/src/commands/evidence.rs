@@ -77,6 +77,19 @@ pub fn renews(words: &[Bytes]) -> bool {
     words.first().is_some_and(|first| names.iter().any(|name| is(first, name)))
 }
 
+/// Returns whether a command that finds no value writes one that it would not write otherwise.
+pub(super) fn is_conditional(name: &str, words: &[Bytes]) -> bool {
+    let has_option = |first, option| words.iter().skip(first).any(|word| is(word, option));
+    match name {
+        "setnx" | "append" | "setrange" | "setbit" | "bitfield" | "incrbyfloat" | "hsetnx"
+        | "hincrbyfloat" | "zincrby" => true,
+        "set" => has_option(3, "nx"),
+        "restore" => !has_option(4, "replace"),
+        "zadd" => words.iter().skip(2).take_while(|it| !is_score(it)).any(|it| !is(it, "ch")),
+        _ => false,
+    }
+}
+
 /// Returns whether a command adds the same elements whatever its key holds.
 fn only_adds(name: &str, arguments: &[Bytes]) -> bool {
     match name {

@@ -16,7 +16,6 @@ use super::position::{between, beyond};
 use crate::edit::Edit;
 use crate::entry::Field;
 use crate::entry::Kind::List;
-use crate::markers::subject_of_word;
 use crate::reply::Reply;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -130,7 +129,7 @@ fn remove(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     let found = occurrences(edit, &arguments[1], if count < 0 { Right } else { Left }, length);
     let fields = Vec::from_iter(found.take(most).map(|(_, field)| field));
     if count == 0 || fields.len() < most {
-        edit.void_subject(subject_of_word(&arguments[1]));
+        edit.void_element(&arguments[1]);
     }
     Ok(fields.iter().filter(|field| edit.remove(field)).count().into())
 }

@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use super::arguments::{arity_error, error, fits_arity};
 use super::command::{Access, Command, Run, index};
+use super::evidence::is_conditional;
 use super::steps::{Call, Steps, Stop};
 use super::table::command_of;
 use super::{fence, float};
@@ -46,6 +47,9 @@ pub fn execute(arguments: &[Bytes], edit: &mut Edit) -> Reply {
     // A fence needs no home, so it must not delete what seems to have expired.
     let writes = command.access != Access::Read && command.name != fence::NAME;
     writes.then(|| edit.remove_hidden());
+    if writes {
+        edit.is_conditional = is_conditional(command.name, arguments);
+    }
     let reply = match command.run {
         Run::Key(run) => run(edit, &arguments[2..]).unwrap_or_else(|error| error),
         Run::Each(run) => arguments[1..].iter().filter(|_| run(edit)).count().into(),

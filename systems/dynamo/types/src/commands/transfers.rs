@@ -70,14 +70,15 @@ pub(super) fn or_missing(reply: &Reply) -> Result<Reply, Reply> {
     }
 }
 
-/// Returns a plain `SET` for each key. They run concurrently, so a key gets only its last value.
+/// Returns one write for each key. They run concurrently, so a key gets only its last value.
 fn sets(steps: &Steps, pairs: &[Bytes], command: &str) -> Result<Vec<Call>, Reply> {
     if pairs.len() % 2 == 1 {
         return Err(arity_error(command));
     }
     let mut last = BTreeMap::new();
     last.extend(pairs.chunks(2).map(|pair| (&pair[0], &pair[1..])));
-    Ok(last.into_iter().map(|(key, value)| steps.call("set", key, value)).collect())
+    let verb = if command == "msetnx" { "setnx" } else { "set" };
+    Ok(last.into_iter().map(|(key, value)| steps.call(verb, key, value)).collect())
 }
 
 fn rename(steps: &mut Steps, keys: &[Bytes], replaces: bool) -> Result<bool, Stop> {

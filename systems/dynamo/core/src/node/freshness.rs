@@ -1,0 +1,57 @@
+//! Keeps a coordinator from executing a write whose client may have gone on elsewhere.
+//!
+//! A write can wait in a socket during a pause or a partition, while its origin dies. After either,
+//! a coordinator drops the writes of an origin until that has answered a new survey. A connection
+//! keeps its order, so older writes precede the answer. An origin that still waits retries.
+
+use alloc::vec::Vec;
+
+use model::{NodeId, Out};
+
+use super::operation::{Operation, Origin};
+use super::{Mutant, Node};
+
+/// The deviations by which a step is late after a pause. Others suspect a node after about six.
+const PAUSE_JITTERS: u32 = 5;
+
+impl Node {
+    /// Begins a step. After a pause, the node acts as if it had been cut off.
+    pub(super) fn begin_step(&mut self, out: &mut Out<Self>) {
+        self.saved_bytes = 0;
+        let pause = self.settings.tick + PAUSE_JITTERS * self.settings.jitter;
+        let has_paused = self.last_step.replace(out.now()).is_some_and(|it| it + pause < out.now());
+        if !has_paused || self.peers.is_empty() {
+            return;
+        }
+        self.doubt_writes_of(self.me);
+        for node in Vec::from_iter(self.peers.keys().copied()) {
+            if self.can_reach(node) {
+                self.doubt_writes_of(node);
+                self.restart_exchange(node, out);
+            }
+        }
+    }
+
+    /// Notes that an origin may have abandoned the writes that it has sent so far.
+    pub(super) fn doubt_writes_of(&mut self, node: NodeId) {
+        self.peers.entry(node).and_modify(|peer| peer.is_fresh = false);
+        for operation in self.operations.values_mut() {
+            operation.is_in_doubt |= operation.origin.is_some_and(|it| it.node == node);
+        }
+    }
+
+    /// Returns whether a write that arrives now from an origin is recent.
+    pub(super) fn is_fresh(&self, Origin { node, boot, .. }: Origin) -> bool {
+        let Some(peer) = self.peers.get(&node) else { return true };
+        // A node that still joins gets no surveys.
+        let has_answered = peer.is_fresh || !self.exchanges.contains_key(&node);
+        (peer.is_reachable && peer.boot == Some(boot) && has_answered) || self.is(Mutant::NoFences)
+    }
+
+    /// Returns whether an operation is a write that must no longer be executed.
+    pub(super) fn may_be_abandoned(&self, operation: &Operation) -> bool {
+        (operation.is_in_doubt || operation.origin.is_some_and(|it| !self.is_fresh(it)))
+            && operation.request.action.writes()
+            && !self.is(Mutant::NoFences)
+    }
+}

@@ -1,0 +1,39 @@
+//! Reads the gauges of nodes, and waits for their values.
+
+use std::time::{Duration, Instant};
+
+use testkit::{Cluster, DEADLINE};
+
+use crate::connection::Connection;
+
+/// The pause between two polls, which leaves the processors to the nodes.
+const POLL: Duration = Duration::from_millis(20);
+
+/// Returns the sum of a gauge over the nodes with these ports for clients.
+pub fn gauge(ports: &[u16], name: &str) -> u64 {
+    let read = |port: &u16| {
+        let mut admin = Connection::to(&format!("127.0.0.1:{}", port + 2));
+        admin.send("GET /metrics HTTP/1.0\r\n");
+        let text = std::io::read_to_string(admin.0).unwrap();
+        let line = text.lines().find_map(|line| line.strip_prefix(&format!("synod_{name} ")));
+        line.expect(&text).parse::<u64>().unwrap()
+    };
+    ports.iter().map(read).sum()
+}
+
+pub fn wait_for_gauges(ports: &[u16], expected: &[(&str, u64)]) {
+    let began = Instant::now();
+    while let Some((name, _)) = expected.iter().find(|(name, sum)| gauge(ports, name) != *sum) {
+        assert!(began.elapsed() < DEADLINE, "{name} stays {}", gauge(ports, name));
+        std::thread::sleep(POLL);
+    }
+}
+
+pub fn ports(cluster: &Cluster) -> Vec<u16> {
+    cluster.nodes().map(|node| cluster.base_port() + 10 * node).collect()
+}
+
+/// Waits until these nodes reach all members and have their partitions.
+pub fn wait_until_whole(ports: &[u16]) {
+    wait_for_gauges(ports, &[("suspected_members", 0), ("filling_partitions", 0)]);
+}
