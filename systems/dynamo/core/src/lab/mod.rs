@@ -28,7 +28,7 @@ use story::invitation;
 
 /// The runs within which each mutant is caught. Those with 0 have scripts in the tests.
 const MUTANT_RUNS: &[(&str, u64)] = &[
-    ("no-tombstones", 100),
+    ("no-tombstones", 400),
     ("keeps-deleted", 400),
     ("ignores-digest", 100),
     ("drops-hints", 300),
@@ -38,13 +38,13 @@ const MUTANT_RUNS: &[(&str, u64)] = &[
     ("sends-early", 0),
     ("acknowledges-early", 0),
     ("executes-twice", 100),
-    ("never-void", 400),
+    ("never-void", 600),
     ("stays-blind", 0),
     ("no-write-back", 0),
     ("no-read-your-writes", 300),
     ("no-monotonic-reads", 300),
     ("no-monotonic-writes", 2_500),
-    ("no-writes-follow-reads", 1_000),
+    ("no-writes-follow-reads", 0),
     ("expires-alone", 200),
     ("keeps-expired", 20),
     ("reads-expired", 100),

@@ -90,7 +90,7 @@ impl Node {
         let marked = self.store.replica(key.place()).map(|replica| replica.marked());
         !(is_first && self.is_drained())
             && marked.is_some_and(|it| it.len() < MAX_MARKED_KEYS || it.contains(key))
-            && !self.is(Mutant::NoFences)
+            && !matches!(self.mutant, Some(Mutant::NoFences | Mutant::NoTombstones))
     }
 
     /// Executes a request that changes nothing.

@@ -1,6 +1,8 @@
-//! Mutants whose runs are too rare for the simulator. Each loses an acknowledged write.
+//! Mutants whose runs are too rare for the simulator.
 
-use dynamo::node::{Mutant, Settings};
+use dynamo::key::Key;
+use dynamo::node::{Call, Mutant, Settings};
+use dynamo::request::{Action, Consistency, Guarantees, Past, Request};
 
 use crate::cluster::{CALM, Cluster, USUAL};
 
@@ -33,5 +35,24 @@ fn a_majority_of_the_homes_deletes_a_key_that_stand_ins_have_renewed() {
         cluster.run(CALM);
         cluster.heal();
         assert_eq!(cluster.ask(nodes[2], USUAL, "get k"), "nil");
+    }
+}
+
+#[test]
+fn a_write_shows_without_the_one_that_its_session_has_read() {
+    for (mutant, shown) in [(None, "[]"), (Some(Mutant::NoWritesFollowReads), "[answer]")] {
+        let mut cluster = Cluster::new(3, Settings::default(), mutant);
+        let homes = cluster.preference("k");
+        cluster.split(&homes[..1]);
+        assert_eq!(cluster.ask(homes[0], (1, 1), "sadd k question"), "1");
+        let key = Key::new(0, "k".into());
+        let (_, read) = cluster.node(homes[0]).store().get(&key);
+        let guarantees = Guarantees { writes_follow_reads: true, ..Guarantees::default() };
+        let past = Some(Past { guarantees, read, ..Past::default() }.into());
+        let action = Action::Commands(vec![vec!["sadd".into(), "k".into(), "answer".into()]]);
+        let request = Request { key, action, consistency: Consistency::default(), past };
+        let call = cluster.call(homes[1], Call::Execute(request.into()));
+        cluster.reply(call);
+        assert_eq!(cluster.ask(homes[1], USUAL, "smembers k"), shown);
     }
 }

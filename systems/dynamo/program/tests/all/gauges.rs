@@ -1,13 +1,10 @@
 //! Reads the gauges of nodes, and waits for their values.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use testkit::{Cluster, DEADLINE};
 
 use crate::connection::Connection;
-
-/// The pause between two polls, which leaves the processors to the nodes.
-const POLL: Duration = Duration::from_millis(20);
 
 /// Returns the sum of a gauge over the nodes with these ports for clients.
 pub fn gauge(ports: &[u16], name: &str) -> u64 {
@@ -25,7 +22,6 @@ pub fn wait_for_gauges(ports: &[u16], expected: &[(&str, u64)]) {
     let began = Instant::now();
     while let Some((name, _)) = expected.iter().find(|(name, sum)| gauge(ports, name) != *sum) {
         assert!(began.elapsed() < DEADLINE, "{name} stays {}", gauge(ports, name));
-        std::thread::sleep(POLL);
     }
 }
 

@@ -59,12 +59,15 @@ fn the_sample_of_format_1_is_served_and_its_backup_restores() {
 }
 
 /// `fenced0` has a fence and a voided member, `fragment0` a fragment, `lasting0` an empty expiry.
+/// `flagged` has all flags, and `marked` has had an outage marker.
 #[test]
 fn the_markers_in_the_sample_of_format_2_take_effect_and_do_not_show() {
     let copy = copy_of("tests/samples/v2");
     let node = Single::start(copy.path(), &[]);
     node.connect().expect(&[
-        ("dbsize", "24"),
+        ("dbsize", "26"),
+        ("expiretime flagged", "9000000000"),
+        ("smembers marked", "[a]"),
         ("smembers fenced0", "[a]"),
         ("smembers fragment0", "[a]"),
         ("ttl fragment0", "-1"),
