@@ -5,6 +5,7 @@ use std::net::TcpStream;
 
 use synod_spanner::protocol::backend::VERSION;
 use synod_spanner::protocol::{CancelKey, Reader, Writer};
+use testkit::wait_for;
 
 pub struct Client {
     pub stream: TcpStream,
@@ -20,11 +21,16 @@ impl Client {
         Client { stream, key: None, buffer: Vec::new() }
     }
 
-    /// Returns a session.
+    /// Waits until the node admits clients, which it may not during an election. Returns a session.
     pub fn new(address: &str) -> Client {
-        let mut client = Client::open(address);
-        assert_eq!(client.start(VERSION, &["user", "postgres"]).responses(), "R:0 Z:I");
-        client
+        wait_for("a node that serves", || {
+            let mut client = Client::open(address);
+            match client.start(VERSION, &["user", "postgres"]).responses().as_str() {
+                "R:0 Z:I" => Some(client),
+                "E:57P03 closed" => None,
+                other => panic!("{other}"),
+            }
+        })
     }
 
     pub fn start(&mut self, version: i32, parameters: &[&str]) -> &mut Client {
@@ -144,10 +150,18 @@ pub fn get(port_for_clients: u16, path: &str) -> String {
     page
 }
 
-/// Returns a gauge of a node.
+/// Returns a gauge of a node. A node whose event loop is busy shows none.
 pub fn gauge(port_for_clients: u16, name: &str) -> u64 {
-    let (metrics, label) = (get(port_for_clients, "/metrics"), format!("synod_{name} "));
-    metrics.lines().find_map(|line| line.strip_prefix(&label)?.parse().ok()).expect(name)
+    let label = format!("synod_{name} ");
+    wait_for(name, || {
+        let metrics = get(port_for_clients, "/metrics");
+        metrics.lines().find_map(|line| line.strip_prefix(&label)?.parse().ok())
+    })
+}
+
+/// Waits until a node's replicas are current, so that another node may go.
+pub fn wait_until_ready(port_for_clients: u16) {
+    wait_for("readiness", || get(port_for_clients, "/readyz").ends_with("ok\n").then_some(()));
 }
 
 fn show(tag: u8, body: &[u8]) -> String {

@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use synod_spanner::protocol::backend::VERSION;
 use testkit::wait_for;
 
-use crate::client::{Client, get};
+use crate::client::{Client, wait_until_ready};
 use crate::{cluster, expect_output};
 
 #[test]
@@ -22,6 +22,7 @@ fn commits_across_ranges_survive_each_node_and_then_all() {
         cluster.kill(node);
         Client::new(&cluster.endpoint((node + 1) % 3)).rows("UPDATE t SET v = v + id");
         cluster.restart_with(node, &["--checkpoint-bytes=4096".into()]).unwrap();
+        wait_until_ready(cluster.base_port() + 10 * node);
     }
     cluster.kill_all();
     cluster.start().unwrap();
@@ -59,8 +60,7 @@ fn a_node_with_a_damaged_log_stops_and_gets_all_data_again_with_rejoin() {
     assert!(exit.code == Some(3) && exit.stderr.contains("add --rejoin"), "{exit:?}");
 
     cluster.restart_with(2, &[format!("--rejoin={}", cluster.peer_endpoint(0))]).unwrap();
-    let port = cluster.base_port() + 20;
-    wait_for("readiness", || get(port, "/readyz").ends_with("ok\n").then_some(()));
+    wait_until_ready(cluster.base_port() + 20);
     // The new member and one other are now a majority of each range.
     cluster.kill(0);
     let mut client = Client::new(&cluster.endpoint(2));

@@ -2,6 +2,7 @@
 
 use std::io::Read;
 use std::net::Shutdown;
+use std::time::{Duration, Instant};
 
 use synod_spanner::protocol::CancelKey;
 use synod_spanner::protocol::backend::VERSION;
@@ -108,6 +109,11 @@ fn the_locks_of_a_client_that_leaves_or_idles_are_released() {
     let mut unused = Client::new(&cluster.endpoint(0));
     unused.rows("SET idle_session_timeout = 50");
     assert_eq!(unused.responses(), "E:57P05 closed");
+    let began = Instant::now();
     other.query("UPDATE t SET v = v + 1").flush().stream.shutdown(Shutdown::Write).unwrap();
-    assert_eq!(other.responses(), "C:UPDATE_2 Z:I");
+    // A client that closes only its own direction has a second for its result.
+    match other.responses().as_str() {
+        " closed" => assert!(began.elapsed() >= Duration::from_secs(1)),
+        responses => assert_eq!(responses, "C:UPDATE_2 Z:I"),
+    }
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use testkit::{Running, free_ports, wait_for};
 
-use crate::client::{Client, gauge, get};
+use crate::client::{Client, gauge, get, wait_until_ready};
 use crate::{PROGRAM, cluster, expect_output};
 
 #[test]
@@ -48,6 +48,7 @@ fn a_new_node_replaces_a_founder_while_a_client_writes() {
         });
     });
     wait_for("all replicas", || (gauge(port, "replicas") == gauge(port, "ranges")).then_some(()));
+    wait_until_ready(port);
     cluster.kill(0);
     let mut client = Client::new(&format!("127.0.0.1:{port}"));
     assert_eq!(client.rows("SELECT count(*) FROM t"), count.to_string());

@@ -33,6 +33,28 @@ fn the_backup_of_format_1_is_restored() {
     check(Client::new(&cluster.endpoint(0)));
 }
 
+/// These views have the literals as their author typed them: see `samples/v1-views.sql`.
+#[test]
+fn a_view_whose_literals_were_not_fixed_gives_one_answer_or_none() {
+    let cluster = cluster(1, &[]);
+    let file = format!("{SAMPLES}/v1-views.backup");
+    expect_output(
+        &["restore", &file, "--into", &cluster.peer_endpoint(0)],
+        true,
+        "The cluster has",
+    );
+    let mut client = Client::new(&cluster.endpoint(0));
+    assert_eq!(client.rows("SELECT n FROM total"), "1");
+    assert_eq!(client.query("SELECT * FROM created").responses(), "E:55000 Z:I");
+    client.rows("SET timezone = 'America/New_York'; ALTER TABLE source RENAME TO origin");
+    assert_eq!(client.query("SELECT n FROM total").responses(), "E:55000 Z:I");
+    client.rows("CREATE OR REPLACE VIEW recent AS SELECT * FROM sale WHERE at >= '2024-01-01'");
+    assert_eq!(
+        client.rows("SELECT * FROM total; RESET timezone; SELECT n FROM total"),
+        "0|origin 0"
+    );
+}
+
 fn check(mut client: Client) {
     let joined = "SELECT name, balance, opened FROM owners JOIN accounts ON owner = owners.id";
     assert_eq!(

@@ -1,5 +1,7 @@
 //! Statements that wait for locks, or for their client.
 
+use std::time::{Duration, Instant};
+
 use testkit::{Cluster, wait_for};
 
 use crate::client::{Client, cancel, gauge};
@@ -7,6 +9,14 @@ use crate::cluster;
 
 fn wait_for_waits(cluster: &Cluster, count: u64) {
     wait_for("the waits", || (gauge(cluster.base_port(), "lock_waits") == count).then_some(()));
+}
+
+/// Expects 57014, or 40003 if the disk has taken longer for the abort than a client waits.
+#[track_caller]
+fn expect_cancellation(client: &mut Client, began: Instant) {
+    let end = client.responses();
+    let is_late = began.elapsed() >= Duration::from_secs(3);
+    assert!(end.contains("E:57014") || (is_late && end.contains("E:40003")), "{end}");
 }
 
 #[test]
@@ -18,18 +28,19 @@ fn a_commit_that_waits_ends_with_a_timeout_a_cancel_or_its_client() {
     holder.rows("BEGIN; SELECT * FROM t");
     let commits: [fn(&mut Client) -> &mut Client; 3] = [
         |it| it.query("INSERT INTO t VALUES (1)"),
-        |it| it.query("BEGIN; TRUNCATE t; INSERT INTO t VALUES (1); COMMIT"),
+        |it| it.query("BEGIN; INSERT INTO t VALUES (1); COMMIT"),
         |it| it.extended("INSERT INTO t VALUES (1)").send(b'H', "").send(b'S', ""),
     ];
     for commit in commits {
         let mut client = Client::new(&address);
         commit(&mut client).flush();
         wait_for_waits(&cluster, 1);
+        let began = Instant::now();
         cancel(&address, client.key.unwrap());
-        assert!(client.responses().ends_with("E:57014 Z:I"));
+        expect_cancellation(&mut client, began);
 
-        client.rows("SET statement_timeout = 100");
-        assert!(commit(&mut client).responses().contains("E:57014"));
+        assert_eq!(client.query("SET statement_timeout = 100").responses(), "C:SET Z:I");
+        expect_cancellation(commit(&mut client), Instant::now());
         wait_for_waits(&cluster, 0);
 
         let mut leaving = Client::new(&address);
@@ -94,5 +105,26 @@ fn a_transaction_reads_the_catalog_while_a_change_of_it_waits_for_that_transacti
         assert_eq!(holder.rows("SELECT count(*) FROM pg_class WHERE relname = 't'; COMMIT"), "1");
         let end = migrator.responses();
         assert!(end == "E:40001 Z:I" || (rows == 0 && end == "C:COMMIT Z:I"), "{end}");
+    }
+}
+
+#[test]
+fn a_write_waits_for_a_transaction_that_would_discard_it() {
+    let cluster = cluster(1, &[]);
+    let [mut loader, mut writer] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    loader.rows("CREATE TABLE t (id int PRIMARY KEY); ALTER TABLE t SPLIT AT VALUES (5)");
+    for change in [
+        "TRUNCATE t",
+        "DROP TABLE t; CREATE TABLE t (id int)",
+        "ALTER TABLE t RENAME TO old; CREATE TABLE t (id int)",
+        "ALTER TABLE t DROP id, ADD id int",
+    ] {
+        loader.rows(&format!("BEGIN; {change}"));
+        writer.query("INSERT INTO t VALUES (7)").flush();
+        wait_for_waits(&cluster, 1);
+        loader.rows("COMMIT");
+        assert_eq!(writer.responses(), "C:INSERT_0_1 Z:I", "{change}");
+        assert_eq!(writer.rows("DELETE FROM t RETURNING id"), "7", "{change}");
+        wait_for_waits(&cluster, 0);
     }
 }

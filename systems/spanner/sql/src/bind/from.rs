@@ -185,15 +185,22 @@ impl Binder<'_> {
         }
     }
 
+    /// Binds a view's query as if it were the statement.
+    pub fn view_definition(&mut self, view: &View) -> Result<()> {
+        self.widths.clone_from(&view.uses);
+        let query = query_of(view)?;
+        self.settled_query(&query).map(drop)
+    }
+
     /// Binds a view's query, which sees no name of the statement.
     fn view(&mut self, view: &View, alias: &Alias) -> Result<Tree> {
-        let Some(ast::Statement::Query(query)) = spanner_syntax::parse(&view.text)?.pop() else {
-            fail!(DATA_CORRUPTED, "the view \"{}\" has no query", view.name);
-        };
+        let query = query_of(view)?;
         let levels = std::mem::replace(&mut self.levels, vec![Default::default()]);
         let widths = std::mem::replace(&mut self.widths, view.uses.clone());
         let names = std::mem::take(&mut self.recursive_names);
+        let outer = self.view.replace(view.name.clone());
         let bound = self.in_stored_text(|it| it.settled_query(&query));
+        self.view = outer;
         (self.levels, self.widths, self.recursive_names) = (levels, widths, names);
         let source = Source::Query(
             bound
@@ -303,6 +310,13 @@ pub(super) fn rename(fields: &mut [Field], alias: &Alias) -> Result<()> {
 pub(super) fn numbered(mut fields: Vec<Field>) -> Vec<Field> {
     fields.iter_mut().enumerate().for_each(|(index, field)| field.value.expr = Expr::Column(index));
     fields
+}
+
+fn query_of(view: &View) -> Result<Box<ast::Query>> {
+    match spanner_syntax::parse(&view.text)?.pop() {
+        Some(ast::Statement::Query(query)) => Ok(query),
+        _ => fail!(DATA_CORRUPTED, "the view \"{}\" has no query", view.name),
+    }
 }
 
 fn stored_fields(oid: u32, columns: &[Column]) -> Vec<Field> {

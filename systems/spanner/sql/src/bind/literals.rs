@@ -1,12 +1,14 @@
-//! Fixes the dates and times in the text of a view, which every statement binds again.
+//! Keeps the meaning of the strings in a stored text, which every statement binds again.
 //!
 //! `'2024-01-01'` as a `timestamptz` depends on the session's time zone, and `'today'` also on the
-//! clock. Only binding shows the type of a string, so the binder reports each conversion.
+//! clock. `'t'::regclass` depends on the catalog. Only binding shows the type of a string, so the
+//! binder reports each conversion.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
+use std::sync::Arc;
 
-use spanner_values::{Environment, Error, Result, Type, Value, quote_literal};
+use spanner_values::{Environment, Error, Names, Result, Type, Value, Zone, error, quote_literal};
 
 /// The strings of one text.
 #[derive(Default)]
@@ -40,11 +42,32 @@ impl Literals {
 
     /// Returns the text with each date and time in a form that all sessions read alike.
     pub fn freeze(&self, text: &str, environment: &Environment) -> Result<String> {
+        self.rewrite(text, environment, |ty, _| is_time(ty))
+    }
+
+    /// Returns whether a string names the relation or index with this OID.
+    pub fn has_name_of(&self, oid: u32) -> bool {
+        let mut conversions = self.by_start.values().flat_map(|it| &it.conversions);
+        conversions.any(|(ty, value)| is_name_of(oid, *ty, value))
+    }
+
+    /// Returns the text with the name that a relation or an index has in this environment.
+    pub fn rename(&self, text: &str, oid: u32, environment: &Environment) -> Result<String> {
+        self.rewrite(text, environment, |ty, value| is_name_of(oid, ty, value))
+    }
+
+    /// Returns the text in which some strings are replaced by the output of their values.
+    fn rewrite(
+        &self,
+        text: &str,
+        environment: &Environment,
+        is_replaced: impl Fn(Type, &Value) -> bool,
+    ) -> Result<String> {
         let mut frozen = String::new();
         let mut copied = 0;
         for (start, Literal { end, conversions }) in &self.by_start {
-            let times = conversions.iter().filter(|(ty, _)| is_time(*ty));
-            let forms = times.map(|(ty, value)| ty.output(value, environment));
+            let replaced = conversions.iter().filter(|(ty, value)| is_replaced(*ty, value));
+            let forms = replaced.map(|(ty, value)| ty.output(value, environment));
             // The form of a timestamp with an offset also serves as one without, and as a date.
             let Some(form) = forms.max_by_key(String::len) else { continue };
             for (ty, value) in conversions {
@@ -57,6 +80,38 @@ impl Literals {
             copied = *end;
         }
         Ok(frozen + &text[copied..])
+    }
+}
+
+/// Returns the environment of no session: the default time zone, and a time long ago.
+pub fn neutral_environment(names: Arc<dyn Names>) -> Environment {
+    Environment { zone: Zone::default(), transaction_start: 0, names }
+}
+
+/// Fails if a string in a view has its value only in this session. An earlier version stored such
+/// strings without their author's time zone and time, so nobody can tell what they meant.
+pub fn check_frozen(view: &str, string: &str, ty: Type, own: &Environment) -> Result<()> {
+    if is_time(ty)
+        && ty.parse(string, own)? != ty.parse(string, &neutral_environment(own.names.clone()))?
+    {
+        let error = error!(
+            PREREQUISITE,
+            "view \"{view}\" was stored without the time zone and the time in which to read {}",
+            quote_literal(string)
+        );
+        return Err(error.with_hint(
+            "Set the intended time zone, and run CREATE OR REPLACE VIEW with the text in pg_views.",
+        ));
+    }
+    Ok(())
+}
+
+fn is_name_of(oid: u32, ty: Type, value: &Value) -> bool {
+    let wanted = Value::from(oid);
+    match (ty, value) {
+        (Type::Regclass, _) => *value == wanted,
+        (Type::Array(Type::Regclass), Value::Array(elements)) => elements.contains(&wanted),
+        _ => false,
     }
 }
 

@@ -16,7 +16,7 @@ mod window;
 use std::sync::Arc;
 
 pub use change::{Action, Change, Conflict, IndexRule, Rules};
-pub use literals::Literals;
+pub use literals::{Literals, neutral_environment};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
 
@@ -102,12 +102,14 @@ pub struct Binder<'a> {
     pub takes_locks: bool,
     /// Whether the choice of an index can depend on the literals of the statement.
     pub needs_literals: bool,
-    /// The strings of the view that is being created.
+    /// The strings of the text that is being stored or changed.
     pub literals: Option<Literals>,
     pub has_system_table: bool,
     /// The queries of each WITH RECURSIVE that is being bound.
     recursive_names: Vec<String>,
     levels: Vec<Level>,
+    /// The name of the view that is being bound.
+    view: Option<String>,
     /// Within a view, the number of columns that each table had when it was created.
     widths: Vec<(u32, usize)>,
     depth: usize,
@@ -134,6 +136,7 @@ impl<'a> Binder<'a> {
             recursive_names: Vec::new(),
             deepest: 0,
             levels: vec![Level { clause: Some("this clause"), ..Level::default() }],
+            view: None,
             widths: Vec::new(),
             depth: 0,
             parts: 0,

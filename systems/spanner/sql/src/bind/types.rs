@@ -5,6 +5,7 @@ use spanner_values::{
     error, fail,
 };
 
+use super::literals::check_frozen;
 use super::{Binder, Typed};
 use crate::catalog::Column;
 
@@ -24,6 +25,9 @@ impl Binder<'_> {
                 self.reads_catalog |=
                     base == Type::Regclass && value.text().parse::<u32>().is_err();
                 let parsed = to.parse(value.text(), self.environment)?;
+                if let Some(view) = &self.view {
+                    check_frozen(view, value.text(), to, self.environment)?;
+                }
                 if let Some(literals) = &mut self.literals {
                     literals.note_conversion(&value, to, &parsed);
                 }

@@ -44,7 +44,16 @@ impl Context {
             }
         }
         for alteration in ordered {
+            let before = self.catalog();
             self.alter(oids, alteration).await?;
+            match alteration {
+                Alteration::Rename(_) => self.rename_references(&before, oids.1)?,
+                Alteration::DropColumn { cascades, .. }
+                | Alteration::DropConstraint { cascades, .. } => {
+                    self.drop_references(&before, *cascades).await?
+                }
+                _ => {}
+            }
         }
         Ok(())
     }
@@ -56,6 +65,7 @@ impl Context {
                 self.is_free(&plain(name), false)?;
                 if own == oid {
                     self.refuse_views(table, "renaming")?;
+                    self.lock_table(oid).await?;
                 }
                 let rename = |it: &mut Table| {
                     *it.indexes
@@ -286,6 +296,7 @@ impl Context {
         cascades: bool,
     ) -> Result<()> {
         self.refuse_views(table, "dropping a column of")?;
+        self.lock_table(table.oid).await?;
         let (oid, rules) = (table.oid, self.rules(table)?);
         let reads = |expr: &Expr| expr.columns().contains(&position);
         self.drop_foreign_keys(
@@ -309,6 +320,7 @@ impl Context {
         catalog
             .sequences()
             .filter(|it| it.owner == Some((oid, position)))
-            .try_for_each(|it| self.drop_sequence(it, cascades))
+            .for_each(|it| self.drop_sequence(it));
+        Ok(())
     }
 }

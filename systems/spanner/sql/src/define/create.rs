@@ -189,8 +189,14 @@ impl Context {
             Ok((Relation::View(old), oid)) if replaces => {
                 if !columns.starts_with(&old.columns) || uses.iter().any(|it| it.0 == oid) {
                     fail!(TABLE_DEFINITION, "a view must keep its columns, and cannot use itself");
-                } else if catalog.views().any(|view| view.uses.iter().any(|it| it.0 == oid)) {
-                    return Err(Error::unsupported("replacing a view that another view uses"));
+                }
+                // A view lists the relations that it uses at any depth, and may select `*`.
+                let is_alike = columns == old.columns
+                    && uses.len() == old.uses.len()
+                    && uses.iter().all(|new| old.uses.iter().any(|it| it.0 == new.0));
+                if !is_alike && catalog.views().any(|view| view.uses.iter().any(|it| it.0 == oid)) {
+                    let change = "changing the columns or tables of a view that another view uses";
+                    return Err(Error::unsupported(change));
                 }
                 self.fence_under(old)?;
                 oid

@@ -1,7 +1,7 @@
 //! DROP and TRUNCATE, and the objects that depend on what they remove.
 
 use spanner_syntax::ast::{Name, ObjectKind};
-use spanner_values::{Result, code, error, fail, quote_literal, quote_name};
+use spanner_values::{Result, code, error, fail};
 
 use crate::catalog::{ForeignKey, Index, Relation, Sequence, Table, index_prefix};
 use crate::run::Context;
@@ -49,13 +49,15 @@ impl Context {
             self.drop_index(table.oid, index, cascades).await?;
         }
         for table in catalog.tables().filter(|it| is_dropped(it.oid)) {
+            self.lock_table(table.oid).await?;
             self.transaction.buffer.clear(&table.oid.to_be_bytes());
             self.edit().remove(table.oid);
         }
-        let mut sequences = catalog
+        let sequences = catalog
             .sequences()
             .filter(|it| is_dropped(it.oid) || it.owner.is_some_and(|it| is_dropped(it.0)));
-        sequences.try_for_each(|it| self.drop_sequence(it, cascades))
+        sequences.for_each(|it| self.drop_sequence(it));
+        Ok(())
     }
 
     pub(super) async fn drop_index(
@@ -98,26 +100,9 @@ impl Context {
         Ok(())
     }
 
-    pub(super) fn drop_sequence(&mut self, sequence: &Sequence, cascades: bool) -> Result<()> {
-        let reference = format!("{}::regclass", quote_literal(&quote_name(&sequence.name)));
-        for table in self.catalog().tables() {
-            for (position, column) in table
-                .live_columns()
-                .filter(|it| it.1.default.as_ref().is_some_and(|it| it.contains(&reference)))
-            {
-                let dependent =
-                    format!("default value for column {} of table {}", column.name, table.name);
-                self.cascade(
-                    cascades && column.identity.is_none(),
-                    &format!("sequence {}", sequence.name),
-                    dependent,
-                )?;
-                self.edit_table(table.oid, |it| it.columns[position].default = None)?;
-            }
-        }
+    pub(super) fn drop_sequence(&mut self, sequence: &Sequence) {
         self.transaction.buffer.clear(&sequence.oid.to_be_bytes());
         self.edit().remove(sequence.oid);
-        Ok(())
     }
 
     pub(super) async fn truncate(
@@ -150,7 +135,10 @@ impl Context {
             );
             oids.push(child.oid);
         }
-        oids.iter().for_each(|oid| self.transaction.buffer.clear(&oid.to_be_bytes()));
+        for oid in &oids {
+            self.lock_table(*oid).await?;
+            self.transaction.buffer.clear(&oid.to_be_bytes());
+        }
         for relation in catalog.relations.values().filter(|_| restarts) {
             if let Relation::Sequence(sequence) = relation
                 && sequence.owner.is_some_and(|it| oids.contains(&it.0))
@@ -161,7 +149,12 @@ impl Context {
         Ok(())
     }
 
-    fn cascade(&mut self, cascades: bool, object: &str, dependent: String) -> Result<()> {
+    pub(super) fn cascade(
+        &mut self,
+        cascades: bool,
+        object: &str,
+        dependent: String,
+    ) -> Result<()> {
         if !cascades {
             let error = error!(
                 DEPENDENT_OBJECTS,

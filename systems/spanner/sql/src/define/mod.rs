@@ -4,18 +4,19 @@ mod alter;
 mod constraint;
 mod create;
 mod drop;
+mod references;
 
 use std::sync::Arc;
 
 use spanner_keys::{Lock, Request};
 use spanner_syntax::ast::{self, Definition, Name, Statement};
 use spanner_values::stored::{decode_row, encode_key};
-use spanner_values::{Deparser, Expr, Result, Value, code, fail};
+use spanner_values::{Deparser, Expr, Result, Type, Value, code, fail};
 
 use crate::bind::{Binder, Rules};
 use crate::catalog::{Catalog, FIRST_OID, Relation, Table, index_prefix};
 use crate::run::{Context, Frame, Operator, RowChange};
-use crate::store::{Cursor, Entry, PAGE_ROWS, prefix_span, refusal_error};
+use crate::store::{Cursor, Entry, PAGE_ROWS, encode_filter, prefix_span, refusal_error};
 
 impl Context {
     /// Runs a statement that has no plan, and returns its command tag.
@@ -83,7 +84,9 @@ impl Context {
                 }
             }
             Definition::Drop { kind, names, is_optional, cascades } => {
-                self.drop_all(*kind, names, *is_optional, *cascades).await?
+                let before = self.catalog();
+                self.drop_all(*kind, names, *is_optional, *cascades).await?;
+                self.drop_references(&before, *cascades).await?
             }
             Definition::Truncate { names, restarts, cascades } => {
                 self.truncate(names, *restarts, *cascades).await?
@@ -213,6 +216,21 @@ impl Context {
         let text = Deparser { environment: &self.environment, columns: &table.quoted_columns() }
             .text(expr);
         spanner_syntax::parse_expression(&text).map(|_| text)
+    }
+
+    /// Keeps other writers from a table, because the commit would discard what they write after
+    /// this statement has returned. A single statement needs only the locks of its commit.
+    async fn lock_table(&mut self, table: u32) -> Result<()> {
+        if self.is_single {
+            return Ok(());
+        }
+        let never = Expr::Constant(false.into(), Type::Bool);
+        let no_rows = encode_filter(&[never], 0, &|_| Some(false.into()));
+        let mut cursor = [Cursor::scan(prefix_span(&index_prefix(table, 0)), false, no_rows)];
+        while !cursor[0].is_done() {
+            self.transaction.fetch(&mut cursor, PAGE_ROWS, Lock::Exclusive).await?;
+        }
+        Ok(())
     }
 
     /// Locks a table, and returns its keys and encoded rows.

@@ -21,6 +21,7 @@ use spanner_values::{
 };
 pub use write::{RowChange, duplicate_error};
 
+use crate::catalog::Catalog;
 use crate::plan::{Subquery, SubqueryKind};
 use crate::settings::Settings;
 use crate::store::{Budget, PAGE_ROWS, Transaction};
@@ -35,6 +36,8 @@ pub struct Context {
     pub environment: Environment,
     pub statement_start: i64,
     pub is_read_only: bool,
+    /// Whether the statement is a whole transaction.
+    pub is_single: bool,
     pub sequences: Sequences,
     pub notices: Vec<(&'static str, Report)>,
     pub frame: Frame,
@@ -46,6 +49,8 @@ pub struct Context {
 pub struct Frame {
     pub parameters: Vec<Value>,
     pub budget: Budget,
+    /// The catalog that its system tables show.
+    pub listed: Option<Arc<Catalog>>,
     subqueries: Arc<[Subquery]>,
     slots: Vec<Value>,
     known: Vec<Option<Value>>,
@@ -65,6 +70,7 @@ impl Frame {
         Frame {
             parameters,
             budget: database.budget(database.limits.statement_bytes),
+            listed: None,
             slots: vec![Value::Null; slots],
             known: vec![None; subqueries.len()],
             subqueries,
@@ -75,6 +81,26 @@ impl Frame {
 }
 
 impl Context {
+    pub fn new(transaction: Transaction, settings: &Settings) -> Context {
+        Context {
+            environment: Environment {
+                zone: settings.zone().clone(),
+                transaction_start: 0,
+                names: transaction.snapshot.catalog.clone(),
+            },
+            frame: Frame::new(&transaction.database, Arc::default(), 0, Vec::new()),
+            transaction,
+            settings: settings.clone(),
+            lasting: settings.clone(),
+            statement_start: 0,
+            is_read_only: false,
+            is_single: false,
+            sequences: Sequences::default(),
+            notices: Vec::new(),
+            work: 0,
+        }
+    }
+
     /// Evaluates expressions over a row, and performs their effects.
     pub async fn evaluate(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
         let mut values = Vec::with_capacity(exprs.len());
@@ -123,6 +149,17 @@ impl Context {
         self.settings.set(name, value)?;
         self.environment.zone = self.settings.zone().clone();
         if is_local { Ok(()) } else { self.lasting.set(name, value) }
+    }
+
+    /// Returns the current settings, and those that stay after a commit.
+    pub fn save_settings(&self) -> [Settings; 2] {
+        [self.settings.clone(), self.lasting.clone()]
+    }
+
+    pub fn restore_settings(&mut self, [settings, lasting]: &[Settings; 2]) {
+        self.settings = settings.clone();
+        self.lasting = lasting.clone();
+        self.environment.zone = settings.zone().clone();
     }
 
     pub fn show(&self, name: &str) -> Result<String> {

@@ -145,8 +145,9 @@ impl Operator {
                 self.is_done = self.count + want >= rows.len();
             }
             Plan::System(table) => {
-                self.output =
-                    table.rows(&context.transaction.snapshot.catalog, &context.settings).into();
+                let listed = &mut context.frame.listed;
+                let catalog = listed.get_or_insert_with(|| context.transaction.listed_catalog());
+                self.output = table.rows(catalog, &context.settings).into();
                 self.is_done = true;
             }
             Plan::Shared(slot, _) | Plan::Working(slot) => {

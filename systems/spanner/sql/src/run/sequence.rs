@@ -7,6 +7,7 @@
 //!   that uses the sequence's own table saves that call, because a restart fences the table.
 
 use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use spanner_keys::Lock;
@@ -27,6 +28,15 @@ pub struct Sequences {
     reserved: HashMap<u32, VecDeque<i64>>,
     /// The version of the catalog under which they were reserved. Every restart changes it.
     version: u64,
+    pub returned: Arc<Returned>,
+    /// Whether the statement has set a sequence for all sessions. A retry would take back the
+    /// values that others have got since.
+    pub has_set: bool,
+}
+
+/// The results of `currval` and `lastval`.
+#[derive(Clone, Default)]
+pub struct Returned {
     current: HashMap<u32, i64>,
     /// The sequence of the last `nextval`.
     last: Option<u32>,
@@ -94,7 +104,7 @@ impl Context {
     pub(super) async fn sequence_call(&mut self, name: &str, arguments: &[Value]) -> Result<i64> {
         let undefined = || error!(PREREQUISITE, "{name} is not yet defined in this session");
         let relations = &self.transaction.snapshot.catalog.relations;
-        let last = self.sequences.last.filter(|it| relations.contains_key(it));
+        let last = self.sequences.returned.last.filter(|it| relations.contains_key(it));
         let oid = arguments.first().map(|it| it.int() as u32).or(last).ok_or_else(undefined)?;
         let Some(Relation::Sequence(sequence)) =
             self.transaction.snapshot.catalog.relations.get(&oid).cloned()
@@ -103,7 +113,7 @@ impl Context {
         };
         let value = match (name, arguments) {
             ("currval" | "lastval", _) => {
-                return self.sequences.current.get(&oid).copied().ok_or_else(undefined);
+                return self.sequences.returned.current.get(&oid).copied().ok_or_else(undefined);
             }
             _ if self.is_read_only => {
                 fail!(READ_ONLY, "cannot execute {name}() in a read-only transaction")
@@ -118,7 +128,10 @@ impl Context {
                 }
                 let is_called = rest.iter().all(Value::is_true);
                 self.step(&sequence, Some((*value, is_called))).await?;
-                self.sequences.current.extend(is_called.then_some((oid, *value)));
+                self.sequences.has_set |= self.buffered_state(oid).is_none();
+                if is_called {
+                    Arc::make_mut(&mut self.sequences.returned).current.insert(oid, *value);
+                }
                 return Ok(*value);
             }
             _ => loop {
@@ -129,8 +142,9 @@ impl Context {
                 }
             },
         };
-        self.sequences.current.insert(oid, value);
-        self.sequences.last = Some(oid);
+        let returned = Arc::make_mut(&mut self.sequences.returned);
+        returned.current.insert(oid, value);
+        returned.last = Some(oid);
         Ok(value)
     }
 

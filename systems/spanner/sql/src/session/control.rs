@@ -86,6 +86,7 @@ impl Session {
         }
         (context.settings, context.lasting) = (self.committed.clone(), self.committed.clone());
         self.block = Block::Closed;
+        self.catalog_queries.clear();
         self.savepoints.clear();
         self.portals.clear();
     }
@@ -126,6 +127,7 @@ impl Session {
         // The catalog of that time is read when the first name is not found.
         (self.context.transaction.mode, self.context.transaction.snapshot) =
             (Mode::At(time), Snapshot::default());
+        self.context.transaction.listing = None;
         self.context.is_read_only = true;
     }
 
@@ -229,7 +231,7 @@ impl Session {
                     .base
                     .as_ref()
                     .map(|_| context.transaction.snapshot.catalog.clone()),
-                settings: [context.settings.clone(), context.lasting.clone()],
+                settings: context.save_settings(),
                 is_read_only: context.is_read_only,
                 portals: self.portals.keys().cloned().collect(),
             });
@@ -250,8 +252,7 @@ impl Session {
             context.transaction.snapshot.catalog = catalog;
             context.sequences.forget_all();
         }
-        [context.settings, context.lasting] = settings.clone();
-        context.environment.zone = context.settings.zone().clone();
+        context.restore_settings(settings);
         self.portals.retain(|name, _| portals.contains(name));
         self.block = Block::Explicit;
         Ok("ROLLBACK")

@@ -278,7 +278,11 @@ impl Session {
             transaction.has_locks,
             transaction.mode,
         );
-        let had_listed = transaction.has_listed;
+        let had_listed = transaction.listing.is_some();
+        let settings = self.context.save_settings();
+        let returned = self.context.sequences.returned.clone();
+        self.context.sequences.has_set = false;
+        self.context.is_single = is_single;
         for attempt in 1.. {
             let error = match self.attempt(statement, portal, output, is_single).await {
                 Err(error) if !output.has_sent && attempt < MAX_ATTEMPTS => error,
@@ -290,14 +294,21 @@ impl Session {
             transaction.buffer.roll_back(mark);
             transaction.used.truncate(used);
             transaction.mode = mode;
-            transaction.has_listed = had_listed;
-            if error.code == code::SERIALIZATION && !had_locks {
+            if !had_listed {
+                transaction.listing = None;
+            }
+            let is_held_back = transaction.outdated_listing().is_some_and(|it| it.is_fixed);
+            if self.context.sequences.has_set {
+                return Err(error);
+            } else if error.code == code::SERIALIZATION && !had_locks && !is_held_back {
                 transaction.restart();
                 transaction.catch_up()?;
                 transaction.pause(Duration::from_millis(attempt / 4)).await?;
             } else if !self.has_newer_catalog(&error).await? {
                 return Err(error);
             }
+            self.context.restore_settings(&settings);
+            self.context.sequences.returned = returned.clone();
         }
         fail!(INTERNAL, "a statement has too many attempts")
     }
@@ -333,8 +344,11 @@ impl Session {
             matches!(&compiled.work, Work::Change(it) if matches!(it.action, Action::Insert(..)));
         if compiled.reads_catalog || (has_no_catalog && !compiled.relations.is_empty()) {
             transaction.refresh(Timestamp::default()).await?;
-        } else if compiled.relations.len() > 1 || (is_insert && !is_single) {
-            // A join may skip a table, and an INSERT may read nothing.
+        } else if compiled.relations.len() > 1
+            || (is_insert && !is_single)
+            || transaction.listing.is_some()
+        {
+            // A join may skip a table, an INSERT may read nothing, and system tables have no fence.
             transaction.revalidate().await?;
         }
         if Arc::ptr_eq(&compiled.catalog, &transaction.snapshot.catalog) {
@@ -351,10 +365,11 @@ impl Session {
         is_single: bool,
     ) -> Result<Option<String>> {
         let compiled = self.current_plan(portal, is_single).await?;
-        let (context, parameters) = {
-            let values = portal.arguments.values(&compiled, &self.context.environment)?;
-            (&mut self.context, values)
-        };
+        if self.context.transaction.listing.is_some() {
+            Box::pin(self.renew_listing()).await?;
+        }
+        let parameters = portal.arguments.values(&compiled, &self.context.environment)?;
+        let context = &mut self.context;
         if compiled.takes_locks
             && (context.is_read_only || context.transaction.mode != Mode::Locking)
         {
@@ -369,13 +384,8 @@ impl Session {
         {
             context.transaction.mode = Mode::Strong;
         }
-        if compiled.has_system_table && compiled.reads_catalog {
-            context.transaction.list_catalog().await?;
-        }
-        compiled.relations.iter().for_each(|it| context.transaction.note_use(it));
-        context.frame =
-            Frame::new(&self.database, compiled.subqueries.clone(), compiled.slots, parameters);
-        let reads = context.transaction.reads;
+        self.begin_frame(&compiled, parameters).await?;
+        let reads = self.context.transaction.reads;
         output.describe(&compiled);
         let running = self.start(statement, &compiled, output, is_single).await?;
         let is_query = matches!(compiled.work, Work::Query(_) | Work::CopyOut(..));
@@ -404,6 +414,21 @@ impl Session {
         let tag = self.stream(portal, output).await;
         self.context.transaction.signal = signal;
         tag
+    }
+
+    /// Notes what a plan uses, and sets up the state in which it runs.
+    async fn begin_frame(&mut self, compiled: &Compiled, parameters: Vec<Value>) -> Result<()> {
+        let mut frame =
+            Frame::new(&self.database, compiled.subqueries.clone(), compiled.slots, parameters);
+        if compiled.has_system_table && compiled.reads_catalog {
+            frame.listed = Some(self.list_catalog(compiled, &frame.parameters).await?);
+        }
+        for relation in &compiled.relations {
+            self.context.transaction.check_listed(relation.oid())?;
+            self.context.transaction.note_use(relation);
+        }
+        self.context.frame = frame;
+        Ok(())
     }
 
     async fn start(

@@ -4,6 +4,7 @@ mod compile;
 mod control;
 mod copy_in;
 mod execute;
+mod listing;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,11 +16,12 @@ pub use compile::Prepared;
 use compile::{Compiled, Described, MAX_SHARED_TEXT};
 use control::{Block, Savepoint, aborted};
 use execute::{Arguments, Output, PACKET_BYTES, Portal};
+use listing::CatalogQuery;
 use spanner_keys::Timestamp;
-use spanner_values::{Environment, Error, Result, Type, Value, error, fail};
+use spanner_values::{Error, Result, Type, Value, error, fail};
 
 use crate::database::lock;
-use crate::run::{Context, Frame};
+use crate::run::Context;
 use crate::settings::Settings;
 use crate::store::{Budget, Signal, Transaction};
 use crate::{Client, Column, Database, Message, Status};
@@ -43,6 +45,8 @@ pub struct Session {
     savepoints: Vec<Savepoint>,
     statements: HashMap<String, Described>,
     portals: HashMap<String, Portal>,
+    /// The queries of system tables that the transaction has run.
+    catalog_queries: Vec<CatalogQuery>,
     /// The settings that the client knows.
     reported: Option<Settings>,
     /// The past time that the session reads.
@@ -66,24 +70,8 @@ impl Canceller {
 
 impl Session {
     pub(crate) fn new(database: &Database, parameters: &[(String, String)]) -> Result<Session> {
-        let (settings, transaction) =
-            (Settings::new(parameters)?, Transaction::new(database, &Arc::default()));
-        let context = Context {
-            environment: Environment {
-                zone: settings.zone().clone(),
-                transaction_start: 0,
-                names: transaction.snapshot.catalog.clone(),
-            },
-            transaction,
-            settings: settings.clone(),
-            lasting: settings.clone(),
-            statement_start: 0,
-            is_read_only: false,
-            sequences: Default::default(),
-            notices: Vec::new(),
-            frame: Frame::new(database, Arc::default(), 0, Vec::new()),
-            work: 0,
-        };
+        let settings = Settings::new(parameters)?;
+        let context = Context::new(Transaction::new(database, &Arc::default()), &settings);
         Ok(Session {
             database: database.clone(),
             context,
@@ -92,6 +80,7 @@ impl Session {
             savepoints: Vec::new(),
             statements: HashMap::new(),
             portals: HashMap::new(),
+            catalog_queries: Vec::new(),
             reported: None,
             read_timestamp: None,
             commit_timestamp: None,

@@ -3,6 +3,7 @@
 mod buffer;
 mod cursor;
 mod filter;
+mod listing;
 mod memory;
 mod transaction;
 

@@ -15,6 +15,7 @@ use spanner_keys::{Lock, Page, Read, Refusal, Request, Response, Scan, Timestamp
 use spanner_values::{Error, Result, error, fail};
 
 use super::buffer::Buffer;
+use super::listing::{Listing, PageComparison};
 use super::{PAGE_ROWS, prefix_span};
 use crate::catalog::{self, Catalog, HEADER_KEY, Header, Relation};
 use crate::database::{CATALOG_WAIT, lock};
@@ -68,8 +69,8 @@ pub struct Transaction {
     /// The committed catalog, once the transaction has locked it in order to change it.
     pub base: Option<Arc<Catalog>>,
     pub used: Vec<Relation>,
-    /// Whether it has read a system table, and so has used the whole catalog.
-    pub has_listed: bool,
+    /// What its system tables show, once it has read one without a timestamp.
+    pub listing: Option<Listing>,
     pub restarts: Vec<Restart>,
     /// The sequences that it has locked against a restart.
     pub guarded: Vec<u32>,
@@ -92,7 +93,7 @@ impl Transaction {
             snapshot: database.snapshot(),
             base: None,
             used: Vec::new(),
-            has_listed: false,
+            listing: None,
             restarts: Vec::new(),
             guarded: Vec::new(),
             buffer: Buffer::new(database.budget(database.limits.transaction_bytes)),
@@ -136,16 +137,52 @@ impl Transaction {
         if is_current { self.catch_up() } else { self.refresh(Timestamp::default()).await }
     }
 
-    /// Makes the catalog that was just read a part of the one state that the transaction sees.
+    /// Returns the latest catalog that the transaction knows, without its own changes.
+    pub fn committed_catalog(&self) -> &Arc<Catalog> {
+        self.base.as_ref().unwrap_or(&self.snapshot.catalog)
+    }
+
+    /// Makes that catalog a part of the one state that the transaction sees.
     pub async fn list_catalog(&mut self) -> Result<()> {
-        let is_first = !std::mem::replace(&mut self.has_listed, true);
+        let catalog = self.committed_catalog().clone();
+        let time = self.snapshot.known;
+        self.listing = None;
         match self.mode {
-            Mode::Strong => self.mode = Mode::At(self.snapshot.known),
-            // A call without reads confirms the locks.
-            Mode::Locking if is_first && self.has_locks => {
-                self.read(Vec::new(), Lock::Shared).await?;
+            Mode::Strong => self.mode = Mode::At(time),
+            Mode::At(_) => {}
+            Mode::Locking => {
+                self.listing = Some(Listing { catalog, time, is_fixed: false });
+                if self.has_locks {
+                    // A call without reads confirms the locks.
+                    let view = View::Locked(self.id, Lock::Shared);
+                    self.call_read(view, time, Vec::new()).await?.map_err(refusal_error)?;
+                }
             }
-            Mode::Locking | Mode::At(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the listing if another transaction has changed the catalog since.
+    pub fn outdated_listing(&self) -> Option<&Listing> {
+        self.listing.as_ref().filter(|it| it.catalog.header != self.committed_catalog().header)
+    }
+
+    /// Returns the catalog that the system tables show.
+    pub fn listed_catalog(&self) -> Arc<Catalog> {
+        let own = &self.snapshot.catalog;
+        match (self.outdated_listing(), &self.base) {
+            (None, _) => own.clone(),
+            (Some(listing), None) => listing.catalog.clone(),
+            (Some(listing), Some(base)) => listing.with_changes(base, own).into(),
+        }
+    }
+
+    /// Fails if the system tables show another definition of a relation.
+    pub fn check_listed(&self, oid: u32) -> Result<()> {
+        if let Some(listing) = self.outdated_listing()
+            && listing.catalog.relations.get(&oid) != self.committed_catalog().relations.get(&oid)
+        {
+            return Err(listing_conflict());
         }
         Ok(())
     }
@@ -199,9 +236,8 @@ impl Transaction {
                         self.mode = Mode::At(time);
                     }
                     self.reads += 1;
-                    if self.has_listed && self.snapshot.known < at.unwrap_or(Timestamp(u64::MAX)) {
-                        // No lock has kept the catalog as the transaction has seen it.
-                        self.refresh(Timestamp::default()).await?;
+                    if self.listing.is_some() {
+                        Box::pin(self.check_pages(PageComparison::new(reads, &pages))).await?;
                     }
                     return Ok(pages);
                 }
@@ -280,6 +316,24 @@ impl Transaction {
             Poll::Ready(Err(error!(CANCELED, "canceling statement due to {reason}")))
         })
         .await
+    }
+
+    /// Fails unless some pages are of the same state as the system tables.
+    async fn check_pages(&mut self, mut comparison: PageComparison<'_>) -> Result<()> {
+        self.refresh(Timestamp::default()).await?;
+        let Some(time) = self.outdated_listing().map(|it| it.time) else { return Ok(()) };
+        while !comparison.is_done() {
+            let read = self.call_read(View::At(time), time, comparison.next_reads());
+            let is_same = match read.await? {
+                Ok((_, pages)) => comparison.accept(pages),
+                Err(Refusal::TooOld(_)) => false,
+                Err(refusal) => return Err(refusal_error(refusal)),
+            };
+            if !is_same {
+                return Err(listing_conflict());
+            }
+        }
+        Ok(())
     }
 
     /// Makes the call that commits. It may wait for locks, so a cancelled statement aborts it. The
@@ -396,6 +450,7 @@ impl Transaction {
     fn adopt(&mut self, fresh: Snapshot) -> Result<()> {
         if Arc::ptr_eq(&fresh.catalog, &self.snapshot.catalog) {
             self.snapshot.known = self.snapshot.known.max(fresh.known);
+            self.extend_listing();
             return Ok(());
         }
         let is_changed = |it: &&Relation| fresh.catalog.relations.get(&it.oid()) != Some(it);
@@ -403,12 +458,25 @@ impl Transaction {
             let reason = format!("the definition of \"{}\" has changed", changed.identity().0);
             return Err(refusal_error(Refusal::Aborted(reason)));
         }
-        if self.has_listed && fresh.catalog.relations != self.snapshot.catalog.relations {
-            let reason = "the system tables that it has read have changed";
-            return Err(refusal_error(Refusal::Aborted(reason.into())));
+        if let Some(listing) = &mut self.listing
+            && listing.catalog.relations == fresh.catalog.relations
+        {
+            listing.catalog = fresh.catalog.clone();
         }
         self.snapshot = fresh;
+        self.extend_listing();
         Ok(())
+    }
+
+    /// Moves a listing that is still current to the latest time at which that is known.
+    fn extend_listing(&mut self) {
+        let is_locked = self.snapshot.known == Timestamp(u64::MAX);
+        if let Some(listing) = &mut self.listing
+            && listing.catalog.header == self.snapshot.catalog.header
+            && !is_locked
+        {
+            listing.time = self.snapshot.known;
+        }
     }
 
     /// Returns the changed definitions, and a fence over each changed table or sequence.
@@ -465,6 +533,11 @@ pub fn refusal_error(refusal: Refusal) -> Error {
                 .with_hint("Check whether the transaction has committed before you repeat it.")
         }
     }
+}
+
+fn listing_conflict() -> Error {
+    let reason = "this table has changed, and so have the system tables that it has read";
+    refusal_error(Refusal::Aborted(reason.into()))
 }
 
 /// Returns the result of the task that ends first, and drops the other.

@@ -14,6 +14,8 @@ pub struct TestMap {
     pub inner: MemoryMap,
     pub calls: AtomicUsize,
     nodes: AtomicUsize,
+    /// The number of commits that succeed before `refusal` applies.
+    pub spared: AtomicUsize,
     /// The answer to the next commit.
     pub refusal: Mutex<Option<Refusal>>,
 }
@@ -21,7 +23,9 @@ pub struct TestMap {
 impl Map for TestMap {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
         self.calls.fetch_add(1, SeqCst);
-        match self.refusal.lock().unwrap().take_if(|_| matches!(request, Request::Commit { .. })) {
+        let is_refused = matches!(request, Request::Commit { .. })
+            && self.spared.fetch_update(SeqCst, SeqCst, |it| it.checked_sub(1)).is_err();
+        match self.refusal.lock().unwrap().take_if(|_| is_refused) {
             Some(refusal) => Box::pin(async { Err(refusal) }),
             None => self.inner.call(request),
         }

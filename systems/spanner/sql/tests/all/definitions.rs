@@ -44,20 +44,6 @@ fn a_statement_sees_the_definitions_that_no_fence_tells_it_of() {
 }
 
 #[test]
-fn system_tables_and_rows_are_of_one_state() {
-    let tables = "select count(*) from pg_class where relname = 'new'";
-    for second in [tables, "select count(*) from log"] {
-        for (begin, expected) in [("begin read only", "0"), ("begin", "ERROR:  40001")] {
-            let (_, mut a, mut b) = two_nodes();
-            run(&mut b, begin);
-            assert_eq!(run(&mut b, tables), "0");
-            run(&mut a, "create table new (); insert into log values (1)");
-            assert_eq!(run(&mut b, second), expected, "{begin}; {second}");
-        }
-    }
-}
-
-#[test]
 fn the_literals_of_a_view_are_read_once() {
     let (_, mut a, mut b) = two_nodes();
     run(&mut a, "set timezone = 'Asia/Tokyo'; create table sale (at timestamptz, day date)");
@@ -94,4 +80,49 @@ fn the_literals_of_tables_and_prepared_statements_are_read_once() {
     );
     assert_eq!(run(&mut a, "insert into sale default values"), "ERROR:  23505");
     assert_eq!(run(&mut a, "execute p"), "1");
+}
+
+#[test]
+fn a_regclass_literal_follows_its_relation_through_a_rename() {
+    let (_, mut a, mut b) = two_nodes();
+    run(
+        &mut a,
+        "create view x as select 'T'::regclass a, '{log,t_pkey}'::regclass[] b, 't' c,
+             't'::text::regclass d;
+         create table o (r oid default 't'::regclass check (r = 'public.t'::regclass));
+         alter table t rename to \"it's\"; alter index t_pkey rename to i; create table t ()",
+    );
+    assert_eq!(run(&mut b, "select * from x"), "\"it's\"|{log,i}|t|t");
+    run(&mut a, "alter table \"it's\" rename to u");
+    assert_eq!(run(&mut b, "insert into o default values returning r::regclass"), "u\nINSERT 0 1");
+}
+
+#[test]
+fn a_regclass_literal_depends_on_its_relation() {
+    for (name, drop) in [
+        ("n", "drop table n"),
+        ("n_pkey", "alter table n drop constraint n_pkey"),
+        ("n_id_seq", "alter table n drop id"),
+        ("n_id_seq", "drop table n"),
+    ] {
+        for (dependent, query, after) in [
+            (
+                "create view x as select NAME; create view y as select 'x'::regclass",
+                "select * from y",
+                "ERROR:  42P01",
+            ),
+            (
+                "create table o (r oid default NAME check (r is not null and r = NAME))",
+                "insert into o default values returning r",
+                "NULL\nINSERT 0 1",
+            ),
+        ] {
+            let (_, mut a, mut b) = two_nodes();
+            run(&mut a, "create table n (id serial primary key)");
+            run(&mut a, &dependent.replace("NAME", &format!("'{name}'::regclass")));
+            assert_eq!(run(&mut b, drop), "ERROR:  2BP01", "{drop}: {dependent}");
+            run(&mut b, &format!("{drop} cascade"));
+            assert_eq!(run(&mut a, query), after, "{drop}: {dependent}");
+        }
+    }
 }

@@ -3,5 +3,6 @@
 mod answers;
 mod client;
 mod definitions;
+mod listings;
 mod sequences;
 mod transactions;

@@ -1,5 +1,7 @@
 //! No value of a sequence is used twice.
 
+use std::sync::atomic::Ordering::SeqCst;
+
 use spanner_keys::Refusal;
 
 use crate::client::run;
@@ -57,4 +59,28 @@ fn a_setval_that_may_have_committed_is_not_repeated() {
     run(&mut a, "create sequence s");
     *map.refusal.lock().unwrap() = Some(Refusal::Unknown("no answer".into()));
     assert_eq!(run(&mut a, "select setval('s', 5)"), "ERROR:  40003");
+}
+
+/// Runs an update whose first attempt takes one step of a sequence, and then aborts.
+fn update_with_conflict(value: &str) -> String {
+    let (map, mut a, _) = two_nodes();
+    run(&mut a, "create sequence s; select nextval('s'); set app.n = '1'");
+    map.spared.store(1, SeqCst);
+    *map.refusal.lock().unwrap() = Some(Refusal::Aborted("wounded".into()));
+    run(&mut a, &format!("update t set v = {value} where k = 1 returning v"))
+}
+
+#[test]
+fn a_statement_that_has_set_a_sequence_is_not_retried() {
+    assert_eq!(update_with_conflict("setval('s', 5)"), "ERROR:  40001");
+}
+
+#[test]
+fn a_retry_sees_the_session_as_it_was_before_the_statement() {
+    let values = [
+        "currval('s') + 0 * nextval('s')",
+        "lastval() + 0 * nextval('s')",
+        "current_setting('app.n')::int + 0 * set_config('app.n', nextval('s')::text, false)::int",
+    ];
+    assert_eq!(values.map(update_with_conflict), ["1\nUPDATE 1"; 3]);
 }

@@ -1,0 +1,50 @@
+//! Transactions that read system tables while others change the schema.
+
+use crate::client::run;
+use crate::transactions::two_nodes;
+
+const TABLES: &str = "select string_agg(table_name::text, ' ' order by table_name)
+    from information_schema.tables where table_schema = 'public'";
+
+#[test]
+fn system_tables_and_rows_are_of_one_state() {
+    for (change, query, old) in [
+        ("insert into log values (1)", "select count(*) from log", "0"),
+        ("delete from t where k = 300", "select max(k) from t", "300"),
+        ("update t set v = 0 where k = 250", "select min(v) from t", "1"),
+        ("alter table t add w int", "select * from t where k = 1", "1|1"),
+    ] {
+        for (begin, expected) in [("begin read only", old), ("begin", "ERROR:  40001")] {
+            let (_, mut a, mut b) = two_nodes();
+            run(&mut b, begin);
+            assert_eq!(run(&mut b, TABLES), "log t");
+            run(&mut a, &format!("create table new (); {change}"));
+            assert_eq!(run(&mut b, query), expected, "{begin}; {query}");
+        }
+    }
+}
+
+#[test]
+fn a_transaction_keeps_its_system_tables_and_sees_its_own_changes() {
+    let (_, mut a, mut b) = two_nodes();
+    run(&mut b, &format!("begin; {TABLES}"));
+    run(&mut a, "create table new ()");
+    assert_eq!(run(&mut b, "update t set v = 0"), "UPDATE 300");
+    assert_eq!(run(&mut b, "select max(k) from t"), "300");
+    assert_eq!(run(&mut b, TABLES), "log t");
+    run(&mut b, "create table own (); drop table log");
+    assert_eq!(run(&mut b, TABLES), "own t");
+    assert_eq!(run(&mut b, "commit"), "COMMIT");
+    assert_eq!(run(&mut a, TABLES), "new own t");
+}
+
+#[test]
+fn a_change_that_no_query_has_seen_is_no_conflict() {
+    let (_, mut a, mut b) = two_nodes();
+    let columns = "select count(*) from pg_attribute join pg_class c on c.oid = attrelid
+        where relname = 't' and attnum > 0";
+    assert_eq!(run(&mut b, &format!("begin; {columns}")), "BEGIN\n2");
+    run(&mut a, "create table new (v int); insert into log values (1)");
+    assert_eq!(run(&mut b, "select count(*) from log"), "1");
+    assert_eq!(run(&mut b, &format!("{TABLES}; commit")), "log new t\nCOMMIT");
+}
