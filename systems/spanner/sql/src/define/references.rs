@@ -135,7 +135,7 @@ impl Referent<'_> {
         let environment = neutral_environment(self.catalog.clone());
         let mut binder = Binder::new(self.catalog, &environment);
         binder.literals = Some(Literals::default());
-        // An earlier version may have left a name without its relation. That blocks no other change.
+        // An earlier version may have left a name without its relation. That blocks no change.
         _ = bind(&mut binder);
         binder.literals.filter(|it| it.has_name_of(self.oid))
     }
