@@ -33,6 +33,11 @@ impl Session {
         other.writes().for_each(|id| self.note_write(&id));
     }
 
+    /// Returns whether the session has made a write, or read a database that had it.
+    pub fn has_seen(&self, id: &WriteId) -> bool {
+        self.read.contains(id) || self.written.get(&id.replica) >= Some(&id.stamp)
+    }
+
     /// Checks that a database with these writes may serve a read.
     pub(crate) fn check_read(&self, known: &VersionVector) -> Result<(), Refusal> {
         self.check(known, Guarantee::ReadYourWrites, Guarantee::MonotonicReads)

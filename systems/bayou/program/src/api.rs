@@ -70,6 +70,7 @@ pub fn write(folder: &Folder, document: Document, session: &mut SessionText) -> 
         replica.catch_up()?;
         let is_final = replica.state().id.is_primary();
         replica.storage_mut().tentative.try_out(&mut operation, is_final)?;
+        replica.storage().moved_keys().check_write(&operation, session)?;
         let id = replica.update(operation, session)?;
         look_up(replica, &id)
     })
@@ -84,7 +85,12 @@ pub fn read(
 ) -> Result<Table> {
     in_session(folder, session, |replica, session| {
         replica.begin_read(view, session)?;
-        replica.storage_mut().reader(view)?.query(query, parameters)
+        let reader = replica.storage_mut().reader(view)?;
+        let table = reader.query(query, parameters)?;
+        let columns = reader.used_columns();
+        // Reads must work on a full disk. A lost note only makes a later write need a retry.
+        _ = replica.storage().moved_keys().note_read(&columns);
+        Ok(table)
     })
 }
 

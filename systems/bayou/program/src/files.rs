@@ -11,6 +11,7 @@ use crate::error::{Error, Result, invalid};
 use crate::log::{Identity, Log};
 use crate::sql::connection;
 use crate::sql::database::{self, Database};
+use crate::sql::moved_keys::MovedKeys;
 use crate::sql::operation::Operation;
 use crate::sql::reader::Reader;
 
@@ -31,6 +32,8 @@ pub struct Files {
     folder: PathBuf,
     log: Log,
     committed: Database,
+    /// Whether the keys of the published state are stored. Each aborted redo undoes it again.
+    has_noted_undo: bool,
 }
 
 /// Returns a private file that is deleted when it is dropped.
@@ -66,7 +69,10 @@ impl Files {
             }
         }
         let (folder, readers) = (folder.into(), [None, None]);
-        Ok((state, Files { identity, tentative, folder, log, committed, readers }))
+        Ok((
+            state,
+            Files { identity, tentative, folder, log, committed, readers, has_noted_undo: false },
+        ))
     }
 
     pub fn reader(&mut self, view: View) -> Result<&mut Reader> {
@@ -76,10 +82,22 @@ impl Files {
         }
     }
 
+    pub fn moved_keys(&self) -> MovedKeys<'_> {
+        MovedKeys { log: &self.log.connection, tentative: &self.tentative.connection }
+    }
+
     /// Returns numbers that change whenever another process changes a file.
     pub fn versions(&self) -> Result<Vec<i64>> {
         let all = [&self.log.connection, &self.committed.connection, &self.tentative.connection];
         all.into_iter().map(connection::data_version).collect()
+    }
+
+    fn note_undo(&mut self) -> Result<()> {
+        if !self.has_noted_undo {
+            self.moved_keys().note_undo()?;
+            self.has_noted_undo = true;
+        }
+        Ok(())
     }
 
     fn database(&mut self, view: View) -> &mut Database {
@@ -140,15 +158,22 @@ impl Storage for Files {
     }
 
     fn undo(&mut self) -> Result<()> {
+        self.note_undo()?;
         self.tentative.undo(&self.committed.connection)
     }
 
     fn reset(&mut self) -> Result<()> {
+        self.note_undo()?;
         self.tentative.replace(&self.committed.connection)
     }
 
     fn publish(&mut self, view: View) -> Result<()> {
-        self.database(view).publish()
+        self.database(view).publish()?;
+        if view == View::Tentative {
+            self.has_noted_undo = false;
+            self.moved_keys().note_redo()?;
+        }
+        Ok(())
     }
 
     /// Syncs SQLite's own log. A checkpoint would wait for the application's readers.

@@ -11,8 +11,8 @@ use rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY;
 use rusqlite::{Connection, OptionalExtension, Row, Rows, params};
 
 use super::connection::{self, key, own, write_ids};
-use super::intent::{Executed, Intent};
-use super::journal::Keys;
+use super::intent::Intent;
+use super::journal::{Executed, Keys};
 use super::migration::{self, Migration};
 use super::operation::{Alternative, Check, Operation, changes_schema, has_prefix};
 use super::outcome::Outcome;

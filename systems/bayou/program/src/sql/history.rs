@@ -23,6 +23,7 @@ use crate::encoding::{seal, unseal};
 const SCHEMA: &str = "\
 CREATE TABLE bayou_origins (
   name TEXT, first INTEGER, last INTEGER, write TEXT, PRIMARY KEY (name, first)) WITHOUT ROWID;
+CREATE INDEX bayou_origins_write ON bayou_origins (write);
 CREATE TABLE bayou_drops (name TEXT PRIMARY KEY, count INTEGER) WITHOUT ROWID;
 CREATE TABLE bayou_deviations (
   stamp INTEGER, replica TEXT, outcome TEXT, alternative INTEGER, error TEXT, content BLOB,
@@ -37,9 +38,9 @@ const LISTED_DEVIATIONS: &str = "(SELECT *, NULL FROM (
 /// Consecutive rowids that SQLite has chosen for one write.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Origin {
-    write: String,
-    first: i64,
-    last: i64,
+    pub write: String,
+    pub first: i64,
+    pub last: i64,
 }
 
 pub fn exists(connection: &Connection) -> Result<bool> {
@@ -60,6 +61,27 @@ pub fn origin(connection: &Connection, table: &str, rowid: i64) -> Result<Option
         Ok(Origin { write: row.get(0)?, first: row.get(1)?, last: row.get(2)? })
     });
     Ok(found.optional()?.filter(|origin| rowid <= origin.last))
+}
+
+/// Returns the present rowids of a row that had this rowid and origin. It can have several
+/// candidates, or none if its write has inserted another number of rows this time.
+pub fn present_rowids(
+    connection: &Connection,
+    table: &str,
+    rowid: i64,
+    former: &Origin,
+) -> Result<Vec<i64>> {
+    let query = "SELECT first + ? FROM bayou_origins
+        WHERE write = ? AND +name = ? AND last - first = ?";
+    let values = (rowid - former.first, &former.write, table, former.last - former.first);
+    let mut rowids = Vec::new();
+    for rowid in own(connection, query)?.query_map(values, |row| row.get(0))? {
+        let rowid = rowid?;
+        if origin(connection, table, rowid)?.is_some_and(|it| it.write == former.write) {
+            rowids.push(rowid);
+        }
+    }
+    Ok(rowids)
 }
 
 pub fn add_origin(

@@ -9,11 +9,12 @@ use rusqlite::{Connection, Result};
 
 use super::connection::own;
 use super::history;
-use super::intent::{Executed, Premise};
-use super::journal::{Changes, Key, rowid_of};
+use super::intent::Premise;
+use super::journal::{Changes, Executed, Key, rowid_of};
 use super::mentions::Mentions;
 use super::migration::{self, Migration};
 use super::operation::{Operation, changes_schema};
+use super::reach::Reach;
 use super::table::{Table, quote};
 use super::tentative::TentativeIndex;
 use super::value::Value;
@@ -72,6 +73,7 @@ pub fn premises(
     for table in executed.tables.values() {
         let changes = executed.journal.tables.get(&table.name).unwrap_or(&unchanged);
         it.find_named_rows(table, changes)?;
+        it.find_reached_rows(table)?;
         // A write with a check says itself which rows it needs.
         if checks.is_empty() {
             it.find_updated_rows(table, changes)?;
@@ -107,23 +109,24 @@ impl<'a> Inference<'a> {
         let changed = || changes.changed.iter().filter_map(|key| rowid_of(key));
         for column in table.rowid_names() {
             let mut rowids = compared(&statements, column);
-            let has_range =
-                |it: &&Mentions| it.comparisons.get(column).is_some_and(|it| it.is_range);
-            let is_range = statements.iter().any(has_range);
+            let mut comparisons = statements.iter().filter_map(|it| it.comparisons.get(column));
+            let is_computed = comparisons.any(|it| it.is_computed && !it.is_range);
             let indirect = integers(&statements, |it| {
                 uses_view(it) || (it.is_indirect && it.names.contains(column))
             });
-            rowids.extend(changed().filter(|rowid| is_range || indirect.contains(rowid)));
+            rowids.extend(changed().filter(|rowid| is_computed || indirect.contains(rowid)));
             named.push((table, rowids));
         }
         named.push((table, &changes.overwritten & &integers(&statements, |_| true)));
         for Link { column, parent } in self.links(table)? {
             let mut rowids = compared(&statements, &column);
             // A statement that selects the parent's key gets the right one on every replica.
-            let given = integers(&statements, |it| {
+            let mut given = integers(&statements, |it| {
                 let has_key = parent.rowid_names().any(|name| it.names.contains(name));
                 !(has_key && it.names.contains("select") && it.names.contains(&parent.name))
             });
+            let inserted = statements.iter().filter_map(|it| it.inserted(&column, &table.columns));
+            given.extend(inserted.flatten().filter_map(|it| it.trim().parse::<i64>().ok()));
             // An upsert or a row value sets the column of an old row without a comparison.
             let is_assigned = statements.iter().any(|it| {
                 it.names.contains(&column) && (it.is_indirect || it.names.contains("excluded"))
@@ -134,13 +137,44 @@ impl<'a> Inference<'a> {
             }
             for key in rows {
                 let values = self.read(table, slice::from_ref(&column), key)?;
-                let rowid = values.and_then(|it| it[0].to_string().parse::<i64>().ok());
+                let rowid = values.and_then(|it| it[0].to_rowid());
                 rowids.extend(rowid.filter(|rowid| given.contains(rowid)));
             }
             named.push((parent, rowids));
         }
         for (table, rowids) in named {
             rowids.into_iter().try_for_each(|rowid| self.add_row(table, rowid))?;
+        }
+        Ok(())
+    }
+
+    /// Adds the tentative rows that the write has reached by its changes of this table. Committed
+    /// rows keep their rowids.
+    fn find_reached_rows(&mut self, table: &'a Table) -> Result<()> {
+        let Executed { connection, journal, .. } = self.executed;
+        if !journal.tables.contains_key(&table.name) {
+            return Ok(());
+        }
+        let mut ways = vec![(table, Reach::Change)];
+        for Link { column, parent } in self.links(table)? {
+            ways.push((parent, Reach::Reference { child: table.name.clone(), column }));
+        }
+        for (target, reach) in ways {
+            let Some(inserters) = self.tentative.inserters.get(&target.name) else { continue };
+            let mut rows = BTreeMap::new();
+            for rowid in reach.rowids(self.executed, &target.name)?.unwrap_or_default() {
+                let is_new = journal.chosen_with(&target.name, rowid).is_some();
+                if (reach == Reach::Change || !is_new)
+                    && inserters.contains_key(&[Value::Integer(rowid)][..])
+                    && let Some(origin) = history::origin(connection, &target.name, rowid)?
+                {
+                    rows.insert(rowid, origin);
+                }
+            }
+            if !rows.is_empty() {
+                let table = target.name.clone();
+                self.premises.insert(Premise::FollowsRows { table, reach, rows });
+            }
         }
         Ok(())
     }
@@ -236,7 +270,10 @@ impl<'a> Inference<'a> {
         }
         let mut given = BTreeSet::new();
         for statement in self.statements.iter().filter(|it| it.names.contains(&table.name)) {
-            for (column, comparison) in statement.comparisons.iter().filter(|it| !it.1.is_range) {
+            for (column, comparison) in &statement.comparisons {
+                if comparison.is_range || comparison.is_computed {
+                    continue;
+                }
                 given.extend(comparison.constants.iter().map(|it| (column, it.clone())));
             }
         }

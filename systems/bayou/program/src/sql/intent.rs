@@ -11,12 +11,12 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::history::{self, Origin};
-use super::journal::{Journal, Key};
+use super::journal::{Executed, Key};
 use super::migration;
 use super::operation::{INTENT, Operation};
 use super::outcome::Outcome;
+use super::reach::Reach;
 use super::sandbox::{Stop, classify};
-use super::table::Tables;
 use super::value::Value;
 use crate::encoding::{seal, unseal};
 use crate::error::{Error, invalid};
@@ -48,14 +48,8 @@ pub enum Premise {
     SameOutcome(WriteId, Option<Outcome>),
     /// A table that the write fills by position has the same columns, perhaps renamed.
     SameOrder { table: String, columns: Vec<String>, drops: i64 },
-}
-
-/// A database just after the statements of a write.
-#[derive(Clone, Copy)]
-pub struct Executed<'a> {
-    pub connection: &'a Connection,
-    pub tables: &'a Tables,
-    pub journal: &'a Journal,
+    /// The write still reaches these tentative rows if they get other rowids.
+    FollowsRows { table: String, reach: Reach, rows: BTreeMap<i64, Origin> },
 }
 
 impl Intent {
@@ -114,6 +108,7 @@ impl Premise {
                 Some(table) => table.look_up(connection, columns, columns, key)?.is_some(),
                 None => false,
             },
+            Premise::FollowsRows { table, reach, rows } => reach.follows(executed, table, rows)?,
             Premise::HasRun(write) => {
                 !history::deviation(connection, write)?.is_some_and(|it| it.is_failure())
             }
@@ -129,6 +124,9 @@ impl Premise {
         match self {
             Premise::SameRow { table, rowid, .. } | Premise::NewRow { table, rowid, .. } => {
                 format!("the key {rowid} of {table:.60} no longer names the row that was meant")
+            }
+            Premise::FollowsRows { table, .. } => {
+                format!("it misses a row of {table:.60} that was meant, whose key has changed")
             }
             Premise::RowExists { table, .. } => {
                 format!("the row of {table:.60} that it updates no longer exists")

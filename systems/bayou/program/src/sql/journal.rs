@@ -8,6 +8,7 @@ use rusqlite::Connection;
 use rusqlite::functions::{Context, FunctionFlags};
 
 use super::sandbox::lock;
+use super::table::Tables;
 use super::value::Value;
 
 /// The functions that triggers call with the name of a table and the key of a row: before an
@@ -50,6 +51,14 @@ pub struct Changes {
     pub overwritten: BTreeSet<i64>,
     /// The rowid that the last insertion has given.
     given: Option<i64>,
+}
+
+/// A database just after the statements of a write.
+#[derive(Clone, Copy)]
+pub struct Executed<'a> {
+    pub connection: &'a Connection,
+    pub tables: &'a Tables,
+    pub journal: &'a Journal,
 }
 
 impl Journal {

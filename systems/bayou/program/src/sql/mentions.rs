@@ -16,7 +16,11 @@ const FILLERS: [&str; 9] =
     ["DISTINCT", "FROM", "LIKE", "GLOB", "UNION", "ALL", "coalesce", "ifnull", "abs"];
 
 /// The tokens with which a comparison also finds other values than its constants.
-const RANGE: [&str; 6] = ["<", ">", "BETWEEN", "+", "-", "*"];
+const RANGE: [&str; 3] = ["<", ">", "BETWEEN"];
+const ARITHMETIC: [&str; 3] = ["+", "-", "*"];
+
+/// The tokens before a list of keys in JSON.
+const JSON_LIST: [&str; 3] = ["value", "FROM", "json_each"];
 
 /// Literals and the values of parameters, as text, because SQLite takes `'7'` for the key 7.
 pub type Constants = BTreeSet<String>;
@@ -33,12 +37,17 @@ pub struct Mentions {
     pub is_indirect: bool,
     /// The table of an insertion that names no columns.
     pub filled_by_position: Option<String>,
+    /// The columns that an insertion names.
+    listed_columns: Vec<String>,
+    /// The constants that an insertion gives as whole values, by their position in a row.
+    inserted: BTreeMap<usize, Constants>,
 }
 
 #[derive(Default)]
 pub struct Comparison {
     pub constants: Constants,
     pub is_range: bool,
+    pub is_computed: bool,
 }
 
 impl Mentions {
@@ -48,11 +57,7 @@ impl Mentions {
         for (at, token) in tokens.iter().enumerate() {
             let after = &tokens[at + 1..];
             if let Some(constant) = constant(token, parameters) {
-                if constant.starts_with(['[', '{']) {
-                    let numbers = constant.split(|it: char| !it.is_ascii_digit());
-                    found.constants.extend(numbers.map(String::from));
-                }
-                found.constants.insert(constant);
+                add_constant(&mut found.constants, constant);
             } else if token.kind != Kind::Symbol && !token.is_any(&EQUALITY) {
                 found.names.insert(token.name());
                 found.compare(token, after.iter(), parameters);
@@ -68,9 +73,40 @@ impl Mentions {
                 || (token.is(")") && is_before(&["=", "IN"]));
             if token.is("INTO") {
                 found.filled_by_position = table_without_columns(after);
+                found.note_insertion(after, parameters);
             }
         }
         found
+    }
+
+    /// Returns the constants that an insertion gives for a column of a table with these columns.
+    pub fn inserted(&self, column: &str, all: &[String]) -> Option<&Constants> {
+        let columns = if self.listed_columns.is_empty() { all } else { &self.listed_columns };
+        self.inserted.get(&columns.iter().position(|it| it == column)?)
+    }
+
+    /// Notes the columns and the constant values in the tokens after `INTO`.
+    fn note_insertion(&mut self, tokens: &[Token<'_>], parameters: &Parameters) {
+        let Some(start) = tokens.iter().position(|it| it.is_any(&["VALUES", "SELECT"])) else {
+            return;
+        };
+        let listed = tokens[..start].iter().skip_while(|it| !it.is("("));
+        self.listed_columns.extend(listed.filter(|it| it.kind != Kind::Symbol).map(Token::name));
+        let row_depth = i32::from(tokens[start].is("VALUES"));
+        let mut depth = 0;
+        let mut position = 0;
+        for (before, token) in tokens[start..].iter().zip(&tokens[start + 1..]) {
+            depth += i32::from(token.is("(")) - i32::from(token.is(")"));
+            if depth == 0 && token.is_any(&["FROM", "WHERE", "ON"]) {
+                break;
+            } else if depth < row_depth {
+                position = 0;
+            } else if depth == row_depth && token.is(",") {
+                position += 1;
+            } else if depth == row_depth && before.is_any(&["(", ",", "SELECT"]) {
+                self.inserted.entry(position).or_default().extend(constant(token, parameters));
+            }
+        }
     }
 
     /// Notes the constants that the tokens on one side of a column compare it with.
@@ -87,11 +123,22 @@ impl Mentions {
         }
         let mut found = Comparison::default();
         let mut depth = 0;
+        let mut awaits_upper_bound = false;
         while let Some(token) = side.next() {
+            awaits_upper_bound |= token.is("BETWEEN");
             let selects_constant = token.is("SELECT")
-                && side.peek().is_some_and(|it| constant(it, parameters).is_some());
+                && side
+                    .peek()
+                    .is_some_and(|it| it.is("value") || constant(it, parameters).is_some());
             match constant(token, parameters) {
-                Some(constant) => _ = found.constants.insert(constant),
+                Some(constant) => add_constant(&mut found.constants, constant),
+                None if token.is("AND") && awaits_upper_bound => awaits_upper_bound = false,
+                // A negative bound is no key that SQLite has chosen.
+                None if token.is("-") && found.is_range => {
+                    side.next_if(|it| it.kind == Kind::Word);
+                }
+                None if token.is_any(&ARITHMETIC) => found.is_computed = true,
+                None if token.is_any(&JSON_LIST) && depth > 0 => {}
                 None if token.is("(") => depth += 1,
                 None if token.is(")") && depth > 0 => depth -= 1,
                 None if token.is_any(&RANGE) => found.is_range = true,
@@ -104,6 +151,7 @@ impl Mentions {
             let comparison = self.comparisons.entry(column.name()).or_default();
             comparison.constants.extend(found.constants);
             comparison.is_range |= found.is_range;
+            comparison.is_computed |= found.is_computed;
         }
     }
 }
@@ -116,6 +164,14 @@ pub fn maximised_columns(sql: &str) -> Vec<String> {
     let tokens = lexer::tokens(sql);
     let calls = tokens.windows(4).filter(|it| it[0].is("max") && it[1].is("(") && it[3].is(")"));
     calls.map(|call| call[2].name()).collect()
+}
+
+/// Adds a constant, and the numbers in it if it is JSON.
+fn add_constant(constants: &mut Constants, constant: String) {
+    if constant.starts_with(['[', '{']) {
+        constants.extend(constant.split(|it: char| !it.is_ascii_digit()).map(String::from));
+    }
+    constants.insert(constant);
 }
 
 fn constant(token: &Token<'_>, parameters: &Parameters) -> Option<String> {

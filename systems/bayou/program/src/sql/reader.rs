@@ -1,14 +1,16 @@
 //! Runs the queries of applications. They may call any function, because no other replica repeats
 //! them.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use rusqlite::limits::Limit;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
 use super::connection;
+use super::sandbox::lock;
 use super::value::{Parameters, Value};
 use super::watchdog::Watchdog;
 use crate::error::{Error, Result, invalid};
@@ -35,24 +37,42 @@ pub struct Table {
     pub rows: Vec<Vec<Value>>,
 }
 
-pub struct Reader(Connection);
+/// The names of columns by table, in lower case.
+pub type Columns = BTreeMap<String, BTreeSet<String>>;
+
+pub struct Reader {
+    connection: Connection,
+    used: Arc<Mutex<Columns>>,
+}
 
 impl Reader {
     pub fn open(file: &Path) -> Result<Reader> {
         let mut connection = connection::open_existing(file, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
         connection.set_limit(Limit::SQLITE_LIMIT_LENGTH, MAX_RESULT_BYTES as i32)?;
-        connection.authorizer(Some(|context: AuthContext<'_>| match context.action {
+        let used = Arc::new(Mutex::new(Columns::new()));
+        let noted = used.clone();
+        connection.authorizer(Some(move |context: AuthContext<'_>| match context.action {
             AuthAction::Function { function_name: "load_extension" | "fts3_tokenizer" } => {
                 Authorization::Deny
             }
             AuthAction::Select | AuthAction::Recursive => Authorization::Allow,
-            AuthAction::Read { .. } | AuthAction::Function { .. } => Authorization::Allow,
+            AuthAction::Read { table_name, column_name } => {
+                let table = table_name.to_ascii_lowercase();
+                lock(&noted).entry(table).or_default().insert(column_name.to_ascii_lowercase());
+                Authorization::Allow
+            }
+            AuthAction::Function { .. } => Authorization::Allow,
             AuthAction::Pragma { pragma_name: "table_info" | "table_list", .. } => {
                 Authorization::Allow
             }
             _ => Authorization::Deny,
         }))?;
-        Ok(Reader(connection))
+        Ok(Reader { connection, used })
+    }
+
+    /// Returns the columns that the last query has used.
+    pub fn used_columns(&self) -> Columns {
+        lock(&self.used).clone()
     }
 
     pub fn query(&mut self, sql: &str, parameters: &Parameters) -> Result<Table> {
@@ -72,14 +92,15 @@ impl Reader {
             let steps = ticks.next().is_none().then(|| format!("{}000 steps", limits.ticks));
             steps.or_else(|| watchdog.exceeded()).map(|limit| noted.set(limit)).is_some()
         };
-        self.0.progress_handler(1_000, Some(is_over))?;
+        lock(&self.used).clear();
+        self.connection.progress_handler(1_000, Some(is_over))?;
         let explain = |error| match exceeded.get() {
             Some(limit) => invalid(format!(
                 "the query takes more than {limit}: add an index, or use an SQLite client"
             )),
             None => explain(error),
         };
-        let mut statement = self.0.prepare(sql).map_err(explain)?;
+        let mut statement = self.connection.prepare(sql).map_err(explain)?;
         if !statement.readonly() || statement.column_count() == 0 {
             return Err(invalid("a read is one SELECT: change the database with a write"));
         }

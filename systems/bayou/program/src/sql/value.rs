@@ -75,6 +75,16 @@ impl Value {
         }
     }
 
+    /// Returns the rowid that SQLite finds with this value: 7 for 7, 7.0 and `'7'`.
+    pub fn to_rowid(&self) -> Option<i64> {
+        match self {
+            Value::Integer(rowid) => Some(*rowid),
+            Value::Real(bits) => f64::from_bits(*bits).to_string().parse().ok(),
+            Value::Text(bytes) => str::from_utf8(bytes).ok()?.trim().parse().ok(),
+            Value::Null | Value::Blob(_) => None,
+        }
+    }
+
     /// Returns about how many bytes this takes in memory.
     pub fn size(&self) -> usize {
         match self {

@@ -52,7 +52,7 @@ fn a_key_that_has_gone_to_another_row_fails_every_write_that_names_it() {
         DRAFT,
         "UPDATE notes SET done = 2 WHERE id = 1",
         "UPDATE notes SET done = 3 WHERE '1' = notes.rowid",
-        "UPDATE notes SET done = 4 WHERE id BETWEEN 0 AND 7",
+        "UPDATE notes SET done = 4 WHERE id BETWEEN 0 AND 1",
         "UPDATE notes SET done = 5 WHERE id IN (SELECT value FROM json_each('[1]'))",
         "UPDATE notes SET done = 7 WHERE id IS NOT DISTINCT FROM 1",
         "UPDATE notes SET done = 7 WHERE id LIKE '1'",
@@ -89,6 +89,66 @@ fn writes_that_name_no_moved_key_apply() {
     let it = meet(&schema, &[CONTRACT, count], &offline);
     let all = "SELECT notes.*, about, n, url FROM notes, comments, counts, links";
     expect(&it, all, "1:contract:0:2:3:new 2:draft:1:2:3:new", 0);
+}
+
+#[test]
+fn a_write_fails_if_it_misses_its_row_however_it_computes_the_key() {
+    let schema = format!(
+        "{NOTES}; CREATE TABLE orders (what); CREATE TRIGGER obey AFTER INSERT ON orders BEGIN
+            UPDATE notes SET done = 9 WHERE id = new.what; END"
+    );
+    let offline = [
+        DRAFT,
+        "INSERT INTO comments VALUES (1, (SELECT count(id) FROM notes))",
+        "INSERT INTO comments VALUES (length('x'), 'mine')",
+        "INSERT INTO orders VALUES (1)",
+        "UPDATE notes SET done = 2 WHERE 'n' || id = 'n1'",
+        "UPDATE notes SET done = 3 WHERE id < 2",
+        "DELETE FROM notes WHERE id NOT IN (SELECT value FROM json_each('[1]'))",
+        "UPDATE notes SET done = 4 WHERE id = (SELECT min(id) FROM notes)",
+    ];
+    let all = "SELECT *, (SELECT count(*) FROM comments) FROM notes";
+    let it = meet(&schema, &[CONTRACT], &offline);
+    expect(&it, all, "1:contract:0:0 2:draft:0:0", offline.len() - 1);
+}
+
+#[test]
+fn conditions_and_lookups_apply_after_a_clash_of_rowids() {
+    let schema = format!(
+        "{NOTES}; CREATE TABLE tags (id INTEGER PRIMARY KEY, name UNIQUE);
+         CREATE TABLE uses (tag REFERENCES tags, n)"
+    );
+    let tag = "INSERT OR IGNORE INTO tags (name) VALUES ('x')";
+    let offline = [
+        &format!("{DRAFT}; {tag}"),
+        "UPDATE notes SET done = 1 WHERE id>0",
+        "UPDATE notes SET done = done + 1 WHERE id > -1 AND id BETWEEN 0 AND 7",
+        "INSERT INTO uses (n, tag) VALUES (1, (SELECT id FROM tags WHERE name = 'x'))",
+    ];
+    let it = meet(&schema, &[&format!("{CONTRACT}; {tag}")], &offline);
+    expect(&it, "SELECT * FROM notes, uses", "1:contract:2:1:1 2:draft:2:1:1", 0);
+}
+
+#[test]
+fn a_key_from_before_a_synchronisation_is_refused() {
+    let it = Workspace::with_writes(&[NOTES]);
+    it.ok("p", &["write", CONTRACT]);
+    for _ in 0..3 {
+        it.ok("a", &["write", DRAFT, "--session=mine"]);
+    }
+    let said = it.carry("p", "a");
+    let comment = "INSERT INTO comments VALUES (2, (SELECT count(id) FROM notes))";
+    it.ok("a", &["read", "SELECT * FROM comments"]);
+    it.refuses("a", &["write", comment], "read the key again");
+    assert!(said.contains("keys of notes have changed"), "{said}");
+    // A client that reads the file itself can only show that by a retry.
+    it.ok("a", &["write", comment]);
+    it.ok("a", &["read", "SELECT * FROM notes"]);
+    it.ok("a", &["write", "DELETE FROM notes WHERE id = 3"]);
+    let delete = ["write", "DELETE FROM notes WHERE id = 1", "--session=mine"];
+    it.refuses("a", &delete, "read the key again");
+    assert_eq!(it.rows("a", &["SELECT id FROM notes", "--session=mine"]), "1 2 4");
+    it.ok("a", &delete);
 }
 
 #[test]

@@ -43,11 +43,14 @@ fn writes_of_format_1_keep_their_effects_and_their_failures_are_shown() {
 
 #[test]
 fn a_backup_of_format_2_is_read() {
-    // It has the same writes after a snapshot, and further ones with each kind of premise.
+    // It has the same writes after a snapshot, and further ones with premises.
     let it = Workspace::empty();
     let status = it.ok("p", &["restore", &source("program/tests/samples/v2.transfer")]);
     assert!(status.contains("failed     7:"), "{status}");
     assert_eq!(it.rows("p", &[NOTES_AND_POSTS]), "contract:1 draft:1");
+    // An update and a reference miss a row that has moved.
+    it.ok("q", &["restore", &source("program/tests/samples/v2-moves.transfer")]);
+    assert_eq!(it.rows("q", &[NOTES_AND_POSTS]), "contract:0 draft:0");
 }
 
 #[test]
