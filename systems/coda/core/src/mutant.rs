@@ -35,5 +35,9 @@ named! {
         RemovesUnseen,
         /// A client shows the changes of others before it has their hoarded files.
         ShowsBeforeDownload,
+        /// A save counts as based on a version that has arrived after programs read the file.
+        ForgetsReaders,
+        /// A client gives up a hoarded file if its new version does not fit into the cache.
+        DropsHoarded,
     }
 }

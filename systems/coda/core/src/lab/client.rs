@@ -1,6 +1,6 @@
 //! A client: the served cache manager on a simulated disk, and the programs that use it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use files::{Files, Image, MemoryFiles};
 use model::Random;
@@ -34,6 +34,8 @@ pub struct Client {
     held: Option<(Id, bool)>,
     /// Whether a hoarded file has not fit into the cache.
     has_forgone: bool,
+    /// The checksum that programs have last read under each name.
+    last_read: BTreeMap<Link, u32>,
 }
 
 impl Client {
@@ -49,6 +51,7 @@ impl Client {
             calls: 0,
             held,
             has_forgone: false,
+            last_read: BTreeMap::new(),
         }
     }
 
@@ -101,7 +104,7 @@ impl Client {
                 Step::Compare(_, pairs) => Some(Message::Compare(call, pairs[0])),
                 Step::Wait if venus.holds_pull() => {
                     let Some((id, blob)) = venus.awaited().next() else {
-                        venus.resume_pull()?;
+                        resume_pull(venus)?;
                         continue;
                     };
                     Some(Message::Download(id, blob))
@@ -137,10 +140,14 @@ impl Client {
                     Err(error @ Error::Disk(_)) => Err(error),
                     _ if !is_awaited => return None,
                     Ok(()) => Ok(()),
-                    Err(_) => {
-                        venus.forgo(blob);
+                    Err(_) if venus.forgo(blob) => {
                         self.has_forgone = true;
                         Ok(())
+                    }
+                    // The user hoards less, as the error asks.
+                    Err(_) => {
+                        venus.repeat_pull();
+                        venus.set_hoard(BTreeSet::new())
                     }
                 }
             }
@@ -210,6 +217,7 @@ impl Client {
 
     fn change_names(&mut self, request: &Request) -> Result<(), Error> {
         let before = self.venus()?.names().clone();
+        let mut unread = None;
         let held = self.held.and_then(|(id, _)| self.venus.as_ref()?.attributes(id));
         match request {
             Request::Mkdir(path) => {
@@ -230,7 +238,9 @@ impl Client {
             }
             Request::Move(from, to) => {
                 let (from, to) = (self.link(from)?, self.link(to)?);
+                unread = self.find_unread(&to);
                 self.venus()?.rename(&from, &to, Replacement::Replace, 0)?;
+                self.last_read.remove(&to);
             }
             Request::Link(from, to) => {
                 let (id, to) = (self.find(from)?, self.link(to)?);
@@ -262,7 +272,7 @@ impl Client {
                 Some(held) if held.id == old.id && is_removed => held,
                 _ => &old,
             };
-            if links < old.links.len() {
+            if links < old.links.len() && !(is_removed && unread == Some(old.id)) {
                 self.ledger.replaced.insert(seen.contents.checksum);
             }
             if self.held.is_some_and(|(id, _)| id == old.id && links == 0) {
@@ -270,6 +280,17 @@ impl Client {
             }
         }
         Ok(())
+    }
+
+    /// Returns the closed file with a name, if another client has written it since the last read.
+    fn find_unread(&self, link: &Link) -> Option<Id> {
+        let venus = self.venus.as_ref()?;
+        let file = venus.names().get(venus.names().lookup(link)?)?;
+        let blob = file.contents.blob()?;
+        let is_unread = blob.checksum != *self.last_read.get(link)?
+            && blob.id.client() != venus.identity()?.client
+            && self.held.is_none_or(|(id, _)| id != file.id);
+        is_unread.then_some(file.id)
     }
 
     /// Appends a number through a handle, and closes that. A late write has no store after it.
@@ -296,7 +317,11 @@ impl Client {
         let (id, venus) = (self.find(path)?, self.venus()?);
         venus.open(id, OpenMode::Read, 0)?;
         let (bytes, object) = (venus.read(id, 0, usize::MAX)?, venus.attributes(id));
+        venus.note_reader(id, 0);
         venus.close(id, OpenMode::Read)?;
+        for link in object.iter().flat_map(|it| &it.links) {
+            self.last_read.insert(link.clone(), crc32c::crc32c(&bytes));
+        }
         match object.is_some_and(|it| it.contents.checksum == crc32c::crc32c(&bytes)) {
             true => Ok(format!("{path} has {}", bytes.escape_ascii())),
             false => Err(Error::Disk(format!("{path} has bytes that nobody has written"))),
@@ -348,6 +373,7 @@ impl Client {
     fn start_on(&mut self, files: MemoryFiles) {
         (self.starts, self.calls, self.held) = (self.starts + 1, 0, None);
         self.ledger.unsynced.clear();
+        self.last_read.clear();
         self.venus = Venus::recover(files, self.settings).inspect_err(|it| _ = self.fail(it)).ok();
     }
 
@@ -377,6 +403,20 @@ fn download(venus: &mut Venus<MemoryFiles>, id: Id, blob: Blob, bytes: &[u8]) ->
     let mut download = venus.begin_download(id, blob)?;
     let added = download.add(venus.files_mut(), bytes);
     venus.end_download(download).and(added)
+}
+
+/// Resumes a pull, and checks that the cached files of the hoard stay cached.
+fn resume_pull(venus: &mut Venus<MemoryFiles>) -> Result<(), Error> {
+    let hoarded = |venus: &Venus<MemoryFiles>, is_cached| {
+        let all = venus.names().blobs_below(venus.hoard()).into_iter();
+        BTreeSet::from_iter(all.filter(|it| venus.is_cached(&it.1) == is_cached).map(|it| it.0))
+    };
+    let cached = hoarded(venus, true);
+    venus.resume_pull()?;
+    if !cached.is_disjoint(&hoarded(venus, false)) {
+        return Err(Error::Disk("a hoarded file has left the cache".into()));
+    }
+    Ok(())
 }
 
 /// Passes a reply on, and checks that a complete hoard stays so if the cache has room.

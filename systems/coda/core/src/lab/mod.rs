@@ -143,7 +143,7 @@ impl Exhibit for Node {
             |paths: &[&str]| paths[random.below(paths.len() as u64) as usize].to_string();
         let [file, other, folder, target] = [&FILES[..], &FILES, &FOLDERS, &FOLDERS].map(&mut pick);
         let number = count + 1;
-        let request = match random.below(50) {
+        let request = match random.below(58) {
             0..=7 => Request::Write(file, number),
             8..=10 => Request::Append(file, number),
             11..=12 => Request::Read(file),
@@ -167,6 +167,9 @@ impl Exhibit for Node {
             40 => Request::Hoard(folder),
             41..=42 => Request::Open("f".into()),
             43..=46 => Request::RemoveOutdated,
+            47..=49 => Request::Read("f".into()),
+            50..=52 => Request::Move(file, "f".into()),
+            53..=54 => Request::Hoard("f".into()),
             _ => Request::PowerCut {
                 syncs: random.below(8).saturating_sub(2) as u32,
                 seed: random.below(1000),

@@ -158,6 +158,7 @@ impl<F: Files> Venus<F> {
                 self.cache.remove(blob);
             }
         }
-        if self.cache.bytes + bytes <= limit || bytes == 0 { Ok(()) } else { Err(Error::NoSpace) }
+        let fits = self.cache.bytes + bytes <= limit.saturating_add(self.arrivals.replaced_bytes);
+        if fits || bytes == 0 { Ok(()) } else { Err(Error::NoSpace) }
     }
 }

@@ -9,6 +9,7 @@ use files::Files;
 use super::cache::{self, Cache, Prefix};
 use super::hoard::Arrivals;
 use super::journal::{self, Journal};
+use super::readers::Readers;
 use super::reintegration::Progress;
 use super::state::{Record, State};
 use super::{Error, Settings, Venus};
@@ -92,6 +93,7 @@ impl<F: Files> Venus<F> {
             open,
             rewritten,
             last_seen: BTreeMap::new(),
+            readers: Readers::default(),
             progress,
             arrivals: Arrivals::default(),
             failure,

@@ -10,6 +10,7 @@ use files::Files;
 
 use super::state::{Objects, Record};
 use super::{Error, Venus};
+use crate::mutant::Mutant;
 use crate::namespace::Namespace;
 use crate::object::{Blob, Object};
 use crate::version::Id;
@@ -23,7 +24,12 @@ pub struct Arrivals {
     /// The blobs, each with its file. The cache keeps them.
     pub wanted: BTreeMap<Blob, Id>,
     /// Those that cannot be had.
-    pub forgone: BTreeSet<Blob>,
+    forgone: BTreeSet<Blob>,
+    /// Those that take the place of a cached file of the hoard.
+    required: BTreeSet<Blob>,
+    /// The bytes of the hoarded versions that the changes replace. The cache may exceed its limit
+    /// by these, so a hoard that fits before and after a pull also fits during it.
+    pub replaced_bytes: u64,
 }
 
 impl<F: Files> Venus<F> {
@@ -53,33 +59,45 @@ impl<F: Files> Venus<F> {
     }
 
     /// Lets pulls go on without a blob that does not fit into the cache, or that GFS has lost.
-    pub fn forgo(&mut self, blob: Blob) {
+    /// Returns false if programs would lose a hoarded file. The pull then goes on waiting.
+    #[must_use]
+    pub fn forgo(&mut self, blob: Blob) -> bool {
+        if self.arrivals.required.contains(&blob) && !self.has(Mutant::DropsHoarded) {
+            return false;
+        }
         self.arrivals.forgone.insert(blob);
+        true
     }
 
     /// Keeps the blobs that these changes bring into the hoard, in place of those of the last call.
     pub(super) fn expect_arrivals(&mut self, changed: &Objects) {
-        let wanted = self.find_arrivals(changed);
-        self.arrivals.forgone.retain(|blob| wanted.contains_key(blob));
-        for blob in core::mem::replace(&mut self.arrivals.wanted, wanted).into_keys() {
+        let arrivals = self.find_arrivals(changed);
+        let former = core::mem::replace(&mut self.arrivals, arrivals);
+        for blob in former.forgone {
+            if self.arrivals.wanted.contains_key(&blob) {
+                _ = self.forgo(blob);
+            }
+        }
+        for blob in former.wanted.into_keys() {
             self.release(blob.id);
         }
     }
 
-    fn find_arrivals(&self, changed: &Objects) -> BTreeMap<Blob, Id> {
+    fn find_arrivals(&self, changed: &Objects) -> Arrivals {
         if self.hoard().is_empty() {
-            return BTreeMap::new();
+            return Arrivals::default();
         }
         let old = self.names();
         let mut new = old.clone();
         new.update(changed.iter().map(|(id, object)| (*id, object.as_ref())));
         let moves_tree =
             |it: &Object| it.is_folder() && old.get(it.id).is_some_and(|was| was.links != it.links);
-        let mut blobs = if changed.values().flatten().any(moves_tree) {
+        let has_moved_tree = changed.values().flatten().any(moves_tree);
+        let new_tops = new.resolve_all(self.hoard());
+        let mut blobs = if has_moved_tree {
             new.blobs_below(self.hoard())
         } else {
-            let tops = new.resolve_all(self.hoard());
-            let hoarded = changed.values().flatten().filter(|it| new.is_within(it.id, &tops));
+            let hoarded = changed.values().flatten().filter(|it| new.is_within(it.id, &new_tops));
             hoarded.filter_map(|it| Some((it.id, it.contents.blob()?))).collect()
         };
         let tops = old.resolve_all(self.hoard());
@@ -87,7 +105,37 @@ impl<F: Files> Venus<F> {
             old.get(*id).and_then(|it| it.contents.blob()) != Some(*blob)
                 || !old.is_within(*id, &tops)
         });
-        blobs.into_iter().map(|(id, blob)| (blob, id)).collect()
+        let hoarded_blob = |id: Id| {
+            let blob = old.get(id)?.contents.blob()?;
+            (self.is_cached(&blob) && old.is_within(id, &tops)).then_some(blob)
+        };
+        // A shell empties a file, and closes it once, before the program writes it.
+        let is_emptied = |id: Id| {
+            let contents = old.get(id).map(|it| it.contents).unwrap_or_default();
+            contents.size == 0 && contents.version.latest().is_some() && old.is_within(id, &tops)
+        };
+        let mut arrivals = Arrivals::default();
+        for (id, blob) in blobs {
+            arrivals.wanted.insert(blob, id);
+            let links = new.get(id).into_iter().flat_map(|it| it.links);
+            let predecessors = links.filter_map(|link| old.resolve(&new.path(&link)));
+            if predecessors.chain([id]).any(|it| hoarded_blob(it).is_some() || is_emptied(it)) {
+                arrivals.required.insert(blob);
+            }
+        }
+        let mut candidates = BTreeSet::from_iter(changed.keys().copied());
+        if has_moved_tree {
+            candidates.extend(old.blobs_below(self.hoard()).into_iter().map(|(id, _)| id));
+        }
+        for id in candidates {
+            let Some(blob) = hoarded_blob(id) else { continue };
+            let stays = new.get(id).and_then(|it| it.contents.blob()) == Some(blob)
+                && new.is_within(id, &new_tops);
+            if !stays && !arrivals.wanted.contains_key(&blob) {
+                arrivals.replaced_bytes += blob.size;
+            }
+        }
+        arrivals
     }
 }
 

@@ -16,6 +16,7 @@ mod journal;
 mod names;
 mod open_files;
 mod outdated;
+mod readers;
 mod reintegration;
 mod repair;
 mod state;
@@ -34,6 +35,7 @@ use cache::Cache;
 use hoard::Arrivals;
 use journal::Journal;
 use open_files::OpenFile;
+use readers::Readers;
 use reintegration::Progress;
 use state::{Cached, Record, State};
 
@@ -57,8 +59,9 @@ pub struct Venus<F> {
     open: BTreeMap<Id, OpenFile>,
     /// The files that another client has written since they were last opened here.
     rewritten: BTreeSet<Id>,
-    /// The version that programs had open when a newer one arrived, until the next open.
+    /// The version on which a save is based in place of an unseen one, until the next open.
     last_seen: BTreeMap<Id, Contents>,
+    readers: Readers,
     progress: Progress,
     arrivals: Arrivals,
     /// The error of a sync. Nobody knows what the disk has after it, so nothing more is written.

@@ -137,13 +137,18 @@ impl<F: Files> Venus<F> {
             (Some(other), Replacement::Replace) => {
                 self.check_removable(other, self.names().get(id).is_some_and(|it| it.is_folder()))?;
                 self.unlink(&mut edit, other, to, now)?;
+                if edit.objects.get(&other) == Some(&None) {
+                    edit.seen = self.base_of_replacement(to).map(|base| (other, base));
+                }
                 self.base_removal(&mut edit, other);
             }
             (None, Replacement::Exchange) => return Err(Error::NotFound),
             (None, _) => {}
         }
         self.relink(&mut edit, id, from, to, now)?;
-        self.end_edit(edit)
+        self.end_edit(edit)?;
+        self.note_placed(to);
+        Ok(())
     }
 
     /// Sets attributes, also those of a file that is open and has no name.

@@ -351,6 +351,8 @@ impl<F: Files> Venus<F> {
         }
         blobs.iter().for_each(|blob| self.release(blob.id));
         self.expect_arrivals(&Objects::new());
+        // Files that have left the hoard count against the limit again.
+        self.make_room(0)?;
         self.find_joins(&former, &mut changed);
         Ok(changed)
     }

@@ -1,9 +1,9 @@
-//! Files that another client writes while they are open.
+//! Files that another client writes after a program has opened them.
 
 use coda::venus::OpenMode;
 use coda::version::Id;
 
-use crate::support::{Client, Servers, id, read, run, two_clients};
+use crate::support::{Client, READER, Servers, id, read, run, two_clients};
 
 /// Returns a client that has opened `f`, and then pulled the version `new` with the time 9.
 fn outdated(mode: OpenMode) -> (Servers, Client, Id) {
@@ -95,4 +95,30 @@ fn detached_readers_keep_their_version_while_others_use_the_newest() {
     assert_eq!(client.read(old, 0, 10).unwrap(), b"f");
     client.close(old, OpenMode::Read).unwrap();
     assert_eq!(client.usage().bytes, 5);
+}
+
+#[test]
+fn a_version_that_arrives_after_a_read_survives_a_save() {
+    let both = " f.conflict-1=1! f=2";
+    for (script, thread, expected) in [
+        ("write t 2; mv t f", 0, both),
+        ("write f 2", READER, both),
+        ("mv f old; write f 2; rm old", READER, both),
+        ("write t 1; mv t f", 0, " f=1"),
+        ("write f 2", 0, " f=2"),
+        ("rm f", 0, ""),
+    ] {
+        for theirs in ["write f 1", "write t 1; mv t f"] {
+            for first_save in ["", "write t 0; mv t f"] {
+                let (mut servers, mut client, mut other) = two_clients();
+                read(&mut client, "f").and(run(&mut client, first_save)).unwrap();
+                servers.sync(&mut client).and(servers.sync(&mut other)).unwrap();
+                run(&mut other, theirs).and(servers.sync(&mut other)).unwrap();
+                servers.sync(&mut client).unwrap();
+                client.note_saver(id(&client, "f"), |reader| reader == thread);
+                run(&mut client, script).and(servers.sync(&mut client)).unwrap();
+                assert_eq!(servers.describe(), format!("d/ d/g=g e/{expected}"), "{script}");
+            }
+        }
+    }
 }

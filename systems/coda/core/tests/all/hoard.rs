@@ -1,9 +1,9 @@
 //! Hoarded files while other clients change them.
 
 use coda::Venus;
-use coda::venus::Settings;
+use coda::venus::{Error, OpenMode, Settings};
 
-use crate::support::{Client, read, run, two_clients};
+use crate::support::{Client, id, read, run, two_clients};
 
 /// Asserts that the cache has the whole hoard, also after a restart.
 fn assert_complete(client: &Client, script: &str) {
@@ -56,4 +56,40 @@ fn a_pull_that_waits_for_the_hoard_does_not_delay_the_log() {
         servers.step(&mut client).unwrap();
     }
     assert_eq!(client.awaited().count(), 1);
+}
+
+#[test]
+fn a_small_cache_always_has_one_version_of_a_hoarded_file() {
+    for save in ["write d/g #", "write t #; mv t d/g", "mv d #; mkdir d; write d/g #"] {
+        let (mut servers, mut other, _) = two_clients();
+        let mut client = servers.client_with(Settings::new(4));
+        client.set_hoard(["d".into()].into()).unwrap();
+        for text in ["1111", "2222"] {
+            run(&mut other, &save.replace('#', text)).and(servers.sync(&mut other)).unwrap();
+            servers.sync(&mut client).unwrap();
+            assert_eq!(read(&mut client, "d/g").unwrap(), text);
+            assert_eq!(client.usage().bytes, 4);
+        }
+        run(&mut other, &save.replace('#', "large")).and(servers.sync(&mut other)).unwrap();
+        assert_eq!(servers.sync(&mut client), Err(Error::TooLarge));
+        let (_, blob) = client.awaited().next().unwrap();
+        assert!(!client.forgo(blob));
+        client.resume_pull().unwrap();
+        assert_eq!(read(&mut client, "d/g").unwrap(), "2222");
+    }
+}
+
+#[test]
+fn a_pull_goes_on_without_a_new_file_but_not_without_one_that_was_emptied() {
+    let (mut servers, mut other, _) = two_clients();
+    let file = id(&other, "d/g");
+    other.open(file, OpenMode::Truncate, 0).and(other.close(file, OpenMode::Truncate)).unwrap();
+    run(&mut other, "create d/new").and(servers.sync(&mut other)).unwrap();
+    let mut client = servers.client_with(Settings::new(4));
+    client.set_hoard(["d".into()].into()).unwrap();
+    run(&mut other, "write d/g large; write d/new large").and(servers.sync(&mut other)).unwrap();
+    assert_eq!(servers.sync(&mut client), Err(Error::TooLarge));
+    for (id, blob) in Vec::from_iter(client.awaited()) {
+        assert_eq!(client.forgo(blob), id != file);
+    }
 }

@@ -12,6 +12,9 @@ use replica::{Machine, Operation};
 
 pub const ACCESS: Access = Access { mode: 0o644, owner: 0, group: 0 };
 
+/// The thread that reads files.
+pub const READER: u32 = 7;
+
 pub type Client = Venus<MemoryFiles>;
 
 #[derive(Default)]
@@ -119,6 +122,7 @@ pub fn link(client: &Client, path: &str) -> Link {
 pub fn read(client: &mut Client, path: &str) -> Result<String, Error> {
     let id = id(client, path);
     client.open(id, OpenMode::Read, 0)?;
+    client.note_reader(id, READER);
     let bytes = client.read(id, 0, 1 << 20)?;
     client.close(id, OpenMode::Read).map(|_| String::from_utf8(bytes).unwrap())
 }

@@ -207,22 +207,23 @@ impl Client {
     /// Downloads a blob for which a pull waits, or lets the pull go on without it.
     pub fn download_awaited(&self, id: Id, blob: Blob) -> Result<(), String> {
         self.check_connected(&self.lock())?;
-        match self.transfer(id, blob) {
-            Ok(true) => {}
+        let why = match self.transfer(id, blob) {
+            Ok(true) => return Ok(()),
             // Usually a newer version has replaced it, and the next pull waits for that one.
-            Ok(false) => self.with(|venus| {
-                venus.forgo(blob);
-                venus.repeat_pull();
-            }),
-            Err(Failed::Local(error)) => {
-                print_notice(format_args!(
-                    "the hoard lacks the new version of inode {}: {error}",
-                    id.0
-                ));
-                self.with(|venus| venus.forgo(blob));
+            Ok(false) => {
+                self.with(Venus::repeat_pull);
+                "GFS lacks its contents".into()
             }
+            Err(Failed::Local(error)) => error.to_string(),
             Err(Failed::Offline(why)) => return Err(why),
+        };
+        let why = format!("the hoard lacks the new version of inode {}: {why}", id.0);
+        if !self.with(|venus| venus.forgo(blob)) {
+            return Err(format!(
+                "{why}. The changes of other clients wait for it, or for `hoard --remove`"
+            ));
         }
+        print_notice(why);
         Ok(())
     }
 

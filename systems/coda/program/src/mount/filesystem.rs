@@ -278,7 +278,7 @@ impl Filesystem for Mount {
 
     fn rename(
         &self,
-        _: &Request,
+        request: &Request,
         parent: INodeNo,
         name: &OsStr,
         new_parent: INodeNo,
@@ -294,7 +294,13 @@ impl Filesystem for Mount {
             _ => return reply.error(Errno::EINVAL),
         };
         let (from, to) = (self.name(parent, name), self.name(new_parent, new_name));
-        confirm(reply, self.unname(&to, |venus| venus.rename(&from, &to, how, now())));
+        let rename = |venus: &mut Venus<Disk>| {
+            if let Some(id) = venus.names().lookup(&from) {
+                note_saver(venus, id, request.pid());
+            }
+            venus.rename(&from, &to, how, now())
+        };
+        confirm(reply, self.unname(&to, rename));
     }
 
     fn link(&self, _: &Request, ino: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
@@ -306,7 +312,7 @@ impl Filesystem for Mount {
         });
     }
 
-    fn open(&self, _: &Request, ino: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
+    fn open(&self, request: &Request, ino: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
         let mode = posix::open_mode(flags.0);
         // Without write access, the kernel notices a running program only after the truncation.
         let only_truncates = flags.0 & (libc::O_ACCMODE | libc::O_TRUNC) == libc::O_TRUNC;
@@ -319,21 +325,28 @@ impl Filesystem for Mount {
             OpenMode::Read => READER,
             _ => WRITER,
         };
-        self.attempt(
-            ino,
-            move |venus, id| venus.open(id, mode, now()),
-            move |client, result| match result {
-                Ok(is_rewritten) => {
-                    let mut flags = FopenFlags::empty();
-                    flags.set(FopenFlags::FOPEN_KEEP_CACHE, !is_rewritten);
-                    flags.set(FopenFlags::FOPEN_NOFLUSH, mode == OpenMode::Read);
-                    forget_attributes(client, ino, is_rewritten);
-                    lock(&running).extend((handle == EXECUTOR).then_some(ino));
-                    reply.opened(handle, flags);
-                }
-                Err(failed) => reply.error(errno(failed)),
-            },
-        );
+        let thread = request.pid();
+        let open = move |venus: &mut Venus<Disk>, id| {
+            if mode == OpenMode::Truncate {
+                note_saver(venus, id, thread);
+            }
+            let is_rewritten = venus.open(id, mode, now())?;
+            if mode != OpenMode::Truncate && flags.0 & libc::O_ACCMODE != libc::O_WRONLY {
+                venus.note_reader(id, thread);
+            }
+            Ok(is_rewritten)
+        };
+        self.attempt(ino, open, move |client, result| match result {
+            Ok(is_rewritten) => {
+                let mut flags = FopenFlags::empty();
+                flags.set(FopenFlags::FOPEN_KEEP_CACHE, !is_rewritten);
+                flags.set(FopenFlags::FOPEN_NOFLUSH, mode == OpenMode::Read);
+                forget_attributes(client, ino, is_rewritten);
+                lock(&running).extend((handle == EXECUTOR).then_some(ino));
+                reply.opened(handle, flags);
+            }
+            Err(failed) => reply.error(errno(failed)),
+        });
     }
 
     fn create(
@@ -524,6 +537,11 @@ impl Filesystem for Mount {
         );
         reply.statfs(blocks, free, free, MAX_OBJECTS, objects, BLOCK, MAX_NAME_BYTES as u32, BLOCK);
     }
+}
+
+/// Announces a possible save by a thread. Another thread of its process may have read the file.
+fn note_saver(venus: &mut Venus<Disk>, id: Id, thread: u32) {
+    venus.note_saver(id, |reader| Path::new(&format!("/proc/{thread}/task/{reader}")).exists());
 }
 
 /// Returns the access of a new object. The kernel has applied the umask.

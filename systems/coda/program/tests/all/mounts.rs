@@ -122,9 +122,8 @@ fn a_small_cache_passes_more_than_it_holds_and_refuses_what_cannot_fit() {
         "seq 60000 > part; for n in 1 2 3 4 5; do cp part a/$n; done
          for n in 1 2 3 4 5; do cmp part a/$n; done",
     );
-    site.sync("a");
-    let bytes: u64 =
-        site.shell("coda sync a >/dev/null; cat a.cache/contents/* | wc -c").parse().unwrap();
+    site.sync("a a");
+    let bytes: u64 = site.shell("cat a.cache/contents/* | wc -c").parse().unwrap();
     assert!((1..=1 << 20).contains(&bytes), "{bytes}");
     site.fails("truncate -s 2M a/huge", "File too large");
     site.fails("coda hoard a", "larger than the cache");
@@ -200,4 +199,8 @@ fn handles_keep_their_versions_and_equal_work_merges() {
         touch a/n/x b/n/y; cd b/n; settle; touch z; ls; basename $(env pwd -P)";
     assert_eq!(shell(join), "s\nx\ny\nz\nn");
     assert_eq!(site.status("b")["conflict_count"], 0);
+    let saves = "echo old | tee a/p > a/q; settle; cat b/p >/dev/null; read line < b/q
+        echo new | tee a/p > a/q; settle; echo mine > b/t; mv b/t b/p; echo mine > b/q
+        settle; cat b/p* b/q*";
+    assert_eq!(shell(saves), "mine\nnew\nmine\nnew");
 }
