@@ -19,6 +19,25 @@ pub struct Version {
     pub count: u32,
 }
 
+/// A point in the history of a chunk. A replica stores the last one that it has reached, and the
+/// log the last one that was acknowledged. So a replica that has lost an overwrite is behind.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+#[non_exhaustive]
+pub struct Watermark {
+    /// The version of a lease.
+    pub version: Version,
+    /// The number of mutations under that lease. It saturates.
+    pub mutations: u32,
+}
+
+impl Watermark {
+    pub(crate) fn new(version: Version, mutations: u64) -> Watermark {
+        Watermark { version, mutations: mutations.try_into().unwrap_or(u32::MAX) }
+    }
+}
+
 impl Version {
     /// The version of a chunk that has no replicas yet.
     pub const NONE: Version = Version { epoch: 0, count: 0 };

@@ -47,6 +47,8 @@ pub(crate) enum Asker {
     Candidate,
     /// The chunkserver, which needs all of the log from before its start.
     Chunkserver,
+    /// No role waits.
+    Nobody,
 }
 
 /// The surroundings of a role during one step.

@@ -42,7 +42,7 @@ mod readiness;
 mod settings;
 pub mod task;
 
-pub use chunk::{ChunkId, Version};
+pub use chunk::{ChunkId, Version, Watermark};
 pub use metadata::Metadata;
 pub use mutant::Mutant;
 pub use node::Node;

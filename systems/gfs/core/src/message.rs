@@ -12,7 +12,7 @@ use gfs_names::FileId;
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::chunk::{ChunkId, Version};
+use crate::chunk::{ChunkId, Version, Watermark};
 
 /// One step of a read, a write or a copy. A retry is another attempt.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -62,6 +62,8 @@ pub enum ToMaster {
     Verified(Attempt, ChunkId, Verdict),
     /// A client asks whether any chunk from this one on needs a member.
     CheckRemoval(Attempt, NodeId, ChunkId),
+    /// A node understands watermarks, and the cluster does not use them yet.
+    CanUpgrade,
 }
 
 /// A message to a chunkserver.
@@ -113,6 +115,17 @@ pub enum ToAgent {
     Refused(Refusal),
     /// The master says whether a member may be removed.
     Checked(Removal),
+    /// All replicas have synced the bytes. It replaces `Mutated` once the cluster is upgraded.
+    Synced(Receipt),
+}
+
+/// The place of a mutation in its chunk, and in that chunk's history.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Receipt {
+    pub(crate) offset: u64,
+    pub(crate) watermark: Watermark,
+    /// Whether the primary had bytes at that offset.
+    pub(crate) is_overwrite: bool,
 }
 
 /// The result of reading a whole replica.
@@ -221,6 +234,8 @@ pub enum Position {
     At(u64),
     /// At the end of the primary's replica, if the chunk then has at most this size (§3.3).
     End(u64),
+    /// At this offset, unless the primary has ordered a mutation of the same range since the push.
+    Unchanged(u64),
 }
 
 /// The place of a chunk in a file that may change it.
@@ -337,7 +352,10 @@ impl Display for Message {
                 write!(f, "Granted {attempt} c{chunk} {version}{}", Nodes(servers))
             }
             Message::Agent(attempt, ToAgent::Pushed) => write!(f, "Pushed {attempt}"),
-            Message::Agent(attempt, ToAgent::Mutated(at)) => write!(f, "Mutated {attempt} at {at}"),
+            Message::Agent(
+                attempt,
+                ToAgent::Mutated(at) | ToAgent::Synced(Receipt { offset: at, .. }),
+            ) => write!(f, "Mutated {attempt} at {at}"),
             Message::Agent(attempt, ToAgent::Located(all)) => {
                 write!(f, "Located {attempt}")?;
                 all.iter().try_for_each(|holders| Nodes(&holders.sound).fmt(f))
@@ -353,6 +371,7 @@ impl Display for ToMaster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ToMaster::Heartbeat(_) => f.write_str("Heartbeat"),
+            ToMaster::CanUpgrade => f.write_str("CanUpgrade"),
             ToMaster::Inventory { replicas, .. } => {
                 f.write_str("Inventory")?;
                 replicas.iter().take(8).try_for_each(|(id, it)| write!(f, " c{id}:{}", it.version))
@@ -393,7 +412,9 @@ impl Display for ToChunkserver {
                 replicas.iter().take(8).try_for_each(|(chunk, _)| write!(f, " c{chunk}"))
             }
             ToChunkserver::Mutate { attempt, chunk, version, at, .. } => match at {
-                Position::At(at) => write!(f, "Write {attempt} c{chunk} {version} at {at}"),
+                Position::At(at) | Position::Unchanged(at) => {
+                    write!(f, "Write {attempt} c{chunk} {version} at {at}")
+                }
                 Position::End(_) => write!(f, "Append {attempt} c{chunk} {version}"),
             },
             ToChunkserver::Apply { attempt, chunk, serial, offset, .. } => {

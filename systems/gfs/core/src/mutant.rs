@@ -38,5 +38,9 @@ named! {
         UnverifiedTrim,
         /// While one of two nodes is drained, that node alone may take a version.
         LoneVersion,
+        /// A chunkserver does not check the watermark of a replica.
+        IgnoresWatermarks,
+        /// The primary orders a write of NFS that another write has overtaken.
+        LateWrites,
     }
 }

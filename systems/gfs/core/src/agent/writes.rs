@@ -8,10 +8,11 @@ use gfs_names::FileId;
 use gfs_names::inodes::RequestId;
 
 use super::{Agent, Clock, Event, Running, Work, finish};
-use crate::chunk::{ChunkId, Version};
+use crate::chunk::{ChunkId, Version, Watermark};
 use crate::effects::{Asker, Context, Effect};
 use crate::message::{
-    Bulk, Lease, LeaseRequest, Owner, Position, Purpose, Refusal, ToAgent, ToChunkserver, ToMaster,
+    Bulk, Lease, LeaseRequest, Owner, Position, Purpose, Receipt, Refusal, ToAgent, ToChunkserver,
+    ToMaster,
 };
 use crate::metadata::{Applied, Command, Commit, Slot};
 use crate::settings::MAX_RECORD;
@@ -54,7 +55,7 @@ enum Step {
     Pushing(Slot, Lease),
     Mutating(Slot, Lease),
     /// All replicas have it at this offset of the chunk.
-    Committing(Slot, u64),
+    Committing(Slot, u64, Option<Watermark>),
 }
 
 impl Writing {
@@ -166,11 +167,11 @@ impl Agent {
             }
             // A duplicate of `Pushed` has caused a second query.
             (Step::Mutating(..), Event::Applied(_) | Event::Unknown) => return Some(writing),
-            (Step::Committing(slot, at), Event::Applied(Applied::Done)) => {
+            (Step::Committing(slot, at, _), Event::Applied(Applied::Done)) => {
                 self.continue_after(clock, writing, slot, at, cx);
             }
-            (Step::Committing(slot, at), Event::Unknown) => {
-                self.commit(clock, writing, slot, at, cx)
+            (Step::Committing(slot, at, watermark), Event::Unknown) => {
+                self.commit(clock, writing, slot, at, watermark, cx)
             }
             (Step::Refused, Event::Age(_)) | (_, Event::Applied(_) | Event::Unknown) => {
                 self.prepare(clock, writing, None, cx);
@@ -265,8 +266,18 @@ impl Agent {
             }
             (Step::Mutating(slot, _), ToAgent::Mutated(at)) => match writing.target {
                 Target::Stream(..) => self.continue_after(clock, writing, slot, at, cx),
-                _ => self.commit(clock, writing, slot, at, cx),
+                _ => self.commit(clock, writing, slot, at, None, cx),
             },
+            (Step::Mutating(slot, _), ToAgent::Synced(receipt)) => {
+                let Receipt { offset, watermark, is_overwrite } = receipt;
+                // The length of a replica shows whether it has a piece that only added bytes.
+                let only_adds = !is_overwrite && writing.failed.0 != slot.chunk;
+                if only_adds && matches!(writing.target, Target::Stream(..)) {
+                    self.continue_after(clock, writing, slot, offset, cx);
+                } else {
+                    self.commit(clock, writing, slot, offset, Some(watermark), cx);
+                }
+            }
             (Step::Mutating(slot, _), ToAgent::Refused(Refusal::ChunkFull)) => {
                 self.prepare(clock, writing, Some(slot.chunk), cx);
             }
@@ -298,7 +309,13 @@ impl Agent {
         }
         let oldest = self.tasks.keys().next().map_or(number, |first| number.min(*first));
         let attempt = cx.attempt(number);
-        let (at, _) = writing.mutation(slot);
+        // The log had no result after the push. So a write that follows a retry of this request is
+        // ordered after the push too, and the primary then refuses this attempt.
+        let is_conditional = writing.once.is_some() && cx.metadata.table.is_upgraded();
+        let at = match writing.mutation(slot) {
+            (Position::At(offset), _) if is_conditional => Position::Unchanged(offset),
+            (at, _) => at,
+        };
         let Lease { chunk, version, .. } = lease;
         cx.tell(lease.servers[0], ToChunkserver::Mutate { attempt, oldest, chunk, version, at });
         Some(Writing { step: Step::Mutating(slot, lease), ..writing })
@@ -311,6 +328,10 @@ impl Agent {
         full: Option<ChunkId>,
         cx: &mut Context<'_>,
     ) {
+        // The command could lengthen a file that was truncated after the retry.
+        if let Some(result) = writing.overtaken(cx) {
+            return finish(clock, result, cx);
+        }
         let command = Command::Prepare { file: writing.file, target: writing.target(), full };
         let number = self.enter(clock, writing, Step::Preparing, cx);
         cx.emit(Effect::Propose(Asker::Agent(number), command));
@@ -351,6 +372,7 @@ impl Agent {
         writing: Writing,
         slot: Slot,
         at: u64,
+        watermark: Option<Watermark>,
         cx: &mut Context<'_>,
     ) {
         let commit = Commit {
@@ -359,8 +381,13 @@ impl Agent {
             end: at + writing.mutation(slot).1.len() as u64,
             time_of_day: cx.time_of_day,
         };
-        let number = self.enter(clock, writing, Step::Committing(slot, at), cx);
-        cx.emit(Effect::Propose(Asker::Agent(number), Command::Commit(commit)));
+        let command = match (watermark, writing.target) {
+            (None, _) => Command::Commit(commit),
+            (Some(watermark), Target::Stream(..)) => Command::Synced(slot.chunk, watermark, None),
+            (Some(watermark), _) => Command::Synced(slot.chunk, watermark, Some(commit)),
+        };
+        let number = self.enter(clock, writing, Step::Committing(slot, at, watermark), cx);
+        cx.emit(Effect::Propose(Asker::Agent(number), command));
     }
 
     fn continue_after(

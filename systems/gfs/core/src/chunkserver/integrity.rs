@@ -1,9 +1,10 @@
 //! Checks of replicas that their versions cannot replace.
 //!
 //! A disk that returns to a state from the middle of a lease has the current version, and lacks
-//! mutations. The log has the length of each chunk, which reveals lost appends. It has no trace of
-//! an overwrite, or of the last pieces of an open stream. So a restart *quarantines* the replicas
-//! that may have had those. They count as damaged until the master replaces or trusts them.
+//! mutations. The log has the length and the watermark of each chunk, which reveal that. It has no
+//! trace yet of an overwrite before its commit, or of the last pieces of an open stream. A running
+//! node remembers those, and a restart *quarantines* the replicas that may have had them. They
+//! count as damaged until the master replaces or trusts them.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -11,8 +12,8 @@ use alloc::vec::Vec;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{Chunkserver, Stage, Work};
-use crate::chunk::{ChunkId, Version};
-use crate::disk::{Done, Fault, Job, JobId, Name};
+use crate::chunk::{ChunkId, Version, Watermark};
+use crate::disk::{Done, Fault, Job, JobId, Minimum, Name};
 use crate::effects::Context;
 use crate::message::{Attempt, Replica, ToMaster, Verdict};
 use crate::mutant::Mutant;
@@ -88,9 +89,36 @@ impl Chunkserver {
         Some(Replica { version, is_damaged: is_damaged || self.quarantined.contains_key(&chunk) })
     }
 
+    /// Returns what the log and this node's writes demand of a replica.
+    pub(super) fn minimum(&self, name: Name, cx: &Context<'_>) -> Minimum {
+        Minimum { length: logged_length(name, cx), watermark: self.least_watermark(name, cx) }
+    }
+
+    /// Returns a read that fails if the replica is behind its watermark.
+    pub(super) fn read_job(
+        &self,
+        replica: Name,
+        offset: u64,
+        length: u32,
+        cx: &Context<'_>,
+    ) -> Job {
+        let least = Minimum { length: 0, watermark: self.least_watermark(replica, cx) };
+        Job::Read { replica, offset, length }.requiring(least)
+    }
+
+    pub(super) fn least_watermark(&self, name: Name, cx: &Context<'_>) -> Watermark {
+        if !is_current(name, cx) || cx.is(Mutant::IgnoresWatermarks) {
+            return Watermark::default();
+        }
+        let (chunk, _) = name;
+        let synced = self.synced.get(&chunk).copied().unwrap_or_default();
+        synced.max(cx.metadata.table.watermark(chunk))
+    }
+
     /// Forgets the checks of a replica that is deleted or replaced.
     pub(super) fn end_checks(&mut self, chunk: ChunkId) {
         self.quarantined.remove(&chunk);
+        self.synced.remove(&chunk);
         self.verifications.remove(&chunk);
     }
 
@@ -175,7 +203,7 @@ impl Chunkserver {
         self.length_check.cursor = replica.0 + 1;
         self.length_check.running += 1;
         let job = Job::Read { replica, offset: 0, length: 0 };
-        self.run(job.requiring(replica, logged_length(replica, cx)), Work::Length(replica), cx);
+        self.run(job.requiring(self.minimum(replica, cx)), Work::Length(replica), cx);
     }
 
     fn verify_piece(&mut self, chunk: ChunkId, cx: &mut Context<'_>) {
@@ -183,17 +211,20 @@ impl Chunkserver {
         let replica = replica.expect("A verification ends with its replica.");
         let offset = self.verifications[&chunk].offset;
         let length = cx.settings.piece as u32;
-        self.run(Job::Read { replica, offset, length }, Work::Verify(replica), cx);
+        self.run(self.read_job(replica, offset, length, cx), Work::Verify(replica), cx);
         self.verifications.entry(chunk).and_modify(|it| it.job = Some(self.last_job));
     }
 }
 
 /// Returns the length that the log demands of a replica. It demands none of a stale one.
-pub(super) fn logged_length((id, version): Name, cx: &Context<'_>) -> u64 {
-    let table = &cx.metadata.table;
-    let is_current =
-        table.chunk(id).is_some_and(|it| it.version > Version::NONE && version >= it.version);
-    if is_current && !cx.is(Mutant::IgnoresLengths) { table.written(id) } else { 0 }
+fn logged_length(name: Name, cx: &Context<'_>) -> u64 {
+    let is_checked = is_current(name, cx) && !cx.is(Mutant::IgnoresLengths);
+    if is_checked { cx.metadata.table.written(name.0) } else { 0 }
+}
+
+fn is_current((id, version): Name, cx: &Context<'_>) -> bool {
+    let chunk = cx.metadata.table.chunk(id);
+    chunk.is_some_and(|it| it.version > Version::NONE && version >= it.version)
 }
 
 /// Checks the offset at which a read has found the end of a replica.

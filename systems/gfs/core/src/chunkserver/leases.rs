@@ -3,15 +3,16 @@
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use bytes::Bytes;
 use model::NodeId;
 
-use super::{Chunkserver, Work};
-use crate::chunk::{ChunkId, Version};
-use crate::disk::{Done, Fault, Job, Name};
+use super::{Arrival, Chunkserver, Pushed, Work};
+use crate::chunk::{ChunkId, Version, Watermark};
+use crate::disk::{Done, Fault, Job, Minimum, Name};
 use crate::effects::Context;
-use crate::message::{Attempt, Position, Refusal, ToAgent, ToChunkserver, ToMaster};
+use crate::message::{Attempt, Position, Receipt, Refusal, ToAgent, ToChunkserver, ToMaster};
 use crate::mutant::Mutant;
 use crate::settings::Ticks;
 
@@ -41,8 +42,10 @@ pub(super) struct Session {
     is_writing: bool,
     /// At the primary: whether it orders no further mutations.
     is_yielding: bool,
-    /// At the primary: the serial number and the offset of each attempt without an answer.
-    waiting: VecDeque<(u64, u64, Attempt)>,
+    /// At the primary: the serial number and the receipt of each attempt without an answer.
+    waiting: VecDeque<(u64, Receipt, Attempt)>,
+    /// At the primary: the ranges of the mutations that may be younger than some pushed bytes.
+    recent: VecDeque<(Arrival, Range<u64>)>,
     /// At the primary: for each start of a client, its oldest attempt and the later ones so far.
     seen: BTreeMap<(NodeId, u32), (u64, BTreeSet<u64>)>,
 }
@@ -61,6 +64,7 @@ impl Session {
             is_writing: false,
             is_yielding: false,
             waiting: VecDeque::new(),
+            recent: VecDeque::new(),
             seen: BTreeMap::new(),
         }
     }
@@ -80,6 +84,19 @@ impl Session {
         *least = oldest.max(*least);
         *later = later.split_off(least);
         attempt.number >= *least && later.insert(attempt.number)
+    }
+
+    /// Returns whether a mutation of a range was ordered after some bytes had arrived.
+    fn has_changed(&self, range: &Range<u64>, since: Arrival) -> bool {
+        let mut later = self.recent.iter().rev().take_while(|(at, _)| at.orders >= since.orders);
+        later.any(|(_, other)| other.start < range.end && range.start < other.end)
+    }
+
+    fn remember(&mut self, range: Range<u64>, now: Arrival, cx: &Context<'_>) {
+        // Pushed bytes expire within this time.
+        let span = cx.settings.step + cx.settings.retry;
+        while self.recent.pop_front_if(|(at, _)| at.tick + span < now.tick).is_some() {}
+        self.recent.push_back((now, range));
     }
 
     fn add(&mut self, offset: u64, data: Bytes) {
@@ -103,7 +120,8 @@ impl Chunkserver {
         at: Position,
         cx: &mut Context<'_>,
     ) {
-        let data = self.take_pushed(attempt);
+        let pushed = self.take_pushed(attempt);
+        let now = Arrival { tick: cx.now, orders: self.orders };
         self.watch_reserve(chunk, cx);
         let orders = |it: &&mut Session| it.primary() == Some(cx.me) && !it.is_yielding;
         let session = self.session((chunk, version)).filter(orders);
@@ -113,19 +131,30 @@ impl Chunkserver {
         if !session.admits(attempt, oldest) && !cx.is(Mutant::RepeatsMutations) {
             return;
         }
-        let Some(data) = data else { return cx.answer(attempt, ToAgent::Refused(Refusal::Busy)) };
+        let Some(Pushed { data, arrival }) = pushed else {
+            return cx.answer(attempt, ToAgent::Refused(Refusal::Busy));
+        };
         let offset = match at {
-            Position::At(offset) => offset,
+            Position::At(offset) | Position::Unchanged(offset) => offset,
             Position::End(size) if session.length + data.len() as u64 <= size => session.length,
             // The master pads the chunk when it adds the next one, so no replica stores padding.
             Position::End(_) => return cx.answer(attempt, ToAgent::Refused(Refusal::ChunkFull)),
         };
+        let range = offset..offset + data.len() as u64;
+        let is_conditional = matches!(at, Position::Unchanged(_)) && !cx.is(Mutant::LateWrites);
+        if is_conditional && session.has_changed(&range, arrival) {
+            return cx.answer(attempt, ToAgent::Refused(Refusal::Busy));
+        }
+        session.remember(range, now, cx);
         let serial = session.ordered;
         for (secondary, _) in &session.servers[1..] {
             cx.tell(*secondary, ToChunkserver::Apply { attempt, chunk, version, serial, offset });
         }
-        session.waiting.push_back((serial, offset, attempt));
+        let watermark = Watermark::new(version, serial + 1);
+        let receipt = Receipt { offset, watermark, is_overwrite: offset < session.length };
+        session.waiting.push_back((serial, receipt, attempt));
         session.add(offset, data);
+        self.orders += 1;
         self.write(chunk, cx);
     }
 
@@ -139,7 +168,7 @@ impl Chunkserver {
         offset: u64,
         cx: &mut Context<'_>,
     ) {
-        let data = self.take_pushed(attempt);
+        let pushed = self.take_pushed(attempt);
         self.watch_reserve(chunk, cx);
         let Some(session) = self.session((chunk, version)) else {
             return cx.tell(primary, ToChunkserver::Applied(chunk, version, Err(Refusal::Stale)));
@@ -148,7 +177,9 @@ impl Chunkserver {
         if serial < session.ordered || session.early.contains_key(&serial) {
             return;
         }
-        let Some(data) = data else { return self.end_lease(chunk, Refusal::Busy, cx) };
+        let Some(Pushed { data, .. }) = pushed else {
+            return self.end_lease(chunk, Refusal::Busy, cx);
+        };
         session.early.insert(serial, (offset, data));
         while let Some((offset, data)) = session.early.remove(&session.ordered) {
             session.add(offset, data);
@@ -174,10 +205,14 @@ impl Chunkserver {
         }
         let needed = if cx.is(Mutant::EarlyAcknowledgement) { 1 } else { usize::MAX };
         let everywhere = session.servers.iter().take(needed).map(|(_, synced)| *synced).min();
-        while let Some((_, offset, attempt)) =
+        while let Some((_, receipt, attempt)) =
             session.waiting.pop_front_if(|(serial, ..)| Some(*serial) < everywhere)
         {
-            cx.answer(attempt, ToAgent::Mutated(offset));
+            if cx.metadata.table.is_upgraded() {
+                cx.answer(attempt, ToAgent::Synced(receipt));
+            } else {
+                cx.answer(attempt, ToAgent::Mutated(receipt.offset));
+            }
         }
     }
 
@@ -204,6 +239,7 @@ impl Chunkserver {
         if let Some(primary) = session.primary() {
             cx.tell(primary, ToChunkserver::Applied(chunk, version, Ok(count)));
         }
+        self.synced.insert(chunk, Watermark::new(version, count));
         self.write(chunk, cx);
     }
 
@@ -252,9 +288,11 @@ impl Chunkserver {
             let count = session.batch.iter().take_while(fits).count();
             let (replica, writes) =
                 ((chunk, session.version), session.batch.drain(..count).collect());
-            let work = Work::Write(replica, session.ordered - session.batch.len() as u64);
-            let job = Job::Write { replica, writes }.requiring(replica, session.synced_length);
-            self.run(job, work, cx);
+            let mutations = session.ordered - session.batch.len() as u64;
+            let length = session.synced_length;
+            let least = Minimum { length, watermark: self.least_watermark(replica, cx) };
+            let job = Job::Write { replica, writes, mutations }.requiring(least);
+            self.run(job, Work::Write(replica, mutations), cx);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The chunkserver: it keeps replicas, and tells the master what it has (§2.3, §2.6.2).
 //!
-//! It holds the version of each replica in memory, and no other part of it. Only files survive a
+//! It holds the version of each replica in memory, and none of its bytes. Only files survive a
 //! restart, so a restart ends every lease.
 
 mod copies;
@@ -16,7 +16,7 @@ use bytes::Bytes;
 use files::Space;
 use model::NodeId;
 
-use crate::chunk::{ChunkId, Version};
+use crate::chunk::{ChunkId, Version, Watermark};
 use crate::disk::{Done, Fault, Job, JobId, Name};
 use crate::effects::{Context, Effect};
 use crate::message::{
@@ -26,7 +26,7 @@ use crate::message::{
 use crate::mutant::Mutant;
 use crate::settings::Ticks;
 use copies::Transfer;
-use integrity::{LengthCheck, Quarantine, Verification, logged_length};
+use integrity::{LengthCheck, Quarantine, Verification};
 use leases::Session;
 use reads::Scrub;
 
@@ -36,14 +36,18 @@ pub(crate) struct Chunkserver {
     pub stage: Stage,
     pub replicas: BTreeMap<ChunkId, Replica>,
     quarantined: BTreeMap<ChunkId, Quarantine>,
+    /// The watermark of each replica that it has written since its start.
+    synced: BTreeMap<ChunkId, Watermark>,
     verifications: BTreeMap<ChunkId, Verification>,
     length_check: LengthCheck,
     /// The version that a replica's file has once its jobs have run, while that differs.
     changing: BTreeMap<ChunkId, Version>,
     sessions: BTreeMap<ChunkId, Session>,
     copies: BTreeMap<ChunkId, Transfer>,
-    /// The bytes that wait for their place in a primary's order, with the tick of their arrival.
-    pushed: BTreeMap<Attempt, (Bytes, Ticks)>,
+    /// The bytes that wait for their place in a primary's order.
+    pushed: BTreeMap<Attempt, Pushed>,
+    /// The number of mutations that it has ordered as the primary of any chunk.
+    orders: u64,
     pub pushed_bytes: usize,
     jobs: BTreeMap<JobId, Work>,
     last_job: JobId,
@@ -52,6 +56,21 @@ pub(crate) struct Chunkserver {
     scrub: Scrub,
     /// The number of replicas that it has found damaged since its start.
     pub damages: u64,
+}
+
+/// The bytes of a mutation.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Pushed {
+    data: Bytes,
+    arrival: Arrival,
+}
+
+/// The moment at which bytes or a mutation have reached a chunkserver.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Arrival {
+    tick: Ticks,
+    /// The number of mutations that it had ordered by then.
+    orders: u64,
 }
 
 /// How far the start of a chunkserver has come. It takes orders only in the last stage.
@@ -99,8 +118,8 @@ impl Chunkserver {
         self.send_heartbeat(cx);
         if cx.now.is_multiple_of(cx.settings.retry) {
             self.measure(cx);
-            self.pushed.retain(|_, (_, arrived)| cx.now <= *arrived + cx.settings.step);
-            self.pushed_bytes = self.pushed.values().map(|(data, _)| data.len()).sum();
+            self.pushed.retain(|_, it| cx.now <= it.arrival.tick + cx.settings.step);
+            self.pushed_bytes = self.pushed.values().map(|it| it.data.len()).sum();
             self.sessions.retain(|_, session| cx.now <= session.used + cx.settings.lease);
         }
         self.watch_copies(cx);
@@ -149,9 +168,10 @@ impl Chunkserver {
         if self.pushed_bytes + data.len() > cx.settings.buffer {
             return cx.answer(attempt, ToAgent::Refused(Refusal::Busy));
         }
-        self.take_pushed(attempt);
+        let now = Arrival { tick: cx.now, orders: self.orders };
+        let arrival = self.take_pushed(attempt).map_or(now, |first| first.arrival);
         self.pushed_bytes += data.len();
-        self.pushed.insert(attempt, (data.clone(), cx.now));
+        self.pushed.insert(attempt, Pushed { data: data.clone(), arrival });
         match route.split_first() {
             Some((next, rest)) => {
                 let purpose = Purpose::Push(rest.to_vec());
@@ -217,6 +237,9 @@ impl Chunkserver {
                 (cx.settings.rack.clone(), (self.replicas.len() - foreign) as u64);
             let heartbeat = Heartbeat { boot: cx.boot, rack, space: self.space, replicas };
             cx.tell_master(ToMaster::Heartbeat(heartbeat));
+            if !cx.metadata.table.is_upgraded() {
+                cx.tell_master(ToMaster::CanUpgrade);
+            }
         }
     }
 
@@ -252,11 +275,11 @@ impl Chunkserver {
             _ if own >= Some(version) => None,
             Origin::Empty => Some(create(None)),
             Origin::Own(least) => self.current((chunk, least), cx).map(|replica| {
-                Job::Advance { replica, to: version }.requiring(replica, logged_length(replica, cx))
+                Job::Advance { replica, to: version }.requiring(self.minimum(replica, cx))
             }),
-            Origin::Parent(parent, least) => self.current((parent, least), cx).map(|replica| {
-                create(Some(replica)).requiring(replica, logged_length(replica, cx))
-            }),
+            Origin::Parent(parent, least) => self
+                .current((parent, least), cx)
+                .map(|replica| create(Some(replica)).requiring(self.minimum(replica, cx))),
         };
         let Some(job) = job else {
             let session = self.session((chunk, version));
@@ -341,10 +364,10 @@ impl Chunkserver {
         Refusal::Damaged
     }
 
-    fn take_pushed(&mut self, attempt: Attempt) -> Option<Bytes> {
-        let (data, _) = self.pushed.remove(&attempt)?;
-        self.pushed_bytes -= data.len();
-        Some(data)
+    fn take_pushed(&mut self, attempt: Attempt) -> Option<Pushed> {
+        let pushed = self.pushed.remove(&attempt)?;
+        self.pushed_bytes -= pushed.data.len();
+        Some(pushed)
     }
 
     fn measure(&mut self, cx: &mut Context<'_>) {

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::integrity::{Quarantine, check_length};
 use super::{Chunkserver, Work};
 use crate::chunk::{ChunkId, Version};
-use crate::disk::{Done, Fault, Job, Name};
+use crate::disk::{Done, Fault, Name};
 use crate::effects::{Context, Effect};
 use crate::message::{Attempt, Bulk, Fetch, Purpose, Refusal, ToMaster};
 use crate::mutant::Mutant;
@@ -34,7 +34,11 @@ impl Chunkserver {
         if is_copy && self.session((chunk, version)).is_some() && !cx.is(Mutant::CopyUnderLease) {
             self.end_lease(chunk, Refusal::Stale, cx);
         }
-        self.run(Job::Read { replica, offset, length }, Work::Fetch(attempt, fetch, replica.1), cx);
+        self.run(
+            self.read_job(replica, offset, length, cx),
+            Work::Fetch(attempt, fetch, replica.1),
+            cx,
+        );
     }
 
     pub(super) fn finish_fetch(
@@ -73,7 +77,7 @@ impl Chunkserver {
         let offset = if replica.0 == self.scrub.chunk { self.scrub.offset } else { 0 };
         self.scrub = Scrub { chunk: replica.0, offset, resumes: Ticks::MAX };
         let length = cx.settings.piece as u32;
-        self.run(Job::Read { replica, offset, length }, Work::Scrub(replica), cx);
+        self.run(self.read_job(replica, offset, length, cx), Work::Scrub(replica), cx);
     }
 
     pub(super) fn finish_scrub(

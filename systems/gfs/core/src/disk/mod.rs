@@ -18,7 +18,7 @@ use bytes::Bytes;
 use files::{Files, Space};
 use serde::{Deserialize, Serialize};
 
-use crate::chunk::{ChunkId, Version};
+use crate::chunk::{ChunkId, Version, Watermark};
 use crate::settings::PIECE;
 use replica_file::ReplicaFile;
 pub use replica_file::{FORMAT, Format};
@@ -38,8 +38,9 @@ pub enum Job {
     Create { chunk: ChunkId, version: Version, replaces: Option<Version>, original: Option<Name> },
     /// Changes the version of a replica.
     Advance { replica: Name, to: Version },
-    /// Writes bytes at each offset, in this order, and syncs them.
-    Write { replica: Name, writes: Vec<(u64, Bytes)> },
+    /// Writes bytes at each offset, in this order, and syncs them. The replica then has this many
+    /// mutations of its version.
+    Write { replica: Name, writes: Vec<(u64, Bytes)>, mutations: u64 },
     /// Reads and verifies bytes. It returns fewer if the replica ends.
     Read { replica: Name, offset: u64, length: u32 },
     /// Adds bytes to the copy of a chunk. Offset 0 begins it.
@@ -48,8 +49,27 @@ pub enum Job {
     Install { chunk: ChunkId, version: Version, replaces: Option<Version> },
     /// Removes a replica, or without a version the copy.
     Remove { chunk: ChunkId, version: Option<Version> },
-    /// Runs a job, unless this replica is shorter than `length`.
-    Checked { replica: Name, length: u64, job: Box<Job> },
+    /// Runs a job, unless the replica that it opens has less than this.
+    Checked { least: Minimum, job: Box<Job> },
+}
+
+/// The length and the watermark that a sound replica has at least.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Minimum {
+    pub(crate) length: u64,
+    pub(crate) watermark: Watermark,
+}
+
+impl Minimum {
+    fn check(self, file: ReplicaFile) -> Result<ReplicaFile, Fault> {
+        if file.length() < self.length {
+            return Err(Fault::short());
+        }
+        if file.watermark < self.watermark {
+            return Err(Fault::Damaged("its file has returned to an earlier state".into()));
+        }
+        Ok(file)
+    }
 }
 
 /// The chunk and the version of a replica.
@@ -87,21 +107,21 @@ impl Fault {
 }
 
 impl Job {
-    /// Returns a job that does the same, unless a replica is shorter than `length`.
-    pub(crate) fn requiring(self, replica: Name, length: u64) -> Job {
-        if length == 0 { self } else { Job::Checked { replica, length, job: Box::new(self) } }
+    /// Returns a job that does the same, unless the replica that it opens has less than this.
+    pub(crate) fn requiring(self, least: Minimum) -> Job {
+        if least == Minimum::default() { self } else { Job::Checked { least, job: Box::new(self) } }
     }
 
     /// Returns the chunk whose earlier jobs must have finished.
     pub fn chunk(&self) -> Option<ChunkId> {
         match *self {
             Job::List | Job::Measure => None,
+            Job::Checked { ref job, .. } => job.chunk(),
             Job::Create { original: Some((chunk, _)), .. }
             | Job::Create { chunk, .. }
             | Job::Advance { replica: (chunk, _), .. }
             | Job::Write { replica: (chunk, _), .. }
             | Job::Read { replica: (chunk, _), .. }
-            | Job::Checked { replica: (chunk, _), .. }
             | Job::Receive { chunk, .. }
             | Job::Install { chunk, .. }
             | Job::Remove { chunk, .. } => Some(chunk),
@@ -113,8 +133,17 @@ impl Job {
     /// # Errors
     /// Fails if the disk is full or fails, or if a checksum is wrong.
     pub fn run(self, files: &mut impl Files, format: Format) -> Result<Done, Fault> {
+        self.run_checked(files, format, Minimum::default())
+    }
+
+    fn run_checked(
+        self,
+        files: &mut impl Files,
+        format: Format,
+        least: Minimum,
+    ) -> Result<Done, Fault> {
         let open = |files: &mut _, (chunk, version): Name| {
-            ReplicaFile::open(files, format, chunk, file_name(chunk, Some(version)))
+            least.check(ReplicaFile::open(files, format, chunk, file_name(chunk, Some(version)))?)
         };
         match self {
             Job::List => list(files).map(Done::Listed),
@@ -144,9 +173,10 @@ impl Job {
                 files.sync_name(&name).inspect_err(|_| _ = files.rename(&name, &old))?;
                 Ok(Done::Length(length))
             }
-            Job::Write { replica, writes } => {
+            Job::Write { replica, writes, mutations } => {
                 let mut file = open(files, replica)?;
                 writes.iter().try_for_each(|(offset, data)| file.write(files, *offset, data))?;
+                file.watermark = Watermark::new(replica.1, mutations);
                 file.commit(files).map(|()| Done::Length(file.length()))
             }
             Job::Read { replica, offset, length } => {
@@ -159,14 +189,13 @@ impl Job {
                 file.write_header(files).map(|()| Done::Length(file.length()))
             }
             Job::Install { chunk, version, replaces } => {
+                let mut file = ReplicaFile::open(files, format, chunk, file_name(chunk, None))?;
+                // The copy has ended the lease, so it has every acknowledged mutation of that.
+                file.watermark = Watermark::new(version, u64::MAX);
+                file.write_header(files)?;
                 install(files, (chunk, version), replaces).map(|()| Done::Length(0))
             }
-            Job::Checked { replica, length, job } => {
-                if open(files, replica)?.length() < length {
-                    return Err(Fault::short());
-                }
-                job.run(files, format)
-            }
+            Job::Checked { least, job } => job.run_checked(files, format, least),
             // If a power cut undoes this, the replica is reported and removed again.
             Job::Remove { chunk, version } => match files.remove(&file_name(chunk, version)) {
                 Ok(()) | Err(files::Error::Missing) => Ok(Done::Length(0)),

@@ -3,13 +3,17 @@
 //! | bytes of the header | content, little-endian |
 //! |---|---|
 //! | 0..8 | `SYNODGFS` |
-//! | 8..16 | [`FORMAT`] |
-//! | 16..24 | the size of a block |
+//! | 8..12 | [`FORMAT`] |
+//! | 12..16 | the size of a block |
+//! | 16..24 | the version of the [`Watermark`]: its count, and then its epoch |
 //! | 24..32 | the chunk |
 //! | 32..40 | the length of the replica |
-//! | 40..56 | the offset and the size of the bytes that the journal replaces, or zeros |
+//! | 40..52 | the offset and the size of the bytes that the journal replaces, or zeros |
+//! | 52..56 | the mutations of the watermark |
 //! | 56..60 | the checksum of the last block, unless that is full |
 //! | 60..64 | the checksum of the header |
+//!
+//! Format 1 has no watermark. The size of its blocks is at 16..24.
 //!
 //! A full block is followed by its checksum: CRC-32C of the chunk, the block's index and its bytes.
 //!
@@ -26,12 +30,12 @@ use bytes::Bytes;
 use files::Files;
 
 use super::Fault;
-use crate::chunk::ChunkId;
+use crate::chunk::{ChunkId, Version, Watermark};
 use crate::mutant::Mutant;
 use crate::settings::PIECE;
 
 /// The version of the files of replicas.
-pub const FORMAT: u64 = 1;
+pub const FORMAT: u64 = 2;
 
 const MAGIC: u64 = u64::from_le_bytes(*b"SYNODGFS");
 const HEADER: usize = 64;
@@ -58,6 +62,7 @@ pub(super) struct ReplicaFile {
     tail: u32,
     /// The offset and the size of the bytes that the journal replaces.
     journal: (u64, u64),
+    pub watermark: Watermark,
 }
 
 impl ReplicaFile {
@@ -69,7 +74,9 @@ impl ReplicaFile {
         name: String,
     ) -> Result<ReplicaFile, Fault> {
         files.create(&name)?;
-        let file = ReplicaFile { name, format, chunk, length: 0, tail: 0, journal: (0, 0) };
+        let watermark = Watermark::default();
+        let file =
+            ReplicaFile { name, format, chunk, length: 0, tail: 0, journal: (0, 0), watermark };
         Ok(ReplicaFile { tail: file.seed(0), ..file })
     }
 
@@ -82,18 +89,31 @@ impl ReplicaFile {
     ) -> Result<ReplicaFile, Fault> {
         let bytes = files.read(&name, 0, HEADER)?;
         let words = Vec::from_iter(bytes.as_chunks().0.iter().map(|it| u64::from_le_bytes(*it)));
-        let [MAGIC, version, block, named, length, at, size, sums] = words[..] else {
+        let [MAGIC, layout, version, named, length, at, counts, sums] = words[..] else {
             return Err(Fault::Damaged("its file has no header".into()));
         };
-        let is_sound = (format.checksum)(0, &bytes[..HEADER - CHECKSUM]) == (sums >> 32) as u32;
-        if !is_sound || named != chunk || !(1..=PIECE as u64).contains(&block) {
-            return Err(Fault::Damaged("the header of its file is wrong".into()));
+        let wrong = || Fault::Damaged("the header of its file is wrong".into());
+        let (tail, sum) = split(sums);
+        if (format.checksum)(0, &bytes[..HEADER - CHECKSUM]) != sum || named != chunk {
+            return Err(wrong());
         }
-        if version != FORMAT {
-            return Err(Fault::Damaged(format!("its file has the later format {version}")));
+        let (size, mutations) = split(counts);
+        let (block, watermark) = match split(layout) {
+            (1, 0) => (version, Watermark::default()),
+            (2, block) => {
+                let (count, epoch) = split(version);
+                (block.into(), Watermark { version: Version { epoch, count }, mutations })
+            }
+            (later, _) => {
+                return Err(Fault::Damaged(format!("its file has the later format {later}")));
+            }
+        };
+        if !(1..=PIECE as u64).contains(&block) {
+            return Err(wrong());
         }
-        let (format, tail) = (Format { block: block as usize, ..format }, sums as u32);
-        let mut file = ReplicaFile { name, format, chunk, length, tail, journal: (at, size) };
+        let format = Format { block: block as usize, ..format };
+        let journal = (at, size.into());
+        let mut file = ReplicaFile { name, format, chunk, length, tail, journal, watermark };
         if size > 0 {
             let blocks = files.read(&file.name, file.position(length), size as usize)?;
             file.replace(files, &blocks)?;
@@ -161,7 +181,11 @@ impl ReplicaFile {
     /// Writes the header without a sync. That is enough for a file that no listing counts.
     pub fn write_header(&self, files: &mut impl Files) -> Result<(), Fault> {
         let (at, size) = self.journal;
-        let words = [MAGIC, FORMAT, self.block(), self.chunk, self.length, at, size];
+        let Watermark { version, mutations } = self.watermark;
+        let layout = join(FORMAT as u32, self.format.block as u32);
+        let version = join(version.count, version.epoch);
+        let counts = join(size.try_into().expect("A mutation is far below 4 GiB."), mutations);
+        let words = [MAGIC, layout, version, self.chunk, self.length, at, counts];
         let mut bytes = words.map(u64::to_le_bytes).concat();
         bytes.extend(self.tail.to_le_bytes());
         bytes.extend((self.format.checksum)(0, &bytes).to_le_bytes());
@@ -238,4 +262,13 @@ impl ReplicaFile {
     fn block(&self) -> u64 {
         self.format.block as u64
     }
+}
+
+/// Returns the first and the last four bytes of a word of the header.
+fn split(word: u64) -> (u32, u32) {
+    (word as u32, (word >> 32) as u32)
+}
+
+fn join(first: u32, last: u32) -> u64 {
+    u64::from(last) << 32 | u64::from(first)
 }

@@ -56,7 +56,8 @@ impl Disk {
             self.result = Some((id, Err(files::Error::Failed("I/O error".into()).into())));
             return Vec::new();
         }
-        let only_reads = matches!(job, Job::Measure | Job::Read { .. });
+        let inner = if let Job::Checked { job, .. } = &job { &**job } else { &job };
+        let only_reads = matches!(inner, Job::Measure | Job::Read { .. });
         let format = Format { block: BLOCK, checksum: crc32c::crc32c_append, mutant };
         self.files.plan_power_cut(syncs, seed);
         self.result = Some((id, job.run(&mut self.files, format)));

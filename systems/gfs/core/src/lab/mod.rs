@@ -163,6 +163,8 @@ impl Exhibit for Server {
             ("trusts-restarts", 0),
             ("unverified-trim", 0),
             ("lone-version", 0),
+            ("ignores-watermarks", 0),
+            ("late-writes", 0),
         ],
         sizes: &[1, 3, 4],
         sound: 12,

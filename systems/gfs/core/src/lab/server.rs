@@ -77,6 +77,13 @@ impl Server {
         self.node.report()
     }
 
+    /// Replaces the files of the replicas while the node runs.
+    pub fn replace_files(&mut self, files: Image) {
+        let Disk { files, saved, .. } = Disk::new(files);
+        self.disk.files = files;
+        self.disk.saved = saved;
+    }
+
     pub(super) fn new(node: Inner, replication: u8, can_rot: bool) -> Server {
         Server { node, disk: Disk::new(Image::new()), gateway: Gateway::new(replication), can_rot }
     }

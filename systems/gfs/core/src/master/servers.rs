@@ -10,8 +10,9 @@ use model::NodeId;
 
 use super::Master;
 use crate::chunk::{ChunkId, Version};
-use crate::effects::Context;
+use crate::effects::{Asker, Context, Effect};
 use crate::message::{Heartbeat, Holders, Replica, ToChunkserver};
+use crate::metadata::Command;
 use crate::mutant::Mutant;
 use crate::settings::Ticks;
 
@@ -35,6 +36,8 @@ pub(super) struct Server {
     pub shunned: Ticks,
     /// The number of replicas that the master had placed when it last chose this one.
     pub chosen: u64,
+    /// Whether it has offered the upgrade since the master last proposed that.
+    can_upgrade: bool,
 }
 
 impl Server {
@@ -89,11 +92,22 @@ impl Master {
         if server.heartbeat.as_ref().is_none_or(|old| old.boot != new.boot) {
             server.page.0 = 0;
             server.has_restarted = true;
+            server.can_upgrade = false;
             ask_for_page(from, server, cx);
             self.leases.retain(|_, (lease, _)| !lease.servers.contains(&from));
             self.audits.forget(from);
         }
         (server.heartbeat, server.heard) = (Some(new), cx.now);
+    }
+
+    /// Upgrades the cluster once all members can. An older node could not read the log after that.
+    pub(super) fn note_upgradable(&mut self, from: NodeId, cx: &mut Context<'_>) {
+        let Some(server) = self.servers.get_mut(&from) else { return };
+        server.can_upgrade = true;
+        if !cx.metadata.table.is_upgraded() && self.servers.values().all(|it| it.can_upgrade) {
+            self.servers.values_mut().for_each(|server| server.can_upgrade = false);
+            cx.emit(Effect::Propose(Asker::Nobody, Command::Upgrade));
+        }
     }
 
     /// Replaces what the master knows of a range of a chunkserver's replicas.

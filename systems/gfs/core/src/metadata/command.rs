@@ -8,7 +8,7 @@ use gfs_names::{FileId, inodes};
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::chunk::{ChunkId, Version};
+use crate::chunk::{ChunkId, Version, Watermark};
 use crate::message::Owner;
 use crate::task::{Failure, Place, StreamId, Target};
 
@@ -38,6 +38,10 @@ pub enum Command {
     Abandon { file: FileId, stream: StreamId },
     /// Changes a file by its number.
     Inodes(Box<inodes::Command>),
+    /// Notes that all members understand watermarks and conditional writes.
+    Upgrade,
+    /// Raises the watermark of a chunk. A mutation that is no piece of a stream also commits.
+    Synced(ChunkId, Watermark, Option<Commit>),
 }
 
 /// A mutation that all replicas have.
@@ -118,7 +122,12 @@ impl Display for Command {
             Command::Drain(server, false) => write!(f, "keep {server}"),
             Command::Open { file, .. } => write!(f, "open f{file}"),
             Command::Prepare { file, target, .. } => write!(f, "prepare f{file} {target}"),
-            Command::Commit(Commit { chunk, end, .. }) => write!(f, "commit c{chunk} to {end}"),
+            Command::Upgrade => f.write_str("upgrade"),
+            Command::Synced(chunk, _, None) => write!(f, "watermark of c{chunk}"),
+            Command::Commit(Commit { chunk, end, .. })
+            | Command::Synced(chunk, _, Some(Commit { end, .. })) => {
+                write!(f, "commit c{chunk} to {end}")
+            }
             Command::Extend { file, length, .. } => write!(f, "extend f{file} to {length}"),
             Command::Abandon { file, .. } => write!(f, "abandon f{file}"),
             Command::Inodes(command) => write!(f, "{} f{}", command.change, command.file),

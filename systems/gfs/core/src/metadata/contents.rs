@@ -139,6 +139,7 @@ impl Table {
             return self.set_chunk(id, Some(Chunk { references: chunk.references - 1, ..chunk }));
         }
         self.set_chunk(id, None);
+        self.set_watermark(id, None);
         self.set_revoked(id, false);
         self.totals.chunks -= 1;
         // A parent has replicas, so it has no parent.

@@ -22,7 +22,7 @@ pub use command::{Applied, Command, Commit, Query, Slot};
 pub(crate) use table::{Chunk, Table};
 
 /// The version of the commands in the log and of the parts in checkpoints.
-pub const FORMAT: u64 = 2;
+pub const FORMAT: u64 = 3;
 
 /// The number of chunks in the reply to one query.
 pub const PLACES_AT_ONCE: usize = 1024;
@@ -123,6 +123,16 @@ impl Machine for Metadata {
             Command::Open { file, idle } => self.open(file, idle),
             Command::Prepare { file, target, full } => self.prepare(file, target, full),
             Command::Commit(commit) => self.commit(commit),
+            Command::Upgrade => {
+                self.table.upgrade();
+                Ok(Applied::Done)
+            }
+            Command::Synced(chunk, watermark, commit) => {
+                if self.table.chunk(chunk).is_some() && self.table.watermark(chunk) < watermark {
+                    self.table.set_watermark(chunk, Some(watermark));
+                }
+                commit.map_or(Ok(Applied::Done), |commit| self.commit(commit))
+            }
             Command::Extend { file, stream, length, closes, time_of_day } => {
                 self.extend(file, stream, length, closes).map(|()| self.touch(file, time_of_day))
             }

@@ -7,6 +7,8 @@
 //! | `e`, a file, with the offset as the revision | [`Extent`] |
 //! | `r`, a shared chunk whose lease allows overwriting | |
 //! | `s`, a file | its [`Stream`] |
+//! | `u`, once the cluster uses watermarks | |
+//! | `w`, a chunk | its [`Watermark`] |
 
 use alloc::vec::Vec;
 use core::iter;
@@ -19,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use storage::tree::{NewEntry, Position, RunWriter, Tree};
 
 use super::lengths::ChunkLengths;
-use crate::chunk::{ChunkId, Version};
+use crate::chunk::{ChunkId, Version, Watermark};
 use crate::message::Owner;
 use crate::task::{Place, StreamId};
 
@@ -28,6 +30,8 @@ const DRAINING: u8 = b'd';
 const EXTENT: u8 = b'e';
 const REVOKED: u8 = b'r';
 const STREAM: u8 = b's';
+const UPGRADED: u8 = b'u';
+const WATERMARK: u8 = b'w';
 
 /// The size of a block of the map. It holds about sixty entries.
 const BLOCK: usize = 2048;
@@ -124,6 +128,16 @@ impl Table {
     /// Returns the length that every current replica of a chunk has at least.
     pub fn written(&self, id: ChunkId) -> u64 {
         self.lengths.get(id)
+    }
+
+    /// Returns the watermark that every current replica of a chunk has at least.
+    pub fn watermark(&self, id: ChunkId) -> Watermark {
+        self.get(WATERMARK, id).unwrap_or_default()
+    }
+
+    /// Returns whether all members understand watermarks and conditional writes.
+    pub fn is_upgraded(&self) -> bool {
+        self.get::<()>(UPGRADED, 0).is_some()
     }
 
     /// Returns the chunks in which streams may have pieces that the log does not count yet.
@@ -226,6 +240,14 @@ impl Table {
 
     pub(super) fn set_chunk(&mut self, id: ChunkId, chunk: Option<Chunk>) {
         self.set(CHUNK, id, 0, chunk);
+    }
+
+    pub(super) fn set_watermark(&mut self, id: ChunkId, watermark: Option<Watermark>) {
+        self.set(WATERMARK, id, 0, watermark);
+    }
+
+    pub(super) fn upgrade(&mut self) {
+        self.set(UPGRADED, 0, 0, Some(()));
     }
 
     pub(super) fn set_revoked(&mut self, id: ChunkId, is_revoked: bool) {

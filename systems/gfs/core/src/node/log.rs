@@ -75,6 +75,7 @@ impl<O: Order<Command = Ordered>> Node<O> {
             Asker::Caller(id) => id >= before,
             Asker::Agent(number) => agent.awaits(number),
             Asker::Master(..) | Asker::Candidate | Asker::Chunkserver => true,
+            Asker::Nobody => false,
         });
         if self.pending.len() < count {
             let before = self.pending.keys().next().copied().unwrap_or(self.last_call + 1);

@@ -92,7 +92,9 @@ fn a_short_replica_is_repaired_before_its_node_is_ready() {
     let earlier = write_twice(&mut network, Change::Stream, 2);
     network.restart(2, earlier);
     network.run_until(|network| network.is_ready(2));
-    assert!(network.files(2) == network.files(0));
+    // The header of a copy has another watermark.
+    let blocks = |node| network.files(node).into_iter().map(|(name, it)| (name, it[64..].to_vec()));
+    assert!(blocks(2).eq(blocks(0)));
 }
 
 #[test]
@@ -107,8 +109,74 @@ fn a_replica_that_lacks_an_overwrite_is_never_read() {
 }
 
 #[test]
+fn a_lost_overwrite_is_noticed_without_a_restart_and_against_a_majority() {
+    let rollbacks: [fn(&mut Network, Image); 2] = [
+        |network, earlier| network.replace_files(2, earlier),
+        |network, earlier| {
+            network.restart(0, network.files(0));
+            network.restart(1, earlier.clone());
+            network.restart(2, earlier);
+        },
+    ];
+    for roll_back in rollbacks {
+        for mutant in [None, Some(Mutant::IgnoresWatermarks)] {
+            let mut network = Network::new(mutant);
+            let earlier = write_twice(&mut network, Change::Write(0), 2);
+            roll_back(&mut network, earlier);
+            if mutant.is_some() {
+                assert_eq!(network.call(2, read(None)), Answer::Read(b"aa".into()));
+            } else {
+                expect(&mut network, "bb", 3);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_read_fails_if_the_only_replica_has_lost_an_overwrite() {
+    let mut network = Network::of(Lab::new(1));
+    let earlier = write_twice(&mut network, Change::Write(0), 0);
+    network.restart(0, earlier);
+    network.run_for(2000);
+    assert!(matches!(network.call(0, read(None)), Answer::Failed(_)));
+}
+
+#[test]
+fn the_log_has_watermarks_only_once_all_members_can_read_them() {
+    let mut network = Network::holding(Lab::new(3), |packet| packet == "n2>n0 CanUpgrade");
+    for is_upgraded in [false, true] {
+        let earlier = write_twice(&mut network, Change::Write(0), 0);
+        (0..3).for_each(|node| network.restart(node, earlier.clone()));
+        network.run_for(1000);
+        assert_eq!(matches!(network.call(0, read(None)), Answer::Failed(_)), is_upgraded);
+        network.release();
+        network.run_for(200);
+    }
+}
+
+#[test]
+fn a_replica_from_a_gap_between_the_pieces_of_a_stream_is_never_read() {
+    let mut network = Network::new(None);
+    network.holds = |packet| packet.contains("Push") && packet.ends_with(" 1 bytes");
+    let pieces = Action::Change { file: 0, change: Change::Stream, letter: b'b', length: 3 };
+    let stream = network.begin(0, pieces);
+    network.run_for(50);
+    let earlier = network.files(2);
+    network.release();
+    assert_eq!(network.finish(stream), Answer::Written(0));
+    network.restart(2, earlier);
+    expect(&mut network, "bbb", 3);
+}
+
+#[test]
 fn a_replica_that_lacks_a_piece_of_an_open_stream_gets_no_zeros() {
-    let mut network = cluster(3, 3);
+    expect(&mut lose_a_piece(None), "aabbb", 3);
+    let answer = lose_a_piece(Some(Mutant::TrustsRestarts)).call(2, read(Some(2)));
+    assert_eq!(answer, Answer::Read(b"aa\0bb".into()));
+}
+
+fn lose_a_piece(mutant: Option<Mutant>) -> Network {
+    let mut network = with_other_chunks(Lab { mutant, ..Lab::new(3) });
     network.call(0, change(Change::Stream, b'a'));
     let earlier = network.files(2);
     network.holds = |packet| packet.contains("Push") && packet.ends_with(" 2 bytes");
@@ -119,7 +187,7 @@ fn a_replica_that_lacks_a_piece_of_an_open_stream_gets_no_zeros() {
     network.run_for(300);
     network.release();
     assert_eq!(network.finish(stream), Answer::Written(2));
-    expect(&mut network, "aabbb", 3);
+    network
 }
 
 #[test]
@@ -141,7 +209,6 @@ fn no_sound_replica_is_dropped_for_a_rotten_or_a_short_one() {
 fn each_check_of_a_replica_is_needed() {
     let cases = [
         (Mutant::IgnoresLengths, Change::Stream, change(Change::Stream, b'c'), "aabbcc"),
-        (Mutant::TrustsRestarts, Change::Write(0), change(Change::Write(2), b'c'), "bbcc"),
         (
             Mutant::UnverifiedTrim,
             Change::Stream,

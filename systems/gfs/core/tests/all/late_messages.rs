@@ -44,7 +44,9 @@ fn a_duplicate_of_a_write_does_not_undo_the_next_one() {
 fn a_replica_whose_answer_to_an_offer_is_late_becomes_stale() {
     tell(Mutant::PartialVersion, |network| {
         network.run_for(3000);
-        network.holds = |packet| packet.starts_with("n2>n0 Advanced");
+        // The watermark in the log would also show n2 that it has missed the write.
+        network.holds =
+            |packet| packet.starts_with("n2>n0 Advanced") || packet.starts_with("n0>n2 Append");
         assert_eq!(network.call(0, write(0, b'b')), Answer::Written(0));
         network.call(0, read(0, 2));
     });
@@ -109,5 +111,22 @@ fn a_stalled_write_of_nfs_does_not_undo_what_follows_its_retry() {
         network.release();
         network.finish(stalled);
         assert_eq!(network.call(0, read(0, 0)), Answer::Read(b"cc".into()));
+    }
+}
+
+#[test]
+fn a_write_of_nfs_that_is_late_at_the_primary_does_not_undo_what_follows_its_retry() {
+    let once = Action::Change { file: 0, change: Change::WriteOnce(0), letter: b'b', length: 2 };
+    for (mutant, expected) in [(None, b"cc"), (Some(Mutant::LateWrites), b"bb")] {
+        let mut network = Network::new(mutant);
+        network.call(0, write(0, b'a'));
+        network.holds = |packet| packet.starts_with("n2>n0 Write");
+        let late = network.begin(2, once);
+        network.run_for(20);
+        assert_eq!(network.call(1, once), Answer::Written(0));
+        assert_eq!(network.call(1, write(0, b'c')), Answer::Written(0));
+        network.release();
+        network.finish(late);
+        assert_eq!(network.call(0, read(0, 0)), Answer::Read(expected.into()));
     }
 }

@@ -39,6 +39,11 @@ impl Network {
     }
 
     pub fn of(lab: Lab<Server>) -> Network {
+        Network::holding(lab, |_| false)
+    }
+
+    /// Returns nodes for which some packets wait from the start.
+    pub fn holding(lab: Lab<Server>, holds: fn(&str) -> bool) -> Network {
         let mut network = Network {
             nodes: NodeId::first(lab.nodes).map(|node| Server::process(&lab, node)).collect(),
             lab,
@@ -46,7 +51,7 @@ impl Network {
             now: Moment::ZERO,
             timers: BTreeMap::new(),
             packets: VecDeque::new(),
-            holds: |_| false,
+            holds,
             duplicates: false,
             held: Vec::new(),
             monitor: Regions::default(),
@@ -126,6 +131,11 @@ impl Network {
         self.timers.retain(|(owner, _), _| *owner != node);
         self.packets.retain(|(_, to, _)| *to != node);
         self.step(node, Server::start);
+    }
+
+    /// Replaces the files of a node's replicas while it runs.
+    pub fn replace_files(&mut self, node: u16, files: Image) {
+        self.nodes[usize::from(node)].replace_files(files);
     }
 
     pub fn is_ready(&self, node: u16) -> bool {

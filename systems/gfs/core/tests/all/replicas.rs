@@ -16,7 +16,11 @@ fn create() -> MemoryFiles {
 }
 
 fn write(offset: usize, data: &[u8]) -> Job {
-    Job::Write { replica: REPLICA, writes: vec![(offset as u64, data.to_vec().into())] }
+    Job::Write {
+        replica: REPLICA,
+        writes: vec![(offset as u64, data.to_vec().into())],
+        mutations: 1,
+    }
 }
 
 fn read(files: &mut MemoryFiles, offset: usize, length: usize) -> Result<Vec<u8>, Fault> {

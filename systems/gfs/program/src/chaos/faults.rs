@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use model::Random;
 use node::{DiskState, Gate};
@@ -21,6 +22,8 @@ const FREE_ODDS: u64 = 3;
 pub fn disturb(folders: &[PathBuf], random: &mut Random) -> Option<String> {
     // A plan may take one more replica away, so bits flip at one node only.
     static ROTTING: OnceLock<usize> = OnceLock::new();
+    // The first fault fills a disk, so that even the shortest run has one.
+    static HAS_FILLED: AtomicBool = AtomicBool::new(false);
     let draw = |random: &mut Random| random.below(folders.len() as u64) as usize;
     let rotting = *ROTTING.get_or_init(|| draw(random));
     let gates: Vec<Gate> = folders.iter().map(|folder| gate(folder).ok()).collect::<Option<_>>()?;
@@ -29,7 +32,7 @@ pub fn disturb(folders: &[PathBuf], random: &mut Random) -> Option<String> {
             gates[node].set_disk(DiskState::Healthy).ok()?;
             Some(format!("the disk of n{node} has room again"))
         }
-        None if random.chance(1, FILL_ODDS) => {
+        None if !HAS_FILLED.swap(true, Relaxed) || random.chance(1, FILL_ODDS) => {
             let node = draw(random);
             gates[node].set_disk(DiskState::Full).ok()?;
             Some(format!("the disk of n{node} is full"))
@@ -54,16 +57,20 @@ fn gate(folder: &Path) -> io::Result<Gate> {
 /// Flips a bit in a replica that two other nodes have as well.
 fn flip(folders: &[PathBuf], node: usize, random: &mut Random) -> Option<String> {
     let tops = entries(&folders[node]).filter(|path| is_named(path, "chunks-"));
-    let files = Vec::from_iter(tops.flat_map(|it| entries(&it)).flat_map(|it| entries(&it)));
-    let path = files.get(random.below(files.len().max(1) as u64) as usize)?;
-    let file = OpenOptions::new().read(true).write(true).open(path).ok()?;
-    let length = file.metadata().ok()?.len();
-    let below = path.strip_prefix(&folders[node]).ok()?;
-    let has_it =
-        |folder: &&PathBuf| folder.join(below).metadata().is_ok_and(|it| it.len() >= length);
-    if length == 0 || folders.iter().filter(has_it).count() < 3 {
-        return None;
-    }
+    let with_length = |path: PathBuf| {
+        let length = path.metadata().ok()?.len();
+        let below = path.strip_prefix(&folders[node]).ok()?;
+        let has_it =
+            |folder: &&PathBuf| folder.join(below).metadata().is_ok_and(|it| it.len() >= length);
+        let copies = folders.iter().filter(has_it).count();
+        (length > 0 && copies >= 3).then_some((path, length))
+    };
+    let all = tops.flat_map(|it| entries(&it)).flat_map(|it| entries(&it));
+    let mut paths = Vec::from_iter(all);
+    let first = random.below(paths.len().max(1) as u64) as usize;
+    paths.rotate_left(first);
+    let (path, length) = paths.into_iter().find_map(with_length)?;
+    let file = OpenOptions::new().read(true).write(true).open(&path).ok()?;
     let (offset, mut byte) = (random.below(length), [0]);
     file.read_exact_at(&mut byte, offset).ok()?;
     file.write_all_at(&[byte[0] ^ 1 << random.below(8)], offset).ok()?;
@@ -76,4 +83,27 @@ fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 
 fn is_named(path: &Path, prefix: &str) -> bool {
     path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(prefix.as_bytes()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_bit_flips_whenever_some_replica_has_two_others() {
+        let data = tempfile::tempdir().unwrap();
+        let folders = ["n0", "n1", "n2"].map(|node| data.path().join(node));
+        let path = |node: usize, chunk: u8| folders[node].join(format!("chunks-0/00/{chunk}"));
+        for node in 0..3 {
+            fs::create_dir_all(path(node, 0).parent().unwrap()).unwrap();
+        }
+        for (node, chunk) in (0..20).flat_map(|chunk| [(0, chunk), (1, chunk)]) {
+            fs::write(path(node, chunk), [0]).unwrap();
+        }
+        let random = &mut Random::new(1);
+        assert_eq!(flip(&folders, 0, random), None);
+        fs::write(path(2, 7), [0]).unwrap();
+        assert!(flip(&folders, 0, random).is_some());
+        assert_eq!(fs::read(path(0, 7)).unwrap()[0].count_ones(), 1);
+    }
 }

@@ -62,13 +62,13 @@ fn serve(data: &Path) -> (Running, Client) {
 }
 
 /// Copies the files of the sample whose paths pass a test.
-fn copy_sample(folder: &Path, to: &Path, is_wanted: fn(&str) -> bool) {
-    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples/v1");
+fn copy_sample(version: &str, folder: &Path, to: &Path, is_wanted: fn(&str) -> bool) {
+    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples").join(version);
     fs::create_dir_all(to.join(folder)).unwrap();
     for entry in fs::read_dir(sample.join(folder)).unwrap().map(Result::unwrap) {
         let name = folder.join(entry.file_name());
         if entry.path().is_dir() {
-            copy_sample(&name, to, is_wanted);
+            copy_sample(version, &name, to, is_wanted);
         } else if is_wanted(name.to_str().unwrap()) {
             fs::copy(entry.path(), to.join(name)).unwrap();
         }
@@ -79,7 +79,7 @@ fn copy_sample(folder: &Path, to: &Path, is_wanted: fn(&str) -> bool) {
 #[test]
 fn the_sample_of_format_1_is_served() {
     let data = tempfile::tempdir().unwrap();
-    copy_sample(Path::new(""), data.path(), |_| true);
+    copy_sample("v1", Path::new(""), data.path(), |_| true);
     let (_node, client) = serve(data.path());
     let lines = String::from_iter((1..=13_000).map(|line| format!("{line}\n")));
     assert!(client.read("/app/lines").unwrap() == lines.as_bytes());
@@ -91,10 +91,22 @@ fn the_sample_of_format_1_is_served() {
     assert_eq!(Vec::from_iter(records), [&b"first"[..], b"second"]);
 }
 
+/// The log and the replica of the sample have the watermark of an overwrite.
+#[test]
+fn the_sample_of_format_3_is_served() {
+    let data = tempfile::tempdir().unwrap();
+    copy_sample("v3", Path::new(""), data.path(), |_| true);
+    // The sample lacks the zeros at the end of its segment.
+    let segment = fs::File::options().write(true).open(data.path().join("0000000000000001.log"));
+    segment.unwrap().set_len(8 << 20).unwrap();
+    let (_node, client) = serve(data.path());
+    assert_eq!(client.read("/greeting").unwrap(), b"Jello world");
+}
+
 #[test]
 fn a_cluster_that_is_founded_over_old_replicas_neither_serves_nor_deletes_them() {
     let data = tempfile::tempdir().unwrap();
-    copy_sample(Path::new(""), data.path(), |name| name.starts_with("chunks-"));
+    copy_sample("v1", Path::new(""), data.path(), |name| name.starts_with("chunks-"));
     let count = || {
         let folders = fs::read_dir(data.path().join("chunks-0000000000c0ffee")).unwrap();
         folders.flat_map(|folder| fs::read_dir(folder.unwrap().path()).unwrap()).count()
