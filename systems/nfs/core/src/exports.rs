@@ -3,6 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 use core::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use gfs_names::path::{self, SNAPSHOTS};
@@ -39,6 +40,17 @@ pub struct Export {
     pub(crate) key: u32,
     /// Its clients.
     pub rules: Vec<Rule>,
+    /// The options that follow from all rules. The smallest network that has a client counts.
+    grants: Vec<Grant>,
+}
+
+/// The options of the clients of a network, unless a smaller one has them.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Grant {
+    network: Network,
+    options: Options,
+    /// The clients of the two rules that apply, if their options differ.
+    conflict: Option<[String; 2]>,
 }
 
 /// Some clients, and what they may do.
@@ -123,23 +135,38 @@ impl Exports {
     pub fn all(&self) -> &[Export] {
         &self.0
     }
+
+    /// Returns a sentence for each pair of rules that give the same clients different options.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for Export { path, grants, .. } in &self.0 {
+            for [first, smallest] in grants.iter().flat_map(|grant| &grant.conflict) {
+                warnings.push(format!(
+                    "the export {path} gives the clients of both {first} and {smallest} only what \
+                     both rules allow: put the narrower rule first, or leave one out"
+                ));
+            }
+        }
+        warnings.dedup();
+        warnings
+    }
 }
 
 impl Export {
-    /// Returns the options of a client. As in Linux, its own address counts before any network,
-    /// and a network before `*`. Among networks, the first on the line counts.
+    /// Returns the options of a client. It gets what both the rule that Linux would choose and the
+    /// rule of its smallest network allow.
     ///
     /// # Errors
     /// Says why the client may not use the export.
     pub fn options(&self, client: SocketAddr) -> Result<&Options, &'static str> {
         let host = Network { form: Form::Host, address: bits(client.ip()), prefix: u128::BITS };
-        let matching = self.rules.iter().filter(|rule| rule.network.contains(host));
-        match matching.min_by_key(|rule| rule.network.form) {
+        let matching = self.grants.iter().filter(|grant| grant.network.contains(host));
+        match matching.max_by_key(|grant| grant.network.prefix) {
             None => Err("the export does not list its address"),
-            Some(rule) if rule.options.needs_root_port && client.port() >= FIRST_USER_PORT => {
+            Some(grant) if grant.options.needs_root_port && client.port() >= FIRST_USER_PORT => {
                 Err("its port is above 1023, and the export lacks the option insecure")
             }
-            Some(rule) => Ok(&rule.options),
+            Some(grant) => Ok(&grant.options),
         }
     }
 
@@ -159,11 +186,12 @@ impl Export {
         if !(1..=MAX_ENTRIES).contains(&rules.len()) {
             return Err(format!("list 1 to {MAX_ENTRIES} clients, such as 10.0.0.0/8(rw)"));
         }
-        check_order(&rules)?;
+        let networks = rules.iter().map(|rule| rule.network).chain([Network::IPV4]);
+        let grants = networks.filter_map(|network| Grant::of(network, &rules)).collect();
         let path = path::join(&names);
         // This is FNV-1a. Clients keep handles, so it never changes.
         let mix = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-        Ok(Export { key: path.bytes().fold(0x811c_9dc5, mix), path, rules })
+        Ok(Export { key: path.bytes().fold(0x811c_9dc5, mix), path, rules, grants })
     }
 }
 
@@ -190,7 +218,27 @@ impl Rule {
     }
 }
 
+impl Grant {
+    fn of(network: Network, rules: &[Rule]) -> Option<Grant> {
+        // Linux takes an address before the first network, and that before `*`.
+        let matching = rules.iter().filter(|rule| rule.network.contains(network));
+        let first = matching.min_by_key(|rule| rule.network.form)?;
+        let covering = rules.iter().filter(|rule| rule.network.is_prefix_of(network));
+        let smallest = covering.min_by_key(|rule| Reverse(rule.network.prefix))?;
+        let conflict = (first.options != smallest.options)
+            .then(|| [first.clients.clone(), smallest.clients.clone()]);
+        Some(Grant { network, options: first.options.intersect(smallest.options), conflict })
+    }
+}
+
 impl Network {
+    /// All addresses of IPv4. They have a grant of their own, because `::/0` does not admit them.
+    const IPV4: Network = Network {
+        form: Form::Subnet,
+        address: 0xffff << u32::BITS,
+        prefix: u128::BITS - u32::BITS,
+    };
+
     fn parse(text: &str) -> Option<Network> {
         if text == "*" {
             return Some(Network { form: Form::Everybody, address: 0, prefix: 0 });
@@ -207,8 +255,12 @@ impl Network {
 
     /// Returns whether it has all addresses of another one. No network of IPv6 has one of IPv4.
     fn contains(self, other: Network) -> bool {
-        let shared = (self.address ^ other.address).leading_zeros().min(other.prefix);
-        self.form == Form::Everybody || (self.is_ipv4() == other.is_ipv4() && shared >= self.prefix)
+        self.form == Form::Everybody
+            || (self.is_ipv4() == other.is_ipv4() && self.is_prefix_of(other))
+    }
+
+    fn is_prefix_of(self, other: Network) -> bool {
+        (self.address ^ other.address).leading_zeros().min(other.prefix) >= self.prefix
     }
 
     fn is_ipv4(self) -> bool {
@@ -218,15 +270,21 @@ impl Network {
 }
 
 impl Options {
-    /// Returns whether they allow anything that other options forbid.
-    fn exceed(&self, other: &Options) -> bool {
-        let anonymous = |it: &Options| (it.anonymous_uid, it.anonymous_gid);
-        (self.is_writable && !other.is_writable)
-            || (!self.squashes_all && !self.squashes_root && other.squashes_root)
-            || (!self.squashes_all && other.squashes_all)
-            || (!self.needs_root_port && other.needs_root_port)
-            || (!self.keeps_removed && other.keeps_removed)
-            || (anonymous(self) != anonymous(other) && anonymous(self) != (NOBODY, NOBODY))
+    /// Returns the options that allow only what both allow.
+    fn intersect(self, other: Options) -> Options {
+        // An anonymous user whom only one of them gives to a caller could be a privileged one.
+        let mapping =
+            |it: Options| (it.squashes_root, it.squashes_all, it.anonymous_uid, it.anonymous_gid);
+        let maps_alike = mapping(self) == mapping(other);
+        Options {
+            is_writable: self.is_writable && other.is_writable,
+            squashes_root: self.squashes_root || other.squashes_root,
+            squashes_all: self.squashes_all || other.squashes_all,
+            anonymous_uid: if maps_alike { self.anonymous_uid } else { NOBODY },
+            anonymous_gid: if maps_alike { self.anonymous_gid } else { NOBODY },
+            needs_root_port: self.needs_root_port || other.needs_root_port,
+            keeps_removed: self.keeps_removed || other.keeps_removed,
+        }
     }
 
     fn set(&mut self, option: &str) -> Result<(), String> {
@@ -257,21 +315,4 @@ pub(crate) fn bits(address: IpAddr) -> u128 {
         IpAddr::V4(address) => address.to_ipv6_mapped().into(),
         IpAddr::V6(address) => address.into(),
     }
-}
-
-/// Refuses a restriction that can never apply, because a larger network precedes its own.
-fn check_order(rules: &[Rule]) -> Result<(), String> {
-    let subnets = Vec::from_iter(rules.iter().filter(|rule| rule.network.form == Form::Subnet));
-    for later in &subnets {
-        if let Some(first) = subnets.iter().find(|rule| rule.network.contains(later.network))
-            && first.network.prefix < later.network.prefix
-            && first.options.exceed(&later.options)
-        {
-            return Err(format!(
-                "the first network that has a client counts: put {} before {}, or leave it out",
-                later.clients, first.clients
-            ));
-        }
-    }
-    Ok(())
 }

@@ -95,6 +95,9 @@ impl Replication for OverGfs {
     }
 
     fn state(&self, _: Handle<Presence>, own: &Member, _: &Config) -> Arc<Driver> {
+        for warning in self.0.settings.exports.warnings() {
+            tracing::warn!(event = "exports", "{warning}");
+        }
         if self.0.uses_portmap {
             let address =
                 own.clients.concat().to_socket_addrs().ok().and_then(|mut all| all.next());

@@ -46,7 +46,7 @@ fn every_call_is_checked_against_the_network_of_its_client() {
 }
 
 #[test]
-fn a_host_precedes_the_first_network_and_that_precedes_everybody() {
+fn a_client_writes_only_if_the_rule_of_linux_and_its_smallest_network_allow_it() {
     let cases = [
         ("10.0.0.0/8(ro) 10.9.0.0/24(rw,no_root_squash)", Some(false)),
         ("10.9.0.0/24(rw) 10.0.0.0/8(ro)", Some(true)),
@@ -57,6 +57,11 @@ fn a_host_precedes_the_first_network_and_that_precedes_everybody() {
         ("*(rw) 0.0.0.0/0(ro)", Some(false)),
         ("::/0(rw) 10.0.0.0/8(ro)", Some(false)),
         ("::/0(rw)", None),
+        ("10.0.0.0/8(rw) 10.9.0.0/16(ro)", Some(false)),
+        ("10.0.0.0/8(rw) 10.1.0.0/16(ro)", Some(true)),
+        ("10.0.0.0/8(rw) 10.9.0.0/16(ro) 10.9.0.0/24(rw)", Some(true)),
+        ("10.9.0.2/32(ro) 10.9.0.2(rw)", Some(false)),
+        ("::/0(ro) *(rw)", Some(false)),
     ];
     for (clients, expected) in cases {
         let exports = Exports::parse(&format!("/ {clients}")).unwrap();
@@ -134,8 +139,6 @@ fn a_line_that_cannot_be_obeyed_is_refused_with_the_reason() {
         ("/data *(async)", "leave async out"),
         ("/data *(sec=krb5)", "leave sec=krb5 out"),
         ("/data *(anonuid=-1)", "needs a number"),
-        ("/data 10.0.0.0/8(rw) 10.1.0.0/16(ro)", "put 10.1.0.0/16 before"),
-        ("/data fd00::/8 fd00::/64(all_squash)", "put fd00::/64 before"),
         ("/data/.snapshot *", "one snapshot"),
         ("/data *\n\"/data/\" ::1", "exported twice"),
     ];
@@ -144,4 +147,18 @@ fn a_line_that_cannot_be_obeyed_is_refused_with_the_reason() {
     }
     assert!(Ids::parse("root:x:0\nann:x").unwrap_err().contains("line 2"));
     assert!(Ids::parse("5:x:6").unwrap_err().contains("rename"));
+}
+
+#[test]
+fn rules_that_disagree_keep_all_their_restrictions_and_cause_a_warning() {
+    let parse = |clients: &str| Exports::parse(&format!("/ {clients}")).unwrap();
+    let options = |it: &Exports| *it.all()[0].options("10.1.0.1:700".parse().unwrap()).unwrap();
+    let wide = "10.0.0.0/8(rw,no_root_squash,no_trash)";
+    let narrow = "10.1.0.0/16(rw,insecure,all_squash,anonuid=0)";
+    let conflicting = parse(&format!("{wide} {narrow}"));
+    assert_eq!(options(&conflicting), options(&parse("*(rw,all_squash)")));
+    assert!(conflicting.warnings().concat().contains("both 10.0.0.0/8 and 10.1.0.0/16"));
+    let ordered = parse(&format!("* {narrow} {wide}"));
+    assert_eq!(options(&ordered), options(&parse(narrow)));
+    assert!(ordered.warnings().is_empty());
 }
