@@ -12,6 +12,7 @@ use percolator::collection::{Collection, LockListing};
 use percolator::observer::{ObserverListing, Registration, Removal};
 use percolator::oracle::{Grant, Oracle};
 use percolator::tables::{Creation, Deletion, TableCheck, TableListing};
+use percolator::watermark::WatermarkCheck;
 use percolator::{Answer, Call, Context, Replies, Reply, Step, Task};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
@@ -174,9 +175,10 @@ impl Client {
     }
 
     /// Registers an observer unless it exists, and returns a worker for it. A new observer is
-    /// notified of all cells of its column.
+    /// notified of all cells of its column. It fails if the table was replaced since the last run.
     pub async fn observe(&self, observer: Observer) -> Result<Worker, Error> {
         self.run(Registration::new(observer.clone())).await?;
+        self.run(WatermarkCheck::new(observer.clone(), false)).await?;
         Ok(Worker::new(self.clone(), observer))
     }
 

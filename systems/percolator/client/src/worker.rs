@@ -3,16 +3,20 @@
 use std::collections::{HashSet, VecDeque};
 use std::ops::ControlFlow;
 use std::pin::pin;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use percolator::watermark::WatermarkCheck;
 use percolator::worker::{Completion, Finding, Observation, Search};
 use tokio::time::sleep;
 
 use crate::client::random;
 use crate::{Change, Client, Error, Observer, Timestamp, Transaction};
+
+/// The time between two checks that the observed table was not replaced.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs one observer. Any number of workers, in any processes, share its changes.
 pub struct Worker {
@@ -41,6 +45,13 @@ pub enum Outcome {
     Failed(Error),
 }
 
+/// The progress of a worker, against which it checks the watermark of its table.
+#[derive(Clone, Copy)]
+struct Progress {
+    time: Instant,
+    commits: u64,
+}
+
 impl Worker {
     pub(crate) fn new(client: Client, observer: Observer) -> Worker {
         let poll_interval = Duration::from_millis(50);
@@ -56,7 +67,9 @@ impl Worker {
     ) {
         let (mut queue, mut active) = (VecDeque::<Bytes>::new(), HashSet::new());
         let (mut running, mut pause) = (FuturesUnordered::new(), Duration::ZERO);
-        let mut search = pin!(self.search(pause));
+        let mut commits = 0;
+        let mut checked = Progress { time: Instant::now(), commits };
+        let mut search = pin!(self.search(pause, checked, commits));
         let mut window = self.concurrency.max(1);
         loop {
             while active.len() < window
@@ -72,19 +85,24 @@ impl Worker {
                     (row, result.unwrap_or_else(Outcome::Failed))
                 }
                 found = &mut search, if queue.is_empty() => {
-                    let rows = found.iter().flatten();
+                    checked = found.as_ref().map_or(checked, |(_, progress)| *progress);
+                    let rows = found.iter().flat_map(|(rows, _)| rows);
                     queue.extend(rows.filter(|it| !active.contains(*it)).cloned());
                     let longer = (2 * pause).max(Duration::from_millis(1)).min(self.poll_interval);
                     pause = if queue.is_empty() { longer } else { Duration::ZERO };
-                    search.set(self.search(pause));
+                    search.set(self.search(pause, checked, commits));
                     let may_stop = self.stops_when_idle && queue.is_empty() && active.is_empty();
                     match found {
                         Err(error) => (Bytes::new(), Outcome::Failed(error)),
-                        Ok(_) if may_stop && self.is_idle().await == Ok(true) => return,
+                        Ok(_) if may_stop && self.is_idle().await == Ok(true) => {
+                            let Err(error) = self.check(checked, commits).await else { return };
+                            (Bytes::new(), Outcome::Failed(error))
+                        }
                         Ok(_) => continue,
                     }
                 }
             };
+            commits += u64::from(matches!(outcome, Outcome::Committed(_)));
             match outcome {
                 // Workers that have met would go on together, so one starts elsewhere (§2.4).
                 Outcome::Taken => queue.clear(),
@@ -105,11 +123,25 @@ impl Worker {
         Ok(self.client.drive(search, Duration::ZERO, |_| {}).await?.is_empty())
     }
 
-    async fn search(&self, pause: Duration) -> Result<Vec<Bytes>, Error> {
+    /// Returns rows with notifications, and the progress at the last check.
+    async fn search(
+        &self,
+        pause: Duration,
+        mut checked: Progress,
+        commits: u64,
+    ) -> Result<(Vec<Bytes>, Progress), Error> {
         if !pause.is_zero() {
             sleep(pause).await;
         }
-        self.client.run(Search::new(&self.observer, random() as u16)).await
+        if checked.time.elapsed() >= CHECK_INTERVAL {
+            checked = self.check(checked, commits).await?;
+        }
+        Ok((self.client.run(Search::new(&self.observer, random() as u16)).await?, checked))
+    }
+
+    async fn check(&self, last: Progress, commits: u64) -> Result<Progress, Error> {
+        self.client.run(WatermarkCheck::new(self.observer.clone(), commits > last.commits)).await?;
+        Ok(Progress { time: Instant::now(), commits })
     }
 
     async fn handle(

@@ -4,18 +4,20 @@
 //! rolled back when that lock is removed. Both are conditional on the lock, in one row, so exactly
 //! one of them happens. A time to live only says when a client tries the second.
 //!
-//! If the primary's table is deleted, the remaining cells decide: the transaction has committed if
-//! one of them has.
+//! If the primary's table is deleted or replaced, the remaining cells decide: the transaction has
+//! committed if one of them has. A replaced primary has neither a trace of the transaction nor the
+//! mark of a later collection.
 
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bigtable_rows::{Code, Filter, Mutation, Read, Row};
-use bytes::Bytes;
+use bigtable_rows::{Code, Filter, Read, Row};
 
-use crate::layout::{self, LOCK, Lock, LockedCell, ROLLBACK, TransactionId, WRITE, Write};
+use crate::layout::{
+    self, COLLECTED, LOCK, Lock, LockedCell, ROLLBACK, TransactionId, WRITE, Write,
+};
 use crate::limits::PARALLEL_REQUESTS;
 use crate::survey::{Survey, Traces};
 use crate::task::finish;
@@ -31,8 +33,8 @@ pub enum Fate {
     Committed(Timestamp),
     /// It was rolled back, and will never commit.
     RolledBack,
-    /// Its primary has no trace of it. Either it has aborted, or a collection has deleted its
-    /// record. A collection resolves all locks first, so a lock that remains is not committed.
+    /// Its primary has no trace of it. A collection has deleted its record, its table was replaced,
+    /// or it has never locked that cell.
     Forgotten,
     /// It still holds its primary lock.
     Running,
@@ -65,6 +67,8 @@ enum DecisionPhase {
     Idle,
     Checking,
     RollingBack,
+    /// It has ended, and no collection explains why the primary has no trace.
+    Lost,
 }
 
 /// Commits or removes locks, as their primaries say. Returns whether all are gone.
@@ -92,6 +96,7 @@ impl Decision {
             layout::lock_of(&primary.column, *start),
             layout::versions(ROLLBACK, &primary.column, start.only()),
             Write::filter(Filter::column(WRITE, &primary.column), *start),
+            layout::collected_since(*start),
         ]);
         self.phase = DecisionPhase::Checking;
         let read = Read::row(primary.table.clone(), &primary.row, filter);
@@ -103,7 +108,12 @@ impl Decision {
         let lock: Lock = match (first(WRITE), first(ROLLBACK), first(LOCK)) {
             (Some(write), ..) => return Ok(Step::Done(Fate::Committed(Timestamp::of(write)))),
             (_, Some(_), _) => return Ok(Step::Done(Fate::RolledBack)),
-            (.., None) => return Ok(Step::Done(Fate::Forgotten)),
+            (.., None) => {
+                if first(COLLECTED).is_none() {
+                    self.phase = DecisionPhase::Lost;
+                }
+                return Ok(Step::Done(Fate::Forgotten));
+            }
             (.., Some(lock)) => layout::decode(&lock.value)?,
         };
         // The rollback of any other cell could tear a transaction that has committed.
@@ -131,8 +141,7 @@ impl Decision {
         let TransactionId { start, primary } = &self.transaction;
         let mut mutations = Vec::from(layout::unlock(&primary.column, *start));
         if !context.has(Mutant::ForgetsRollback) {
-            let column = primary.column.clone();
-            mutations.push(Mutation::set(ROLLBACK, column, start.micros(), Bytes::new()));
+            mutations.push(layout::rollback_record(&self.transaction));
         }
         self.phase = DecisionPhase::RollingBack;
         let lock = layout::lock_of(&primary.column, *start);
@@ -145,7 +154,7 @@ impl Task for Decision {
 
     fn step(&mut self, mut replies: Replies, context: Context) -> Result<Step<Fate>, Error> {
         match self.phase {
-            DecisionPhase::Idle => Ok(self.check()),
+            DecisionPhase::Idle | DecisionPhase::Lost => Ok(self.check()),
             DecisionPhase::Checking => self.judge(&replies.row()?, context),
             DecisionPhase::RollingBack => {
                 if replies.has_matched()? || context.has(Mutant::TrustsExpiry) {
@@ -163,6 +172,14 @@ impl Cleanup {
     pub fn new(mut locks: Vec<LockedCell>, patience: Patience) -> Cleanup {
         locks.sort_by_key(|lock| lock.start);
         Cleanup { locks, patience, decision: None, survey: None, decided: None }
+    }
+
+    /// Asks all other cells for the fate of the transaction whose primary is gone.
+    fn search(&mut self, context: Context) -> Result<Step<bool>, Error> {
+        let decision = self.decision.as_ref().expect("A search follows a decision.");
+        let TransactionId { start, primary } = decision.transaction.clone();
+        self.survey = Some(Box::new(Survey::of_transaction(start, primary.table)));
+        self.step(Replies::default(), context)
     }
 
     /// Returns the requests that resolve some locks of the decided transaction.
@@ -199,11 +216,13 @@ impl Task for Cleanup {
                 let commit = match finish!(decision, replies, context) {
                     Ok(Fate::Running) => return Ok(Step::Done(false)),
                     Ok(Fate::Committed(commit)) => Some(commit),
+                    Ok(Fate::Forgotten) if decision.phase == DecisionPhase::Lost => {
+                        return self.search(context);
+                    }
+                    // A collection resolves all locks first, so one that remains is not committed.
                     Ok(Fate::RolledBack | Fate::Forgotten) => None,
                     Err(Error::Bigtable(error)) if error.code == Code::NotFound => {
-                        let TransactionId { start, primary } = decision.transaction.clone();
-                        self.survey = Some(Box::new(Survey::of_transaction(start, primary.table)));
-                        return self.step(Replies::default(), context);
+                        return self.search(context);
                     }
                     Err(error) => return Err(error),
                 };

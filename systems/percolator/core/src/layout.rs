@@ -268,6 +268,11 @@ pub(crate) fn unlock(column: &Bytes, start: Timestamp) -> [Mutation; 2] {
     [LOCK, DATA].map(|family| Mutation::delete(family, column.clone(), start.only()))
 }
 
+/// Returns the mutation that records in the primary's row that a transaction will never commit.
+pub(crate) fn rollback_record(id: &TransactionId) -> Mutation {
+    Mutation::set(ROLLBACK, id.primary.column.clone(), id.start.micros(), Bytes::new())
+}
+
 fn without_version(value: &[u8]) -> Result<&[u8], Error> {
     match value {
         [VERSION, rest @ ..] => Ok(rest),

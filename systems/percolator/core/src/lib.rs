@@ -15,6 +15,7 @@
 //! | [`collection`] | the deletion of old versions |
 //! | [`observer`], [`worker`] | observed columns, and the runs of observers |
 //! | [`tables`] | the creation and deletion of tables |
+//! | [`watermark`] | the check that an observed table was not replaced |
 
 #![cfg_attr(not(feature = "lab"), no_std)]
 
@@ -40,6 +41,7 @@ mod survey;
 pub mod tables;
 mod task;
 pub mod transaction;
+pub mod watermark;
 pub mod worker;
 
 pub use error::Error;

@@ -121,10 +121,15 @@ impl Group {
         self.if_locked(purpose, id, records.collect())
     }
 
-    /// Returns the request that undoes the prewrite of a transaction that will never commit.
-    pub fn abort(&self, id: &TransactionId) -> Operation {
-        let mutations = self.cells.iter().flat_map(|(column, _)| layout::unlock(column, id.start));
-        Purpose::Abort.mutate(&self.table, &self.row, mutations.collect()).at(id.start)
+    /// Returns the request that undoes the prewrite of a transaction that will never commit. The
+    /// primary keeps a record, which spares the reader of a remaining lock a search of all tables.
+    pub fn abort(&self, id: &TransactionId, context: Context) -> Operation {
+        let unlocks = self.cells.iter().flat_map(|(column, _)| layout::unlock(column, id.start));
+        let mut mutations = Vec::from_iter(unlocks);
+        if self.has_primary(id) && !context.has(Mutant::ForgetsRollback) {
+            mutations.push(layout::rollback_record(id));
+        }
+        Purpose::Abort.mutate(&self.table, &self.row, mutations).at(id.start)
     }
 
     fn if_locked(&self, purpose: Purpose, id: &TransactionId, then: Vec<Mutation>) -> Operation {

@@ -226,7 +226,7 @@ impl Commit {
         let groups = &self.groups[first..replace(&mut self.attempted, first)];
         if replies.check().is_ok() && !groups.is_empty() {
             let id = self.id();
-            return Ok(Step::calls(groups.iter().map(|group| group.abort(&id))));
+            return Ok(Step::calls(groups.iter().map(|group| group.abort(&id, context))));
         }
         let Phase::Aborting(error, locks) = replace(&mut self.phase, Phase::Idle) else {
             unreachable!("Only an aborting transaction releases its locks.")

@@ -3,24 +3,33 @@
 use bigtable_rows::{ByteRange, Mutation, Read, Request, Response, RowMutation};
 use percolator::commit::Commit;
 use percolator::lab::Bigtable;
+use percolator::observer::Observer;
 use percolator::read::{Query, Reading};
 use percolator::tables::{Creation, Deletion};
+use percolator::watermark::WatermarkCheck;
 use percolator::{Error, Purpose};
 
 use crate::support::{begin, bigtable, collect, commit, read, read_at, run_until};
 
 /// Returns a new database with a copy of the table `t`.
 fn restore(source: &mut Bigtable) -> Bigtable {
+    let mut target = bigtable();
+    replace(source, &mut target);
+    target
+}
+
+/// Replaces the table `t` of a database by that of another.
+fn replace(source: &mut Bigtable, target: &mut Bigtable) {
     let all = Request::ReadRows(Read::new("t", ByteRange::default()));
     let Ok(Response::Page(page)) = source.tables.execute(&all, 0) else { panic!() };
-    let mut target = bigtable();
+    target.run(Deletion::new("t")).unwrap();
+    target.run(Creation::new(&["t"]).unwrap()).unwrap();
     for row in page.rows {
         let cells = row.cells.into_iter();
         let sets = cells.map(|it| Mutation::set(&it.family, it.qualifier, it.timestamp, it.value));
         let entries = vec![RowMutation { key: row.key, mutations: sets.collect() }];
         target.tables.execute(&Request::MutateRows { table: "t".into(), entries }, 0).unwrap();
     }
-    target
 }
 
 fn with_commits(count: usize) -> Bigtable {
@@ -103,5 +112,63 @@ fn a_deletion_first_finishes_the_commits_that_its_table_decides() {
         assert!(bigtable.run(Deletion::new("s")).is_err());
         let has_committed = sent.iter().any(|it| it.purpose == Purpose::CommitPrimary);
         assert_eq!(read(&mut bigtable), if has_committed { "t/b/x=1 u/c/x=1" } else { "" });
+    }
+}
+
+#[test]
+fn a_commit_whose_primary_is_replaced_by_a_backup_is_atomic_in_the_other_tables() {
+    for calls in 0..9 {
+        let mut bigtable = bigtable();
+        bigtable.run(Creation::new(&["s"]).unwrap()).unwrap();
+        let transaction = begin(&mut bigtable, "s/a/x=1 t/b/x=1 u/c/x=1");
+        let (sent, _) = run_until(&mut bigtable, Commit::new(transaction), calls);
+        let replacement = Request::DropRowRange { table: "s".into(), prefix: "a".into() };
+        bigtable.tables.execute(&replacement, 0).unwrap();
+        let is_visible = sent.iter().any(|it| it.purpose == Purpose::CommitSecondary);
+        assert_eq!(read(&mut bigtable), if is_visible { "t/b/x=1 u/c/x=1" } else { "" });
+    }
+}
+
+#[test]
+fn a_lock_of_an_aborted_transaction_causes_no_search_of_all_tables() {
+    for is_collected in [false, true] {
+        let mut bigtable = bigtable();
+        let transaction = begin(&mut bigtable, "t/a/x=1 t/b/x=1 u/c/x=1");
+        commit(&mut bigtable, "u/c/x=2");
+        let (sent, result) = run_until(&mut bigtable, Commit::new(transaction), usize::MAX);
+        assert!(matches!(result, Some(Err(Error::Conflict(_)))));
+        if is_collected {
+            collect(&mut bigtable);
+        }
+        let late = sent.iter().find(|it| it.purpose == Purpose::PrewriteSecondary).unwrap();
+        bigtable.tables.execute(&late.request, 0).unwrap();
+        let reading = Reading::new(Query::rows("t", ByteRange::default()), bigtable.timestamp());
+        let (sent, _) = run_until(&mut bigtable, reading, usize::MAX);
+        let purposes = Vec::from_iter(sent.iter().map(|it| it.purpose));
+        assert!(purposes.contains(&Purpose::RollBack) && !purposes.contains(&Purpose::ListLocks));
+    }
+}
+
+#[test]
+fn a_table_from_before_the_last_watermark_is_refused_wherever_a_worker_has_died() {
+    let check = |advances| WatermarkCheck::new(Observer::new("copy", "t", "x").unwrap(), advances);
+    for calls in 0..5 {
+        let mut bigtable = with_commits(1);
+        let mut late = Vec::new();
+        for advances in [false, true] {
+            late.extend(run_until(&mut bigtable, check(advances), calls).0);
+            bigtable.run(check(false)).unwrap();
+        }
+        let mut backup = restore(&mut bigtable);
+        replace(&mut backup, &mut bigtable);
+        bigtable.run(check(true)).unwrap();
+        late.iter().for_each(|it| _ = bigtable.tables.execute(&it.request, 0).unwrap());
+        collect(&mut bigtable);
+        bigtable.run(check(false)).unwrap();
+        assert_eq!(read(&mut bigtable), "t/a/x=1");
+        replace(&mut backup, &mut bigtable);
+        for advances in [true, false] {
+            assert!(matches!(bigtable.run(check(advances)), Err(Error::Corrupt(_))));
+        }
     }
 }

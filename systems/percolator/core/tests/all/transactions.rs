@@ -188,7 +188,7 @@ fn a_commit_fails_if_the_oracle_has_gone_back() {
     let transaction = begin(&mut restored.clone(), "t/a/x=1");
     let error = restored.run(Commit::new(transaction)).unwrap_err();
     assert!(error.to_string().contains("has gone back"), "{error}");
-    assert_eq!(families(&mut restored, "t"), [""; 0]);
+    assert_eq!(families(&mut restored, "t"), ["rollback"]);
 }
 
 #[test]

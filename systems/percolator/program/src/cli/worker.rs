@@ -79,7 +79,7 @@ impl Work {
                 Outcome::Committed(at) => print_or_continue(format!("{} {at}", words::name(row))),
                 Outcome::Failed(error) if !error.is_retryable() => {
                     let place = if row.is_empty() { "search".into() } else { words::name(row) };
-                    if self.until_idle {
+                    if self.until_idle || (row.is_empty() && matches!(error, Error::Corrupt(_))) {
                         result = Err(Failure::new(format!("{place}: {error}")));
                         return ControlFlow::Break(());
                     }

@@ -100,3 +100,16 @@ fn a_program_that_fails_or_hangs_commits_nothing_and_its_change_stays() {
     bigtable.run(&worker.replace("--lease=1", "--lease=60"));
     assert_eq!(bigtable.run("get|accounts|runs|n"), "1");
 }
+
+#[test]
+fn a_worker_refuses_a_replaced_table_until_its_observer_is_removed() {
+    let bigtable = Bigtable::start();
+    bigtable.run("transaction|set documents a contents x");
+    bigtable.run(INDEX);
+    bigtable.run("delete-table|documents");
+    bigtable.run("create|documents");
+    let (code, text) = finish(bigtable.spawn(INDEX), "");
+    assert!(code == 2 && text.contains("documents was replaced"), "{text}");
+    bigtable.run("observers|--remove=index");
+    bigtable.run(INDEX);
+}

@@ -1,0 +1,148 @@
+//! Notices that an observed table was replaced, as by a restore.
+//!
+//! The cells of such a table have notified nobody. No notification can make up for that either,
+//! because the table has forgotten the rows that the observer has seen since the backup.
+//!
+//! So workers write a timestamp into the observed table after their runs, and then beside their
+//! notifications. The table was replaced if it is behind that copy. No read or search selects these
+//! cells, and the removal of the observer deletes the copy.
+
+use alloc::format;
+use alloc::vec;
+
+use bigtable_rows::{Filter, Mutation, Read, TimeRange};
+use bytes::Bytes;
+
+use crate::layout::{self, DATA};
+use crate::observer::{self, LEASE, Observer};
+use crate::{Call, Context, Error, Purpose, Replies, Step, Task, Timestamp};
+
+/// The row of the observed table that has the watermarks.
+static ROW: Bytes = Bytes::from_static(b"\0");
+
+/// The column of the copy. Its value is the watermark's column.
+const COPY: &[u8] = b"watermark";
+
+/// Fails if an observer's table was replaced. It writes the first watermark if there is none.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct WatermarkCheck {
+    observer: Observer,
+    advances: bool,
+    phase: Phase,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Watermark {
+    column: Bytes,
+    time: Timestamp,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+enum Phase {
+    Idle,
+    ReadingCopy,
+    Comparing,
+    Stamping(Option<Watermark>),
+    Creating(Watermark),
+    Advancing(Watermark),
+    Copying,
+}
+
+impl WatermarkCheck {
+    /// Returns the task for an observer. It `advances` the watermark after a run has committed.
+    pub fn new(observer: Observer, advances: bool) -> WatermarkCheck {
+        WatermarkCheck { observer, advances, phase: Phase::Idle }
+    }
+
+    fn enter(&mut self, phase: Phase, call: impl Into<Call>) -> Result<Step<()>, Error> {
+        self.phase = phase;
+        Ok(Step::call(call))
+    }
+
+    fn copy(&mut self, Watermark { column, time }: Watermark) -> Result<Step<()>, Error> {
+        let row = observer::prefix(&self.observer.name);
+        let copy = vec![Mutation::set(LEASE, COPY, time.micros(), column)];
+        self.enter(Phase::Copying, Purpose::Register.mutate(observer::TABLE, &row, copy))
+    }
+
+    fn replaced(&self) -> Error {
+        let Observer { name, table, .. } = &self.observer;
+        Error::Corrupt(format!(
+            "The table {table} was replaced, so the results of the observer {name} are out of \
+             date. Remove the observer, delete what it has written, and start its workers again."
+        ))
+    }
+}
+
+impl Watermark {
+    /// Returns the filter that passes this watermark and later ones.
+    fn filter(&self) -> Filter {
+        layout::versions(DATA, &self.column, TimeRange { start: self.time.micros(), end: None })
+    }
+
+    /// Returns the mutations that write it. A late copy of them leaves a later one in place.
+    fn mutations(&self) -> [Mutation; 2] {
+        [
+            Mutation::delete(DATA, self.column.clone(), self.time.earlier()),
+            Mutation::set(DATA, self.column.clone(), self.time.micros(), Bytes::new()),
+        ]
+    }
+}
+
+impl Task for WatermarkCheck {
+    type Output = ();
+
+    fn step(&mut self, mut replies: Replies, context: Context) -> Result<Step<()>, Error> {
+        let Observer { name, table, .. } = self.observer.clone();
+        match self.phase.clone() {
+            Phase::Idle => {
+                let filter = Filter::Chain(vec![
+                    Filter::column(LEASE, COPY),
+                    Filter::CellsPerColumnLimit(1),
+                ]);
+                let read = Read::row(observer::TABLE, &observer::prefix(&name), filter);
+                self.enter(Phase::ReadingCopy, Purpose::Register.read(read))
+            }
+            Phase::ReadingCopy => {
+                let copy = replies.row()?.cells.pop();
+                match copy.map(|it| Watermark { time: Timestamp::of(&it), column: it.value }) {
+                    Some(last) if !self.advances => {
+                        let read = Read::row(table, &ROW, last.filter());
+                        self.enter(Phase::Comparing, Purpose::Register.read(read))
+                    }
+                    last => self.enter(Phase::Stamping(last), Call::Timestamp),
+                }
+            }
+            Phase::Comparing => {
+                if replies.row()?.cells.is_empty() {
+                    Err(self.replaced())
+                } else {
+                    Ok(Step::Done(()))
+                }
+            }
+            Phase::Stamping(None) => {
+                let time = replies.grant()?.timestamp;
+                // The time of day tells it from the watermarks in a table of another database.
+                let column = format!("\0watermark/{name}/{time}/{}", context.now).into();
+                let first = Watermark { column, time };
+                let write = Purpose::Register.mutate(&table, &ROW, first.mutations().into());
+                self.enter(Phase::Creating(first), write)
+            }
+            Phase::Stamping(Some(last)) => {
+                let next = Watermark { time: replies.grant()?.timestamp, ..last.clone() };
+                let mutations = next.mutations().into();
+                let write = Purpose::Register.mutate_if((&table, &ROW), last.filter(), mutations);
+                self.enter(Phase::Advancing(next), write)
+            }
+            Phase::Creating(first) => replies.check().and_then(|()| self.copy(first)),
+            Phase::Advancing(next) => {
+                if replies.has_matched()? {
+                    self.copy(next)
+                } else {
+                    Err(self.replaced())
+                }
+            }
+            Phase::Copying => replies.check().map(Step::Done),
+        }
+    }
+}
