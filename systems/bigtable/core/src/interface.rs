@@ -16,6 +16,10 @@ use crate::overview::{Member, Overview};
 /// nodes has at most 64 MiB. A larger row of a read travels in several.
 pub const MAX_ROW_BYTES: usize = 48 << 20;
 
+/// A write that begins with a deletion from this column may exceed the limit of its row. A row can
+/// outgrow that limit before a compaction measures it, and a restore must recreate such a row.
+pub const RESTORE_QUALIFIER: &[u8] = b"\0synod/restore";
+
 /// The number of tablets beyond which neither a new table nor an operator adds any. The master and
 /// each server look at all their tablets at every tick. Tablets still split by themselves.
 pub const MAX_TABLETS: usize = 10_000;

@@ -47,7 +47,7 @@ mod server;
 mod settings;
 mod work;
 
-pub use interface::{Call, MAX_ROW_BYTES, MAX_TABLETS, Reply};
+pub use interface::{Call, MAX_ROW_BYTES, MAX_TABLETS, RESTORE_QUALIFIER, Reply};
 pub use job::{Done, Fault, Job, JobId, Key, LeaseId};
 pub use links::Packet;
 pub use mutant::Mutant;

@@ -16,6 +16,9 @@ pub const TABLE: &str = "t";
 /// The number of rows. Every three have a common prefix.
 pub const ROWS: u8 = 12;
 
+/// The number of versions of the column of [`Operation::Put`].
+pub const VERSIONS: u8 = 3;
+
 /// A request of a simulated client.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Request {
@@ -85,6 +88,8 @@ pub enum Operation {
     Add,
     /// Deletes the family of `Put` if it has a cell, and otherwise puts this value.
     Toggle(u8),
+    /// Writes a value as version 0 of the column of `Put`.
+    Set(u8),
 }
 
 /// The outcome of each operation of a request.
@@ -174,10 +179,13 @@ impl Operation {
 
     /// Returns the entry of a blind write.
     pub fn entry(self, row: u8) -> RowMutation {
-        let time = |value: u8| i64::from(value % 3) * 1_000;
+        let time = |value: u8| i64::from(value % VERSIONS) * 1_000;
         let mutation = match self {
             Operation::Put(value) | Operation::Toggle(value) => {
                 Mutation::set("v", "", time(value), u64::from(value).to_be_bytes().to_vec())
+            }
+            Operation::Set(value) => {
+                Mutation::set("v", "", 0, u64::from(value).to_be_bytes().to_vec())
             }
             Operation::Delete(value) => {
                 Mutation::delete("v", "", TimeRange::new(time(value), time(value) + 1_000))
@@ -212,11 +220,15 @@ impl Outcome {
         }
     }
 
-    /// Returns the values of a row. The counter's timestamps depend on clocks, so none is shown.
+    /// Returns the values of a row, with their versions above 0. The counter's depend on clocks,
+    /// so they are not shown.
     pub fn of_row(row: Option<&Row>) -> Outcome {
         let cells = row.iter().flat_map(|row| &row.cells).map(|cell| {
             let number = cell.value.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
-            format!("{}={number}", cell.family)
+            match (&*cell.family, cell.timestamp / 1_000) {
+                ("v", version @ 1..) => format!("v@{version}={number}"),
+                (family, _) => format!("{family}={number}"),
+            }
         });
         Outcome::Returned(format!("[{}]", Vec::from_iter(cells).join(" ")))
     }
@@ -224,7 +236,13 @@ impl Outcome {
 
 impl Display for Operation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&format!("{self:?}").to_lowercase().replace('(', " ").replace(')', ""))
+        match self {
+            Operation::Set(value) => write!(f, "put {value}"),
+            Operation::Put(value) => write!(f, "put {value} as version {}", value % VERSIONS),
+            Operation::Toggle(value) => write!(f, "toggle {value} as version {}", value % VERSIONS),
+            Operation::Delete(value) => write!(f, "delete version {}", value % VERSIONS),
+            _ => f.write_str(&format!("{self:?}").to_lowercase()),
+        }
     }
 }
 
@@ -234,7 +252,9 @@ impl Display for Request {
         write!(f, "#{} ", self.id)?;
         match &self.action {
             Action::Row(row, operation) => write!(f, "{}: {operation}", name(row)),
-            Action::Batch(row, value) => write!(f, "batch from {}: put {value}", name(row)),
+            Action::Batch(row, value) => {
+                write!(f, "batch from {}: {}", name(row), Operation::Put(*value))
+            }
             Action::Scan(is_reversed) => {
                 f.write_str(if *is_reversed { "scan back" } else { "scan" })
             }

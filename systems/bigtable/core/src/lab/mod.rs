@@ -23,8 +23,8 @@ use crate::{Description, Node, Settings};
 pub use computer::Computer;
 use computer::SERVICES;
 use history::RowClients;
-use interface::ROWS;
 pub use interface::{Action, Operation, Outcome, Request, Response, Step};
+use interface::{ROWS, VERSIONS};
 pub use services::Services;
 
 /// Returns the exhibits of Bigtable.
@@ -48,7 +48,7 @@ impl Family<Computer> for TableStores {
     }
 
     fn requests(_: &Lab<Computer>, node: NodeId) -> Vec<Request> {
-        let on_a_row = [Operation::Put(node.0 as u8), Operation::Increment, Operation::Read];
+        let on_a_row = [Operation::Set(node.0 as u8), Operation::Increment, Operation::Read];
         let actions = on_a_row.map(|operation| Action::Row(0, operation)).into_iter();
         let actions = actions.chain([Action::Scan(false), Action::Split(6), Action::Compact]);
         let requests = (u64::from(node.0) * 100..).zip(actions).filter(|_| node != SERVICES);
@@ -63,6 +63,7 @@ impl Family<Computer> for TableStores {
         let action = match random.below(if id >= Probes::FIRST { 40 } else { 105 }) {
             0..20 => Action::Row(row, Operation::Read),
             20..28 => Action::Scan(random.chance(1, 2)),
+            28..48 if value.is_multiple_of(VERSIONS) => Action::Row(row, Operation::Set(value)),
             28..48 => Action::Row(row, Operation::Put(value)),
             48..58 => Action::Row(row, Operation::Increment),
             58..68 => Action::Batch(row, value),

@@ -10,11 +10,17 @@ use bigtable_rows::{Change, Code, Error};
 use bytes::Bytes;
 
 use super::tablet::Tablet;
+use crate::interface::RESTORE_QUALIFIER;
 
 impl Tablet {
     /// Refuses changes that add cells to a row whose SSTables have `limit` bytes.
     pub fn admit(&mut self, key: &[u8], changes: &[Change], limit: u64) -> Result<(), Error> {
         if self.stored_bytes < limit && self.measured_rows.is_empty() {
+            return Ok(());
+        }
+        if let [Change::DeleteColumn { qualifier, .. }, ..] = changes
+            && qualifier == RESTORE_QUALIFIER
+        {
             return Ok(());
         }
         let adds = |it: &Change| {

@@ -1,7 +1,9 @@
 //! The limits of rows and tablets, and of what waits during an outage.
 
-use bigtable::{Call, MAX_TABLETS, Reply, Settings};
-use bigtable_rows::{Code, Filter, Mutation, Read, Request, Response, Schema, TimeRange};
+use bigtable::{Call, MAX_TABLETS, RESTORE_QUALIFIER, Reply, Settings};
+use bigtable_rows::{
+    Code, Filter, Mutation, Read, Request, Response, RowMutation, Schema, TimeRange,
+};
 use model::NodeId;
 
 use crate::cluster::{Cluster, tiny, write};
@@ -35,6 +37,19 @@ fn a_full_row_takes_only_deletions_also_at_its_next_server() {
     (1..100).find(|column| cluster.mutate("m", set(*column)).is_err()).unwrap();
     cluster.request(Request::DropRowRange { table: "t".into(), prefix: "m".into() }).unwrap();
     cluster.mutate("m", set(0)).unwrap();
+}
+
+#[test]
+fn only_a_restore_adds_cells_to_a_full_row() {
+    let mut cluster = Cluster::with_table(1, Settings { row_bytes: ROW_BYTES, ..tiny() });
+    let refused = (0..100).find(|column| cluster.mutate("m", set(*column)).is_err()).unwrap();
+    for column in refused..50 {
+        let mark = Mutation::delete("f", RESTORE_QUALIFIER, TimeRange::default());
+        let entries = vec![RowMutation { key: "m".into(), mutations: vec![mark, set(column)] }];
+        cluster.request(Request::MutateRows { table: "t".into(), entries }).unwrap();
+    }
+    assert!(cluster.mutate("m", set(50)).is_err());
+    assert_eq!(cluster.read(Read::row("t", b"m", Filter::PassAll)).unwrap()[0].cells.len(), 50);
 }
 
 #[test]
@@ -124,4 +139,23 @@ fn a_request_of_the_lab_names_only_rows_that_its_checks_cover() {
     let read = |row| postcard::from_bytes::<bigtable::lab::Request>(&[1, 0, row, 0]);
     assert_eq!(read(11).unwrap().to_string(), "#1 d2: read");
     assert!(read(12).is_err());
+}
+
+#[test]
+fn an_operation_of_the_lab_names_its_version() {
+    use bigtable::lab::{Operation, Outcome};
+    let mut cluster = Cluster::with_table(1, tiny());
+    let schema = Schema::with_families(&["v"]).unwrap();
+    cluster.request(Request::CreateTable { table: "u".into(), schema, splits: vec![] }).unwrap();
+    for (operation, line, row) in [
+        (Operation::Set(5), "put 5", "[v=5]"),
+        (Operation::Set(3), "put 3", "[v=3]"),
+        (Operation::Put(5), "put 5 as version 2", "[v@2=5 v=3]"),
+        (Operation::Delete(8), "delete version 2", "[v=3]"),
+    ] {
+        assert_eq!(operation.to_string(), line);
+        cluster.request(operation.request("u", 0)).unwrap();
+        let found = Outcome::of(cluster.request(Operation::Read.request("u", 0)));
+        assert_eq!(found, Outcome::Returned(row.into()));
+    }
 }

@@ -5,6 +5,7 @@ use std::io::{self, BufReader, Seek};
 use std::mem;
 use std::path::PathBuf;
 
+use bigtable::RESTORE_QUALIFIER;
 use bigtable_api::Client;
 use bigtable_rows::{
     Aggregator, Cell, Code, Error, Mutation, Name, Request, Response, Row, RowMutation, Schema,
@@ -22,15 +23,19 @@ use super::file::{Entry, Reader};
 use super::{PATIENCE, USUAL_ADDRESS};
 use crate::login::Login;
 
-/// The bytes after which a request ends. A mutation counts at least 16, so a request has fewer than
-/// the 100,000 that are allowed.
-const BATCH_BYTES: usize = 1 << 20;
+/// The bytes after which a request ends. A mutation counts at least 16 and may get a mark, so a
+/// request has fewer than the 100,000 that are allowed.
+const BATCH_BYTES: usize = 768 << 10;
 
 /// The requests in flight.
 const WINDOW: usize = 8;
 
 /// How often a request is sent. Each can be repeated, whatever became of the last attempt.
 const ATTEMPTS: usize = 5;
+
+/// The versions that the mark of a write to a full row deletes: a millisecond 285,000 years away.
+const MARK_TIME: TimeRange =
+    TimeRange { start: 9_000_000_000_000_000_000, end: Some(9_000_000_000_000_001_000) };
 
 /// The arguments of `restore`.
 #[derive(clap::Args)]
@@ -212,7 +217,25 @@ fn recreate(schema: &Schema, cell: Cell) -> Result<Vec<Mutation>, Error> {
     Ok(vec![deletion, Mutation::AddToCell { family, qualifier, timestamp, input }])
 }
 
-async fn write(client: &Client, table: Name, entries: Vec<RowMutation>) -> Result<(), Error> {
+/// Writes entries, also if a row has reached its limit.
+async fn write(client: &Client, table: Name, mut entries: Vec<RowMutation>) -> Result<(), Error> {
+    match send(client, table.clone(), entries.clone()).await {
+        Err(error) if matches!(error.code, Code::FailedPrecondition | Code::Unavailable) => {}
+        written => return written,
+    }
+    for RowMutation { mutations, .. } in &mut entries {
+        let (Mutation::SetCell { family, .. } | Mutation::DeleteFromColumn { family, .. }) =
+            &mutations[0]
+        else {
+            unreachable!("The mutations of a cell begin with one of these.")
+        };
+        let mark = Mutation::delete(family, RESTORE_QUALIFIER, MARK_TIME);
+        mutations.insert(0, mark);
+    }
+    send(client, table, entries).await
+}
+
+async fn send(client: &Client, table: Name, entries: Vec<RowMutation>) -> Result<(), Error> {
     let (request, mut attempts) = (Request::MutateRows { table, entries }, 1..ATTEMPTS);
     loop {
         let written = client.execute(request.clone()).await.and_then(|response| match response {

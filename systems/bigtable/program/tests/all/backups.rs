@@ -20,7 +20,7 @@ pub fn create_sample(caller: &Caller) {
         schema: schema(),
         splits: vec!["b".into()],
     };
-    caller.execute(create).unwrap();
+    caller.create_table(create);
     let add = |input| Mutation::AddToCell {
         family: "sum".into(),
         qualifier: "n".into(),

@@ -7,12 +7,13 @@ use bigtable_rows::{Request, Response};
 use testkit::{Cluster, wait_for};
 
 use crate::support::{
-    Caller, PROGRAM, Services, TABLE, run, serve, tablets, values, write_request,
+    Caller, LONG_LEASE, PROGRAM, SHORT_LEASE, Services, TABLE, run, serve, tablets, values,
+    write_request,
 };
 
 #[test]
 fn up_starts_what_it_stands_on_and_keeps_its_rows() {
-    let mut cluster = Cluster::new(PROGRAM, 1);
+    let mut cluster = Cluster::prepared(PROGRAM, 1, &[LONG_LEASE], |_| {});
     let caller = Caller::new(&cluster.endpoint(0));
     caller.create(&["row010"]);
     caller.write(&values(20, 1));
@@ -24,7 +25,7 @@ fn up_starts_what_it_stands_on_and_keeps_its_rows() {
 #[test]
 fn rows_survive_the_death_of_all_but_one_server_and_then_of_every_process() {
     let mut services = Services::start();
-    let mut cluster = services.cluster(3, &["--tiny"]);
+    let mut cluster = services.cluster(3, &["--tiny", SHORT_LEASE]);
     let caller = Caller::new(&cluster.endpoint(2));
     caller.create(&[]);
     caller.write(&values(300, 1));
@@ -56,7 +57,7 @@ fn rows_survive_the_death_of_all_but_one_server_and_then_of_every_process() {
 #[test]
 fn a_paused_server_neither_reads_nor_writes_for_the_tablet_that_it_has_lost() {
     let services = Services::start();
-    let cluster = services.cluster(2, &[]);
+    let cluster = services.cluster(2, &[SHORT_LEASE]);
     Caller::new(&cluster.endpoint(0)).create(&[]);
     let owner = tablets(&cluster.peer_endpoint(0), "a tablet", |_| true)[0]["server"].as_u64();
     let (paused, other) = if owner == Some(0) { (0, 1) } else { (1, 0) };
@@ -107,6 +108,8 @@ fn a_server_joins_and_replaces_the_founder_while_a_client_writes() {
     assert!(order(&["compact", "u"]).unwrap_err().contains("there is no table \"u\""));
     order(&["split", "t", r"row01\x00"]).unwrap();
     tablets(&peers, "a split", |all| all.len() == 2 && all[1]["start"] == r"row01\x00");
+    // A tablet that moves forgets the order to compact.
+    tablets(&peers, "the balance", |all| all[0]["server"] != all[1]["server"]);
     order(&["compact", "t"]).unwrap();
     tablets(&peers, "a compaction", |all| all.iter().all(|it| it["files"] == 1));
     assert!(order(&["split", "t", ""]).unwrap_err().contains("the empty key"));
@@ -141,7 +144,7 @@ fn an_operator_moves_a_tablet_and_tells_tables_of_one_id_apart() {
     let list = || run(&["tablets", "--contact", &peers]).unwrap();
     assert!(!list().contains(TABLE));
     let table = "projects/p/instances/other/tables/t".into();
-    caller.execute(Request::CreateTable { table, schema: <_>::default(), splits: vec![] }).unwrap();
+    caller.create_table(Request::CreateTable { table, schema: <_>::default(), splits: vec![] });
     assert!(list().contains(TABLE));
 }
 

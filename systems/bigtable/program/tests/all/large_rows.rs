@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bigtable::RESTORE_QUALIFIER;
 use bigtable_api::{MemoryStore, Options, Server, Store};
 use bigtable_rows::{Code, Error, Filter, Mutation, Request, Response, RowMutation, TimeRange};
 use tokio::net::TcpListener;
@@ -36,6 +37,26 @@ impl Store for NarrowStore {
     }
 }
 
+/// A store whose rows are all full.
+#[derive(Default)]
+struct FullStore(MemoryStore);
+
+impl Store for FullStore {
+    async fn execute(&self, request: Request) -> Result<Response, Error> {
+        let is_marked = |entry: &RowMutation| match &entry.mutations[0] {
+            Mutation::DeleteFromColumn { qualifier, .. } => qualifier == RESTORE_QUALIFIER,
+            _ => false,
+        };
+        if let Request::MutateRows { entries, .. } = &request
+            && !entries.iter().all(is_marked)
+        {
+            let full = Error::new(Code::FailedPrecondition, "The row has reached its limit.");
+            return Ok(Response::Mutated(vec![Err(full); entries.len()]));
+        }
+        self.0.execute(request).await
+    }
+}
+
 fn mutate(key: &'static str, mutations: Vec<Mutation>) -> Request {
     let entries = vec![RowMutation { key: key.into(), mutations }];
     Request::MutateRows { table: TABLE.into(), entries }
@@ -52,7 +73,7 @@ fn serve(store: impl Store) -> String {
 }
 
 #[test]
-fn rows_that_are_too_large_for_a_read_are_saved_as_of_one_moment() {
+fn rows_that_are_too_large_for_a_read_are_saved_as_of_one_moment_and_restored() {
     let store = NarrowStore::default();
     let source = Caller::new(&serve(store.store.clone()));
     source.create(&[]);
@@ -64,7 +85,7 @@ fn rows_that_are_too_large_for_a_read_are_saved_as_of_one_moment() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("backup").display().to_string();
     assert!(run(&["backup", &file, "--from", &serve(store)]).unwrap().contains("Rows: 5."));
-    let target = serve(MemoryStore::default());
+    let target = serve(FullStore::default());
     run(&["restore", &file, "--into", &target]).unwrap();
     let restored = Caller::new(&target).rows(TABLE);
     assert_eq!(restored[1].cells.len(), 28);

@@ -33,11 +33,11 @@ fn a_lost_or_older_root_is_refused_and_the_rows_are_recovered_from_gfs() {
     caller.write(&values(6, 1));
     run(&["compact", "t", "--contact", &peers]).unwrap();
     tablets(&peers, "SSTables", |all| all.iter().all(|it| it["files"] == 1));
-    server.stop();
+    services.stop(server);
     let older = services.durable_keys();
     let (server, caller, _) = start(&data, &services.flags());
     caller.write(&values(2, 2));
-    server.stop();
+    services.stop(server);
     let mut rows = values(6, 1);
     rows.extend(values(2, 2));
 
@@ -58,7 +58,7 @@ fn a_lost_or_older_root_is_refused_and_the_rows_are_recovered_from_gfs() {
     caller.expect(&rows);
     caller.write(&values(1, 3));
     rows.extend(values(1, 3));
-    server.stop();
+    services.stop(server);
 
     // The flag has acted, so it does not make a wrong lock service the right one.
     let (mut stale, old_caller, _) = start(&data, &services.and(&[&first]));

@@ -23,7 +23,7 @@ fn a_service_without_the_database_is_never_taken_for_an_empty_one() {
         exit.stderr
     };
     assert!(refusal(&new, &services.gfs, &services.locks).contains("start it with --join"));
-    assert_eq!(server.stop().code, Some(0));
+    services.stop(server);
 
     let unknown = "the lock service does not know the database";
     assert!(refusal(&new, &other.gfs, &services.locks).contains("GFS has no folder"));
@@ -71,10 +71,10 @@ fn a_server_says_which_flags_it_needs() {
 fn heartbeats_that_cannot_keep_the_lease_are_refused() {
     let (folder, nobody) = (tempfile::tempdir().unwrap(), testkit::free_ports(1));
     let flags = format!(
-        "--gfs=127.0.0.1:{nobody} --locks=127.0.0.1:{nobody} --heartbeat-interval=1000 \
-         --election-timeout=5000"
+        "--gfs=127.0.0.1:{nobody} --locks=127.0.0.1:{nobody} --heartbeat-interval=2000 \
+         --election-timeout=10000"
     );
     let flags = Vec::from_iter(flags.split(' ').map(String::from));
     let exit = serve(folder.path(), &flags).0.wait_for_exit();
-    assert!(exit.stderr.contains("--lease 8 or more"), "{exit}");
+    assert!(exit.stderr.contains("--lease 16 or more"), "{exit}");
 }

@@ -18,6 +18,13 @@ pub const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-bigtable");
 
 pub const TABLE: &str = "projects/p/instances/i/tables/t";
 
+/// A lease that a slow machine does not lose. A server that loses one forgets its orders, and its
+/// requests get unknown outcomes.
+pub const LONG_LEASE: &str = "--lease=15";
+
+/// The lease of the tests that wait for its end.
+pub const SHORT_LEASE: &str = "--lease=5";
+
 /// The value of the only cell of each row.
 pub type Values = BTreeMap<String, String>;
 
@@ -59,9 +66,20 @@ impl Services {
 
     /// Returns the keys that have no lease, with their values.
     pub fn durable_keys(&self) -> Vec<(Bytes, Bytes)> {
-        let all = RangeRequest { key: "/".into(), range_end: "0".into(), ..Default::default() };
-        let found = self.call::<RangeResponse>("KV", "Range", &all).kvs.into_iter();
+        let found = self.keys().kvs.into_iter();
         found.filter(|key| key.lease == 0).map(|key| (key.key, key.value)).collect()
+    }
+
+    /// Stops the only server, and waits until its lease has ended.
+    pub fn stop(&self, server: Running) {
+        assert_eq!(server.stop().code, Some(0));
+        let is_unlocked = || self.keys().kvs.iter().all(|key| key.lease == 0);
+        wait_for("the end of the lease", || is_unlocked().then_some(()));
+    }
+
+    fn keys(&self) -> RangeResponse {
+        let all = RangeRequest { key: "/".into(), range_end: "0".into(), ..Default::default() };
+        self.call("KV", "Range", &all)
     }
 
     pub fn put(&self, keys: &[(Bytes, Bytes)]) {
@@ -87,7 +105,11 @@ impl Services {
 
     pub fn cluster(&self, nodes: u16, more: &[&str]) -> Cluster {
         let [gfs, locks] = self.flags();
-        Cluster::prepared(PROGRAM, nodes, &[&[&*gfs, &*locks], more].concat(), |_| {})
+        let mut flags = [&[&*gfs, &*locks], more].concat();
+        if !more.contains(&SHORT_LEASE) {
+            flags.push(LONG_LEASE);
+        }
+        Cluster::prepared(PROGRAM, nodes, &flags, |_| {})
     }
 }
 
@@ -96,7 +118,7 @@ pub fn serve(data: &Path, flags: &[String]) -> (Running, [String; 2]) {
     let port = free_ports(1);
     let addresses = [port, port + 1].map(|port| format!("127.0.0.1:{port}"));
     let own = [format!("--data={}", data.display()), format!("--listen={}", addresses.join("/"))];
-    let first = ["serve", "--json", "--with-parent"].map(String::from);
+    let first = ["serve", "--json", "--with-parent", LONG_LEASE].map(String::from);
     (Running::spawn(PROGRAM, &[&first, &own[..], flags].concat()), addresses)
 }
 
@@ -117,7 +139,9 @@ pub fn tablets(peers: &str, what: &str, holds: impl Fn(&[Value]) -> bool) -> Vec
         std::thread::park_timeout(Duration::from_millis(100));
         let text = run(&["tablets", "t", "--json", "--contact", peers]).ok()?;
         let all = serde_json::from_str::<Value>(&text).unwrap()["tablets"].as_array()?.clone();
-        (all.iter().all(|it| it["state"] == "serving") && holds(&all)).then_some(all)
+        // With --tiny, a slow machine is always compacting some tablet.
+        let is_served = |it: &Value| it["state"] != "unassigned" && it["state"] != "loading";
+        (all.iter().all(is_served) && holds(&all)).then_some(all)
     })
 }
 
@@ -154,7 +178,17 @@ impl Caller {
     pub fn create(&self, splits: &[&'static str]) {
         let schema = Schema::with_families(&["f"]).unwrap();
         let splits = splits.iter().map(|row| (*row).into()).collect();
-        self.execute(Request::CreateTable { table: TABLE.into(), schema, splits }).unwrap();
+        self.create_table(Request::CreateTable { table: TABLE.into(), schema, splits });
+    }
+
+    /// Creates a table once the master is ready, and waits for the outcome if that is unknown.
+    pub fn create_table(&self, request: Request) {
+        self.execute(Request::ListTables { prefix: "".into() }).unwrap();
+        let table = request.table().clone();
+        if let Err(error) = self.execute(request) {
+            assert!(error.is_unknown_outcome(), "{error}");
+            wait_for("the table", || self.execute(Request::GetTable { table: table.clone() }).ok());
+        }
     }
 
     /// Writes until every row is acknowledged.
