@@ -1,22 +1,25 @@
 //! What the tasks of a job do. The master stores it without reading it.
 
 use std::fmt::{self, Display};
-use std::io;
+use std::io::{self, Read};
 use std::ops::Range;
 
 use mapreduce::names::AttemptId;
 use mapreduce::publication::Place;
 use mapreduce::streaming::keys::{KeyParts, Partitioner};
-use mapreduce::streaming::lines::Fields;
+use mapreduce::streaming::lines::{Fields, SplitLines};
 use serde::{Deserialize, Serialize};
 
-use crate::storage::{Identity, Location};
+use crate::storage::{Identity, Location, Storage};
 
 /// The version of the encoding of a [`Plan`] and its splits.
 pub const FORMAT: u8 = 1;
 
 /// The empty file that every output has.
 pub const MARKER: &str = "_SUCCESS";
+
+/// The bytes that are read at once for a checksum.
+const BLOCK: u64 = 128 << 10;
 
 /// The plan of a job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -82,10 +85,10 @@ pub struct FileSplit {
     pub identity: Identity,
     /// The bytes in which its lines begin. Without it, the split is the whole file.
     pub range: Option<Range<u64>>,
-    /// The checksum of the ends of a local file then, which tells an append from a longer rewrite.
+    /// The checksum of its lines in a local file then, which tells an append from other changes.
     /// It follows the other fields as an optional trailer, so either side may be older.
     #[serde(skip)]
-    pub ends: Option<u32>,
+    pub checksum: Option<u32>,
 }
 
 impl Plan {
@@ -126,7 +129,7 @@ impl Codec {
 impl FileSplit {
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = postcard::to_allocvec(self).expect("Every split has an encoding.");
-        bytes.extend(self.ends.into_iter().flat_map(u32::to_le_bytes));
+        bytes.extend(self.checksum.into_iter().flat_map(u32::to_le_bytes));
         bytes
     }
 
@@ -137,7 +140,28 @@ impl FileSplit {
             let why = "an older client has taken it for text: submit the job with this version";
             return Err(split.file.explain(io::Error::other(why)));
         }
-        Ok(FileSplit { ends: trailer.first_chunk().copied().map(u32::from_le_bytes), ..split })
+        Ok(FileSplit { checksum: trailer.first_chunk().copied().map(u32::from_le_bytes), ..split })
+    }
+
+    /// Returns the checksum of the lines that its map would read now, or of a compressed file.
+    pub fn read_checksum(&self, storage: &Storage) -> io::Result<u32> {
+        let mut reader = storage.open(&self.file, self.bytes().start..self.file_length)?;
+        let mut lines = self.range.clone().map(SplitLines::new);
+        let mut block = Vec::with_capacity(BLOCK as usize);
+        let mut checksum = 0;
+        while !lines.as_ref().is_some_and(SplitLines::is_done) {
+            block.clear();
+            let filled = (&mut reader).take(BLOCK).read_to_end(&mut block);
+            if filled.map_err(|error| self.file.explain(error))? == 0 {
+                break;
+            }
+            let bytes = match &mut lines {
+                Some(lines) => lines.take(&mut block),
+                None => &block,
+            };
+            checksum = crc32c::crc32c_append(checksum, bytes);
+        }
+        Ok(checksum)
     }
 
     pub fn bytes(&self) -> Range<u64> {

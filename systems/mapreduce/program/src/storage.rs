@@ -16,9 +16,6 @@ use serde::{Deserialize, Serialize};
 /// The kind of an error after which the same operation may succeed, or may have taken effect.
 pub const UNAVAILABLE: ErrorKind = ErrorKind::NetworkDown;
 
-/// The bytes at each end of an input that a submission reads: 400 MiB for the most files.
-const END_BYTES: u64 = 4 << 10;
-
 /// An absolute path in one of the file systems. It does not end with a slash, so the root is empty.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Location {
@@ -228,18 +225,6 @@ impl Storage {
             Ok(Box::new(file.take(range.end - range.start)) as Box<dyn Read + Send>)
         };
         self.at(at, local, |client, path| Ok(Box::new(client.open(path, range.clone())?)))
-    }
-
-    /// Returns a checksum of both ends of the first `length` bytes of a local file.
-    pub fn checksum_ends(&self, at: &Location, length: u64) -> io::Result<Option<u32>> {
-        if at.is_in_gfs {
-            return Ok(None);
-        }
-        let mut bytes = Vec::new();
-        for range in [0..length.min(END_BYTES), length.saturating_sub(END_BYTES)..length] {
-            self.open(at, range)?.read_to_end(&mut bytes).map_err(|error| at.explain(error))?;
-        }
-        Ok(Some(crc32c::crc32c(&bytes)))
     }
 
     /// Creates a file that does not exist, in a folder that does.

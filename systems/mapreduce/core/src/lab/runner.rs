@@ -64,6 +64,7 @@ impl Runner {
                 self.outputs.insert(id, shape);
                 return self.finish(id, done(id, false), outbox);
             }
+            Work::Reduce(sources) if sources.is_empty() => write(id, Counts::new()),
             Work::Reduce(sources) => {
                 let mut missing = BTreeMap::new();
                 for (address, maps) in sources {

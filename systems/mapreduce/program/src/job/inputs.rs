@@ -197,20 +197,22 @@ pub fn divide(files: &[InputFile], how: &Division, storage: &Storage) -> io::Res
         let is_compressed = Codec::of(location).is_some();
         let size = if is_compressed { u64::MAX } else { size.max(how.min_size.unwrap_or(1)) };
         let chunks = storage.hosts(location, *length)?;
-        let ends = storage.checksum_ends(location, *length)?;
         // One split more than the limit is enough for the refusal.
         for range in splits(*length, size).take((MAX_MAPS + 1).saturating_sub(all.len())) {
             let before =
                 chunks.partition_point(|(start, _)| *start <= range.start.midpoint(range.end));
             let hosts = chunks[..before].last().map(|(_, hosts)| hosts.clone()).unwrap_or_default();
             let range = (!is_compressed).then_some(range);
-            let split = FileSplit {
+            let mut split = FileSplit {
                 file: location.clone(),
                 file_length: *length,
                 identity: *identity,
                 range,
-                ends,
+                checksum: None,
             };
+            if !location.is_in_gfs {
+                split.checksum = Some(split.read_checksum(storage)?);
+            }
             let place = split.encode().into();
             all.push(Split { place, hosts });
         }

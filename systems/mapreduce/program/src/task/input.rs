@@ -78,7 +78,7 @@ fn check_unchanged(context: &Context<'_>, split: &FileSplit) -> io::Result<()> {
     let change = match context.job.storage.entry(&split.file)? {
         Some(Entry::File { length, identity, .. }) if identity.has_number_of(split.identity) => {
             match length.cmp(&split.file_length) {
-                Ordering::Greater if has_same_ends(context, split)? => return Ok(()),
+                Ordering::Greater if has_same_lines(context, split)? => return Ok(()),
                 Ordering::Equal if identity == split.identity => return Ok(()),
                 _ => "was modified",
             }
@@ -92,9 +92,9 @@ fn check_unchanged(context: &Context<'_>, split: &FileSplit) -> io::Result<()> {
     )))
 }
 
-fn has_same_ends(context: &Context<'_>, split: &FileSplit) -> io::Result<bool> {
-    Ok(split.ends.is_none()
-        || split.ends == context.job.storage.checksum_ends(&split.file, split.file_length)?)
+fn has_same_lines(context: &Context<'_>, split: &FileSplit) -> io::Result<bool> {
+    let Some(checksum) = split.checksum else { return Ok(true) };
+    Ok(checksum == split.read_checksum(&context.job.storage)?)
 }
 
 fn feed_lines(context: &Context<'_>, split: &FileSplit, feed: &mut Feed<'_>) -> io::Result<()> {

@@ -28,11 +28,21 @@ pub struct Site {
 }
 
 impl Site {
+    /// Returns a cluster that soon gives up a dead worker.
     pub fn new(nodes: u16, prepare: impl FnOnce(&std::path::Path)) -> Site {
+        Site::start(nodes, "--worker-timeout=1500", prepare)
+    }
+
+    /// Returns a cluster that gives up no worker of a slow machine.
+    fn steady(nodes: u16) -> Site {
+        Site::start(nodes, "--worker-timeout=30000", |_| {})
+    }
+
+    fn start(nodes: u16, timeout: &str, prepare: impl FnOnce(&std::path::Path)) -> Site {
         let folder = Folder::new();
         folder.write("token", "the secret of this test");
         let token = format!("--token-file={}", folder.path("token").display());
-        let flags = [&token, "--no-gfs", "--slots=1", "--worker-timeout=1500"];
+        let flags = [&token, "--no-gfs", "--slots=1", timeout];
         Site { cluster: Cluster::prepared(PROGRAM, nodes, &flags, prepare), folder }
     }
 
@@ -112,7 +122,7 @@ fn a_job_survives_the_crash_of_all_nodes() {
 
 #[test]
 fn a_damaged_map_output_is_made_again() {
-    let site = Site::new(2, |_| {});
+    let site = Site::steady(2);
     let (mut run, counts) = site.word_count(4);
     result(run.arg("--detach"));
     (0..2).for_each(|reduce| _ = site.folder.pid(&format!("reduce{reduce}")));
@@ -134,7 +144,7 @@ fn a_damaged_map_output_is_made_again() {
 
 #[test]
 fn a_backup_overtakes_a_straggler() {
-    let site = Site::new(2, |_| {});
+    let site = Site::steady(2);
     site.folder.write("in", "aaa\nbbb\nccc\nddd\n");
     let mapper =
         "sh -c 'case $mapred_task_id in *1_0) echo $$ > $HERE/slow; sleep 1000;; esac; cat'";
@@ -152,7 +162,7 @@ fn a_backup_overtakes_a_straggler() {
 
 #[test]
 fn only_a_holder_of_the_token_runs_and_kills_jobs() {
-    let site = Site::new(1, |_| {});
+    let site = Site::steady(1);
     let (mut run, _) = site.word_count(1);
     result(run.arg("--detach"));
     site.folder.write("token", "the secret of another test");

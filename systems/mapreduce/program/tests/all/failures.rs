@@ -135,7 +135,7 @@ fn an_input_may_only_grow_during_its_job() {
         ("seq 5 > _new; mv _new text", "was replaced"),
         ("seq 2 > text; touch -t 200101010000 text", "was modified"),
         ("seq 1 > text", "was modified"),
-        ("seq 9 > text", "was modified"),
+        ("seq 10 19 > text", "was modified"),
         ("rm text", "was removed"),
     ] {
         let error = folder().fail(1, &words(change));
@@ -144,6 +144,29 @@ fn an_input_may_only_grow_during_its_job() {
     let folder = folder();
     folder.run(&words("echo c >> text"));
     assert_eq!(folder.read("out"), "a\t\nb\t\n");
+}
+
+#[test]
+fn an_input_that_grows_must_not_change_in_its_middle() {
+    let folder = Folder::new();
+    folder.write("in/text", "a\n".repeat(10_000));
+    let change = "printf b | dd of=text bs=1 seek=12000 conv=notrunc; echo c >> text";
+    let words = format!(
+        "-input|in|-output|out|-slots|1|-D|mapred.map.tasks=2|-mapper|sh -c 'cat; cd $HERE/in; \
+         test $mapred_task_partition = 1 && exit; sh _change'"
+    );
+    folder.write("in/_change", change);
+    let error = folder.fail(1, &words);
+    assert!(error.contains("in/text was modified"), "{error}");
+}
+
+#[test]
+fn the_job_of_a_story_ends_without_maps_too() {
+    let folder = Folder::new();
+    let story = "nodes mapreduce 2 auto-flush\nrequest n0 submit maps=0 reduces=1\nsettle\n";
+    folder.write("job.story", story);
+    let output = folder.command("story|job.story").output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stdout).contains("job 1 succeeded []"), "{output:?}");
 }
 
 #[test]
