@@ -93,7 +93,7 @@ impl Exhibit for Node {
             ("ignores-newer-writes", 10),
             ("commits-without-lock", 10),
             ("trusts-expiry", 0),
-            ("forgets-rollback", 500),
+            ("forgets-rollback", 1_500),
             ("unknown-is-failure", 200),
             ("collects-past-locks", 250),
             ("collects-silently", 150),
