@@ -44,7 +44,8 @@ impl Default for Policy {
     /// an instance dies.
     fn default() -> Policy {
         Policy {
-            timeout: Duration::from_secs(15),
+            // A long poll looks like a frozen instance, so only the operator can set a limit.
+            timeout: UNLIMITED,
             attempt_timeout: UNLIMITED,
             retries: 2,
             retry_percent: 20,

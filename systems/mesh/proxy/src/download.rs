@@ -16,15 +16,13 @@ use hyper::body::{Body, Frame, Incoming, SizeHint};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::BoxError;
 use crate::pool::Lease;
-use crate::route::Place;
+use crate::route::{Place, Settings};
 use crate::upload::Upload;
+use crate::{BoxError, HOLD_SIZED};
 
-/// The longest wait for the rest of a response whose length is announced and fits the buffer.
-const HOLD_SIZED: Duration = Duration::from_secs(1);
-
-/// The same for a response of unknown length. It may be a stream whose client needs each part soon.
+/// The longest wait for the rest of a response of unknown length. It may be a stream whose client
+/// needs each part soon.
 const HOLD_UNSIZED: Duration = Duration::from_millis(50);
 
 /// A frame, the proper end, or an error.
@@ -46,8 +44,8 @@ pub struct ResponseBody {
 }
 
 impl Download {
-    /// Reads what has arrived of a body. With `can_retry`, it waits a little for the rest.
-    pub async fn hold(source: Incoming, limit: usize, can_retry: bool) -> hyper::Result<Download> {
+    /// Reads what has arrived of a body. With `waits`, it waits a little for the rest.
+    pub async fn hold(source: Incoming, limit: usize, waits: bool) -> hyper::Result<Download> {
         let patience = match source.size_hint().exact() {
             Some(length) => (length <= limit as u64).then_some(HOLD_SIZED),
             None => Some(HOLD_UNSIZED),
@@ -55,13 +53,13 @@ impl Download {
         let has_ended = source.is_end_stream();
         let mut download = Download { source, held: Bytes::new(), trailers: None, has_ended };
         let arrived = poll_fn(|cx| Poll::Ready(download.poll_fill(limit, cx))).await;
-        match (arrived, patience.filter(|_| can_retry)) {
+        match (arrived, patience) {
             (Poll::Ready(result), _) => result?,
-            (Poll::Pending, Some(patience)) => {
+            (Poll::Pending, Some(patience)) if waits => {
                 let filling = poll_fn(|cx| download.poll_fill(limit, cx));
                 timeout(patience, filling).await.unwrap_or(Ok(()))?;
             }
-            (Poll::Pending, None) => {}
+            (Poll::Pending, _) => {}
         }
         Ok(download)
     }
@@ -71,19 +69,19 @@ impl Download {
         self.has_ended
     }
 
-    /// Returns whether trailers have arrived.
+    /// Returns whether trailers have arrived, or are all that can still follow.
     pub fn has_trailers(&self) -> bool {
-        self.trailers.is_some()
+        self.trailers.is_some() || !self.has_ended && self.source.size_hint().exact() == Some(0)
     }
 
     /// Returns the body for the client. The place and the connection are held until the instance
-    /// has sent everything, or until neither this body nor the upload has moved for `idle`.
+    /// has sent everything, or until the call is idle or stalls for too long.
     pub fn deliver(
         self,
         lease: Lease,
         place: Place,
         upload: Option<Upload>,
-        idle: Duration,
+        settings: &Settings,
     ) -> ResponseBody {
         let Download { source, held, trailers, has_ended } = self;
         if has_ended {
@@ -92,7 +90,8 @@ impl Download {
         }
         // A task of its own notices a client that never reads, and so never polls the body.
         let (sender, receiver) = mpsc::channel(1);
-        tokio::spawn(pump(source, sender, (lease, place), upload, idle));
+        let Settings { idle_timeout, stall_timeout, .. } = *settings;
+        tokio::spawn(pump(source, sender, (lease, place), upload, idle_timeout, stall_timeout));
         ResponseBody { held, trailers, rest: Some(receiver) }
     }
 
@@ -127,6 +126,7 @@ async fn pump(
     held: (Lease, Place),
     upload: Option<Upload>,
     idle: Duration,
+    stall: Duration,
 ) {
     let mut left = pin!(to.closed());
     let last = loop {
@@ -141,7 +141,7 @@ async fn pump(
             None => return,
         };
         let is_error = matches!(piece, Some(Err(_)));
-        if !matches!(timeout(idle, to.send(piece)).await, Ok(Ok(()))) || is_error {
+        if !matches!(timeout(stall, to.send(piece)).await, Ok(Ok(()))) || is_error {
             return;
         }
     };

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
-use hyper::body::Incoming;
-use hyper::header::{CONNECTION, CONTENT_LENGTH, HeaderValue, TRAILER, UPGRADE};
+use hyper::body::{Body, Incoming};
+use hyper::header::{CONNECTION, CONTENT_LENGTH, HeaderValue, TE, TRAILER, UPGRADE};
 use hyper::http::response::Parts;
 use hyper::upgrade::OnUpgrade;
-use hyper::{Request, Response, StatusCode, Version};
-use mesh_policy::{Attempt, Outcome, is_idempotent};
+use hyper::{Method, Request, Response, StatusCode, Version};
+use mesh_policy::{Attempt, Outcome, UNLIMITED, is_idempotent};
 use spans::Span;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -19,8 +19,8 @@ use crate::download::{Download, ResponseBody};
 use crate::headers::{self, Head, UNSENT};
 use crate::pool::{Lease, Pool};
 use crate::problem::{Problem, cause};
-use crate::route::{Place, Route};
-use crate::upload::Upload;
+use crate::route::{Place, Route, Settings};
+use crate::upload::{Progress, Upload};
 use crate::{trace, tunnel};
 
 /// The largest body that [`Route::fetch`] reads.
@@ -50,6 +50,14 @@ impl Exchange<'_> {
     pub async fn run(&mut self) -> Result<Response<ResponseBody>, Problem> {
         let (mut place, mut attempt) =
             self.route.enter(is_idempotent(self.head.method.as_str()))?;
+        // Many servers refuse chunks, so a request keeps its length unless it has trailers.
+        if self.head.version == Version::HTTP_2
+            && !self.head.is_http2
+            && let Some(upload) = &self.upload
+            && upload.hold_for_trailers().await
+        {
+            self.head.use_chunks();
+        }
         loop {
             let mut span = trace::attempt(&self.span, &mut self.head, attempt.to.address);
             let result = self.attempt(&attempt, &mut place).await;
@@ -103,8 +111,10 @@ impl Exchange<'_> {
             }
             status => Outcome::of_status(status),
         };
-        let can_retry = at.can_retry && !headers::has_type(&head.headers, "text/event-stream");
-        match Download::hold(body, settings.retry_buffer, can_retry).await {
+        let awaits_trailers = self.is_response_downgraded() && body.size_hint().exact().is_some();
+        let waits = (at.can_retry || awaits_trailers)
+            && !headers::has_type(&head.headers, "text/event-stream");
+        match Download::hold(body, settings.retry_buffer, waits).await {
             Ok(download) => Ok(Reply { head, download, lease, outcome }),
             Err(error) => {
                 let why = format!("has broken off: {}", cause(&error));
@@ -113,54 +123,48 @@ impl Exchange<'_> {
         }
     }
 
-    /// Returns whether the request has ended, or is a small one that only the instance holds up.
-    fn is_response_due(&self, upload: &Upload) -> bool {
-        let buffer = self.route.settings.retry_buffer as u64;
-        let is_small = upload.length.is_some_and(|length| length <= buffer);
-        upload.has_ended() || (is_small && !upload.progress().waits_for_client)
+    /// Returns whether a response may have both a length and trailers, and the client's may not.
+    fn is_response_downgraded(&self) -> bool {
+        self.head.is_http2 && self.head.version == Version::HTTP_11
     }
 
-    /// Waits for the head of a response. Until that is due, only `idle_timeout` applies.
+    /// Waits for the head of a response. The time counts from the last progress of the request,
+    /// and not while the client holds it up.
     async fn send_in_time(
         &self,
         at: &Attempt<Arc<Pool>>,
         place: &mut Place,
     ) -> Result<(Response<Incoming>, Lease), Problem> {
+        let Settings { idle_timeout, stall_timeout, .. } = self.route.settings;
         let mut sending = pin!(self.send(at));
         let mut deadline = self.route.instant(at.deadline);
-        let mut idle_left = Duration::MAX;
-        if self.upload.is_some() {
-            idle_left = self.route.settings.idle_timeout;
-        }
+        // Either end may begin to hold an upload up at any time.
+        let interval = idle_timeout.min(stall_timeout);
+        let mut next_check = if self.upload.is_some() { interval } else { UNLIMITED };
         loop {
-            let wait = idle_left.min(deadline.saturating_duration_since(Instant::now()));
+            let wait = next_check.min(deadline.saturating_duration_since(Instant::now()));
             if let Ok(result) = timeout(wait, &mut sending).await {
                 return result.map_err(|problem| self.blame(problem));
             }
             let Some(upload) = &self.upload else { break };
-            if self.is_response_due(upload) {
-                // The instance may read on, and the client may then stand still.
-                idle_left = self.route.settings.idle_timeout;
-                if upload.has_ended() {
-                    idle_left = Duration::MAX;
-                }
-                deadline = deadline.max(place.extend(upload.progress().moved, self.can_replay()));
-                if deadline <= Instant::now() {
-                    break;
-                }
-                continue;
-            }
-            // The request ends now at the earliest, so its response is not due before this.
-            deadline = place.extend(Instant::now(), self.can_replay());
-            let progress = upload.progress();
-            match self.route.settings.idle_timeout.checked_sub(progress.moved.elapsed()) {
-                Some(left) => idle_left = left,
-                None if progress.waits_for_client => {
+            let Progress { moved, waits_for_client, .. } = upload.progress();
+            let left;
+            if waits_for_client {
+                deadline = place.extend(Instant::now(), self.can_replay());
+                left = idle_timeout.saturating_sub(moved.elapsed());
+                if left.is_zero() {
                     let why = "the body of the request has stood still";
                     return Err(Problem::of_client(StatusCode::REQUEST_TIMEOUT, why));
                 }
-                None => break,
+            } else {
+                deadline = deadline.max(place.extend(moved, self.can_replay()));
+                let limit = if upload.has_all_data() { UNLIMITED } else { stall_timeout };
+                left = limit.saturating_sub(moved.elapsed());
+                if left.is_zero() || deadline <= Instant::now() {
+                    break;
+                }
             }
+            next_check = left.min(interval);
         }
         at.to.retire_shared();
         let why = format!("{} has not responded in time", at.to.address);
@@ -211,14 +215,18 @@ impl Exchange<'_> {
         let protocol = is_switching.then(|| head.headers.remove(UPGRADE)).flatten();
         headers::remove_hop_by_hop(&mut head.headers);
         // In HTTP/1.1, only a body without a length can have trailers.
-        let is_announced = self.head.is_http2 && head.headers.contains_key(TRAILER);
-        if download.has_trailers() || is_announced && !download.has_ended() {
+        let is_expected = head.headers.contains_key(TRAILER)
+            || self.head.headers.contains_key(TE)
+            || headers::has_type(&head.headers, "application/grpc");
+        let needs_chunks = download.has_trailers() || is_expected && !download.has_ended();
+        if needs_chunks && self.is_response_downgraded() && self.head.method != Method::HEAD {
             head.headers.remove(CONTENT_LENGTH);
         }
         head.version = Version::HTTP_11;
         if !is_switching {
             let upload = self.upload.take_if(|upload| !upload.has_ended());
-            return Response::from_parts(head, download.deliver(lease, place, upload, idle));
+            let body = download.deliver(lease, place, upload, &self.route.settings);
+            return Response::from_parts(head, body);
         }
         head.headers.insert(CONNECTION, HeaderValue::from_static("upgrade"));
         head.headers.extend(protocol.map(|protocol| (UPGRADE, protocol)));

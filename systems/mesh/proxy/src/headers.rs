@@ -15,7 +15,7 @@ use hyper::{HeaderMap, Method, Request, StatusCode, Uri, Version};
 use crate::problem::Problem;
 use crate::route::{Protocol, Settings};
 use crate::splice::Replacement;
-use crate::target::{escape, origin_form};
+use crate::target::{escape, mask, origin_form};
 use crate::upload::{RequestBody, Upload};
 
 /// The field that tells a service which service calls it. Only its own proxy sets it.
@@ -44,6 +44,8 @@ static HOP_BY_HOP: [HeaderName; 11] = [
 pub struct Head {
     pub method: Method,
     pub uri: Uri,
+    /// The version that the client speaks.
+    pub version: Version,
     pub headers: HeaderMap,
     /// Whether it goes to the instance by HTTP/2.
     pub is_http2: bool,
@@ -137,24 +139,26 @@ impl Head {
         let host = host.or_else(|| HeaderValue::from_str(&settings.service).ok());
         let uri = target(&uri, host.as_ref().filter(|_| is_http2))?;
         let is_upgrade = upgrade.is_some();
+        let mut head = Head {
+            method,
+            uri,
+            version,
+            headers,
+            is_http2,
+            is_upgrade,
+            awaits_continue,
+            line: None,
+        };
         if is_http2 {
-            headers.remove(HOST);
-            return Ok(Head {
-                method,
-                uri,
-                headers,
-                is_http2,
-                is_upgrade,
-                awaits_continue,
-                line: None,
-            });
+            head.headers.remove(HOST);
+            return Ok(head);
         }
         // In HTTP/2, a body with a length may have trailers too.
-        let has_trailers = version == Version::HTTP_2 && headers.contains_key(TRAILER);
-        let is_chunked = upload.is_some_and(|upload| upload.length.is_none() || has_trailers);
-        if is_chunked {
-            headers.remove(CONTENT_LENGTH);
+        let has_trailers = version == Version::HTTP_2 && head.headers.contains_key(TRAILER);
+        if upload.is_some_and(|upload| upload.length.is_none() || has_trailers) {
+            head.use_chunks();
         }
+        let headers = &mut head.headers;
         let mut set = |name, value: Option<HeaderValue>| value.map(|it| headers.insert(name, it));
         let options = match (is_upgrade, takes_trailers) {
             (true, true) => Some("upgrade, te"),
@@ -164,28 +168,38 @@ impl Head {
         set(HOST, host);
         set(UPGRADE, upgrade);
         set(CONNECTION, options.map(HeaderValue::from_static));
-        set(TRANSFER_ENCODING, is_chunked.then(|| HeaderValue::from_static("chunked")));
         if version == Version::HTTP_2 {
-            join_cookies(&mut headers);
+            join_cookies(headers);
         }
-        Ok(Head { method, uri, headers, is_http2, is_upgrade, awaits_continue, line: None })
+        Ok(head)
     }
 
-    /// Undoes the percent-encoding that the proxy has added to the target.
-    pub fn restore_target(&mut self, original: &[u8]) {
+    /// Replaces the masked target with the one that the client has sent.
+    pub fn restore_target(&mut self, original: &[u8]) -> Result<(), Problem> {
         let original = origin_form(original);
-        let escaped = escape(original);
-        if self.uri.path_and_query().is_none_or(|path| path.as_str().as_bytes() != escaped) {
-            return;
+        let masked = original.iter().map(mask);
+        if self.uri.path_and_query().is_none_or(|path| path.as_str().bytes().ne(masked)) {
+            return Err(Problem::of_client(StatusCode::BAD_REQUEST, "its target is invalid"));
         }
-        if let Ok(path) = PathAndQuery::try_from(original) {
-            let mut parts = self.uri.clone().into_parts();
-            parts.path_and_query = Some(path);
-            self.uri = Uri::from_parts(parts).expect("One path replaces another.");
-        } else {
+        let mut path = PathAndQuery::try_from(&original[..]);
+        if path.is_err() {
+            let escaped = escape(&original);
             let line = |target: &[u8]| [self.method.as_str().as_bytes(), target].join(&b' ').into();
-            self.line = Some(Replacement { old: line(&escaped), new: line(original) });
+            self.line = Some(Replacement { old: line(&escaped), new: line(&original) });
+            path = PathAndQuery::try_from(escaped);
         }
+        let why = "its target has more than 64 KiB once it is percent-encoded";
+        let path = path.map_err(|_| Problem::of_client(StatusCode::URI_TOO_LONG, why))?;
+        let mut parts = self.uri.clone().into_parts();
+        parts.path_and_query = Some(path);
+        self.uri = Uri::from_parts(parts).expect("One path replaces another.");
+        Ok(())
+    }
+
+    /// Sends the body in chunks, which trailers need in HTTP/1.1.
+    pub fn use_chunks(&mut self) {
+        self.headers.remove(CONTENT_LENGTH);
+        self.headers.insert(TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
     }
 
     /// Returns the request of one attempt, without its body.

@@ -6,6 +6,7 @@
 //! | module | content |
 //! |---|---|
 //! | `port`, `socket` | accepts connections, with TLS, and tells the versions of HTTP apart |
+//! | `half_close` | tells a client that has closed its half from one that has left |
 //! | `headers` | what an intermediary removes, adds and refuses (RFC 9110 and 9112) |
 //! | `exchange` | the attempts of one request |
 //! | `upload`, `download` | bodies, kept up to a limit so that an attempt can be repeated |
@@ -19,6 +20,7 @@
 pub mod admin;
 mod download;
 mod exchange;
+mod half_close;
 mod headers;
 pub mod identity;
 mod pool;
@@ -33,6 +35,7 @@ mod tunnel;
 mod upload;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 pub use port::{MAX_CONNECTIONS, Port};
 pub use route::{Direction, Protocol, Route, Settings};
@@ -42,6 +45,9 @@ const MAX_HEAD: usize = 64 << 10;
 
 /// The most bytes that a connection or a stream of HTTP/2 buffers in one direction.
 const WINDOW: u32 = 256 << 10;
+
+/// The longest wait for the rest of a body whose length is announced and fits the buffer.
+const HOLD_SIZED: Duration = Duration::from_secs(1);
 
 /// The name under which the log shows this crate's events.
 const LOG: &str = "synod_mesh";

@@ -166,7 +166,7 @@ impl Pool {
         // Nagle's algorithm would delay small requests. A failure costs only time.
         _ = stream.set_nodelay(true);
         let Some(credentials) = &settings.tls else {
-            return Ok(Socket::new(stream, settings.idle_timeout));
+            return Ok(Socket::new(stream, settings.stall_timeout));
         };
         let failed = |why| self.unreachable("tls_protocol_error", why);
         let name =
@@ -175,7 +175,7 @@ impl Pool {
         let connector = connector.with_alpn(Vec::from_iter(alpn.map(<[u8]>::to_vec)));
         let stream =
             connector.connect(name, stream).await.map_err(|error| failed(cause(&error)))?;
-        Ok(Socket::new(TlsStream::from(stream), settings.idle_timeout))
+        Ok(Socket::new(TlsStream::from(stream), settings.stall_timeout))
     }
 
     fn unreachable(&self, error: &'static str, why: impl std::fmt::Display) -> Problem {

@@ -26,6 +26,7 @@ use tracing::{debug, warn};
 
 use crate::download::ResponseBody;
 use crate::exchange::Exchange;
+use crate::half_close::{HalfClose, Tracked};
 use crate::headers::{self, CALLER, Head, UNSENT};
 use crate::problem::Problem;
 use crate::route::{Protocol, Route};
@@ -118,12 +119,12 @@ impl Client {
         stream: TcpStream,
         mut stop: watch::Receiver<()>,
     ) {
-        let Some(idle) = routes.iter().map(|route| route.settings.idle_timeout).max() else {
+        let Some(stall) = routes.iter().map(|route| route.settings.stall_timeout).max() else {
             return;
         };
         let accepted = match tls {
-            Some(credentials) => Box::pin(handshake(&credentials, stream, idle)).await,
-            None => Some((Socket::new(stream, idle), None)),
+            Some(credentials) => Box::pin(handshake(&credentials, stream, stall)).await,
+            None => Some((Socket::new(stream, stall), None)),
         };
         let Some((mut socket, name)) = accepted else { return };
         if routes[0].settings.protocol == Protocol::Tcp {
@@ -136,11 +137,16 @@ impl Client {
         };
         let Ok(Ok(is_http2)) = is_http2 else { return };
         let targets = Arc::<Mutex<Targets>>::default();
-        let splice = if is_http2 { None } else { Some(socket.serve_http1(targets.clone())) };
+        let half_close = HalfClose::default();
+        let splice = if is_http2 {
+            None
+        } else {
+            Some(socket.serve_http1(targets.clone(), half_close.clone()))
+        };
         let client = Arc::new(Client { routes, name, targets, splice });
         let socket = TokioIo::new(socket);
-        let service = service_fn(move |request| client.clone().respond(request));
         if is_http2 {
+            let service = service_fn(move |request| client.clone().respond(request));
             let mut builder = http2::Builder::new(TokioExecutor::new());
             builder.max_concurrent_streams(MAX_STREAMS).max_header_list_size(MAX_HEAD as u32);
             // Streams to a slow service cannot use up the window of the others.
@@ -149,6 +155,11 @@ impl Client {
             let mut connection = Box::new(builder.serve_connection(socket, service));
             _ = drive(&mut *connection, &mut stop, |it| it.graceful_shutdown()).await;
         } else {
+            let service = service_fn(move |request| {
+                // `hyper` reads on before it polls the future.
+                half_close.note_request();
+                client.clone().respond_in_http1(request, half_close.clone())
+            });
             let mut builder = http1::Builder::new();
             builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);
             builder.max_header_size(MAX_HEAD).max_buf_size(WINDOW as usize);
@@ -159,6 +170,15 @@ impl Client {
                 connection.into_parts().into_iter().for_each(|it| it.io.into_inner().abort());
             }
         }
+    }
+
+    async fn respond_in_http1(
+        self: Arc<Client>,
+        request: Request<Incoming>,
+        half_close: HalfClose,
+    ) -> Result<Response<Tracked<Spliced<ResponseBody>>>, Infallible> {
+        let version = request.version();
+        Ok(half_close.track(self.respond(request).await?, version))
     }
 
     async fn respond(
@@ -198,7 +218,7 @@ impl Client {
         let upload = Upload::of(body, route.settings.retry_buffer);
         let mut head = Head::new(request, host, upload.as_ref(), &route.settings)?;
         if let Some(original) = original {
-            head.restore_target(&original);
+            head.restore_target(&original)?;
         }
         if let Some(name) = &self.name {
             head.headers.insert(CALLER, name.clone());
@@ -242,7 +262,7 @@ async fn drive<C: Future + Unpin>(
 async fn handshake(
     credentials: &Credentials,
     stream: TcpStream,
-    idle: Duration,
+    stall: Duration,
 ) -> Option<(Socket, Option<HeaderValue>)> {
     let remote = stream.peer_addr().ok()?;
     let accepting = TlsAcceptor::from(credentials.server()).accept(stream).into_fallible();
@@ -250,7 +270,7 @@ async fn handshake(
         Ok(stream) => {
             let name = identity::service_of(stream.get_ref().1.peer_certificates()?.first()?);
             let name = name.and_then(|name| HeaderValue::from_str(&name).ok());
-            Some((Socket::new(TlsStream::from(stream), idle), name))
+            Some((Socket::new(TlsStream::from(stream), stall), name))
         }
         // A health check connects, and leaves at once.
         Err((error, _)) if error.kind() != io::ErrorKind::InvalidData => None,

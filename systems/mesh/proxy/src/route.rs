@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use mesh_policy::{Attempt, Call, Outcome, Policy, Refusal, Upstream};
+use mesh_policy::{Attempt, Call, Outcome, Policy, Refusal, UNLIMITED, Upstream};
 use model::Moment;
 use node::tls::Credentials;
 use spans::Span;
@@ -57,8 +57,10 @@ pub struct Settings {
     pub policy: Policy,
     /// The time for a connection to an instance, with its handshake.
     pub connect_timeout: Duration,
-    /// The time for which a body or a tunnel may stand still.
+    /// The time for which a body or a tunnel may have nothing to carry in either direction.
     pub idle_timeout: Duration,
+    /// The time for which either end may refuse to read what the other one sends.
+    pub stall_timeout: Duration,
     /// The most bytes of a request, and of its response, that are kept for a further attempt.
     pub retry_buffer: usize,
     /// The credentials for mutual TLS with the instances' proxies.
@@ -66,12 +68,13 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Returns the defaults. An inbound route leaves timeouts, retries and breakers to the callers'
-    /// proxies, which know the other instances.
+    /// Returns the defaults. An inbound route leaves retries and breakers to the callers' proxies,
+    /// which know the other instances.
     pub fn new(service: &str, direction: Direction, protocol: Protocol) -> Settings {
         let mut policy = Policy::default();
         if direction == Direction::Inbound {
-            (policy.timeout, policy.retries, policy.breaker_failures) = (Duration::MAX, 0, 0);
+            policy.retries = 0;
+            policy.breaker_failures = 0;
         }
         Settings {
             service: service.into(),
@@ -79,8 +82,9 @@ impl Settings {
             protocol,
             policy,
             connect_timeout: Duration::from_secs(2),
-            // The pools of database clients keep idle connections for half an hour.
-            idle_timeout: Duration::from_secs(if protocol == Protocol::Tcp { 3600 } else { 300 }),
+            // A watch or a WebSocket may be quiet for days. TCP's keepalive finds a dead peer.
+            idle_timeout: UNLIMITED,
+            stall_timeout: Duration::from_secs(if protocol == Protocol::Tcp { 3600 } else { 300 }),
             retry_buffer: 256 << 10,
             tls: None,
         }

@@ -13,16 +13,13 @@ use tokio::net::TcpStream;
 use tokio::time::{Sleep, sleep};
 use tokio_rustls::TlsStream;
 
+use crate::half_close::HalfClose;
 use crate::lock;
 use crate::splice::{Replacement, Splice};
 use crate::target::Targets;
 
-/// The time for which a client of HTTP/1.1 can still get a response after it has closed its half.
-/// A client that has left looks the same, and its request must be cancelled soon.
-const HALF_CLOSE_GRACE: Duration = Duration::from_millis(200);
-
-/// The time for which the input of such a client is discarded after the last response. Closing at
-/// once could reset the connection before the client has read that response (RFC 9112, 9.6).
+/// The time for which the input of a client of HTTP/1.1 is discarded after the last response.
+/// Closing at once could reset the connection before the client has read that (RFC 9112, 9.6).
 const LINGER: Duration = Duration::from_secs(2);
 
 /// The silence after which the system asks whether the other machine is still there.
@@ -49,7 +46,7 @@ type Timer = Option<Pin<Box<Sleep>>>;
 /// What is at the other end of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 enum Peer {
-    /// A client of HTTP/1.1, to which [`HALF_CLOSE_GRACE`] and [`LINGER`] apply.
+    /// A client of HTTP/1.1, to which [`LINGER`] applies.
     Http1Client,
     /// An instance of HTTP/1.1. It may respond and close while an upload goes on (RFC 9112, 9.5).
     /// Writes are then discarded, so that the response is still read.
@@ -67,13 +64,13 @@ pub struct Socket {
     max_stall: Duration,
     peer: Peer,
     targets: Option<Arc<Mutex<Targets>>>,
+    half_close: Option<HalfClose>,
     splice: Option<Splice>,
     /// The replacement that is being written.
     replacement: Option<Replacement>,
     /// Whether a discarded write has met a reset. The system reports that only once.
     was_reset: bool,
     stall: Timer,
-    grace: Timer,
     linger: Timer,
 }
 
@@ -82,7 +79,7 @@ impl Socket {
         // Without it, only the timeouts notice a machine that has vanished.
         let keep_alive = TcpKeepalive::new().with_time(KEEP_ALIVE);
         _ = SockRef::from(transport.tcp()).set_tcp_keepalive(&keep_alive);
-        let (ahead, peer, was_reset, stall, grace, linger) = Default::default();
+        let (ahead, peer, was_reset, stall, linger) = Default::default();
         let transport = Box::new(transport);
         Socket {
             transport,
@@ -91,19 +88,20 @@ impl Socket {
             peer,
             was_reset,
             stall,
-            grace,
             linger,
             targets: None,
+            half_close: None,
             splice: None,
             replacement: None,
         }
     }
 
     /// Prepares for the requests of a client of HTTP/1.1.
-    pub fn serve_http1(&mut self, targets: Arc<Mutex<Targets>>) -> Splice {
-        if let Some(escaped) = lock(&targets).scan(&self.ahead) {
-            self.ahead = escaped.into();
-        }
+    pub fn serve_http1(&mut self, targets: Arc<Mutex<Targets>>, half_close: HalfClose) -> Splice {
+        let mut ahead = self.ahead.to_vec();
+        lock(&targets).scan(&mut ahead);
+        self.ahead = ahead.into();
+        self.half_close = Some(half_close);
         self.peer = Peer::Http1Client;
         self.targets = Some(targets);
         self.splice.insert(Splice::default()).clone()
@@ -119,6 +117,7 @@ impl Socket {
     pub fn leave_http1(&mut self) {
         self.peer = Peer::Other;
         self.targets = None;
+        self.half_close = None;
         self.splice = None;
     }
 
@@ -198,18 +197,18 @@ impl AsyncRead for Socket {
         }
         let start = buffer.filled().len();
         ready!(Pin::new(&mut self.transport).poll_read(cx, buffer))?;
-        let input = &buffer.filled()[start..];
-        if let Some(escaped) = self.targets.as_ref().and_then(|targets| lock(targets).scan(input)) {
-            buffer.set_filled(start);
-            self.ahead = escaped.into();
-            return self.poll_read(cx, buffer);
+        if let Some(targets) = &self.targets {
+            lock(targets).scan(&mut buffer.filled_mut()[start..]);
         }
         let has_ended = room > 0 && buffer.remaining() == room;
         if has_ended && self.was_reset {
             return Poll::Ready(Err(ErrorKind::ConnectionReset.into()));
         }
-        if has_ended && self.peer == Peer::Http1Client {
-            ready!(wait(&mut self.grace, HALF_CLOSE_GRACE, cx));
+        if has_ended
+            && self.targets.as_ref().is_some_and(|targets| !lock(targets).is_within_body())
+            && self.half_close.as_ref().is_some_and(HalfClose::withholds_end)
+        {
+            return Poll::Pending;
         }
         Poll::Ready(Ok(()))
     }
@@ -229,10 +228,14 @@ impl AsyncWrite for Socket {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        if let Some(first) = slices.iter().find(|slice| !slice.is_empty())
-            && let Some(count) = ready!(self.poll_replace(cx, first))?
-        {
-            return Poll::Ready(Ok(count));
+        if let Some(first) = slices.iter().find(|slice| !slice.is_empty()) {
+            if self.half_close.as_ref().is_some_and(HalfClose::note_write) {
+                assert_eq!(first[0], b'H', "A status line follows that probe.");
+                return Poll::Ready(Ok(1));
+            }
+            if let Some(count) = ready!(self.poll_replace(cx, first))? {
+                return Poll::Ready(Ok(count));
+            }
         }
         // One slice is sent with a cheaper system call.
         let poll = match slices {
@@ -249,6 +252,12 @@ impl AsyncWrite for Socket {
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if let Some(splice) = &self.splice {
             splice.note_flush();
+        }
+        if let Socket { half_close: Some(half_close), transport, .. } = &mut *self
+            && half_close.poll_probe(cx, Pin::new(&mut *transport))?.is_ready()
+            && let Some(reset) = transport.tcp().take_error()?
+        {
+            return Poll::Ready(Err(reset));
         }
         match Pin::new(&mut self.transport).poll_flush(cx) {
             // A flush of nothing says nothing about a write that still waits.

@@ -1,13 +1,16 @@
 //! Request targets with bytes that `hyper` refuses, such as the quotes in `/?q={job="web"}`.
 //!
-//! Clients send them, and servers accept them. So the proxy percent-encodes them before `hyper`
-//! reads a request, and keeps the original for the instance. To find the targets, it follows the
-//! framing of the requests. It validates nothing: `hyper` alone decides where a request ends, and
-//! closes the connection after an invalid one.
+//! Clients send them, and servers accept them. So the proxy masks those bytes before `hyper` reads
+//! a request, and keeps the original for the instance. To find the targets, it follows the framing
+//! of the requests. It validates nothing: `hyper` alone decides where a request ends, and closes
+//! the connection after an invalid one.
 
 use std::collections::VecDeque;
 
 use crate::MAX_HEAD;
+
+/// The byte that stands for a refused one. It is valid in a path and a query, but not in a host.
+const MASK: u8 = b'^';
 
 /// The scanner of the input from one client of HTTP/1.1.
 #[derive(Default)]
@@ -45,44 +48,56 @@ struct Framing {
 }
 
 /// Returns the path and the query of a target, which may begin with a scheme and a host.
-pub fn origin_form(target: &[u8]) -> &[u8] {
+pub fn origin_form(target: &[u8]) -> Vec<u8> {
+    let target = target.split(|byte| *byte == b'#').next().unwrap_or_default();
     if target.starts_with(b"/") {
-        return target;
+        return target.to_vec();
     }
-    let rest = target.splitn(4, |byte| *byte == b'/').nth(3);
-    rest.map_or(target, |rest| &target[target.len() - rest.len() - 1..])
+    let from_host = target.splitn(3, |byte| *byte == b'/').nth(2).unwrap_or_default();
+    let start = from_host.iter().position(|byte| b"/?".contains(byte));
+    let rest = &from_host[start.unwrap_or(from_host.len())..];
+    [b"/", rest.strip_prefix(b"/").unwrap_or(rest)].concat()
 }
 
-/// Percent-encodes the bytes that `hyper` may refuse.
+/// Returns the byte of a target as `hyper` reads it.
+pub fn mask(byte: &u8) -> u8 {
+    if needs_escape(byte) { MASK } else { *byte }
+}
+
+/// Percent-encodes the bytes that `hyper` may refuse. It accepts UTF-8.
 pub fn escape(target: &[u8]) -> Vec<u8> {
+    let encode = |byte: &u8| format!("%{byte:02X}").into_bytes();
     let mut escaped = Vec::with_capacity(target.len());
-    for byte in target {
-        if needs_escape(byte) {
-            escaped.extend(format!("%{byte:02X}").bytes());
-        } else {
-            escaped.push(*byte);
+    for chunk in target.utf8_chunks() {
+        for byte in chunk.valid().as_bytes() {
+            if byte.is_ascii() && needs_escape(byte) {
+                escaped.extend(encode(byte));
+            } else {
+                escaped.push(*byte);
+            }
         }
+        escaped.extend(chunk.invalid().iter().flat_map(encode));
     }
     escaped
 }
 
 impl Targets {
-    /// Scans the next input. Returns what `hyper` must read instead, if that differs.
-    pub fn scan(&mut self, input: &[u8]) -> Option<Vec<u8>> {
-        let mut changed: Option<Vec<u8>> = None;
+    /// Scans the next input, and masks its targets. A head keeps its length, and so its limit.
+    pub fn scan(&mut self, input: &mut [u8]) {
         let mut offset = 0;
         while offset < input.len() {
             let is_target = self.part == Part::Target;
             let length = self.advance(&input[offset..]);
-            let piece = &input[offset..offset + length];
-            if is_target && piece.iter().any(needs_escape) {
-                changed.get_or_insert_with(|| input[..offset].to_vec()).extend(escape(piece));
-            } else if let Some(changed) = &mut changed {
-                changed.extend_from_slice(piece);
+            if is_target {
+                input[offset..offset + length].iter_mut().for_each(|byte| *byte = mask(byte));
             }
             offset += length;
         }
-        changed
+    }
+
+    /// Returns whether the input so far ends within the body of a request.
+    pub fn is_within_body(&self) -> bool {
+        matches!(self.part, Part::Data(1..) | Part::ChunkSize | Part::Trailer)
     }
 
     /// Returns the target of the next request as it was sent, if it was changed.

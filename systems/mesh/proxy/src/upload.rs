@@ -1,6 +1,7 @@
 //! The body of a request. It streams to the instance, and a copy is kept while it is small, so that
 //! a further attempt can begin again.
 
+use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
@@ -13,7 +14,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 use crate::headers::remove_hop_by_hop;
-use crate::{BoxError, lock};
+use crate::{BoxError, HOLD_SIZED, lock};
 
 /// The wait for an instance's 100 (Continue), which one of HTTP/1.0 never sends.
 const CONTINUE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -87,9 +88,33 @@ impl Upload {
         lock(&self.state).has_ended
     }
 
+    /// Returns whether at most trailers are still to arrive.
+    pub fn has_all_data(&self) -> bool {
+        let state = lock(&self.state);
+        state.has_ended || state.source.size_hint().exact() == Some(0)
+    }
+
     pub fn can_replay(&self) -> bool {
         let state = lock(&self.state);
         state.kept.is_some() && !state.progress.has_failed
+    }
+
+    /// Reads a body ahead if its length fits the buffer. Returns whether trailers have followed it,
+    /// or are all that can still follow.
+    pub async fn hold_for_trailers(&self) -> bool {
+        if self.length.is_none_or(|length| length > lock(&self.state).limit as u64) {
+            return false;
+        }
+        let filling = poll_fn(|cx| {
+            let mut state = lock(&self.state);
+            while !state.has_ended && !state.progress.has_failed {
+                _ = ready!(state.poll_frame(cx));
+            }
+            Poll::Ready(())
+        });
+        _ = timeout(HOLD_SIZED, filling).await;
+        let has_trailers = lock(&self.state).trailers.is_some();
+        has_trailers || self.has_all_data() && !self.has_ended()
     }
 
     /// Stops the reader of the last attempt.

@@ -69,7 +69,9 @@ fn an_unsent_request_tries_each_instance_once_without_a_budget() {
 #[test]
 fn only_an_attempt_that_can_be_repeated_ends_early() {
     let attempt_timeout = Duration::from_secs(1);
-    let mut upstream = upstream(Policy { attempt_timeout, retries: 1, ..Policy::default() }, 2);
+    let timeout = Duration::from_secs(15);
+    let policy = Policy { timeout, attempt_timeout, retries: 1, ..Policy::default() };
+    let mut upstream = upstream(policy, 2);
     assert_eq!(begin(&mut upstream, false, second(0)).1.deadline, second(15));
     let (mut call, first) = begin(&mut upstream, true, second(0));
     assert_eq!(first.deadline, second(1));

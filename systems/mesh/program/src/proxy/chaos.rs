@@ -181,7 +181,7 @@ impl Cluster {
         let (own, admin, retries) = (self.address(0), self.address(1), chaos.retries);
         let timeouts = match chaos.no_pauses {
             true => "timeout = 'none'\nconnect_timeout = 'none'",
-            false => "attempt_timeout = '2s'",
+            false => "timeout = '15s'\nattempt_timeout = '2s'",
         };
         let config = format!(
             "certificates = 'caller'\nadmin = '{admin}'\n[[upstream]]\nservice = 'callee'\n\

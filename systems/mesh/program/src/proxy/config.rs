@@ -51,7 +51,7 @@ pub struct RouteConfig {
     /// What the instances speak: http, http2 or tcp. Clients may speak either HTTP [default: http]
     #[arg(long)]
     protocol: Option<String>,
-    /// The time from the end of a request until its response begins, or none [default: 15s]
+    /// The time from the end of a request until its response begins [default: none]
     #[arg(long, value_name = "TIME")]
     timeout: Option<Time>,
     /// The same for an attempt that another one can follow [default: none]
@@ -60,7 +60,8 @@ pub struct RouteConfig {
     /// The time for a connection to an instance [default: 2s]
     #[arg(long, value_name = "TIME")]
     connect_timeout: Option<Time>,
-    /// The time for which a body or a tunnel may stand still [default: 5m, and 1h for tcp]
+    /// The time for which a body or a tunnel may stand still [default: none while it is quiet; 5m
+    /// while one end does not read, and 1h for tcp]
     #[arg(long, value_name = "TIME")]
     idle_timeout: Option<Time>,
     /// How often an idempotent request is repeated [default: 2]
@@ -196,6 +197,7 @@ impl RouteConfig {
             (&mut policy.breaker_pause, self.breaker_pause),
             (&mut settings.connect_timeout, self.connect_timeout),
             (&mut settings.idle_timeout, self.idle_timeout),
+            (&mut settings.stall_timeout, self.idle_timeout),
         ] {
             *setting = given.map_or(*setting, |time| time.0);
         }

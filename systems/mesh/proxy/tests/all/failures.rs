@@ -122,7 +122,7 @@ async fn a_silent_instance_times_out_and_a_broken_client_opens_no_breaker() {
 
 #[tokio::test]
 async fn a_client_that_never_reads_stops_the_instance_and_loses_its_place() {
-    let ([first, _], proxy) = start(|settings| settings.idle_timeout = Duration::from_millis(200));
+    let ([first, _], proxy) = start(|settings| settings.stall_timeout = Duration::from_millis(200));
     let _client = proxy.send(GET).await;
     let (mut server, _) = first.receive("\r\n\r\n").await;
     server.send("HTTP/1.1 200 OK\r\nContent-Length: 1000000000\r\n\r\n").await;

@@ -5,10 +5,10 @@ use h2::Reason;
 use h2::client::SendRequest;
 use hyper::header::HeaderValue;
 use hyper::{HeaderMap, Request, Response};
-use mesh_proxy::Protocol;
+use mesh_proxy::{Protocol, Settings};
 use tokio::sync::mpsc;
 
-use crate::support::{Instance, OK, POST, Proxy, assert_has, settings, soon};
+use crate::support::{Instance, OK, POST, Proxy, assert_has, settings, soon, start};
 
 type Stream = (Request<h2::RecvStream>, h2::server::SendResponse<Bytes>);
 
@@ -114,7 +114,7 @@ async fn a_response_with_a_length_keeps_its_trailers_in_http1() {
     let head = Response::builder().header("content-length", 1).header("trailer", "sum");
     let mut down = responder.send_response(head.body(()).unwrap(), false).unwrap();
     down.send_data("a".into(), false).unwrap();
-    down.send_trailers(HeaderMap::from_iter([("sum".parse().unwrap(), 7.into())])).unwrap();
+    down.send_trailers(sum()).unwrap();
     assert_has(&client.until("\r\n\r\n").await, &["chunked"]);
     assert_eq!(client.until("\r\n\r\n").await, "1\r\na\r\n0\r\nsum: 7\r\n\r\n");
 }
@@ -127,8 +127,51 @@ async fn grpc_web_reaches_an_instance_of_http1_with_its_trailers() {
     let request = request.header("content-length", 1).header("trailer", "sum").body(()).unwrap();
     let (_response, mut up) = connect(&proxy).await.send_request(request, false).unwrap();
     up.send_data("a".into(), false).unwrap();
-    up.send_trailers(HeaderMap::from_iter([("sum".parse().unwrap(), 7.into())])).unwrap();
+    up.send_trailers(sum()).unwrap();
     let (mut server, seen) = instance.receive("\r\n\r\n").await;
     assert!(seen.starts_with("POST / HTTP/1.1") && !seen.contains("content-length"), "{seen}");
     assert_eq!(server.until("\r\n\r\n").await, "1\r\na\r\n0\r\nsum: 7\r\n\r\n");
+}
+
+fn sum() -> HeaderMap {
+    HeaderMap::from_iter([("sum".parse().unwrap(), 7.into())])
+}
+
+#[tokio::test]
+async fn a_request_with_a_length_is_chunked_only_for_its_trailers() {
+    for (has_trailers, framing, body) in
+        [(true, "chunked", "1\r\na\r\n0\r\nsum: 7\r\n\r\n"), (false, "content-length: 1", "a")]
+    {
+        let (instance, proxy) = start(Protocol::Http);
+        let request = Request::post("http://shop/").header("content-length", 1).body(()).unwrap();
+        let (_response, mut up) = connect(&proxy).await.send_request(request, false).unwrap();
+        up.send_data("a".into(), !has_trailers).unwrap();
+        if has_trailers {
+            up.send_trailers(sum()).unwrap();
+        }
+        let (mut server, seen) = instance.receive("\r\n\r\n").await;
+        assert_has(&seen, &[framing]);
+        assert_eq!(server.until(body).await, body);
+    }
+}
+
+#[tokio::test]
+async fn a_response_with_a_length_keeps_late_trailers_that_it_has_not_announced() {
+    // The second response is too large to be held.
+    for (field, retry_buffer, early, late) in [("", 9, "a$", ""), ("TE: trailers\r\n", 0, "a", "$")]
+    {
+        let instance = Instance::new();
+        let settings = Settings { retry_buffer, ..settings(Protocol::Http2) };
+        let proxy = Proxy::new(settings, &[instance.address]);
+        let mut streams = streams(instance);
+        let mut client = proxy.send(&format!("POST / HTTP/1.1\r\nHost: a\r\n{field}\r\n")).await;
+        let (_request, mut responder) = soon(streams.recv()).await.unwrap();
+        let head = Response::builder().header("content-length", 2).body(()).unwrap();
+        let mut down = responder.send_response(head, false).unwrap();
+        down.send_data(early.into(), false).unwrap();
+        assert_has(&client.until("\r\n\r\n").await, &["chunked"]);
+        down.send_data(late.into(), false).unwrap();
+        down.send_trailers(sum()).unwrap();
+        assert_has(&client.until("\r\n\r\n").await, &["$\r\n0\r\nsum: 7\r\n"]);
+    }
 }

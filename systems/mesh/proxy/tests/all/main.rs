@@ -2,6 +2,7 @@
 
 mod failures;
 mod framing;
+mod half_close;
 mod http1;
 mod http2;
 mod support;

@@ -131,6 +131,16 @@ impl End {
         String::from_utf8(text).unwrap()
     }
 
+    /// Reads up to this byte. Returns `false` if the connection ends before it.
+    pub async fn reaches(&mut self, wanted: u8) -> bool {
+        while let Ok(byte) = soon(self.0.read_u8()).await {
+            if byte == wanted {
+                return true;
+            }
+        }
+        false
+    }
+
     /// Returns what arrives until the connection ends, or `None` if it is reset.
     pub async fn rest(&mut self) -> Option<String> {
         let mut text = String::new();

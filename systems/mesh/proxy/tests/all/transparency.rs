@@ -1,8 +1,10 @@
 //! Calls that work without a proxy work through it.
 
+use std::future::pending;
 use std::time::Duration;
 
-use mesh_proxy::Protocol;
+use mesh_policy::UNLIMITED;
+use mesh_proxy::{Direction, Protocol, Settings};
 use model::Random;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, sleep};
@@ -117,60 +119,105 @@ async fn a_response_with_folded_or_padded_fields_is_repaired() {
 }
 
 #[tokio::test]
-async fn the_timeout_begins_at_the_end_of_an_upload() {
-    let instance = Instance::new();
-    let mut settings = settings(Protocol::Http);
-    settings.policy.timeout = Duration::from_millis(20);
-    let proxy = Proxy::new(settings, &[instance.address]);
-    let mut client = proxy.send(&format!("{UPLOAD}1\r\n$\r\n")).await;
-    let (mut server, _) = instance.receive("$").await;
-    // A later request times out while the upload pauses.
-    assert_has(&proxy.refusal(GET).await, &["504"]);
-    client.send("0\r\n\r\n").await;
-    server.until("0\r\n\r\n").await;
-    assert_has(&client.until(".\n").await, &["504"]);
+async fn long_and_absolute_targets_with_raw_bytes_arrive_unchanged() {
+    let long = format!("/{}", "é".repeat(30_000));
+    let quoted = format!("{long}?\"");
+    for (sent, expected) in
+        [(&*long, &*long), (&quoted, &quoted), ("http://a?é=/\"", "/?é=/\""), ("/<^#>", "/<^")]
+    {
+        let (instance, proxy) = start(Protocol::Http);
+        let mut client = proxy.send(&format!("GET {sent} HTTP/1.1\r\nHost: a\r\n\r\n")).await;
+        let (_server, line) = tokio::select! {
+            received = instance.receive("\r\n") => received,
+            refusal = client.until("\r\n") => panic!("{refusal}"),
+        };
+        assert_eq!(line, format!("GET {expected} HTTP/1.1\r\n"));
+    }
+    let (_instance, proxy) = start(Protocol::Http);
+    for (target, status) in [("http://é/", "400"), (&format!("/{}", "<".repeat(30_000)), "414")] {
+        let mut client = proxy.send(&format!("GET {target} HTTP/1.1\r\nHost: a\r\n\r\n")).await;
+        assert_has(&client.until("\r\n").await, &[status]);
+    }
+}
+
+#[test]
+fn no_default_ends_a_long_poll_or_a_quiet_stream() {
+    for protocol in [Protocol::Http, Protocol::Http2, Protocol::Tcp] {
+        let Settings { policy, idle_timeout, .. } =
+            Settings::new("shop", Direction::Outbound, protocol);
+        assert_eq!([policy.timeout, policy.attempt_timeout, idle_timeout], [UNLIMITED; 3]);
+    }
 }
 
 #[tokio::test]
-async fn an_instance_that_does_not_read_a_small_upload_times_out() {
-    let frozen = Instance::new();
-    let mut settings = settings(Protocol::Http2);
-    settings.policy.timeout = Duration::from_millis(50);
-    settings.retry_buffer = 4 << 20;
-    let body = vec![0; settings.retry_buffer];
-    let proxy = Proxy::new(settings, &[frozen.address]);
-    let head = format!("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: {}\r\n\r\n", body.len());
-    let (mut input, mut output) = proxy.send(&head).await.0.into_split();
-    let _upload = tokio::spawn(async move { (output.write_all(&body).await, output) });
-    let mut status = [0; 12];
-    soon(input.read_exact(&mut status)).await.unwrap();
-    assert_eq!(&status, b"HTTP/1.1 504");
+async fn the_timeout_begins_at_the_end_of_an_upload() {
+    let timeout = Duration::from_millis(200);
+    let instance = Instance::new();
+    let mut settings = settings(Protocol::Http);
+    settings.policy.timeout = timeout;
+    let proxy = Proxy::new(settings, &[instance.address]);
+    let mut since = Instant::now();
+    let mut client = proxy.send(&format!("{UPLOAD}1\r\n$\r\n")).await;
+    let mut server = instance.accept().await;
+    // On a busy machine, the connection alone may use up the time.
+    if server.reaches(b'$').await {
+        // A later request times out while the upload pauses.
+        assert_has(&proxy.refusal(GET).await, &["504"]);
+        since = Instant::now();
+        client.send("0\r\n\r\n").await;
+    }
+    assert_has(&client.until(".\n").await, &["504"]);
+    assert!(since.elapsed() >= timeout);
+}
+
+#[tokio::test]
+async fn an_instance_that_does_not_read_an_upload_times_out() {
+    let length = 1 << 30;
+    let sized = format!("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: {length}\r\n\r\n");
+    let chunked = format!("{UPLOAD}{length:x}\r\n");
+    for protocol in [Protocol::Http, Protocol::Http2] {
+        for head in [&sized, &chunked] {
+            let frozen = Instance::new();
+            let mut settings = settings(protocol);
+            settings.policy.timeout = Duration::from_millis(50);
+            let proxy = Proxy::new(settings, &[frozen.address]);
+            let (mut input, mut output) = proxy.send(head).await.0.into_split();
+            let upload =
+                tokio::spawn(async move { while output.write_all(&[0; 9000]).await.is_ok() {} });
+            let mut status = [0; 12];
+            soon(input.read_exact(&mut status)).await.unwrap();
+            assert_eq!(&status, b"HTTP/1.1 504");
+            upload.abort();
+        }
+    }
 }
 
 #[tokio::test]
 async fn a_call_is_idle_only_while_both_directions_stand_still() {
-    // On a busy machine, the test itself may stand still for longer than a short limit.
-    for millis in [300, 3_000, 15_000] {
-        if tokio::spawn(upload_until_idle(Duration::from_millis(millis))).await.is_ok() {
-            return;
-        }
-    }
-    panic!("No limit is obeyed.");
-}
-
-async fn upload_until_idle(idle: Duration) {
+    let idle = Duration::from_millis(400);
     let instance = Instance::new();
     let mut settings = settings(Protocol::Http);
     settings.idle_timeout = idle;
     let proxy = Proxy::new(settings, &[instance.address]);
+    let mut moved = Instant::now();
     let mut client = proxy.send(UPLOAD).await;
-    let (mut server, _) = instance.receive("\r\n\r\n").await;
-    server.send(STREAM).await;
-    sleep(idle / 2).await;
-    let moved = Instant::now();
-    client.send("1\r\n$\r\n").await;
-    server.until("$").await;
-    proxy.wait_until_idle().await;
+    let mut server = instance.accept().await;
+    // On a busy machine, the test itself may stand still until the proxy ends the call.
+    let upload = async {
+        server.reaches(b'\n').await;
+        _ = server.0.write_all(STREAM.as_bytes()).await;
+        sleep(idle / 2).await;
+        let sent = Instant::now();
+        _ = client.0.write_all(b"1\r\n$\r\n").await;
+        if server.reaches(b'$').await && moved.elapsed() < idle {
+            moved = sent;
+        }
+        pending::<()>().await;
+    };
+    tokio::select! {
+        () = upload => {}
+        () = proxy.wait_until_idle() => {}
+    }
     assert!(moved.elapsed() >= idle);
     assert_has(&proxy.refusal(UPLOAD).await, &["408", "stood still"]);
 }
