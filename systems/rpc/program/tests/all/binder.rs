@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rpc::binder::to_universal;
 use rpc_runtime::binder::wire::{AddressItem, Mapping, port_mapper, rpcbind};
 use rpc_runtime::{CallError, Cause, Client, Listener, Refusal, Server, Service, Transport};
-use testkit::{Cluster, wait_for};
+use testkit::{Cluster, Running, free_ports, wait_for};
 
 use crate::{PROGRAM, loopback, run, serve};
 
@@ -50,6 +50,29 @@ fn every_node_finds_a_server_also_after_all_were_killed() {
             result,
             Err(CallError::NotExecuted(Cause::Refused(Refusal::ProcedureUnavailable)))
         );
+    }
+}
+
+/// The first release has written the sample. It has a checkpoint within the registrations of the
+/// programs 100 to 159. The log then removes the first, and adds program 77.
+#[test]
+fn the_data_directory_of_format_1_is_served() {
+    const TCP: u32 = 6;
+    const UDP: u32 = 17;
+    let copy = tempfile::tempdir().unwrap();
+    for file in std::fs::read_dir("tests/samples/v1").unwrap().map(Result::unwrap) {
+        std::fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
+    }
+    let port = free_ports(1);
+    let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
+    let data = format!("--data={}", copy.path().display());
+    let mut node = Running::spawn(PROGRAM, &["serve".into(), "--with-parent".into(), listen, data]);
+    node.wait_for("ready to serve");
+    let mut client = port_mapper::Client(Client::tcp(([127, 0, 0, 1], port).into()));
+    let kept = (101..160).map(|program| (program, TCP, 2000 + program));
+    for (program, protocol, port) in kept.chain([(100, TCP, 0), (77, UDP, 1234)]) {
+        let mapping = Mapping { program, version: 1, protocol, port: 0 };
+        assert_eq!(wait_for("a port", || client.get_port(&mapping).ok()), port, "{mapping:?}");
     }
 }
 
