@@ -111,9 +111,13 @@ impl Display for Command {
 impl Display for Handshake {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.session {
-            0 => write!(f, "open a session of {}ms", self.timeout),
-            session => write!(f, "resume session {session:#x}"),
+            0 => write!(f, "open a session of {}ms", self.timeout)?,
+            session => write!(f, "resume session {session:#x} for {}ms", self.timeout)?,
         }
+        if self.seen != 0 {
+            write!(f, " after {:#x}", self.seen)?;
+        }
+        Ok(())
     }
 }
 

@@ -132,3 +132,12 @@ fn long_lists_are_limited_and_so_is_their_use_in_one_transaction() {
     assert!(results.contains(&Err(Error::QuotaExceeded)));
     assert_eq!(it.database.znode("/").unwrap().version, 0);
 }
+
+#[test]
+fn the_line_of_a_handshake_shows_all_but_its_password() {
+    let line =
+        |session, seen| Handshake { session, password: [7; 16], timeout: 9, seen }.to_string();
+    assert_eq!(line(0, 0), "open a session of 9ms");
+    assert_eq!(line(0, 16), "open a session of 9ms after 0x10");
+    assert_eq!(line(1, 16), "resume session 0x1 for 9ms after 0x10");
+}

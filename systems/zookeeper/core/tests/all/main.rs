@@ -2,4 +2,30 @@
 
 mod database;
 
-pinned::tests!(zookeeper::lab::entries());
+use exhibit::{Entry, Pinned, Settings};
+use pinned::KnownSeeds;
+use zookeeper::lab::entries;
+
+pinned::tests!(&Vec::from_iter(entries().iter().copied().map(without_needs)));
+
+/// Leaves the assumptions to the test below, which need not search hundreds of runs.
+fn without_needs(mut entry: Entry) -> Entry {
+    entry.needs = &[];
+    entry
+}
+
+#[test]
+fn every_mutant_of_the_system_model_is_caught() {
+    for entry in entries() {
+        let name = format!("{}-without", entry.card.name);
+        let mut seeds = KnownSeeds::open(env!("CARGO_MANIFEST_DIR"), &name);
+        for need in entry.needs {
+            let settings = Settings { without: Some(need.to_string()), ..Settings::default() };
+            if !seeds.catch(need, entry, &settings, entry.pinned.needs) {
+                let mut search = *entry;
+                search.pinned.sizes = &[];
+                Pinned::simulate(&search);
+            }
+        }
+    }
+}
