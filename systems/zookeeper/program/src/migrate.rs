@@ -16,7 +16,7 @@ use zookeeper::path;
 use zookeeper::response::{Error, SessionId};
 use zookeeper::server::Reply;
 
-use crate::apache::{self, Tree};
+use crate::apache::{self, Assurances, Tree};
 use crate::front::Process;
 
 /// The first byte of a question with a step of an import. Other questions are JSON.
@@ -54,13 +54,16 @@ pub struct Migrate {
     #[arg(long, conflicts_with = "into")]
     check: bool,
     #[command(flatten)]
+    assurances: Assurances,
+    #[command(flatten)]
     operator: Operator,
 }
 
 impl Migrate {
     /// Reads the files, and sends their content to the cluster.
     pub fn run<S: System>(self) -> Result<(), Failure> {
-        let tree = apache::read(&self.snapshots, self.logs.as_ref().unwrap_or(&self.snapshots))?;
+        let logs = self.logs.as_ref().unwrap_or(&self.snapshots);
+        let tree = apache::read(&self.snapshots, logs, &self.assurances)?;
         let (znodes, sessions, zxid) = (tree.znodes.len(), tree.sessions.len(), tree.zxid);
         let steps = steps(tree).map_err(Failure::new)?;
         let content = format!("{znodes} znodes and {sessions} sessions, up to zxid {zxid:#x}");

@@ -55,8 +55,9 @@ final class Differential {
     ZooKeeper old = theirs.sessions.get(0).client;
     old.create("/large", new byte[900_000], Ids.OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL);
     Map<String, String> tree = dump(old, "/");
+    long zxid = old.exists("/large", false).getCzxid();
     port.shutdown();
-    migrate(setup, files, old, tree);
+    migrate(setup, files, zxid, old, tree);
     System.exit(0);
   }
 
@@ -72,10 +73,12 @@ final class Differential {
   }
 
   private static void migrate(
-      Synod.Setup setup, File files, ZooKeeper old, Map<String, String> tree) throws Exception {
+      Synod.Setup setup, File files, long zxid, ZooKeeper old, Map<String, String> tree)
+      throws Exception {
     try (Synod synod = new Synod(setup, "migrated", "--super-digest=" + SUPER)) {
       String into = "--into=127.0.0.1:" + (setup.port() + 1);
-      String[] command = {setup.program(), "migrate", files.getPath(), into};
+      String last = "--last-zxid=" + Long.toHexString(zxid);
+      String[] command = {setup.program(), "migrate", files.getPath(), into, last};
       refuseDamage(setup, files);
       String output = Synod.run(command);
       expect(output.startsWith("0: The cluster has"), true, output);

@@ -10,6 +10,7 @@ use commands::file;
 use commands::print::print_notice;
 use zookeeper::response::Zxid;
 
+use super::completeness::{Assurances, Evidence};
 use super::tree::{Header, Tree};
 use crate::wire::jute::{Malformed, Reader};
 
@@ -24,8 +25,10 @@ pub const LOG: &[u8] = b"ZKLG\0\0\0\x02";
 const END: u8 = b'B';
 
 /// Returns the state after the last transaction: the newest snapshot that is intact, with the logs.
-pub fn read(snapshots: &Path, logs: &Path) -> Result<Tree, Failure> {
+pub fn read(snapshots: &Path, logs: &Path, assurances: &Assurances) -> Result<Tree, Failure> {
     let mut tree = newest_snapshot(snapshots)?;
+    let snapshot = tree.zxid;
+    let mut is_last_log_blank = false;
     let logs = list(logs, "log.")?;
     let first = logs.range(..=tree.zxid + 1).next_back().map_or(0, |(zxid, _)| *zxid);
     for (zxid, path) in logs.range(first..) {
@@ -37,25 +40,45 @@ pub fn read(snapshots: &Path, logs: &Path) -> Result<Tree, Failure> {
                  missing."
             ));
         }
+        is_last_log_blank = !bytes.starts_with(LOG);
         replay(&bytes, &mut tree).map_err(|why| file::fail(path, why))?;
     }
     if let Some((_, later)) = list(snapshots, "snapshot.")?.iter().rfind(|it| *it.0 > tree.zxid) {
         let why = format!("it is later than the end of the logs, at zxid {:#x}", tree.zxid);
         return Err(file::fail(later, why + ". Use another server's files"));
     }
-    if logs.is_empty() {
+    let Some(&last_log) = logs.keys().next_back() else {
         return Err(Failure::new(
             "there is a snapshot but no log, so the latest writes would be lost. Name ZooKeeper's \
              dataLogDir with --logs",
         ));
-    }
+    };
+    let current_epoch = current_epoch(snapshots)?;
+    let evidence = Evidence { snapshot, last_log, is_last_log_blank, current_epoch };
+    evidence.check(&tree, assurances).map_err(Failure::new)?;
     Ok(tree)
+}
+
+/// Returns the directory with the files, given that one or its parent.
+fn locate(folder: &Path) -> PathBuf {
+    let inner = folder.join(FOLDER);
+    if inner.is_dir() { inner } else { folder.into() }
+}
+
+/// Returns the epoch of the last leader that the server has followed.
+fn current_epoch(folder: &Path) -> Result<Option<i64>, Failure> {
+    let path = locate(folder).join("currentEpoch");
+    if !path.exists() {
+        return Ok(None);
+    }
+    let text = fs::read_to_string(&path).map_err(|error| file::fail(&path, error))?;
+    let damaged = |_| file::fail(&path, "it has no number. Use another server's files");
+    text.trim().parse().map(Some).map_err(damaged)
 }
 
 /// Returns the files whose names have this prefix, by the zxid that follows it.
 fn list(folder: &Path, prefix: &str) -> Result<BTreeMap<Zxid, PathBuf>, Failure> {
-    let inner = folder.join(FOLDER);
-    let folder = if inner.is_dir() { &inner } else { folder };
+    let folder = &locate(folder);
     let entries = fs::read_dir(folder).map_err(|error| file::fail(folder, error))?;
     let numbered = entries.flatten().filter_map(|entry| {
         let name = entry.file_name().into_string().ok()?;

@@ -12,17 +12,20 @@ use zookeeper::path;
 use zookeeper::request::Lifetime;
 use zookeeper::response::{Content, SessionId, Zxid};
 
-use crate::wire::jute::{Malformed, Reader};
+use crate::wire::jute::{Malformed, Reader, Writer};
 use crate::wire::opcode as op;
 
 /// The owner by which ZooKeeper marks a container.
-pub const CONTAINER_OWNER: i64 = i64::MIN;
+const CONTAINER_OWNER: i64 = i64::MIN;
 
 /// The bits of an owner that holds a time to live.
-pub const TTL_OWNER: i64 = -1 << 56;
+const TTL_OWNER: i64 = -1 << 56;
 
 /// The number of the list that allows everything to everybody.
 pub const OPEN_LIST: i64 = -1;
+
+/// The version of the digest that ends each transaction since ZooKeeper 3.6.
+const DIGEST_VERSION: i32 = 2;
 
 /// The znodes and the sessions after a transaction.
 #[derive(Default)]
@@ -34,6 +37,8 @@ pub struct Tree {
     pub sessions: BTreeMap<SessionId, u32>,
     /// The paths at which each session has had ephemeral znodes.
     ephemerals: BTreeMap<SessionId, BTreeSet<String>>,
+    /// The digest of the znodes that the last transaction states.
+    digest: Option<u64>,
 }
 
 /// The header of a transaction.
@@ -133,16 +138,31 @@ impl Tree {
             }
             op::MULTI => {
                 let parts = body.list(|it| Ok((it.int()?, it.buffer()?.unwrap_or_default())))?;
-                if parts.iter().all(|(opcode, _)| ![op::ERROR, op::MULTI].contains(opcode)) {
-                    for (opcode, part) in parts {
-                        self.apply(Header { opcode, ..header }, &mut Reader(part))?;
-                    }
+                if parts.iter().any(|(opcode, _)| [op::ERROR, op::MULTI].contains(opcode)) {
+                    return Ok(());
+                }
+                for (opcode, part) in parts {
+                    self.apply(Header { opcode, ..header }, &mut Reader(part))?;
                 }
             }
-            op::ERROR | op::CHECK => {}
+            // A failed request may state no digest, and the earlier one still holds.
+            op::ERROR | op::CHECK => return Ok(()),
             _ => return Err(Malformed),
         }
+        self.digest = match body.0.split_last_chunk() {
+            Some((rest, digest)) if rest.ends_with(&DIGEST_VERSION.to_be_bytes()) => {
+                Some(u64::from_be_bytes(*digest))
+            }
+            _ => None,
+        };
         Ok(())
+    }
+
+    /// Returns whether the last transaction states a digest, and the znodes have another one.
+    pub fn contradicts_digest(&self) -> bool {
+        let covered = self.znodes.iter().filter(|(path, _)| !path.starts_with("/zookeeper/"));
+        let checksums = covered.map(|(path, (znode, data))| u64::from(checksum(path, znode, data)));
+        self.digest.is_some_and(|stated| stated != checksums.fold(0, u64::wrapping_add))
     }
 
     fn create(&mut self, header: Header, body: &mut Reader<'_>) -> Result<(), Malformed> {
@@ -190,6 +210,25 @@ impl Tree {
     fn parent(&mut self, path: &str) -> Option<&mut Znode> {
         self.znodes.get_mut(path::parent(path)?).map(|(znode, _)| znode)
     }
+}
+
+/// Returns the owner of a znode as ZooKeeper stores it, which also encodes its lifetime.
+pub fn stored_owner(znode: &Znode) -> i64 {
+    match znode.lifetime {
+        Lifetime::Persistent | Lifetime::Ephemeral => znode.owner,
+        Lifetime::Container => CONTAINER_OWNER,
+        Lifetime::Ttl(ttl) => TTL_OWNER | ttl,
+    }
+}
+
+/// Returns a znode's term in the digest. The root has the empty path there.
+fn checksum(path: &str, znode: &Znode, data: &[u8]) -> u32 {
+    let mut bytes = [path.trim_end_matches('/').as_bytes(), data].concat();
+    let stat = &mut Writer(&mut bytes);
+    stat.long(znode.czxid).long(znode.mzxid).long(znode.pzxid).long(znode.ctime).long(znode.mtime);
+    stat.int(znode.version).int(znode.created_children).int(znode.aversion);
+    stat.long(stored_owner(znode));
+    crc32fast::hash(&bytes)
 }
 
 fn unknown_list() -> Vec<Acl> {

@@ -5,10 +5,9 @@ use std::collections::HashMap;
 use adler2::adler32_slice;
 use zookeeper::Database;
 use zookeeper::database::Znode;
-use zookeeper::request::Lifetime;
 
 use super::files::{LOG, SNAPSHOT};
-use super::tree::{CONTAINER_OWNER, OPEN_LIST, TTL_OWNER};
+use super::tree::{OPEN_LIST, stored_owner};
 use crate::wire::jute::Writer;
 
 /// Returns the snapshot of a database.
@@ -18,14 +17,10 @@ pub fn encode_snapshot(database: &Database) -> Vec<u8> {
     while let Some(path) = paths.pop() {
         let Some((znode, data)) = database.znode_with_data(&path) else { continue };
         let Znode { czxid, mzxid, pzxid, ctime, mtime, version, aversion, .. } = znode;
+        let owner = stored_owner(&znode);
         let next = lists.len() as i64 + 1;
         let list =
             if znode.acl.is_empty() { OPEN_LIST } else { *lists.entry(znode.acl).or_insert(next) };
-        let owner = match znode.lifetime {
-            Lifetime::Persistent | Lifetime::Ephemeral => znode.owner,
-            Lifetime::Container => CONTAINER_OWNER,
-            Lifetime::Ttl(ttl) => TTL_OWNER | ttl,
-        };
         let it = &mut Writer(&mut znodes);
         it.text(&path)
             .buffer(data.as_deref())

@@ -2,11 +2,10 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::time::Instant;
 
 use synod_zookeeper::wire::jute::{Reader, Writer};
 use synod_zookeeper::wire::{Hello, opcode as op};
-use testkit::DEADLINE;
+use testkit::{DEADLINE, wait_for};
 use zookeeper::acl::Acl;
 use zookeeper::database::Handshake;
 use zookeeper::response::Stat;
@@ -39,15 +38,8 @@ pub fn exchange(address: &str, request: &str) -> String {
 }
 
 /// Repeats an attempt, which itself waits for a node, until it has a result.
-pub fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
-    let began = Instant::now();
-    loop {
-        if let Some(result) = attempt() {
-            return result;
-        }
-        assert!(began.elapsed() < DEADLINE, "The expected result has not come.");
-        std::thread::yield_now();
-    }
+pub fn eventually<T>(attempt: impl FnMut() -> Option<T>) -> T {
+    wait_for("the expected result", attempt)
 }
 
 impl Client {
@@ -123,7 +115,11 @@ impl Client {
     }
 
     pub fn response(&mut self) -> Result<Vec<u8>, i32> {
-        eventually(|| self.next())
+        loop {
+            if let Some(response) = self.next() {
+                return response;
+            }
+        }
     }
 
     pub fn call(

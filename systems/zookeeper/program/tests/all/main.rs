@@ -4,6 +4,7 @@ mod client;
 mod config;
 mod faults;
 mod limits;
+mod migration;
 mod operators;
 mod requests;
 mod standalone;

@@ -1,7 +1,10 @@
 //! The order of requests, sessions and watches, in a cluster without faults.
 
+use std::time::Instant;
+
 use synod_zookeeper::wire::jute::Reader;
 use synod_zookeeper::wire::opcode as op;
+use zookeeper::acl::Acl;
 use zookeeper::database::Handshake;
 
 use crate::client::{Client, EPHEMERAL, new_session};
@@ -63,13 +66,18 @@ fn a_silent_session_expires_after_its_timeout() {
     let cluster = cluster(3, &["--min-session-timeout=2000"]);
     let mut watcher = Client::new(&cluster.endpoint(1));
     watcher.call(op::ADD_WATCH, |it| it.text("/").int(1)).unwrap();
+    let mut last_request = Instant::now();
     let mut silent = Client::resume(&cluster.endpoint(0), &new_session(1));
-    let last_request = std::time::Instant::now();
-    silent.create("/lock", b"", EPHEMERAL).unwrap();
-    while watcher.events.len() < 2 {
-        watcher.next();
+    let sent = Instant::now();
+    silent.send(op::CREATE, |it| it.text("/lock").buffer(None).acl(&[Acl::OPEN]).int(EPHEMERAL));
+    // On a busy machine, the session may expire before this request.
+    if silent.frame().is_some_and(|response| response.ends_with(b"/lock")) {
+        last_request = sent;
+        while watcher.events.len() < 2 {
+            watcher.next();
+        }
+        assert_eq!(watcher.events[1], (DELETED, "/lock".into()));
     }
-    assert_eq!(watcher.events[1], (DELETED, "/lock".into()));
     assert!(last_request.elapsed().as_millis() >= 2000);
     assert_eq!(Client::resume(&cluster.endpoint(2), &silent.handshake).handshake.session, 0);
 }

@@ -1,0 +1,72 @@
+//! `migrate` with incomplete files. Apache ZooKeeper 3.9.3 has written the sample: a log, a
+//! snapshot, a second log, and a third one in the next epoch.
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use crate::run;
+
+const SECOND: &str = "log.100000005";
+const THIRD: &str = "log.200000001";
+
+fn sample_without(lost: &[&str]) -> TempDir {
+    let copy = tempfile::tempdir().unwrap();
+    for file in fs::read_dir("tests/samples/apache").unwrap().map(Result::unwrap) {
+        if !lost.iter().any(|name| file.file_name() == *name) {
+            fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
+        }
+    }
+    copy
+}
+
+#[track_caller]
+fn expect(files: &TempDir, flags: &[&str], expected: Result<&str, &str>) {
+    let command = ["migrate", files.path().to_str().unwrap(), "--check"];
+    let (code, text) = run(&[&command, flags].concat());
+    let (Ok(part) | Err(part)) = expected;
+    assert!((code == 0) == expected.is_ok() && text.contains(part), "{code}: {text}");
+}
+
+#[test]
+fn logs_that_end_at_the_snapshot_need_the_last_zxid() {
+    let files = sample_without(&[SECOND, THIRD]);
+    expect(&files, &[], Err("last log may be missing"));
+    expect(&files, &["--last-zxid=0x100000009"], Err("end at zxid 0x100000004"));
+    expect(&files, &["--last-zxid=0x100000004"], Ok("up to zxid 0x100000004"));
+}
+
+#[test]
+fn logs_that_end_before_the_current_epoch_need_the_last_zxid() {
+    let files = sample_without(&[]);
+    fs::write(files.path().join("currentEpoch"), "2").unwrap();
+    expect(&files, &[], Ok("up to zxid 0x200000002"));
+    fs::remove_file(files.path().join(THIRD)).unwrap();
+    expect(&files, &[], Err("last log may be missing"));
+    expect(&files, &["--last-zxid=0x200000000"], Ok("up to zxid 0x100000009"));
+    expect(&files, &["--last-zxid=0x200000002"], Err("end at zxid 0x100000009"));
+}
+
+#[test]
+fn the_digest_reveals_the_lost_last_log_of_an_earlier_epoch() {
+    let files = sample_without(&[SECOND]);
+    expect(&files, &[], Err("digest"));
+    expect(&files, &["--ignore-digest"], Ok("up to zxid 0x200000002"));
+}
+
+#[test]
+fn a_last_log_without_its_content_needs_the_last_zxid() {
+    let files = sample_without(&[THIRD]);
+    fs::write(files.path().join(SECOND), "").unwrap();
+    expect(&files, &[], Err("last log may be missing"));
+}
+
+#[test]
+fn a_snapshot_with_writes_that_no_log_has_is_refused() {
+    // A snapshot has the name of the zxid at its beginning, and may contain later writes.
+    let files = sample_without(&["log.100000001", SECOND, THIRD]);
+    let path = |name| files.path().join(name);
+    fs::rename(path("snapshot.100000004"), path("snapshot.100000002")).unwrap();
+    fs::write(path("log.100000003"), "").unwrap();
+    expect(&files, &["--last-zxid=0x100000002"], Err("before 0x100000004"));
+}
