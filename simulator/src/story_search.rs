@@ -158,6 +158,11 @@ impl Search<'_, '_> {
         let mut stage = Stage::silent(self.goal.subject, self.auto_flush).ok()?;
         let mut taken = Vec::with_capacity(steps.len());
         for step in steps {
+            // A step takes longer the more messages are in flight, so one long story can outlast
+            // the whole search.
+            if Instant::now() >= self.goal.deadline {
+                return None;
+            }
             for step in self.possible_steps(&stage, step) {
                 match stage.apply(&step) {
                     Ok(_) => taken.push(step),
@@ -220,7 +225,7 @@ impl Search<'_, '_> {
         let mut chunk = story.len().div_ceil(2);
         while chunk > 0 {
             let mut at = 0;
-            while at < story.len() {
+            while at < story.len() && !self.is_spent() {
                 let end = (at + chunk).min(story.len());
                 let fewer: Vec<Step> = story[..at].iter().chain(&story[end..]).cloned().collect();
                 match self.attempt(&fewer) {
@@ -236,6 +241,9 @@ impl Search<'_, '_> {
     /// Replaces random requests by requests that the subject offers, which are easier to read.
     fn simplify_requests(&mut self, story: &mut Vec<Step>) {
         for index in 0..story.len() {
+            if self.is_spent() {
+                return;
+            }
             let Some(Step::Request { node, request }) = story.get(index) else { continue };
             let offered = self.goal.subject.requests(*node);
             if offered.contains(request) {
