@@ -35,6 +35,10 @@ pub trait Exhibit: Protocol + ThreadSafe {
     const LARGE_SIZES: &'static [usize] = &[];
     /// Whether `synod check` can explore it.
     const EXPLORED: bool = true;
+    /// Whether half of the random runs also aim faults at rare events and at coverage marks.
+    const AIMS_FAULTS: bool = false;
+    /// How rarely random runs check steps; see [`simulator::Subject::STEP_SAMPLING`].
+    const STEP_SAMPLING: u32 = 1;
 
     /// Those of its own parameters that `synod check` raises step by step: numbers, or switches
     /// that are `false` by default. Each higher value must allow more runs.

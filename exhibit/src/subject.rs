@@ -46,6 +46,10 @@ impl<P: Exhibit> Subject for Lab<P> {
 
     const RULES: &'static [Rule<P>] = P::RULES;
 
+    const AIMS_FAULTS: bool = P::AIMS_FAULTS;
+
+    const STEP_SAMPLING: u32 = P::STEP_SAMPLING;
+
     /// A declared mutant exists to show what harm a broken rule does, so its runs continue.
     fn checks_rules(&self) -> bool {
         self.checked.invariants.are_all() && self.mutant.is_none()

@@ -1,4 +1,4 @@
-//! The parameters of a run that belong to its links and disks, not to its protocol.
+//! The parameters of a run that belong to its links, disks and faults, not to its protocol.
 //!
 //! Plans and saved failures list them among the parameters of the protocol. Their names contain a
 //! hyphen, so no protocol has a parameter of the same name.
@@ -16,6 +16,7 @@ const PARTIAL_SYNC_RARITY: u64 = 16;
 pub struct Equipment {
     bandwidth: Option<Bandwidth>,
     has_partial_syncs: bool,
+    aims_faults: bool,
 }
 
 impl Equipment {
@@ -26,9 +27,12 @@ impl Equipment {
     /// `false`.
     pub const PARTIAL_SYNCS: &'static str = "partial-syncs";
 
+    /// The parameter that adds faults at rare events and at coverage marks: `true` or `false`.
+    pub const AIMED_FAULTS: &'static str = "aimed-faults";
+
     /// Returns whether a parameter belongs to the equipment.
     pub fn has_parameter(name: &str) -> bool {
-        name == Equipment::BANDWIDTH || name == Equipment::PARTIAL_SYNCS
+        [Equipment::BANDWIDTH, Equipment::PARTIAL_SYNCS, Equipment::AIMED_FAULTS].contains(&name)
     }
 
     /// Returns the equipment with those of the parameters that belong to it.
@@ -37,11 +41,13 @@ impl Equipment {
     /// A parameter does not accept its value. The error begins with its name.
     pub fn with(mut self, parameters: &[(String, String)]) -> Result<Equipment, String> {
         for (name, value) in parameters {
+            let invalid = |_| format!("{name} takes true or false, not {value:?}");
             if name == Equipment::BANDWIDTH {
                 self.bandwidth = Some(value.parse().map_err(|why| format!("{name} {why}"))?);
             } else if name == Equipment::PARTIAL_SYNCS {
-                let invalid = |_| format!("{name} takes true or false, not {value:?}");
                 self.has_partial_syncs = value.parse().map_err(invalid)?;
+            } else if name == Equipment::AIMED_FAULTS {
+                self.aims_faults = value.parse().map_err(invalid)?;
             }
         }
         Ok(self)
@@ -51,7 +57,9 @@ impl Equipment {
     pub fn parameters(self) -> Vec<(String, String)> {
         let bandwidth = self.bandwidth.map(|rate| (Equipment::BANDWIDTH, rate.to_string()));
         let syncs = self.has_partial_syncs.then(|| (Equipment::PARTIAL_SYNCS, "true".to_string()));
-        bandwidth.into_iter().chain(syncs).map(|(name, value)| (name.to_string(), value)).collect()
+        let aim = self.aims_faults.then(|| (Equipment::AIMED_FAULTS, "true".to_string()));
+        let changed = [bandwidth, syncs, aim].into_iter().flatten();
+        changed.map(|(name, value)| (name.to_string(), value)).collect()
     }
 
     /// Returns the rate of each link, if links have one.
@@ -64,10 +72,19 @@ impl Equipment {
         self.has_partial_syncs
     }
 
+    /// Returns whether faults also strike at rare events and at coverage marks.
+    pub(crate) fn aims_faults(self) -> bool {
+        self.aims_faults
+    }
+
     /// Returns the equipment of a seed. It takes no random numbers from the plan, and any sixteen
     /// consecutive seeds have one run with partial syncs. Only nodes that recover have disks.
-    pub(crate) fn draw(seed: u64, failures: &Failures) -> Equipment {
+    pub(crate) fn draw(seed: u64, failures: &Failures, may_aim: bool) -> Equipment {
         let is_drawn = seed % PARTIAL_SYNC_RARITY == PARTIAL_SYNC_RARITY / 2;
-        Equipment { bandwidth: None, has_partial_syncs: is_drawn && failures.recovery }
+        Equipment {
+            bandwidth: None,
+            has_partial_syncs: is_drawn && failures.recovery,
+            aims_faults: may_aim && !seed.is_multiple_of(2),
+        }
     }
 }

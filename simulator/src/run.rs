@@ -113,7 +113,7 @@ pub fn draw(subject: &AnySubject, seed: u64, options: &Options) -> Plan {
     // The system model can depend on the parameters.
     let failures = failures(&subject.with_parameters(&parameters), options);
     let plan = Plan::draw(seed, subject.nodes(), &failures, &options.scale);
-    let equipment = Equipment::draw(seed, &failures).parameters();
+    let equipment = Equipment::draw(seed, &failures, subject.aims_faults()).parameters();
     parameters.extend(equipment.into_iter().filter(|(name, _)| !options.fixed.contains(name)));
     Plan { parameters, ..plan }
 }
@@ -221,6 +221,9 @@ fn record(
         |fault: &Fault| matches!(fault, Fault::LoseFrames { .. } | Fault::RepairableDamage { .. });
     if plan.faults.iter().any(|scheduled| cuts_log(&scheduled.fault)) {
         simulation.keep_logs();
+    }
+    if subject.equipment().aims_faults() {
+        simulation.aim_faults(plan.seed, plan.heal);
     }
     simulation.make_byzantine(plan.seed, plan.byzantine);
     let clients = subject.clients(plan);

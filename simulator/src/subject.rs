@@ -93,6 +93,13 @@ pub trait Subject: Send + Sync + 'static {
     /// compiles no code for them.
     const RULES: &'static [Rule<Self::Process>] = &[];
 
+    /// Whether half of the random runs also aim faults at rare events and at coverage marks.
+    const AIMS_FAULTS: bool = false;
+
+    /// A random run checks steps after one check of the invariants in this many. It must copy the
+    /// process for that, so a large process gets more runs with a higher number.
+    const STEP_SAMPLING: u32 = 1;
+
     /// Returns whether the rules are checked.
     fn checks_rules(&self) -> bool {
         true

@@ -1,5 +1,6 @@
 //! The object-safe interface of a subject, and its implementation for every protocol.
 
+use std::mem::discriminant;
 use std::sync::Arc;
 
 use model::{Choices, Host, Invariant, Mark, Moment, NodeId, NodeSet, Process, Random, Transition};
@@ -8,6 +9,7 @@ use super::host::{AnyEvent, AnyHost};
 use super::illustrator::Illustrator;
 use super::monitor::AnyMonitor;
 use super::process::{AnyProcess, BoxedProcess};
+use super::shape::shape;
 use super::value::AnyValue;
 use super::workload::AnyWorkload;
 use crate::failures::Failures;
@@ -50,6 +52,10 @@ pub(super) trait ErasedSubject: Send + Sync {
     ) -> InvariantResult;
     fn step(&self, before: &dyn AnyProcess, after: &dyn AnyProcess) -> Result<(), String>;
     fn checks_rules(&self) -> bool;
+    fn aims_faults(&self) -> bool;
+    fn step_sampling(&self) -> u32;
+    fn shape_of(&self, event: &AnyEvent) -> u64;
+    fn shape_of_message(&self, message: &AnyValue) -> u64;
     fn kind_of(&self, event: &AnyEvent) -> u8;
     fn broken_rule(
         &self,
@@ -181,6 +187,29 @@ impl<S: Subject> ErasedSubject for TypedSubject<S> {
 
     fn checks_rules(&self) -> bool {
         !S::RULES.is_empty() && self.subject.checks_rules()
+    }
+
+    fn aims_faults(&self) -> bool {
+        S::AIMS_FAULTS
+    }
+
+    fn step_sampling(&self) -> u32 {
+        S::STEP_SAMPLING
+    }
+
+    fn shape_of(&self, event: &AnyEvent) -> u64 {
+        match event {
+            AnyEvent::Message(_, message) => self.shape_of_message(message),
+            AnyEvent::Request(request) if const { S::AIMS_FAULTS } => {
+                shape(&Some(request.expect::<RequestOf<S>>()))
+            }
+            _ => u64::from(self.kind_of(event)),
+        }
+    }
+
+    fn shape_of_message(&self, message: &AnyValue) -> u64 {
+        let message = message.expect::<<S::Process as Process>::Message>();
+        if const { S::AIMS_FAULTS } { shape(message) } else { shape(&discriminant(message)) }
     }
 
     fn kind_of(&self, event: &AnyEvent) -> u8 {

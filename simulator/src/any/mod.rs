@@ -11,6 +11,7 @@ mod host;
 mod illustrator;
 mod monitor;
 mod process;
+mod shape;
 mod subject;
 mod value;
 mod workload;

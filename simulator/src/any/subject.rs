@@ -154,6 +154,26 @@ impl AnySubject {
         self.subject.checks_rules()
     }
 
+    /// Returns whether random runs aim faults at rare moments.
+    pub(crate) fn aims_faults(&self) -> bool {
+        self.subject.aims_faults()
+    }
+
+    /// Returns after how many checks of the invariants the steps of a wake-up are checked.
+    pub(crate) fn step_sampling(&self) -> u32 {
+        self.subject.step_sampling()
+    }
+
+    /// Returns a number that is the same for events that differ only in numbers and texts.
+    pub(crate) fn shape_of(&self, event: &AnyEvent) -> u64 {
+        self.subject.shape_of(event)
+    }
+
+    /// Does the same for a message.
+    pub(crate) fn shape_of_message(&self, message: &AnyValue) -> u64 {
+        self.subject.shape_of_message(message)
+    }
+
     /// Returns a number that is the same for all events of one variant, such as all Appends.
     pub(crate) fn kind_of(&self, event: &AnyEvent) -> u8 {
         self.subject.kind_of(event)

@@ -7,6 +7,7 @@ use std::hash::Hasher;
 use model::{Fingerprint, Moment, NodeId, Random};
 use monitors::{InterfaceEvent, Monitor};
 
+use super::aim::Aim;
 use super::byzantine::ByzantineNodes;
 use super::clock::Clock;
 use super::conditions::Conditions;
@@ -34,6 +35,7 @@ pub(super) struct Environment {
     pub(super) packets: Slab<InFlight>,
     /// The messages that wait for a change of the cluster.
     pub(super) held: HeldMessages,
+    pub(super) aim: Option<Box<Aim>>,
     /// The number of messages sent so far.
     sent: u64,
     pub(super) byzantine: Option<ByzantineNodes>,
@@ -87,6 +89,7 @@ impl Environment {
             subject: subject.clone(),
             packets: Slab::new(),
             held: HeldMessages::new(seed),
+            aim: None,
             sent: 0,
             byzantine: None,
             last_message: None,
@@ -144,7 +147,12 @@ impl Environment {
             let transmission = bandwidth.transmission(subject.message_size(&message));
             network.transmit((from, to), self.now, transmission)
         });
-        let arrivals = network.send((from, to), leaves, conditions, fault_counts);
+        let mut arrivals = network.send((from, to), leaves, conditions, fault_counts);
+        if let Some(aim) = &mut self.aim
+            && aim.delay(&message, conditions, &mut arrivals)
+        {
+            fault_counts.late += 1;
+        }
         if let Some(recorder) = &mut self.recorder {
             let fate = match (arrivals.first, arrivals.second) {
                 (None, _) => Fate::Lost,

@@ -1,6 +1,7 @@
 //! Simulation in virtual time: one deterministic event loop runs all nodes, the network, the disks
 //! and the clocks.
 
+mod aim;
 mod byzantine;
 mod clock;
 mod conditions;
@@ -71,6 +72,8 @@ pub struct Simulation<'a> {
     check_every: u32,
     /// The number of wake-ups since the last check.
     wakes: u32,
+    /// The number of checks of the invariants so far.
+    checks: u32,
     rules: Option<Box<rule_sample::RuleSample>>,
     coverage: Option<Box<coverage::Coverage>>,
     events: u64,
@@ -112,6 +115,7 @@ impl<'a> Simulation<'a> {
             missed: subject.all_marks(),
             check_every: check_every.max(1),
             wakes: 0,
+            checks: 0,
             rules: rule_sample::RuleSample::new(subject, seed, check_every == 1),
             coverage: None,
             events: 0,
@@ -188,6 +192,11 @@ impl<'a> Simulation<'a> {
     /// it before the run starts.
     pub fn keep_logs(&mut self) {
         self.nodes.iter_mut().for_each(|node| node.hardware.log = Some(Vec::new()));
+    }
+
+    /// Aims faults at rare moments until `heal`. Call it before the run starts.
+    pub(crate) fn aim_faults(&mut self, seed: u64, heal: u64) {
+        self.env.aim = Some(Box::new(aim::Aim::new(self.subject, seed, heal)));
     }
 
     /// Returns the notes, if [`take_notes`](Simulation::take_notes) was called.
@@ -301,6 +310,7 @@ impl<'a> Simulation<'a> {
             let what = format_args!("faults heal; {core} must make progress");
             simulation.env.record_event(None, EventKind::Fault, what);
             simulation.ends.iter_mut().for_each(|end| *end = None);
+            simulation.env.aim = None;
             simulation.env.network.heal();
             simulation.env.conditions = conditions;
             simulation.env.release_all();
@@ -405,6 +415,7 @@ impl<'a> Simulation<'a> {
 
     fn check_invariants(&mut self) {
         self.wakes = 0;
+        self.checks = self.checks.wrapping_add(1);
         if self.subject.invariants().is_empty() || self.env.violation.is_some() {
             return;
         }

@@ -136,7 +136,13 @@ impl Simulation<'_> {
     /// Returns a copy of a node whose next step is to be checked. Copies take time, so only the
     /// steps of the first wake-up after a check of the invariants are checked.
     fn before_step(&self, index: usize) -> Option<BoxedProcess> {
-        let host = self.nodes[index].host.as_ref().filter(|_| self.wakes == 0)?;
+        if self.wakes > 0 {
+            return None;
+        }
+        if self.check_every > 1 && !self.checks.is_multiple_of(self.subject.step_sampling()) {
+            return None;
+        }
+        let host = self.nodes[index].host.as_ref()?;
         (!self.env.is_byzantine(NodeId(index as u16))).then(|| host.process().duplicate())
     }
 
@@ -152,6 +158,7 @@ impl Simulation<'_> {
     /// the inbox, or a flush. Returns whether the node is still up, or `None` if there was no
     /// input.
     fn process_next_input(&mut self, index: usize) -> Option<bool> {
+        let marks = self.watched_marks();
         let node = &mut self.nodes[index];
         let host = node.host.as_mut()?;
         let me = node.hardware.me;
@@ -168,7 +175,7 @@ impl Simulation<'_> {
             }
         }
         let mut driver = SimDriver { hardware: &mut node.hardware, env: &mut self.env };
-        let input = Loopback { marks: self.missed, is_event: true };
+        let input = Loopback { marks, is_event: true };
         if let Some(stepped) = host.step_loopback(input, &mut driver) {
             return Some(self.after_step(index, stepped));
         }
@@ -225,6 +232,10 @@ impl Simulation<'_> {
         if self.coverage.is_some() {
             self.cover(index, &event, number);
         }
+        if let Some(aim) = &mut self.env.aim {
+            aim.before_step(NodeId(index as u16), &event);
+        }
+        let marks = self.watched_marks();
         let Node { host: Some(host), hardware, .. } = &mut self.nodes[index] else {
             return false;
         };
@@ -235,9 +246,13 @@ impl Simulation<'_> {
         if let Some(sample) = &mut self.rules {
             sample.check(self.subject, &mut self.env, (hardware.me, host), &event);
         }
-        let stepped =
-            host.step(event, self.missed, &mut SimDriver { hardware, env: &mut self.env });
+        let stepped = host.step(event, marks, &mut SimDriver { hardware, env: &mut self.env });
         self.after_step(index, stepped)
+    }
+
+    /// Returns the coverage marks that the next step is checked for, one bit each.
+    fn watched_marks(&self) -> u64 {
+        self.missed | self.env.aim.as_ref().map_or(0, |aim| aim.marks)
     }
 
     /// Updates counters and coverage marks after an event. Returns whether the node is still up.
@@ -247,6 +262,11 @@ impl Simulation<'_> {
         self.note_state(index);
         if self.env.held.awaits_changes() {
             self.note_election(index);
+        }
+        if let Some(aim) = &mut self.env.aim
+            && let Some(fault) = aim.after_step(NodeId(index as u16), stepped.marks, self.env.now)
+        {
+            self.apply_fault(&fault);
         }
         self.is_still_up(index)
     }

@@ -83,3 +83,20 @@ fn a_subject_keeps_its_equipment_at_another_size() {
     let toy = toy_with(Equipment::BANDWIDTH, "1Mbit/s");
     assert_eq!(toy.resized(3).map(|toy| toy.equipment()), Some(toy.equipment()));
 }
+
+#[test]
+fn aimed_faults_alone_find_an_answer_that_precedes_its_sync() {
+    let outcomes = |mutant, aims: &str| {
+        let toy = AnySubject::from(Toy::new(3, mutant));
+        Vec::from_iter((1..=200).map(|seed| {
+            let parameters = vec![(Equipment::AIMED_FAULTS.to_string(), aims.to_string())];
+            let drawn = draw(&toy, seed, &Options::default());
+            perform(&toy, &Plan { faults: Vec::new(), parameters, ..drawn }, 16, 0)
+        }))
+    };
+    let aimed = outcomes(Mutant::Hasty, "true");
+    assert!(aimed.iter().any(|outcome| outcome.violation.is_some()));
+    assert_eq!(aimed, outcomes(Mutant::Hasty, "true"));
+    assert!(outcomes(Mutant::Hasty, "false").iter().all(|outcome| outcome.violation.is_none()));
+    assert!(outcomes(Mutant::None, "true").iter().all(|outcome| outcome.violation.is_none()));
+}
