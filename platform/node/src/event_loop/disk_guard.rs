@@ -1,4 +1,4 @@
-//! The thread that measures a node's disk and clock for its [`Health`](crate::health::Health).
+//! The thread that measures a node's disk and clock for its [`Health`].
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,20 +8,30 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use model::NodeId;
+use served::Report;
 
 use super::clock::Clock;
 use crate::engine::Protocol;
 use crate::gate::Gate;
-use crate::health::{Measurement, Space};
+use crate::health::{Health, Measurement, Space};
 use crate::log::{Identity, Log, incomplete_checkpoint_bytes};
 use crate::status::Status;
 
 /// The time between two measurements, and between two reports of them to a peer.
 pub const INTERVAL: Duration = Duration::from_millis(100);
 
+/// The time between two looks at the roles while there is a learner. It gets its vote without a
+/// change of the peers.
+const ROLES_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The roles in a [`Report`] of the members that no quorum needs.
+const LEARNER_ROLES: [&str; 3] = ["joining", "learner", "unstarted"];
+
 /// The running thread. It ends when this is dropped.
 pub struct DiskGuard {
     _stop: Sender<()>,
+    /// The time of the next look at the roles.
+    roles_due: Option<Instant>,
 }
 
 struct Instruments {
@@ -30,6 +40,7 @@ struct Instruments {
     wal: PathBuf,
     gate: Option<Arc<Gate>>,
     clock: Clock,
+    started: Instant,
     status: Arc<Status>,
 }
 
@@ -51,6 +62,7 @@ impl DiskGuard {
             wal: log.wal_dir().into(),
             gate: log.gate(),
             clock: Clock::new(Instant::now(), log.gate()),
+            started: Instant::now(),
             status,
         };
         health.update(&instruments.measure());
@@ -63,7 +75,20 @@ impl DiskGuard {
             health.set_stopping();
         };
         thread::Builder::new().name("disk-guard".into()).spawn(work)?;
-        Ok(DiskGuard { _stop })
+        Ok(DiskGuard { _stop, roles_due: None })
+    }
+
+    /// Returns whether a learner may have got its vote since [`DiskGuard::note_roles`].
+    pub fn needs_roles(&self, now: Instant) -> bool {
+        self.roles_due.is_some_and(|due| due <= now)
+    }
+
+    /// Tells the node's health which members have no vote.
+    pub fn note_roles(&mut self, report: &Report, health: &Health) {
+        let learners = report.members.iter().filter(|it| LEARNER_ROLES.contains(&it.role));
+        let learners = Vec::from_iter(learners.map(|member| member.number));
+        self.roles_due = (!learners.is_empty()).then(|| Instant::now() + ROLES_INTERVAL);
+        health.set_learners(learners);
     }
 }
 
@@ -73,19 +98,17 @@ impl Instruments {
         // The disk of the segments needs no room for a checkpoint.
         let is_wal_full =
             self.wal != self.data && self.space(&self.wal).is_some_and(|it| it.is_full(0));
-        let leader = self.status.leader();
-        // What a follower has heard from other followers may be old. A Byzantine member could stop
-        // all writes with a lie.
-        let is_electing = leader.is_none() && self.status.leader_changes() > 0;
         let may_lie = matches!(self.identity.engine.protocol, Protocol::Pbft | Protocol::HotStuff);
         Measurement {
             me: NodeId(self.identity.node),
             space,
             is_disk_full: is_wal_full || space.is_some_and(|it| self.lacks_room_for_checkpoint(it)),
             time: Duration::from_nanos(self.clock.time_of_day().0).as_millis() as u64,
-            leader,
+            uptime: self.started.elapsed(),
+            leader: self.status.leader(),
+            has_had_leader: self.status.leader_changes() > 0,
             connected: self.status.connected(),
-            trusts_peers: !is_electing && !may_lie,
+            may_peers_lie: may_lie,
         }
     }
 

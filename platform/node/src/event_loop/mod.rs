@@ -71,7 +71,7 @@ const UNREADABLE_INTERVAL: Duration = Duration::from_secs(1);
 /// A running node: a process with its log, peers, timers and clients.
 pub struct EventLoop<P: Served> {
     /// It is dropped first, which ends the wait of a log without room.
-    _disk_guard: DiskGuard,
+    disk_guard: DiskGuard,
     poll: Poll,
     /// The data directory.
     data: PathBuf,
@@ -150,7 +150,7 @@ impl<P: Served> EventLoop<P> {
         };
         status.set_connected(vec![host.me()]);
         Ok(EventLoop {
-            _disk_guard: disk_guard.map_err(Error::System)?,
+            disk_guard: disk_guard.map_err(Error::System)?,
             workers: Workers::start(queue.long_commands.clone(), wake).map_err(Error::System)?,
             visits: Visits::new(host.me(), start),
             inputs: Inputs::default(),
@@ -486,6 +486,7 @@ impl<P: Served> EventLoop<P> {
     fn set_peers(&mut self, served::Peers { members, removed }: served::Peers) {
         let numbers: Vec<NodeId> = members.iter().map(|peer| peer.member).collect();
         self.status.traffic.retain(&numbers);
+        self.disk_guard.note_roles(&self.host.process().report(), self.status.health());
         self.status.health().set_peers(&numbers);
         self.status.contacts.retain(&numbers);
         self.environment.notices.retain(&numbers);
@@ -511,6 +512,9 @@ impl<P: Served> EventLoop<P> {
     fn answer_questions(&mut self) {
         self.environment.peers.take_questions().for_each(|question| self.observer.ask(question));
         self.status.provide_report(|| self.host.process().report());
+        if self.disk_guard.needs_roles(self.environment.now) {
+            self.disk_guard.note_roles(&self.host.process().report(), self.status.health());
+        }
     }
 }
 

@@ -3,6 +3,9 @@
 //! A front end calls [`Health::check_room`] before a request that adds data, and answers with its
 //! protocol's error. It reports anything else with [`Health::set`], and the probes show that.
 
+mod guard;
+#[cfg(test)]
+mod simulation;
 mod space;
 mod verdict;
 
@@ -10,17 +13,15 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use model::NodeId;
 
 use crate::request_queue::lock;
+use guard::Guard;
+pub(crate) use guard::Measurement;
 pub use space::Space;
-use verdict::Peer;
 pub(crate) use verdict::Vitals;
-
-/// The time for which a peer's reading of its clock counts: several rounds of gossip.
-const READING_LIFETIME: Duration = Duration::from_secs(5);
 
 /// The pause of a log between two attempts to get a segment on a disk without room.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -53,26 +54,10 @@ pub struct NoRoom {
 #[derive(Debug, Default)]
 struct State {
     space: Option<Space>,
-    own: Vitals,
-    /// The other members, each with the time of its last vitals.
-    peers: Vec<(Peer, Instant)>,
+    guard: Guard,
     problems: BTreeMap<&'static str, Problem>,
-    ignores_disk: bool,
     is_log_waiting: bool,
     is_stopping: bool,
-}
-
-/// What a node has measured at one moment.
-pub(crate) struct Measurement {
-    pub me: NodeId,
-    pub space: Option<Space>,
-    pub is_disk_full: bool,
-    /// The time in milliseconds since 1970.
-    pub time: u64,
-    pub leader: Option<NodeId>,
-    pub connected: Vec<NodeId>,
-    /// Whether the vitals of the peers are a basis for decisions.
-    pub trusts_peers: bool,
 }
 
 impl Health {
@@ -118,7 +103,7 @@ impl Health {
 
     /// Declares that requests add nothing to this node's disk, so that it never counts as full.
     pub fn ignore_disk(&self) {
-        lock(&self.state).ignores_disk = true;
+        lock(&self.state).guard.ignores_disk = true;
     }
 
     /// Sets or clears the problem of a subject, such as `gfs`. Logs its beginning and its end.
@@ -149,44 +134,31 @@ impl Health {
     }
 
     pub(crate) fn vitals(&self) -> Vitals {
-        lock(&self.state).own
+        lock(&self.state).guard.vitals()
     }
 
     pub(crate) fn set_peers(&self, members: &[NodeId]) {
-        let peers = &mut lock(&self.state).peers;
-        peers.retain(|(peer, _)| members.contains(&peer.member));
-        for &member in members {
-            if peers.iter().all(|(peer, _)| peer.member != member) {
-                let vitals = Vitals::default();
-                let peer = Peer { member, is_connected: false, vitals, skew: None };
-                peers.push((peer, Instant::now()));
-            }
-        }
+        lock(&self.state).guard.set_peers(members);
+    }
+
+    pub(crate) fn set_learners(&self, learners: Vec<NodeId>) {
+        lock(&self.state).guard.set_learners(learners);
     }
 
     pub(crate) fn note_vitals(&self, from: NodeId, vitals: Vitals) {
-        let State { peers, own, .. } = &mut *lock(&self.state);
-        if let Some((peer, heard)) = peers.iter_mut().find(|(peer, _)| peer.member == from) {
-            peer.vitals = vitals;
-            peer.skew = Some(Duration::from_millis(own.time.abs_diff(vitals.time)));
-            *heard = Instant::now();
-        }
+        lock(&self.state).guard.note_vitals(from, vitals);
     }
 
     /// Draws the conclusions from a measurement, and logs what has changed.
     pub(crate) fn update(&self, measurement: &Measurement) {
-        let &Measurement { me, space, time, leader, .. } = measurement;
         let mut state = lock(&self.state);
-        let peers = state.known_peers(measurement);
-        let is_disk_full = measurement.is_disk_full && !state.ignores_disk;
-        let blocker = verdict::blocker(me, is_disk_full, leader, &peers);
-        let witness = verdict::wrong_clock(leader, &peers);
-        state.space = space;
-        state.own = Vitals { is_disk_full, blocker, is_clock_wrong: witness.is_some(), time };
+        state.space = measurement.space;
+        let witness = state.guard.update(measurement);
+        let Vitals { is_disk_full, blocker, .. } = state.guard.vitals();
         drop(state);
 
         let has_lacked_room = self.lacks_room.swap(is_disk_full || blocker.is_some(), Relaxed);
-        let free = space.map(|space| space.free);
+        let free = measurement.space.map(|space| space.free);
         match (has_lacked_room, self.check_room()) {
             (false, Err(why)) => tracing::warn!(event = "no-space", free, "{why}"),
             (true, Ok(())) => tracing::info!(event = "space", free, "the disk has space again"),
@@ -217,23 +189,6 @@ impl Health {
 
     pub(crate) fn set_stopping(&self) {
         lock(&self.state).is_stopping = true;
-    }
-}
-
-impl State {
-    /// Forgets what is outdated, and returns the rest.
-    fn known_peers(&mut self, measurement: &Measurement) -> Vec<Peer> {
-        for (peer, heard) in &mut self.peers {
-            peer.is_connected = measurement.connected.contains(&peer.member);
-            let is_void = !peer.is_connected || !measurement.trusts_peers;
-            if is_void {
-                peer.vitals = Vitals::default();
-            }
-            if is_void || heard.elapsed() > READING_LIFETIME {
-                peer.skew = None;
-            }
-        }
-        self.peers.iter().map(|(peer, _)| *peer).collect()
     }
 }
 

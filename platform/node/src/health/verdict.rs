@@ -35,25 +35,28 @@ pub struct Peer {
 /// Returns a member whose full disk stops the writes at all nodes.
 ///
 /// A full member still logs what others accept, and so uses up the reserve for deletes. Three or
-/// more members can spare one. Followers hear only from their leader, so they adopt its verdict.
+/// more voters can spare one. Learners do not count, because no quorum needs them. Followers hear
+/// only from their leader, so they adopt its verdict.
 pub fn blocker(
     me: NodeId,
     is_disk_full: bool,
     leader: Option<NodeId>,
     peers: &[Peer],
+    learners: &[NodeId],
 ) -> Option<NodeId> {
     if let Some(leader) = peers.iter().find(|peer| Some(peer.member) == leader) {
         return leader.vitals.blocker;
     }
-    let unfit = peers.iter().filter(|peer| !peer.is_connected || peer.vitals.is_disk_full);
-    let spare = usize::from(peers.len() >= 2);
-    if unfit.count() + usize::from(is_disk_full) <= spare {
+    let vitals = Vitals { is_disk_full, ..Vitals::default() };
+    let own = Peer { member: me, is_connected: true, vitals, skew: None };
+    let mut voters = [&[own], peers].concat();
+    voters.retain(|peer| !learners.contains(&peer.member));
+    let unfit = voters.iter().filter(|peer| !peer.is_connected || peer.vitals.is_disk_full);
+    let spare = usize::from(voters.len() >= 3);
+    if unfit.count() <= spare {
         return None;
     }
-    if is_disk_full {
-        return Some(me);
-    }
-    peers.iter().find(|peer| peer.is_connected && peer.vitals.is_disk_full).map(|peer| peer.member)
+    voters.iter().find(|peer| peer.is_connected && peer.vitals.is_disk_full).map(|peer| peer.member)
 }
 
 /// Returns a peer and the distance to its clock, if most peers disagree with this node's clock. A
@@ -94,7 +97,7 @@ mod tests {
                     ..peer(member)
                 }));
                 let unfit = (full | down).count_ones() as u16;
-                match blocker(ME, full & 1 == 1, Some(ME), &peers) {
+                match blocker(ME, full & 1 == 1, Some(ME), &peers, &[]) {
                     None => assert!(full & !down == 0 || 2 * unfit < members),
                     Some(member) => {
                         assert_eq!((full & !down) >> member.0 & 1, 1);
@@ -109,8 +112,8 @@ mod tests {
     fn a_follower_adopts_the_verdict_of_its_leader() {
         let mut peers = [peer(1), peer(2)];
         peers[0].vitals.blocker = Some(NodeId(2));
-        assert_eq!(blocker(ME, false, Some(NodeId(1)), &peers), Some(NodeId(2)));
-        assert_eq!(blocker(ME, false, Some(NodeId(2)), &peers), None);
+        assert_eq!(blocker(ME, false, Some(NodeId(1)), &peers, &[]), Some(NodeId(2)));
+        assert_eq!(blocker(ME, false, Some(NodeId(2)), &peers, &[]), None);
     }
 
     #[test]
