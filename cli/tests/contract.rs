@@ -1,6 +1,6 @@
 //! Every program is operated in the same way: docs/operations/settings.md is the contract.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
@@ -186,6 +186,28 @@ fn clusters_whose_default_ports_overlap_have_spare_ones() {
             assert!(is_apart || (*can_yield && *other_can_yield), "{system} and {other}");
         }
     }
+}
+
+#[test]
+fn nodes_whose_default_ports_overlap_have_spare_ones() {
+    let mut claims = BTreeMap::<u16, Vec<_>>::new();
+    for (system, _, least) in SERVERS.iter().filter(|it| it.1 == "serve") {
+        let machine = Machine::new(system);
+        machine.write("file", least);
+        let help = machine.run("", "up -h", 0);
+        let first = number_after(&help[help.find("--base-port <").unwrap()..], "[default: ");
+        let summary = machine.run("", "config check file", 0);
+        let count = if *system == "mesh" { 4 } else { 3 };
+        for port in (first.unwrap()..).take(count) {
+            let spare = number_after(&summary, &format!("If {port} is taken, "));
+            claims.entry(port).or_default().push((system, spare.is_some()));
+            if let Some(spare) = spare {
+                claims.entry(spare).or_default().push((system, false));
+            }
+        }
+    }
+    claims.retain(|_, users| users.len() > 1 && users.iter().any(|(_, can_yield)| !can_yield));
+    assert!(claims.is_empty(), "{claims:?}");
 }
 
 /// There is one system for each way in which `up` runs its nodes. Percolator's has a Bigtable, a

@@ -258,12 +258,13 @@ fn both_members_move_at_once() {
     };
     let nodes = start(base);
     assert_eq!(send(&format!("127.0.0.1:{base}"), "add 2\n"), "2\n");
-    let copied = Command::new("cp").current_dir(folder.path()).args(["-a", "b", "copy"]).status();
-    assert!(copied.unwrap().success());
     let listen = format!("127.0.0.1:{}/127.0.0.1:{}", base + 30, base + 31);
-    let (code, text) =
-        run(folder.path(), &format!("serve --with-parent --data copy --listen {listen}"));
-    assert!(code == 2 && text.contains("is a copy of n1"), "{text}");
+    for (name, node) in [("a", "n0"), ("b", "n1")] {
+        copy(&folder.path().join(name), &folder.path().join(node));
+        let (code, text) =
+            run(folder.path(), &format!("serve --with-parent --data {node} --listen {listen}"));
+        assert!(code == 2 && text.contains(&format!("is a copy of {node}")), "{text}");
+    }
     drop(nodes);
     let [_founder, mut joiner] = start(base + 20);
     assert_eq!(send(&format!("127.0.0.1:{}", base + 30), "add 1\n"), "3\n");
@@ -276,6 +277,52 @@ fn both_members_move_at_once() {
     let (code, text) = run(folder.path(), &format!("{members} --remove b --wait"));
     assert!(code == 0 && text.contains("n1 is removed"), "{text}");
     assert_eq!(joiner.wait_for_exit().code, Some(0));
+}
+
+fn copy(from: &Path, to: &Path) {
+    let has_copied = || Command::new("cp").arg("-aT").args([from, to]).status().unwrap().success();
+    // A running node may rename a file meanwhile.
+    testkit::wait_for("a copy", || has_copied().then_some(()));
+}
+
+#[test]
+fn the_copy_of_a_founder_starts_only_in_a_copy_of_its_cluster() {
+    let cluster = Cluster::new(PROGRAM, 2);
+    assert_eq!(send(&cluster.endpoint(0), "add 1\n"), "1\n");
+    let data = cluster.data().join("copy");
+    copy(&cluster.node_data(0), &data);
+    let base = free_ports(2);
+    let start = |other: u16| {
+        let members = [base, other].map(|it| format!("127.0.0.1:{it}/127.0.0.1:{}", it + 1));
+        let mut arguments = cluster.serve_arguments(0);
+        arguments.retain(|it| !it.starts_with("--data") && !it.starts_with("--members"));
+        arguments.push(format!("--data={}", data.display()));
+        arguments.push(format!("--members={}", members.join(",")));
+        Running::spawn(PROGRAM, &arguments)
+    };
+    let expect_refusal = || {
+        let exit = start(cluster.base_port() + 10).wait_for_exit();
+        assert!(exit.code == Some(2) && exit.stderr.contains("is a copy of n0"), "{exit}");
+    };
+    expect_refusal();
+    start(base + 10).wait_for("listening");
+    // An earlier version has not noted its address.
+    std::fs::remove_file(data.join("peer-url")).unwrap();
+    expect_refusal();
+}
+
+#[test]
+fn a_full_member_and_an_absent_learner_do_not_stop_writes() {
+    let mut cluster = Cluster::new(PROGRAM, 3);
+    let join = format!("--learner --join {}", cluster.peer_endpoint(0));
+    serve(&cluster.data().join("learner"), free_ports(1), &join).stop();
+    let ports = [0, 1].map(|node| admin(&cluster, node));
+    let _full = cluster.restart_on_full_disk(2);
+    let make_room = cluster.restart_on_full_disk(1);
+    testkit::wait_for("a refusal", || get(ports[0], "/health").1.contains("full").then_some(()));
+    make_room();
+    let is_healthy = |port: &u16| get(*port, "/health").0 == 200;
+    testkit::wait_for("room", || ports.iter().all(is_healthy).then_some(()));
 }
 
 #[test]

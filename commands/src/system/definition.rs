@@ -39,6 +39,9 @@ pub trait System: Args + 'static {
     /// The base port that `up` takes if another program has the usual one. Only a system whose
     /// usual ports overlap with those of another one needs it.
     const SPARE_PORT: Option<u16> = None;
+    /// Its usual client or admin port if another system has the same one, and the port that `serve`
+    /// takes if that is in use.
+    const SHARED_PORT: Option<(u16, u16)> = None;
     /// The names and versions of its own stored formats, for `--version`.
     const FORMATS: &'static [(&'static str, u64)] = &[];
 
@@ -206,7 +209,8 @@ pub trait Replication: 'static {
     /// Returns what the connections of a running node call.
     fn state(&self, node: Handle<Self::Process>, own: &Member, config: &Config) -> Self::State;
 
-    /// Takes a question whose connection the system keeps, and returns any other.
+    /// Takes a question whose connection the system keeps, and returns any other. It sees the
+    /// platform's own questions first, so that it can refuse them, and must otherwise return them.
     fn adopt(question: Question, state: &Self::State) -> Option<Question> {
         let _ = state;
         Some(question)

@@ -2,6 +2,7 @@
 //!
 //! [`Joiner`] and [`Admission`] make the decisions. `security.rs` says who may ask.
 
+use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::path::Path;
 use std::sync::Arc;
@@ -174,6 +175,17 @@ impl PeerClient {
         })
     }
 
+    /// Returns the members that a node of this cluster knows. That needs no majority.
+    pub(super) fn members_at(&self, cluster: u64, url: &str) -> Option<BTreeMap<NodeId, Member>> {
+        let listing = match self.inquire(url, &Inquiry::Roster, LOCAL_TIMEOUT).ok()? {
+            Response::Roster(roster) => Listing::of(roster.cluster, &roster.directory, None),
+            Response::Failed(why) if why == Denial::NotReady.to_string() => return None,
+            // A system without a log of members has no roster, and each node lists them alone.
+            _ => self.call(url, &MemberCall::List).ok()?,
+        };
+        (listing.cluster == cluster).then_some(listing.members)
+    }
+
     fn rosters(&self, urls: &[String]) -> Vec<Result<Roster, String>> {
         let roster = |url| match self.ask(url, &Inquiry::Roster, LOCAL_TIMEOUT)? {
             Response::Roster(roster) => Ok(roster),
@@ -200,12 +212,16 @@ impl PeerClient {
     }
 
     fn ask(&self, url: &str, inquiry: &Inquiry, timeout: Duration) -> Result<Response, String> {
-        let question = serde_json::to_vec(inquiry).expect("An inquiry is valid JSON.");
-        match serde_json::from_slice(&self.exchange(url, &question, timeout)?) {
-            Ok(Response::Failed(reason)) => Err(reason),
-            Ok(response) => Ok(response),
-            Err(error) => Err(format!("its answer is invalid: {error}")),
+        match self.inquire(url, inquiry, timeout)? {
+            Response::Failed(reason) => Err(reason),
+            response => Ok(response),
         }
+    }
+
+    fn inquire(&self, url: &str, inquiry: &Inquiry, timeout: Duration) -> Result<Response, String> {
+        let question = serde_json::to_vec(inquiry).expect("An inquiry is valid JSON.");
+        let answer = self.exchange(url, &question, timeout)?;
+        serde_json::from_slice(&answer).map_err(|error| format!("its answer is invalid: {error}"))
     }
 }
 

@@ -13,6 +13,7 @@ mod addresses;
 mod bench;
 mod chaos;
 mod client;
+mod copies;
 mod definition;
 mod drill;
 mod drill_profile;

@@ -7,13 +7,11 @@ use std::time::Duration;
 
 use node::peers::Question;
 use node::{Config, Handle};
-use replica::joiner::Place;
 use replica::{AddressBook, Member};
 use served::{Peer, Served};
 use tokio::sync::oneshot;
 
 use super::join::{LOCAL_TIMEOUT, PeerClient};
-use crate::failure::Failure;
 
 /// The beginning of the question and of its answer. JSON follows. An earlier version answers that
 /// it does not understand.
@@ -95,24 +93,4 @@ impl<'a, P: Served> Moves<'a, P> {
         detours.replace(book.detours().clone());
         result
     }
-}
-
-/// Refuses the copy of a directory whose node still runs at the address with which it has joined.
-/// The others would take the copy for a move as soon as the original restarts.
-pub fn check_is_no_copy(place: &Place, own: &Member, config: &Config) -> Result<(), Failure> {
-    let Some(first) = place.members.get(&place.node) else { return Ok(()) };
-    // The copy of a cluster of one node is a cluster of its own.
-    if place.members.len() == 1 || first.peers == own.peers {
-        return Ok(());
-    }
-    if PeerClient::of(config).progress_of(place.cluster, place.node, first).is_none() {
-        return Ok(());
-    }
-    Err(Failure::new(format!(
-        "{} is a copy of {}, which still runs at {}. To move that node, stop it, and copy its \
-         directory again. To add a node, start it with an empty directory",
-        config.data.display(),
-        place.node,
-        first.peers.join(",")
-    )))
 }

@@ -16,10 +16,10 @@ use replica::{Member, TakeoverReport};
 use served::Exit;
 
 use super::addresses::{ADMIN, Addresses, address, loopback, peer_url};
+use super::copies::{check_is_no_copy, note_address};
 use super::definition::{Replication, System, engine};
 use super::forced::{self, ForceFlags};
 use super::join::PeerClient;
-use super::moves::check_is_no_copy;
 use super::node_flags::NodeFlags;
 use super::running::Setup;
 use crate::cluster::cluster_file;
@@ -111,7 +111,8 @@ pub struct Serve<S: System> {
 
 impl<S: System> Serve<S> {
     /// Runs the node until it is asked to stop.
-    pub fn run(self) -> Result<(), Failure> {
+    pub fn run(mut self) -> Result<(), Failure> {
+        let moved_port = self.yield_shared_port()?;
         let own = self.own()?;
         self.flags.system.prepare()?;
         self.flags.system.check_surroundings()?;
@@ -131,14 +132,20 @@ impl<S: System> Serve<S> {
         let mut config = self.config(&place, &own)?;
         (config.tls, config.timing, config.client_interface) = (tls.clone(), timing, self.bind);
         let member = own.member(tls.is_some());
-        check_is_no_copy(&place, &member, &config)?;
+        if takeover.is_none() {
+            check_is_no_copy(&place, &member, &self.contacts(tls.is_some()), &config)?;
+        }
+        note_address(&member, &config);
         let me = place.node;
         let exporter = export::start(self.flags.export.settings(S::NAME, me))?;
         let log = Log::start(me, &self.log, outputs);
         takeover.inspect(forced::warn);
         memory::use_small_pages();
-        let warnings =
-            [node::private::warning(&self.data), tls.as_ref().and_then(|it| it.warning())];
+        let warnings = [
+            node::private::warning(&self.data),
+            tls.as_ref().and_then(|it| it.warning()),
+            moved_port,
+        ];
         warnings.iter().flatten().for_each(|text| tracing::warn!(event = "setting", "{text}"));
         self.warn_of_settings();
         let setup = Setup {
@@ -173,6 +180,41 @@ impl<S: System> Serve<S> {
         }
     }
 
+    /// Replaces a default port that another system has taken. Returns the warning about that.
+    fn yield_shared_port(&mut self) -> Result<Option<String>, Failure> {
+        let Some((shared, spare)) = self.shared_port()? else { return Ok(None) };
+        if preflight::check_port_is_free(loopback(shared)).is_ok() {
+            return Ok(None);
+        }
+        let own = self.own()?;
+        let (callers, flag) = if own.clients.port == shared {
+            self.admin = Some(self.admin(&own)?);
+            self.listen = Some(Addresses { clients: loopback(spare).into(), ..own });
+            ("clients", "--listen")
+        } else {
+            self.admin = Some(loopback(spare));
+            ("operators", "--admin")
+        };
+        Ok(Some(format!(
+            "the port {shared} is in use, so this node listens for {callers} on {spare}. They must \
+             name it, as in --endpoints 127.0.0.1:{spare}. Fix the choice with {flag}"
+        )))
+    }
+
+    /// Returns [`System::SHARED_PORT`] if this node has that port by default. `up` has chosen and
+    /// printed the ports of its nodes.
+    fn shared_port(&self) -> Result<Option<(u16, u16)>, Failure> {
+        let own = self.own()?;
+        let mut defaults = Vec::new();
+        if self.listen.is_none() && self.members.is_empty() {
+            defaults.push(own.clients.port);
+        }
+        if self.admin.is_none() {
+            defaults.push(self.admin(&own)?.port());
+        }
+        Ok(S::SHARED_PORT.filter(|(port, _)| defaults.contains(port) && !self.with_parent))
+    }
+
     /// Logs the settings that may be mistakes. `up` reports open peer ports once for all its nodes.
     fn warn_of_settings(&self) {
         let NodeFlags { system, tls, security, .. } = &self.flags;
@@ -201,8 +243,10 @@ impl<S: System> Serve<S> {
         let ports = [clients, own.peers.listen(), self.admin(&own)?];
         check_ports_differ(ports)?;
         warnings.extend(ports.into_iter().filter_map(preflight::port_warning));
+        let describe = |(shared, spare)| format!(" If {shared} is taken, {spare} replaces it.");
+        let spare = self.shared_port()?.map(describe).unwrap_or_default();
         Ok(format!(
-            "The node takes up to {} clients at {clients}, with its data in {}.",
+            "The node takes up to {} clients at {clients}, with its data in {}.{spare}",
             self.flags.max_clients(),
             self.data.display()
         ))

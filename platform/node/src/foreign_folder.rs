@@ -4,6 +4,8 @@
 use std::fs;
 use std::path::Path;
 
+use model::NodeId;
+
 use crate::log::{self, LogError};
 
 /// Checks that a directory has no data of a system other than the one with this number. Changes
@@ -28,6 +30,15 @@ pub fn check(data: &Path, system: u8) -> Result<(), LogError> {
     };
     let reason = format!("another system has written it ({other}). Choose another directory");
     Err(LogError::refusal(data, reason))
+}
+
+/// Returns the refusal of a directory whose member runs at this URL.
+pub fn describe_copy(data: &Path, member: NodeId, url: &str) -> String {
+    format!(
+        "{} is a copy of {member}, which still runs at {url}. To move that node, stop it, and copy \
+         its directory again. To add a node, start it with an empty directory",
+        data.display()
+    )
 }
 
 /// Returns the system that keeps its data in a file with this name instead of a log.

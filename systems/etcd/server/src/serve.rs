@@ -27,7 +27,7 @@ use crate::config::Config;
 use crate::data_folder;
 use crate::error::Error;
 use crate::event::NodeEvent;
-use crate::event_loop::{StoreObserver, setup};
+use crate::event_loop::{StoreObserver, copies, setup};
 use crate::folder_keys;
 use crate::forced;
 #[cfg(feature = "all-engines")]
@@ -87,6 +87,9 @@ fn serve_until(
 ) -> Result<(), Error> {
     config.check(&options)?;
     options.keys.iter().try_for_each(|keys| folder_keys::check(&config.data, keys))?;
+    if !options.forces_new_cluster {
+        copies::check_is_no_copy(&config)?;
+    }
     data_folder::prepare(&config, &options).map_err(Error::Log)?;
     let order = config.chosen_order(&options);
     let config = Config { order: order.nearest(), ..config };

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::node::{found, has, list};
+use super::node::{Node, found, has, list};
 
 #[tokio::test]
 async fn an_older_copy_stops_and_can_be_replaced() {
@@ -12,8 +12,14 @@ async fn an_older_copy_stops_and_can_be_replaced() {
     assert!(Command::new("cp").arg("-Rp").args([&c.data(), &copy]).status().unwrap().success());
     c.start(&[&list]);
     c.client().await.put("later", "", None).await.unwrap();
+
+    let mut twin = Node::new("c");
+    std::fs::rename(&copy, twin.data()).unwrap();
+    let (code, output) = twin.run(&[&super::node::list([&a, &b, &twin])]);
+    assert!(code == Some(2) && output.contains("is a copy of"), "{output}");
+
     c.lose_data();
-    std::fs::rename(copy, c.data()).unwrap();
+    std::fs::rename(twin.data(), c.data()).unwrap();
     let (code, output) = c.run(&[&list]);
     assert!(code == Some(3) && output.contains("an older copy"), "{output}");
     c.lose_data();

@@ -2,6 +2,7 @@
 
 mod address_book;
 mod checkpoints;
+pub(crate) mod copies;
 mod members;
 mod observer;
 

@@ -31,6 +31,7 @@ impl System for MapReduce {
     const NUMBER: u8 = 4;
     const PORT: u16 = surroundings::PORT;
     const SPARE_PORT: Option<u16> = Some(8288);
+    const SHARED_PORT: Option<(u16, u16)> = Some((Self::PORT, 8288));
     const FORMATS: &[(&str, u64)] = &[
         ("master format", mapreduce::master::FORMAT),
         ("plan format", crate::plan::FORMAT as u64),
