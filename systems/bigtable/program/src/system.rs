@@ -15,7 +15,7 @@ use node::admin::Page;
 use node::peers::Question;
 use node::{Config, DEFAULT_CHECKPOINT_BYTES, Handle, Protocol};
 use replica::Member;
-use replica::joiner::Place;
+use replica::joiner::{Place, Response};
 use tokio::net::TcpStream;
 
 use crate::budget::Budget;
@@ -23,7 +23,7 @@ use crate::client::Connection;
 use crate::flags::{Bigtable, Loaded};
 use crate::front::{self, Front};
 use crate::jobs::{Jobs, identity};
-use crate::operator::answers::Contact;
+use crate::operator::answers::{Contact, Topic};
 use crate::{backup, console, surroundings};
 
 /// Tablet servers, which share their state through GFS and the lock service.
@@ -55,6 +55,7 @@ impl System for Bigtable {
     const NUMBER: u8 = 6;
     const PORT: u16 = 8086;
     const SPARE_PORT: Option<u16> = Some(8186);
+    const SHARED_PORT: Option<(u16, u16)> = Some((8088, 8188));
     const FORMATS: &[(&str, u64)] = &[
         ("tablet format", bigtable::FORMAT),
         ("identity format", identity::FORMAT),
@@ -195,18 +196,20 @@ impl Replication for OverGfs {
         Running { front: Front::new(node, budget, token, tls), contact }
     }
 
-    /// Takes every question, because the number of a new member comes from the lock service.
+    /// Takes the questions about members too, because their numbers come from the lock service.
     fn adopt(question: Question, running: &Running) -> Option<Question> {
+        let Some(topic) = Topic::of(&question.bytes) else { return Some(question) };
         let contact = running.contact.clone();
         tokio::spawn(async move {
-            let answer = contact.answer(&question.bytes).await;
+            let answer = contact.answer(topic).await;
             question.answer(&answer);
         });
         None
     }
 
     async fn answer(_: &[u8], _: &Config, _: &Handle<Node>) -> Vec<u8> {
-        unreachable!("`adopt` takes every question.")
+        let refusal = Response::Failed("it does not understand the question".into());
+        serde_json::to_vec(&refusal).expect("It is valid JSON.")
     }
 }
 

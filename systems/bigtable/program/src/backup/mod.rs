@@ -4,6 +4,7 @@
 pub mod file;
 mod pages;
 mod restore;
+mod retry;
 mod save;
 
 use std::time::Duration;

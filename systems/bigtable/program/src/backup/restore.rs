@@ -15,6 +15,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use gfs_beside::address;
 
 use super::file::{self, Entry, FORMAT};
+use super::retry::{Retries, execute};
 use super::{PATIENCE, USUAL_ADDRESS};
 use crate::login::Login;
 
@@ -24,9 +25,6 @@ const BATCH_BYTES: usize = 768 << 10;
 
 /// The requests in flight.
 const WINDOW: usize = 8;
-
-/// How often a request is sent. Each can be repeated, whatever became of the last attempt.
-const ATTEMPTS: usize = 5;
 
 /// The versions that the mark of a write to a full row deletes: a millisecond 285,000 years away.
 const MARK_TIME: TimeRange =
@@ -78,9 +76,9 @@ impl Restore {
     async fn make_room(&self, client: &Client, contents: &Contents) -> Result<(), Error> {
         let mut existing = Vec::new();
         for (table, _) in &contents.tables {
-            match client.execute(Request::GetTable { table: table.clone() }).await {
+            match execute(client, Request::GetTable { table: table.clone() }).await {
                 Err(error) if error.code == Code::NotFound => continue,
-                Ok(Response::Table(schema)) if self.replace => schema.check_unprotected()?,
+                Ok(Some(Response::Table(schema))) if self.replace => schema.check_unprotected()?,
                 Ok(_) => {
                     return Err(Error::invalid(format!("{table} exists. --replace deletes it")));
                 }
@@ -89,7 +87,7 @@ impl Restore {
             existing.push(table.clone());
         }
         for table in existing {
-            client.execute(Request::DeleteTable { table }).await?;
+            execute(client, Request::DeleteTable { table }).await?;
         }
         Ok(())
     }
@@ -110,7 +108,7 @@ impl Restore {
                     // An interrupted restore leaves no table that `--replace` may not delete.
                     schema.is_protected = false;
                     let (table, schema) = (table.clone(), schema.clone());
-                    client.execute(Request::CreateTable { table, schema, splits }).await?;
+                    execute(client, Request::CreateTable { table, schema, splits }).await?;
                 }
                 Entry::Rows(rows) => {
                     for entries in batches(&schema, rows)? {
@@ -124,8 +122,7 @@ impl Restore {
         }
         while in_flight.next().await.transpose()?.is_some() {}
         for (table, _) in contents.tables.iter().filter(|(_, schema)| schema.is_protected) {
-            client
-                .execute(Request::ProtectTable { table: table.clone(), is_protected: true })
+            execute(client, Request::ProtectTable { table: table.clone(), is_protected: true })
                 .await?;
         }
         Ok(())
@@ -194,13 +191,24 @@ fn recreate(schema: &Schema, cell: Cell) -> Result<Vec<Mutation>, Error> {
     Ok(vec![deletion, Mutation::AddToCell { family, qualifier, timestamp, input }])
 }
 
-/// Writes entries, also if a row has reached its limit.
+/// Writes entries, also if a row has reached its limit. A repeat writes the same cells.
 async fn write(client: &Client, table: Name, mut entries: Vec<RowMutation>) -> Result<(), Error> {
-    match send(client, table.clone(), entries.clone()).await {
-        Err(error) if matches!(error.code, Code::FailedPrecondition | Code::Unavailable) => {}
-        written => return written,
+    let mut retries = Retries::new();
+    let mut is_marked = false;
+    while let Err(error) = send(client, table.clone(), entries.clone()).await {
+        if !is_marked && matches!(error.code, Code::FailedPrecondition | Code::Unavailable) {
+            mark(&mut entries);
+            is_marked = true;
+        } else {
+            retries.pause(error).await?;
+        }
     }
-    for RowMutation { mutations, .. } in &mut entries {
+    Ok(())
+}
+
+/// Adds the mark with which a full row takes further cells.
+fn mark(entries: &mut [RowMutation]) {
+    for RowMutation { mutations, .. } in entries {
         let (Mutation::SetCell { family, .. } | Mutation::DeleteFromColumn { family, .. }) =
             &mutations[0]
         else {
@@ -209,19 +217,11 @@ async fn write(client: &Client, table: Name, mut entries: Vec<RowMutation>) -> R
         let mark = Mutation::delete(family, RESTORE_QUALIFIER, MARK_TIME);
         mutations.insert(0, mark);
     }
-    send(client, table, entries).await
 }
 
 async fn send(client: &Client, table: Name, entries: Vec<RowMutation>) -> Result<(), Error> {
-    let (request, mut attempts) = (Request::MutateRows { table, entries }, 1..ATTEMPTS);
-    loop {
-        let written = client.execute(request.clone()).await.and_then(|response| match response {
-            Response::Mutated(results) => results.into_iter().collect(),
-            other => Err(Error::invalid(format!("the response to a write is {other}"))),
-        });
-        let is_passing = |it: &Error| it.is_unknown_outcome() || it.code == Code::Unavailable;
-        if !written.as_ref().is_err_and(is_passing) || attempts.next().is_none() {
-            return written;
-        }
+    match client.execute(Request::MutateRows { table, entries }).await? {
+        Response::Mutated(results) => results.into_iter().collect(),
+        other => Err(Error::invalid(format!("the response to a write is {other}"))),
     }
 }

@@ -1,6 +1,7 @@
 //! `backup`.
 
 use std::io;
+use std::path::PathBuf;
 
 use bigtable_api::Client;
 use bigtable_rows::{Name, Read, Request, Response, RowSet, limits};
@@ -14,6 +15,10 @@ use super::{PATIENCE, USUAL_ADDRESS, pages};
 use crate::login::Login;
 use crate::operator::find_table;
 
+const NO_DIRECTORY: &str = "a tablet server stores nothing, and any one that runs can save all \
+    tables. If GFS has lost its majority, save the --root with `synod-gfs backup FILE --data DIR \
+    --path /bigtable`, restore that, and start a server on it with --recover";
+
 /// The arguments of `backup`.
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -25,6 +30,9 @@ with all its versions. Different rows may be from different moments.
 pub struct Backup {
     #[command(flatten)]
     flags: BackupFlags,
+    /// Refused, with the procedure that replaces it
+    #[arg(long, hide = true)]
+    data: Option<PathBuf>,
     /// Save only the tables with these IDs or whole names
     #[arg(long, value_name = "TABLES", value_delimiter = ',')]
     tables: Vec<String>,
@@ -45,6 +53,9 @@ struct Saving<'a> {
 
 impl Backup {
     pub fn run(self) -> Result<(), Failure> {
+        if self.data.is_some() {
+            return Err(Failure::new(NO_DIRECTORY));
+        }
         self.flags.save(&FORMAT, |output| runtime()?.block_on(self.save(output)))
     }
 

@@ -28,20 +28,37 @@ pub struct Contact {
     pub jobs: Jobs,
 }
 
-impl Contact {
-    pub async fn answer(&self, question: &[u8]) -> Vec<u8> {
-        if let [ORDER, order @ ..] = question {
-            let done = match postcard::from_bytes(order) {
-                Ok(order) => self.obey(order).await,
-                Err(_) => Err("it runs another version of this program".into()),
-            };
-            return postcard::to_allocvec(&done).expect("Every answer has an encoding.");
+/// A question that a server answers itself. The platform answers the others.
+pub enum Topic {
+    /// An encoded order.
+    Order(Vec<u8>),
+    Members(Inquiry),
+}
+
+impl Topic {
+    pub fn of(question: &[u8]) -> Option<Topic> {
+        match question {
+            [ORDER, order @ ..] => Some(Topic::Order(order.into())),
+            _ => serde_json::from_slice(question).ok().map(Topic::Members),
         }
-        let response = match serde_json::from_slice(question) {
-            Ok(inquiry) => self.respond(inquiry).await,
-            Err(error) => Err(format!("it does not understand the question: {error}")),
-        };
-        serde_json::to_vec(&response.unwrap_or_else(Response::Failed)).expect("It is valid JSON.")
+    }
+}
+
+impl Contact {
+    pub async fn answer(&self, topic: Topic) -> Vec<u8> {
+        match topic {
+            Topic::Order(order) => {
+                let done = match postcard::from_bytes(&order) {
+                    Ok(order) => self.obey(order).await,
+                    Err(_) => Err("it runs another version of this program".into()),
+                };
+                postcard::to_allocvec(&done).expect("Every answer has an encoding.")
+            }
+            Topic::Members(inquiry) => {
+                let response = self.respond(inquiry).await.unwrap_or_else(Response::Failed);
+                serde_json::to_vec(&response).expect("It is valid JSON.")
+            }
+        }
     }
 
     async fn respond(&self, inquiry: Inquiry) -> Result<Response, String> {

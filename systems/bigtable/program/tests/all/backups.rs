@@ -1,8 +1,12 @@
 //! Backups, and the kept sample of their format.
 
 use std::fs;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use bigtable_rows::{Aggregator, GcRule, Mutation, Request, Response, Row, RowMutation, Schema};
+use bigtable_api::{MemoryStore, Options, Server, Store};
+use bigtable_rows::{
+    Aggregator, Error, GcRule, Mutation, Request, Response, Row, RowMutation, Schema,
+};
 use model::Random;
 use synod_bigtable::fuzzing::decode;
 
@@ -86,6 +90,41 @@ fn a_backup_recreates_its_tables_in_another_database() {
 
     run(&["restore", SAMPLE, &into]).unwrap();
     expect_sample(&target);
+}
+
+/// Executes every change, and loses every other response to one.
+#[derive(Default)]
+struct SlowStore {
+    tables: MemoryStore,
+    has_lost_last: AtomicBool,
+}
+
+impl Store for SlowStore {
+    async fn execute(&self, request: Request) -> Result<Response, Error> {
+        let is_lost = !request.is_read_only() && !self.has_lost_last.fetch_not(Relaxed);
+        let response = self.tables.execute(request).await;
+        if is_lost { Err(Error::unknown_outcome("too slow")) } else { response }
+    }
+}
+
+#[test]
+fn a_restore_retries_every_change_whose_outcome_is_unknown() {
+    let runtime = commands::program::runtime().unwrap();
+    let store = SlowStore::default();
+    let schema = Schema::with_families(&["old"]).unwrap();
+    let create = Request::CreateTable { table: SAMPLE_TABLE.into(), schema, splits: Vec::new() };
+    runtime.block_on(store.tables.execute(create)).unwrap();
+    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let server = Server::new(store, Options::default());
+    std::thread::spawn(move || runtime.block_on(server.listen(listener)));
+    run(&["restore", SAMPLE, "--replace", "--endpoints", &address]).unwrap();
+    expect_sample(&Caller::new(&address));
+}
+
+#[test]
+fn a_backup_of_a_directory_names_the_procedure() {
+    assert!(run(&["backup", "file", "--data=n0"]).unwrap_err().contains("synod-gfs backup"));
 }
 
 #[test]

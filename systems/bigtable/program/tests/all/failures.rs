@@ -20,6 +20,12 @@ fn up_starts_what_it_stands_on_and_keeps_its_rows() {
     cluster.stop();
     cluster.start().unwrap();
     Caller::new(&cluster.endpoint(0)).expect(&values(20, 1));
+
+    // A server that has moved asks this.
+    let address = cluster.peer_endpoint(0).parse().unwrap();
+    let engine = node::log::owner(&cluster.node_data(0)).unwrap().engine;
+    let answer = node::peers::ask(&address, None, engine, b"addresses {}", testkit::DEADLINE);
+    assert!(answer.unwrap().starts_with(b"addresses "));
 }
 
 #[test]
