@@ -2,22 +2,29 @@
 
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
+use std::sync::Arc;
 
 use aws_lc_rs::hmac::{self, HMAC_SHA256, Key};
+use net::Reloading;
 
 /// The minimum length of a token in bytes. An eavesdropper can try out a short one.
 const MIN_LENGTH: usize = 16;
 
+/// The hexadecimal digits from which one of two lines is a token of its own: 128 bits.
+const MIN_DIGITS: usize = 32;
+
 /// A keyed hash, or a random challenge.
 pub type Tag = [u8; 32];
 
-/// A token.
+/// A token. One from a file follows its changes within a second.
 #[derive(Clone)]
-pub struct Token {
-    key: Key,
-    /// The key of the file's bytes, if they differ from its text, as with a byte-order mark. Older
-    /// versions use only this one, so it stays valid for them and for what they have signed.
-    raw_key: Option<Box<Key>>,
+pub struct Token(Source);
+
+/// Each list has at least one key. The first one signs, and all are accepted.
+#[derive(Clone)]
+enum Source {
+    Fixed(Arc<Vec<Key>>),
+    File(Arc<Reloading<Vec<Key>>>),
 }
 
 /// Returns bytes that nobody can predict.
@@ -30,33 +37,19 @@ pub fn random<const N: usize>() -> [u8; N] {
 impl Token {
     /// Returns a token that only this process knows.
     pub fn ephemeral() -> Token {
-        Token { key: Key::new(HMAC_SHA256, &random::<32>()), raw_key: None }
+        Token::fixed(Key::new(HMAC_SHA256, &random::<32>()))
     }
 
     /// Reads a token from its file, which may be text or any bytes.
     pub fn read(file: &Path) -> Result<Token, String> {
-        let name = file.display();
-        let bytes = net::read_small_file(file);
-        let bytes = bytes.map_err(|it| format!("cannot read the token {name}: {it}"))?;
-        let raw = bytes.trim_ascii();
-        if raw.len() < MIN_LENGTH {
-            return Err(format!(
-                "the token in {name} has fewer than {MIN_LENGTH} bytes: make one with \
-                 openssl rand -hex 32"
-            ));
-        }
-        let raw_key = Key::new(HMAC_SHA256, raw);
-        let text = plain_text::decode(bytes.clone()).unwrap_or_default();
-        let text = text.trim_ascii().as_bytes();
-        if text == raw || text.len() < MIN_LENGTH {
-            return Ok(Token { key: raw_key, raw_key: None });
-        }
-        Ok(Token { key: Key::new(HMAC_SHA256, text), raw_key: Some(Box::new(raw_key)) })
+        let keys = Reloading::open_binary(file, parse);
+        let keys = keys.map_err(|why| format!("cannot read the token {why}"))?;
+        Ok(Token(Source::File(Arc::new(keys))))
     }
 
     /// Returns a token for each key that a holder of the same file may use, the usual one first.
     pub fn forms(&self) -> impl Iterator<Item = Token> {
-        self.keys().map(|key| Token { key: key.clone(), raw_key: None })
+        Arc::unwrap_or_clone(self.keys()).into_iter().map(Token::fixed)
     }
 
     /// Writes a new token into a private file, unless that exists.
@@ -67,24 +60,54 @@ impl Token {
         new.as_file().sync_all()?;
         match new.persist_noclobber(file) {
             Err(failure) if failure.error.kind() != ErrorKind::AlreadyExists => Err(failure.error),
-            _ => Ok(()),
+            _ => node::atomic_file::sync_name(file),
         }
     }
 
     /// Returns a keyed hash. One that was made for one purpose is useless for another, and the
     /// login has the purposes 0 and 1.
     pub fn sign(&self, purpose: u8, bytes: &[u8]) -> Tag {
-        let tag = hmac::sign(&self.key, &[&[purpose], bytes].concat());
+        let tag = hmac::sign(&self.keys()[0], &[&[purpose], bytes].concat());
         tag.as_ref().try_into().expect("SHA-256 has 32 bytes.")
     }
 
     /// Returns whether a holder of this token has made a keyed hash.
     pub fn has_signed(&self, purpose: u8, bytes: &[u8], tag: &Tag) -> bool {
         let message = [&[purpose], bytes].concat();
-        self.keys().any(|key| hmac::verify(key, &message, tag).is_ok())
+        self.keys().iter().any(|key| hmac::verify(key, &message, tag).is_ok())
     }
 
-    fn keys(&self) -> impl Iterator<Item = &Key> {
-        [&self.key].into_iter().chain(self.raw_key.as_deref())
+    fn fixed(key: Key) -> Token {
+        Token(Source::Fixed(Arc::new(vec![key])))
     }
+
+    fn keys(&self) -> Arc<Vec<Key>> {
+        match &self.0 {
+            Source::Fixed(keys) => keys.clone(),
+            Source::File(file) => file.get(),
+        }
+    }
+}
+
+/// Returns the keys of a file: its text, its bytes, and each of two tokens in it.
+fn parse(bytes: &[u8]) -> Result<Vec<Key>, String> {
+    let raw = bytes.trim_ascii();
+    if raw.len() < MIN_LENGTH {
+        return Err(format!(
+            "it has fewer than {MIN_LENGTH} bytes: make one with openssl rand -hex 32"
+        ));
+    }
+    let text = plain_text::decode(bytes.to_vec()).unwrap_or_default();
+    let text = text.trim_ascii();
+    // Older versions use only the bytes, with any byte-order mark, and have signed with them.
+    let mut secrets = vec![text.as_bytes(), raw];
+    // A line of any other kind may be a comment, which anybody could guess.
+    let is_token = |it: &&[u8]| it.len() >= MIN_DIGITS && it.iter().all(u8::is_ascii_hexdigit);
+    let lines = Vec::from_iter(text.lines().map(|line| line.trim_ascii().as_bytes()));
+    if lines.len() == 2 && lines.iter().all(is_token) {
+        secrets.extend(lines);
+    }
+    secrets.retain(|secret| secret.len() >= MIN_LENGTH);
+    secrets.dedup();
+    Ok(secrets.into_iter().map(|secret| Key::new(HMAC_SHA256, secret)).collect())
 }

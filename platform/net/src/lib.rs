@@ -2,10 +2,11 @@
 //!
 //! A connection arrives at a [`LimitedPort`], passes a [`tls::Acceptor`], and is served by an
 //! [`http::Server`] or in a system's own protocol. A [`Token`] decides who may send requests. A
-//! client paces its attempts with a [`Backoff`].
+//! client chooses its endpoint with a [`Failover`], and paces its attempts with a [`Backoff`].
 
 mod backoff;
 pub mod bind;
+mod failover;
 #[cfg(feature = "http")]
 pub mod http;
 mod limited_port;
@@ -17,6 +18,7 @@ pub mod tls;
 pub mod token;
 
 pub use backoff::Backoff;
+pub use failover::Failover;
 pub use limited_port::{LimitedPort, next_connection};
 pub use linger::linger;
 pub use reloading::{Reloading, read_small_file};

@@ -18,7 +18,7 @@ const MAX_BYTES: u64 = 16 << 20;
 /// The path that stands for standard input.
 const STANDARD_INPUT: &str = "-";
 
-/// The meaning of a text file, at most a second old. While the file is missing or invalid, perhaps
+/// The meaning of a file, at most a second old. While the file is missing or invalid, perhaps
 /// because somebody is still writing it, its last valid content stays in force.
 pub struct Reloading<T> {
     path: PathBuf,
@@ -28,12 +28,12 @@ pub struct Reloading<T> {
     loaded: Mutex<Loaded<T>>,
 }
 
-type Parser<T> = dyn Fn(&str) -> Result<T, String> + Send + Sync + RefUnwindSafe + UnwindSafe;
+type Parser<T> = dyn Fn(&[u8]) -> Result<T, String> + Send + Sync + RefUnwindSafe + UnwindSafe;
 
 struct Loaded<T> {
     read_at: Instant,
-    /// The text at that time, or why it could not be read.
-    text: Result<String, String>,
+    /// The content at that time, or why it could not be read.
+    bytes: Result<Vec<u8>, String>,
     is_deleted: bool,
     value: Arc<T>,
 }
@@ -47,12 +47,23 @@ impl<T> Reloading<T> {
     where
         P: Fn(&str) -> Result<T, String> + Send + Sync + RefUnwindSafe + UnwindSafe + 'static,
     {
+        Reloading::open_binary(path, move |bytes| parse(&plain_text::decode(bytes.to_vec())?))
+    }
+
+    /// Reads a file whose bytes `parse` gets unchanged.
+    ///
+    /// # Errors
+    /// Fails as [`Reloading::open`] does.
+    pub fn open_binary<P>(path: &Path, parse: P) -> Result<Reloading<T>, String>
+    where
+        P: Fn(&[u8]) -> Result<T, String> + Send + Sync + RefUnwindSafe + UnwindSafe + 'static,
+    {
         let named = |why| format!("{}: {why}", path.display());
-        let text = read_text(path).map_err(named)?;
-        let value = Arc::new(parse(&text).map_err(named)?);
+        let bytes = read(path).map_err(named)?;
+        let value = Arc::new(parse(&bytes).map_err(named)?);
         let loaded = Mutex::new(Loaded {
             read_at: Instant::now(),
-            text: Ok(text),
+            bytes: Ok(bytes),
             is_deleted: false,
             value,
         });
@@ -92,13 +103,13 @@ impl<T> Reloading<T> {
     }
 
     fn reload(&self, loaded: &mut Loaded<T>) {
-        let text = read_text(&self.path);
-        if text == loaded.text {
+        let bytes = read(&self.path);
+        if bytes == loaded.bytes {
             return;
         }
-        loaded.is_deleted = text.is_err() && self.path.try_exists().is_ok_and(|exists| !exists);
+        loaded.is_deleted = bytes.is_err() && self.path.try_exists().is_ok_and(|exists| !exists);
         let file = self.path.display();
-        match text.as_deref().map_err(String::clone).and_then(&self.parse) {
+        match bytes.as_deref().map_err(String::clone).and_then(&self.parse) {
             Ok(value) => {
                 loaded.value = Arc::new(value);
                 info!(event = "reload", "uses the changed {file}");
@@ -108,7 +119,7 @@ impl<T> Reloading<T> {
             }
             Err(why) => warn!(event = "reload", "keeps the previous content of {file}: {why}"),
         }
-        loaded.text = text;
+        loaded.bytes = bytes;
     }
 }
 
@@ -128,8 +139,8 @@ pub fn read_small_file(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn read_text(path: &Path) -> Result<String, String> {
-    plain_text::decode(read_small_file(path).map_err(|error| format!("cannot be read: {error}"))?)
+fn read(path: &Path) -> Result<Vec<u8>, String> {
+    read_small_file(path).map_err(|error| format!("cannot be read: {error}"))
 }
 
 #[cfg(test)]

@@ -19,21 +19,33 @@ pub fn replace<T>(path: &Path, write: impl FnOnce(&mut File) -> io::Result<T>) -
     replace_with(path, &draft, file, write)
 }
 
-/// Writes the open file at `draft`, syncs it, renames it to `path`, and syncs their directory.
+/// Syncs the open file or directory at `draft`, and gives it the name `path`, durably.
+///
+/// # Errors
+/// Fails if the disk does, or if a directory with entries has that name.
+pub fn rename(file: &File, draft: &Path, path: &Path) -> io::Result<()> {
+    file.sync_all()?;
+    fs::rename(draft, path)?;
+    sync_name(path)
+}
+
+/// Makes the name of a file or directory durable.
+///
+/// # Errors
+/// Fails if the directory above it cannot be read, or if the disk fails.
+pub fn sync_name(path: &Path) -> io::Result<()> {
+    File::open(path.with_file_name("."))?.sync_all()
+}
+
+/// Writes the open file at `draft`, and renames it to `path`. A failure removes it.
 pub(crate) fn replace_with<T>(
     path: &Path,
     draft: &Path,
     mut file: File,
     write: impl FnOnce(&mut File) -> io::Result<T>,
 ) -> io::Result<T> {
-    let renamed = write(&mut file).and_then(|written| {
-        file.sync_all()?;
-        fs::rename(draft, path)?;
-        Ok(written)
-    });
-    let written = renamed.inspect_err(|_| _ = fs::remove_file(draft))?;
-    File::open(path.with_file_name("."))?.sync_all()?;
-    Ok(written)
+    let renamed = write(&mut file).and_then(|written| rename(&file, draft, path).map(|()| written));
+    renamed.inspect_err(|_| _ = fs::remove_file(draft))
 }
 
 #[cfg(test)]

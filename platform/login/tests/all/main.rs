@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::TcpListener;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use login::{Login, Service, Token};
@@ -58,4 +58,28 @@ fn a_port_with_authorities_demands_a_certificate_besides_the_token() {
     log_in(known, server.clone()).unwrap();
     let error = log_in(with(Credentials::for_caller(&None, &None, &certificate)), server);
     assert_eq!(error.unwrap_err().to_string(), "it demands a certificate");
+}
+
+#[test]
+fn a_token_is_replaced_without_a_restart_or_an_outage() {
+    let [old, new] = ["0a", "1b"].map(|digits| digits.repeat(32));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, format!("\u{feff}{old}\r\n{new}\r\n")).unwrap();
+    let server = Token::read(file.path()).unwrap();
+    let [old_client, new_client] = [&old, &new].map(|text| read(text.as_bytes()));
+    for other in [&old_client, &new_client] {
+        log_in(plain(other), plain(&server)).unwrap();
+        log_in(plain(&server), plain(other)).unwrap();
+    }
+    fs::write(&file, &new).unwrap();
+    let began = Instant::now();
+    while server.has_signed(7, b"plan", &old_client.sign(7, b"plan")) {
+        assert!(began.elapsed() < Duration::from_secs(60), "The old token stays valid.");
+        thread::park_timeout(Duration::from_millis(20));
+    }
+    log_in(plain(&new_client), plain(&server)).unwrap();
+
+    let comment = "# the token of the cluster for production";
+    let server = read(format!("{comment}\n{new}").as_bytes());
+    log_in(plain(&read(comment.as_bytes())), plain(&server)).unwrap_err();
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use net::Backoff;
+use net::{Backoff, Failover};
 
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(100));
 
@@ -28,4 +28,13 @@ fn pauses_follow_whole_rounds_and_double_up_to_the_longest() {
 fn clients_that_fail_together_return_in_every_millisecond() {
     let pauses = BTreeSet::from_iter((0..1000).map(|_| BACKOFF.clone().pause().as_millis()));
     assert!((10..20).all(|millis| pauses.contains(&millis)), "{pauses:?}");
+}
+
+#[test]
+fn a_late_failure_does_not_lead_back_to_a_dead_endpoint() {
+    let failover = Failover::new(3);
+    for (failed, round) in [(0, [1, 2, 0]), (1, [2, 0, 1]), (0, [2, 0, 1]), (2, [0, 1, 2])] {
+        failover.note_failure(failed);
+        assert_eq!(Vec::from_iter(failover.round()), round);
+    }
 }

@@ -33,6 +33,8 @@ use serde_json::json;
 use served::Served;
 
 use crate::handle::Handle;
+use crate::health::Problem;
+use crate::metrics::Metrics;
 pub use activity::activity;
 pub use history::{History, Totals};
 pub use page::{Page, Rendering};
@@ -71,6 +73,37 @@ pub async fn serve_with_password<P: Served + Send>(
     }
 }
 
+/// Answers the probes and `/metrics` of a server that is no node, forever.
+pub async fn serve_probes(
+    port: LimitedPort,
+    find_problem: impl Fn() -> Option<Problem> + Send + Sync + 'static,
+    measure: impl Fn() -> Metrics + Send + Sync + 'static,
+) -> Infallible {
+    let respond = Arc::new(move |method: &Method, path: &str| {
+        let problem = find_problem();
+        let obstacle = problem.as_ref().filter(|it| matches!(it, Problem::Unready(_)));
+        match path {
+            _ if !matches!(*method, Method::GET | Method::HEAD) => refuse_method(),
+            "/livez" => probe(None),
+            "/readyz" => probe(obstacle.map(Problem::to_string)),
+            "/health" => health(problem.as_ref().map(Problem::to_string)),
+            "/metrics" => {
+                let mut all = measure();
+                all.probes(obstacle.is_none(), problem.is_none());
+                response(StatusCode::OK, metrics::CONTENT_TYPE, all.encode())
+            }
+            _ => {
+                let paths = "The paths are /metrics, /health, /livez and /readyz.\n";
+                response(StatusCode::NOT_FOUND, TEXT, paths.into())
+            }
+        }
+    });
+    let serving = Server::admin().serve(port, move |request, _| {
+        std::future::ready(respond(request.method(), request.uri().path()))
+    });
+    serving.await
+}
+
 struct Admin<P: Served> {
     description: Description,
     node: Handle<P>,
@@ -91,10 +124,7 @@ impl<P: Served + Send> Admin<P> {
         remote: Option<SocketAddr>,
     ) -> Response<String> {
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
-            let why = "This port only shows the node. Use GET.\n";
-            let mut refusal = response(StatusCode::METHOD_NOT_ALLOWED, TEXT, why.into());
-            refusal.headers_mut().insert(ALLOW, "GET, HEAD".try_into().expect("It is ASCII."));
-            return refusal;
+            return refuse_method();
         }
         if let Some(page) =
             self.page.as_ref().filter(|it| request.uri().path().get(1..) == Some(it.name))
@@ -138,9 +168,7 @@ impl<P: Served + Send> Admin<P> {
             "/readyz" => probe(snapshot().await.problem),
             "/health" => {
                 let problem = snapshot().await.problem;
-                let problem = problem.or_else(|| self.node.status().health().problem());
-                let health = json!({ "health": problem.is_none(), "reason": problem });
-                response(code(problem.is_none()), JSON, health.to_string())
+                health(problem.or_else(|| self.node.status().health().problem()))
             }
             _ => {
                 let paths =
@@ -149,6 +177,18 @@ impl<P: Served + Send> Admin<P> {
             }
         }
     }
+}
+
+fn refuse_method() -> Response<String> {
+    let why = "This port only shows the node. Use GET.\n";
+    let mut refusal = response(StatusCode::METHOD_NOT_ALLOWED, TEXT, why.into());
+    refusal.headers_mut().insert(ALLOW, "GET, HEAD".try_into().expect("It is ASCII."));
+    refusal
+}
+
+fn health(problem: Option<String>) -> Response<String> {
+    let health = json!({ "health": problem.is_none(), "reason": problem });
+    response(code(problem.is_none()), JSON, health.to_string())
 }
 
 fn probe(problem: Option<String>) -> Response<String> {

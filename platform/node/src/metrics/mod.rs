@@ -61,6 +61,11 @@ impl Metrics {
         self.add("request_duration_seconds", "The latencies of requests.", durations.copy());
     }
 
+    /// Adds other durations. The name must end with `_seconds`.
+    pub fn histogram(&mut self, name: &str, help: &str, durations: &Histogram) {
+        self.add(name, help, durations.copy());
+    }
+
     /// Adds the number of members, and of those that this one reaches.
     pub fn members(&mut self, known: usize, connected: usize) {
         self.gauge("members", "The members that this node knows.", known as i64);

@@ -43,14 +43,12 @@ pub fn temporary_file(folder: &Path) -> Result<NamedTempFile> {
 
 /// Gives a complete file its name, durably.
 pub fn persist(file: NamedTempFile, path: &Path) -> Result<()> {
-    file.as_file().sync_all()?;
-    file.persist(path).map_err(|error| error.error)?;
-    sync_parent(path)
+    Ok(node::atomic_file::rename(file.as_file(), file.path(), path)?)
 }
 
 /// Makes the name of a file or folder durable.
 pub fn sync_parent(path: &Path) -> Result<()> {
-    Ok(File::open(parent(path))?.sync_all()?)
+    Ok(node::atomic_file::sync_name(path)?)
 }
 
 pub fn parent(path: &Path) -> &Path {

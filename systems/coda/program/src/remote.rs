@@ -13,6 +13,7 @@ use coda::object::{Access, Piece, Time};
 use coda::transaction::{Identity, Transaction, TransactionId};
 use commands::failure::Failure;
 use login::{Connection, Login, Token};
+use net::{Backoff, Failover};
 use node::request_queue::lock;
 use node::tls::Credentials;
 use replica::Operation;
@@ -36,6 +37,9 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(3);
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(40);
 
+/// The pauses after every server has failed once.
+pub const BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_millis(400));
+
 /// The number of pieces in flight. Each small one mostly waits for the disks of GFS.
 pub const TRANSFERS: usize = 8;
 
@@ -47,7 +51,7 @@ const LARGE_PIECE: usize = 256 << 10;
 #[command(next_help_heading = "Servers")]
 pub struct ServerFlags {
     /// The client addresses of some servers. With several, the client goes on when one fails
-    #[arg(long = "endpoints", visible_alias = "servers", value_name = "ADDRESSES",
+    #[arg(id = "endpoints", long = "endpoints", visible_alias = "servers", value_name = "ADDRESSES",
         env = "SYNOD_CODA_SERVERS", value_delimiter = ',', default_value = USUAL_SERVERS,
         value_parser = gfs_beside::address)]
     pub servers: Vec<String>,
@@ -69,8 +73,7 @@ pub struct ServerFlags {
 pub struct Remote {
     login: Login,
     servers: Vec<String>,
-    /// The index of the server that gets the next request.
-    current: AtomicUsize,
+    failover: Failover,
     /// Connections that no thread uses, each with the index of its server.
     idle: Mutex<Vec<(usize, Connection)>>,
 }
@@ -88,7 +91,7 @@ impl ServerFlags {
         Ok(Remote {
             login,
             servers: self.servers.clone(),
-            current: 0.into(),
+            failover: Failover::new(self.servers.len()),
             idle: Mutex::default(),
         })
     }
@@ -97,18 +100,16 @@ impl ServerFlags {
 impl Remote {
     /// Sends a request to one server after another. After an error, it may still take effect.
     pub fn send(&self, request: &Request) -> Result<Response, String> {
-        let (first, mut errors) = (self.current.load(Relaxed), Vec::new());
-        for index in (first..self.servers.len()).chain(0..first) {
+        let mut errors = Vec::new();
+        for index in self.failover.round() {
             match self.send_to(index, request) {
-                Ok(response) => {
-                    self.current.store(index, Relaxed);
-                    return Ok(response);
-                }
+                Ok(response) => return Ok(response),
                 Err(error) if is_timeout(&error) => {
                     errors.push(format!("{}: no response", self.servers[index]))
                 }
                 Err(error) => errors.push(format!("{}: {error}", self.servers[index])),
             }
+            self.failover.note_failure(index);
         }
         errors.sort();
         Err(errors.join("; "))

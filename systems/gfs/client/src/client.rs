@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::io::Read;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use net::Backoff;
+use net::{Backoff, Failover};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::uri::Authority;
@@ -23,7 +23,7 @@ use crate::transport;
 const MAX_RESPONSE_BYTES: u64 = 256 << 20;
 
 /// The pauses after every node has failed once.
-const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(1));
+pub(crate) const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(1));
 
 /// How long the client remembers the addresses of servers, and that one of them has failed.
 const MEMORY: Duration = Duration::from_secs(30);
@@ -37,8 +37,7 @@ pub struct Client(Arc<Shared>);
 struct Shared {
     config: Config,
     agent: ureq::Agent,
-    /// The index of the node that gets the next request.
-    current: AtomicUsize,
+    failover: Failover,
     /// Whether any node has ever responded. Until then, a wrong address fails at once.
     has_met_cluster: AtomicBool,
     servers: Mutex<Option<(Instant, Vec<Server>)>>,
@@ -60,8 +59,8 @@ impl Client {
         }
         Ok(Client(Arc::new(Shared {
             agent: transport::agent(&config),
+            failover: Failover::new(config.nodes.len()),
             config,
-            current: AtomicUsize::new(0),
             has_met_cluster: AtomicBool::new(false),
             servers: Mutex::default(),
             failures: Mutex::default(),
@@ -151,17 +150,15 @@ impl Client {
         may_repeat: bool,
         mut attempt: impl FnMut(&str) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let Shared { config, current, has_met_cluster, .. } = &*self.0;
-        let mut index = current.load(Relaxed);
+        let Shared { config, failover, has_met_cluster, .. } = &*self.0;
         let mut backoff = BACKOFF;
         let (mut first_failure, mut unknown) = (None, None);
         loop {
             let mut reasons = Vec::new();
-            for _ in &config.nodes {
+            for index in failover.round() {
                 let outcome = attempt(&config.nodes[index]);
                 if let Err(Error::Unavailable(_) | Error::Unknown(_)) = outcome {
-                    index = (index + 1) % config.nodes.len();
-                    current.store(index, Relaxed);
+                    failover.note_failure(index);
                     first_failure.get_or_insert_with(Instant::now);
                 }
                 match outcome {
@@ -189,7 +186,7 @@ impl Client {
         let sound = nodes.iter().filter(|node| !failures.contains_key(node));
         let found = sound.filter_map(|node| servers.iter().find(|it| it.node == *node).cloned());
         let mut holders = Vec::from_iter(found);
-        let own = &self.0.config.nodes[self.0.current.load(Relaxed)];
+        let own = &self.0.config.nodes[self.0.failover.current()];
         holders.sort_by_key(|server| server.address != *own);
         Ok(holders)
     }

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use ureq::BodyReader;
 
-use crate::client::{Client, extract, json};
+use crate::client::{BACKOFF, Client, extract, json};
 use crate::error::Error;
 use crate::records::Records;
 use crate::request::{Method, Request};
@@ -167,6 +167,7 @@ impl Reader {
 impl Read for Reader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut first_failure: Option<Instant> = None;
+        let mut backoff = BACKOFF;
         while !buffer.is_empty() && !self.rest.is_empty() {
             let mut source = self.source.take().map_or_else(|| self.connect(), Ok)?;
             let wanted = (source.end - self.rest.start).min(buffer.len() as u64) as usize;
@@ -191,7 +192,7 @@ impl Read for Reader {
                     let why = format!("byte {} of {}: {why}", self.rest.start, self.path);
                     return Err(Error::Unavailable(why).into());
                 }
-                None => std::thread::park_timeout(since.elapsed() / 4),
+                None => std::thread::park_timeout(backoff.pause()),
             }
         }
         Ok(0)

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use gfs_beside::{GfsAccount, GfsFlags};
 use gfs_client::{Client, CreateOptions, Error};
+use node::atomic_file::sync_name;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
@@ -246,7 +247,7 @@ impl Storage {
         let local = |path: &Path| {
             let new = path.ancestors().take_while(|it| !it.exists()).count();
             fs::create_dir_all(path)?;
-            path.ancestors().take(new).try_for_each(sync_parent)
+            path.ancestors().take(new).try_for_each(sync_name)
         };
         self.at(at, local, Client::mkdirs)
     }
@@ -287,7 +288,7 @@ impl NewFile {
     pub fn close(self) -> io::Result<()> {
         let NewFile(at, sink) = self;
         let closed = match sink {
-            Sink::Local(file) => file.sync_all().and_then(|()| sync_parent(Path::new(&at.path))),
+            Sink::Local(file) => file.sync_all().and_then(|()| sync_name(Path::new(&at.path))),
             Sink::Gfs(writer) => writer.close().map_err(io::Error::from),
         };
         closed.map_err(|error| at.explain(error))
@@ -306,10 +307,6 @@ impl Write for NewFile {
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
-}
-
-fn sync_parent(path: &Path) -> io::Result<()> {
-    path.parent().map_or(Ok(()), |parent| File::open(parent)?.sync_all())
 }
 
 fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {

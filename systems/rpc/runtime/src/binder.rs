@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use net::Backoff;
 use rpc::binder::{ONLY_THIS_ADDRESS, from_universal, to_universal};
 use wire::{Binding, rpcbind};
 
@@ -19,9 +20,9 @@ pub mod wire {
 /// The time that a binder has for a call: more than a node waits for a majority.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The time for which a server repeats a call that the binder fails, and the pause between two.
+/// The time for which a server repeats a call that the binder fails, and the pauses in it.
 const PATIENCE: Duration = Duration::from_secs(30);
-const RETRY: Duration = Duration::from_millis(100);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
 
 /// The number of servers that a client pings, and the time that each has for its reply.
 const MAX_CANDIDATES: usize = 8;
@@ -146,12 +147,13 @@ fn choose_live(
 /// Repeats a call while the binder reports a system error, as it does during an election.
 fn retry<T>(mut call: impl FnMut() -> Result<T, CallError>) -> io::Result<T> {
     let deadline = Instant::now() + PATIENCE;
+    let mut backoff = BACKOFF;
     loop {
         match call() {
             Err(CallError::Unknown(Cause::Refused(Refusal::SystemError)))
                 if Instant::now() < deadline =>
             {
-                thread::park_timeout(RETRY);
+                thread::park_timeout(backoff.pause());
             }
             result => return result.map_err(io::Error::other),
         }

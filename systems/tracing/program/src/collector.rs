@@ -19,12 +19,11 @@ use dapper::store::{Bounds, OpenError, Store};
 use files::{Error, Files};
 use node::health::Space;
 use node::request_queue::lock;
-use node::{Gate, Histogram};
+use node::{DiskFiles, Gate, Histogram};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
 
-use crate::folder::{Folder, describe};
 use crate::refusal::{Refusal, Result};
 
 /// The time that a commit may take. Exporters give up after 10 s, so they can still try elsewhere.
@@ -101,7 +100,8 @@ impl Collector {
         check_is_not_foreign(path)?;
         let folder_lock = node::log::lock(path).map_err(|why| Failure::new(why.to_string()))?;
         let gate = gate.map(Arc::new);
-        let (mut folder, mut progress) = (Folder::new(path, gate.clone()), ProgressLine::new());
+        let mut folder = DiskFiles::new(path, gate.clone()).for_sole_writer();
+        let mut progress = ProgressLine::new();
         let opened = Store::open_with_progress(&mut folder, bounds, None, |read, all| {
             progress.show(format_args!("{}: {read} of {all} segments read", path.display()));
         });
@@ -169,7 +169,7 @@ impl Collector {
 
     /// Answers from the spans that are durable now.
     pub async fn answer(&self, question: Question) -> Result<Answer> {
-        let (index, folder) = (lock(&self.shared.index).clone(), Folder::new(&self.path, None));
+        let (index, folder) = (lock(&self.shared.index).clone(), DiskFiles::new(&self.path, None));
         let answer = self.readers.run(move || question.answer(&index, &folder)).await?;
         let answer = answer.map(|it| Answer { damaged: it.damaged + self.suspect, ..it });
         answer.map_err(|why| Refusal::unavailable(format!("A read fails: {}.", describe(&why))))
@@ -187,7 +187,7 @@ impl Collector {
         let (shared, totals) = (&self.shared, lock(&self.shared.index).totals());
         let is_stalled = lock(&shared.committing).is_some_and(|it| it.elapsed() > COMMIT_TIMEOUT);
         let free_bytes =
-            Folder::new(&self.path, self.gate.clone()).space().unwrap_or_default().free;
+            DiskFiles::new(&self.path, self.gate.clone()).space().unwrap_or_default().free;
         // A collector that is not ready gets no exports, which could show that it has room again.
         let has_failed = shared.is_full.load(Relaxed);
         let is_full = free_bytes == 0 || (has_failed && free_bytes < self.bounds.segment_bytes);
@@ -212,7 +212,7 @@ impl Shared {
     fn write(
         &self,
         store: &mut Store,
-        folder: &mut Folder,
+        folder: &mut DiskFiles,
         waiting: &mpsc::Receiver<Waiting>,
     ) -> std::result::Result<(), Error> {
         for first in waiting {
@@ -280,5 +280,14 @@ fn report_recovery(path: &Path, store: &Store) {
     }
     if damaged > 0 {
         print_notice(format!("{path}: {damaged} bytes are damaged, and their spans are lost"));
+    }
+}
+
+/// Returns an error as a part of a sentence.
+pub fn describe(error: &Error) -> &str {
+    match error {
+        Error::Missing => "a file is missing",
+        Error::Full => "the disk is full",
+        Error::Failed(why) => why,
     }
 }

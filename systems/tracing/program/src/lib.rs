@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `http` | the ports: HTTP/1.1 and HTTP/2, access, and OTLP |
 //! | `json_export` | OTLP's JSON as protobuf |
-//! | `collector`, `folder` | the thread that writes, and the real files |
+//! | `collector` | the thread that writes |
 //! | `cluster`, `remote` | questions to all collectors, and a client of one |
 //! | `api`, `page` | the answers as JSON, and the page that draws them |
 //! | `cli` | the commands |
@@ -13,7 +13,6 @@ mod api;
 mod cli;
 mod cluster;
 mod collector;
-mod folder;
 #[doc(hidden)]
 pub mod fuzzing;
 mod http;

@@ -1,7 +1,7 @@
 //! `backup`: saves the state of a running cluster as the files of an Apache ZooKeeper. `migrate`
 //! restores them, and Apache's server can start from them.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, absolute};
 
@@ -143,11 +143,8 @@ fn save(database: &Database, target: &Path) -> io::Result<()> {
         file.write_all(&content).and_then(|()| file.sync_all())?;
     }
     File::open(&inner)?.sync_all()?;
-    File::open(&partial)?.sync_all()?;
     // This fails if a server or another backup has put a file there meanwhile.
-    fs::rename(&partial, target)?;
-    _ = partial.keep();
-    File::open(parent)?.sync_all()
+    node::atomic_file::rename(&File::open(&partial)?, partial.path(), target)
 }
 
 /// Answers a question at the port for peers, if it is one for a backup.

@@ -12,11 +12,12 @@ use coda::venus::{Error, Invalidations};
 use coda::version::Id;
 use commands::print::{print_notice, visible};
 use fuser::Notifier;
+use net::Backoff;
 use replica::Operation;
 
 use super::disk::Disk;
 use super::nodes::Nodes;
-use crate::remote::{Remote, in_parallel};
+use crate::remote::{BACKOFF, Remote, in_parallel};
 
 /// The number of files that `status` lists as missed.
 const MAX_MISSES: usize = 20;
@@ -46,6 +47,8 @@ pub struct Shared {
     pub outage: Option<Outage>,
     /// The number of attempts that have failed.
     pub failures: u64,
+    /// The pauses during the current outage.
+    pub backoff: Backoff,
     /// The number of pulls that have ended.
     pub pulls: u64,
     /// What the kernel has yet to forget, each with the version that has made it stale.
@@ -77,8 +80,18 @@ impl Client {
     pub fn new(venus: Venus<Disk>, remote: Remote) -> Client {
         let (disk, shown) = (venus.files().clone(), venus.version());
         let (outage, failures, pulls, stale, waiting, misses, downloading) = Default::default();
-        let shared =
-            Shared { venus, outage, failures, pulls, stale, shown, waiting, misses, downloading };
+        let shared = Shared {
+            venus,
+            outage,
+            failures,
+            backoff: BACKOFF,
+            pulls,
+            stale,
+            shown,
+            waiting,
+            misses,
+            downloading,
+        };
         let (news, kernel) = Default::default();
         Client {
             shared: shared.into(),
@@ -166,12 +179,11 @@ impl Client {
     /// Waits until the cache manager has those changes, and returns their version.
     fn pull(&self, patience: Duration) -> Result<u64, String> {
         let began = Instant::now();
+        let mut backoff = BACKOFF;
         let reply = loop {
             self.check_connected(&self.lock())?;
             match self.remote.call(Operation::Read(Query::Version)) {
-                Err(_) if began.elapsed() < patience => {
-                    std::thread::park_timeout(super::threads::RETRY_PAUSE)
-                }
+                Err(_) if began.elapsed() < patience => std::thread::park_timeout(backoff.pause()),
                 reply => break reply?,
             }
         };

@@ -64,7 +64,7 @@ pub enum Answer {
 
 /// Opens the socket, and answers on other threads.
 pub fn listen(client: Arc<Client>) -> io::Result<()> {
-    let listener = at_socket(&client.disk.root, |path| {
+    let listener = at_socket(client.disk.root(), |path| {
         // The lock of the cache is ours, so an old socket is that of a process that has ended.
         _ = std::fs::remove_file(path);
         UnixListener::bind(path)

@@ -29,7 +29,6 @@ use rustix::io::Errno;
 
 use crate::remote::ServerFlags;
 use client::Client;
-use disk::Disk;
 use filesystem::OnClose;
 
 /// The smallest cache.
@@ -86,7 +85,7 @@ impl MountCommand {
                 "the cache must be outside the mount: name another --cache",
             ));
         }
-        let disk = Disk::open(&cache).map_err(|error| file::fail(&cache, error))?;
+        let disk = disk::open(&cache).map_err(|error| file::fail(&cache, error))?;
         let explain = |error| match error {
             Error::NoSpace => file::fail(&cache, "its disk is full: make room there"),
             error => Failure::damaged(format!(
@@ -133,7 +132,7 @@ impl MountCommand {
         let mut config = Config::default();
         config.acl = if self.allow_other { SessionACL::All } else { SessionACL::Owner };
         config.mount_options = vec![
-            MountOption::FSName(table::source(&client.disk.root)),
+            MountOption::FSName(table::source(client.disk.root())),
             MountOption::Subtype("synod-coda".into()),
             MountOption::DefaultPermissions,
             MountOption::NoAtime,
@@ -167,7 +166,7 @@ impl MountCommand {
         print_or_continue(format_args!(
             "mounted {} with the cache {}",
             folder.display(),
-            client.disk.root.display()
+            client.disk.root().display()
         ));
         let served = ended.recv().ok().flatten().or_else(|| {
             if !table::detach(folder) {

@@ -37,7 +37,8 @@ pub fn enter(
         Err(error) => return reply.error(errno(error)),
     };
     // The kernel keeps locks by node, so a second node would grant a lock twice.
-    if venus.is_outdated(id) && !table::has_lock(&client.disk.root, [id.0, client.nodes.node(id).0])
+    if venus.is_outdated(id)
+        && !table::has_lock(client.disk.root(), [id.0, client.nodes.node(id).0])
     {
         client.nodes.detach_readers(venus, id);
     }

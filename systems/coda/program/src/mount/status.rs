@@ -75,7 +75,7 @@ impl Status {
             client: own.0,
             version: venus.version(),
             objects: totals.objects,
-            cache: client.disk.root.display().to_string(),
+            cache: client.disk.root().display().to_string(),
             cached_files: usage.files,
             cached_bytes: usage.bytes,
             cache_limit: venus.limit(),

@@ -17,9 +17,6 @@ use super::client::{Client, Outage, Shared};
 use crate::remote::in_parallel;
 use crate::wire::Request;
 
-/// The pause after a failure.
-pub const RETRY_PAUSE: Duration = Duration::from_millis(250);
-
 /// The time between two syncs of the disk, and between two attempts at a hoard that fails.
 const TICK: Duration = Duration::from_secs(1);
 
@@ -243,12 +240,16 @@ fn note_failure(client: &Client, outage: Outage) {
     let why = outage.why.clone();
     let is_new = shared.outage.replace(outage).is_none();
     shared.failures += 1;
+    if is_new {
+        shared.backoff.reset();
+    }
+    let pause = shared.backoff.pause();
     drop(shared);
     client.notify();
     if is_new {
         print_or_continue(format_args!("offline: {why}"));
     }
-    thread::park_timeout(RETRY_PAUSE);
+    thread::park_timeout(pause);
 }
 
 fn sync_disk(client: &Client) {

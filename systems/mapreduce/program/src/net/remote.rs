@@ -5,7 +5,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use mapreduce::interface::Reply;
-use net::Backoff;
+use net::{Backoff, Failover};
 
 use super::connection::{Connection, Dialer};
 use super::wire::{GfsAccount, Request};
@@ -24,21 +24,24 @@ pub struct Remote {
     pub dialer: Dialer,
     /// The GFS of the node that has answered first.
     pub gfs: GfsAccount,
-    /// The node of the connection comes first.
     nodes: Vec<String>,
+    failover: Failover,
     connection: Option<Connection>,
 }
 
 impl Remote {
     /// Connects to the first node that answers.
-    pub fn connect(mut nodes: Vec<String>, dialer: Dialer) -> Result<Remote, String> {
+    pub fn connect(nodes: Vec<String>, dialer: Dialer) -> Result<Remote, String> {
         let mut errors = Vec::new();
-        for _ in 0..nodes.len() {
-            match dialer.connect(&nodes[0], TIMEOUT) {
-                Ok((it, gfs)) => return Ok(Remote { dialer, gfs, nodes, connection: Some(it) }),
-                Err(error) => errors.push(format!("{}: {error}", nodes[0])),
+        let failover = Failover::new(nodes.len());
+        for index in failover.round() {
+            match dialer.connect(&nodes[index], TIMEOUT) {
+                Ok((it, gfs)) => {
+                    return Ok(Remote { dialer, gfs, nodes, failover, connection: Some(it) });
+                }
+                Err(error) => errors.push(format!("{}: {error}", nodes[index])),
             }
-            nodes.rotate_left(1);
+            failover.note_failure(index);
         }
         Err(format!(
             "cannot use the cluster ({}); check --endpoints and --token-file",
@@ -64,17 +67,21 @@ impl Remote {
                 || gives_up()
                 || error.kind() == ErrorKind::PermissionDenied
             {
-                return Err(format!("the cluster does not answer ({}: {error})", self.nodes[0]));
+                return Err(format!("the cluster does not answer ({}: {error})", self.node()));
             }
-            self.nodes.rotate_left(1);
+            self.failover.note_failure(self.failover.current());
             thread::park_timeout(backoff.pause());
         }
+    }
+
+    fn node(&self) -> &str {
+        &self.nodes[self.failover.current()]
     }
 
     fn call_once(&mut self, request: &Request) -> io::Result<Reply> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
-            None => self.dialer.connect(&self.nodes[0], TIMEOUT)?.0,
+            None => self.dialer.connect(self.node(), TIMEOUT)?.0,
         };
         connection.send(request)?;
         let reply = connection.receive::<Result<Reply, String>>()?.map_err(io::Error::other)?;

@@ -5,6 +5,7 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::time::Duration;
 
 use mapreduce::names::AttemptId;
+use net::Backoff;
 use node::request_queue::lock;
 
 use super::context::{Context, LocalJob};
@@ -18,8 +19,8 @@ const BLOCK: usize = 128 << 10;
 /// The number of connections in a row that must bring no map before the rest counts as lost.
 const TRIES: u32 = 3;
 
-/// The time between two of them.
-const PAUSE: Duration = Duration::from_millis(200);
+/// The pauses between them.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(300), Duration::from_millis(500));
 
 /// How a worker reaches the others.
 pub struct Peers {
@@ -63,6 +64,7 @@ fn fetch_from(
     runs: &mut Vec<(AttemptId, Run)>,
 ) -> io::Result<()> {
     let mut failures = 0;
+    let mut backoff = BACKOFF;
     loop {
         let before = maps.len();
         let Err(error) = fetch_once(context, address, &mut maps, peers, runs)? else {
@@ -73,7 +75,7 @@ fn fetch_from(
         if failures == TRIES {
             return Err(lost(maps));
         }
-        std::thread::park_timeout(PAUSE);
+        std::thread::park_timeout(backoff.pause());
         context.tracker.advance()?;
     }
 }

@@ -14,6 +14,7 @@ use commands::backup::{
 };
 use commands::failure::Failure;
 use commands::system::{Contact, LoneNode, Operator, System};
+use net::Backoff;
 use node::Address;
 use spanner_keys::{Page, Span, Timestamp};
 use spanner_sql::CATALOG_END;
@@ -26,7 +27,7 @@ use crate::scram::{Verifier, nonce, random};
 /// The time for which a step is repeated: several elections, or the restart of a node.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-const RETRY_DELAY: Duration = Duration::from_millis(200);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
 
 const EXAMPLES: &str = "\
 A backup is a read-only transaction: it has every commit that was acknowledged before it began, and
@@ -169,11 +170,12 @@ fn begin(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
 
 fn repeat(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
     let began = Instant::now();
+    let mut backoff = BACKOFF;
     loop {
         check_interrupt()?;
         match slices::ask(contact, step) {
             Ok(outcome) => return Ok(outcome),
-            Err(Failed::ForNow(_)) if began.elapsed() < PATIENCE => park_timeout(RETRY_DELAY),
+            Err(Failed::ForNow(_)) if began.elapsed() < PATIENCE => park_timeout(backoff.pause()),
             Err(Failed::ForNow(why) | Failed::ForGood(why)) => {
                 return Err(io::Error::other(why));
             }

@@ -16,8 +16,7 @@ use dapper::store::{Bounds, OpenError, Store};
 
 use super::flags::Endpoint;
 use crate::api::WARNING;
-use crate::collector::has_segments;
-use crate::folder::{Folder, describe};
+use crate::collector::{describe, has_segments};
 use crate::remote::Remote;
 
 /// The limit is the one that the header of a block has.
@@ -97,7 +96,7 @@ async fn fetch(remote: &Remote, output: &mut Output) -> io::Result<(u64, Vec<Str
 
 /// Saves the blocks of one directory. Returns the number of spans, and what may be missing.
 fn read(copy: &DataCopy, output: &mut Output) -> io::Result<(u64, Vec<String>)> {
-    let mut folder = Folder::new(copy.path(), None);
+    let mut folder = node::DiskFiles::new(copy.path(), None);
     let store =
         Store::open(&mut folder, Bounds::for_disk(u64::MAX), None).map_err(|why| match why {
             OpenError::Files(why) => copy.explain(describe(&why)),
