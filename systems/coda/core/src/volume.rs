@@ -115,6 +115,11 @@ impl Volume {
         Volume { policy, ..Volume::default() }
     }
 
+    /// Returns the number under which GFS has its contents.
+    pub fn number(&self) -> u64 {
+        self.header.volume
+    }
+
     /// Returns its objects.
     pub fn names(&self) -> &Namespace {
         &self.names

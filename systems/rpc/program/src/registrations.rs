@@ -1,17 +1,19 @@
 //! The commands that list, save and restore the registrations of one machine.
 
 use std::io::{self, Read};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use archive::{Format, Reader};
 use clap::{Args, Subcommand};
-use commands::backup::{BackupFlags, Output, RestoreFlags, Summary};
+use commands::backup::{BackupFlags, DataCopy, DataFlag, Output, RestoreFlags, Summary};
 use commands::failure::Failure;
 use commands::print::{print_line, visible};
+use commands::system::System;
 use rpc::binder::{PROGRAM, from_universal, owner};
 use rpc_runtime::binder::wire::{Binding, BindingItem, rpcbind};
 use rpc_runtime::{Client, Semantics};
 
+use crate::binder::{Flags, salvage};
 use crate::fail;
 
 /// The only record of a backup is the reply to DUMP. A registration takes about 60 bytes, so the
@@ -33,6 +35,11 @@ pub enum Command {
         #[command(flatten)]
         flags: BackupFlags,
         #[command(flatten)]
+        source: DataFlag,
+        /// The machine whose registrations are saved, if the directory has those of several
+        #[arg(long, value_name = "IP", requires = "data")]
+        host: Option<IpAddr>,
+        #[command(flatten)]
         binder: Binder,
     },
     /// Add the registrations of a backup to a binder on this machine
@@ -49,6 +56,7 @@ pub struct Binder {
     /// The address of a node, or of any rpcbind. It is a single one, because each machine has its
     /// own registrations
     #[arg(
+        id = "endpoints",
         long = "endpoints",
         visible_alias = "binder",
         value_name = "IP:PORT",
@@ -69,8 +77,17 @@ impl Command {
                     print_line(if json { as_json(binding) } else { row(binding) });
                 }
             }
-            Command::Backup { flags, binder } => {
-                flags.save_or_replace(&FORMAT, |output| save(&binder, output))?;
+            Command::Backup { flags, source, host, binder } => {
+                flags.save_or_replace(&FORMAT, |output| match &source.data {
+                    Some(data) => {
+                        let copy = DataCopy::of_log(data, Flags::NUMBER, &flags.file)?;
+                        Ok(save_machine(&copy, host, output)?.warn([copy.warning()]))
+                    }
+                    None => {
+                        let all = binder.client().dump().map_err(io::Error::other);
+                        save(all.map_err(DataFlag::suggest)?, output)
+                    }
+                })?;
             }
             Command::Restore { flags, binder } => {
                 let describe = |all: &Vec<_>| describe(all.len());
@@ -91,8 +108,25 @@ pub fn read_backup<R: Read>(input: &mut Reader<R>) -> io::Result<Vec<BindingItem
     xdr::Decoder::new(input.expect_record()?.into()).list().map_err(|_| archive::damaged())
 }
 
-fn save(binder: &Binder, output: &mut Output) -> io::Result<Summary> {
-    let mut all = binder.client().dump().map_err(fail)?;
+/// Saves one machine, because a restore gives all registrations to the machine of its binder.
+fn save_machine(copy: &DataCopy, host: Option<IpAddr>, output: &mut Output) -> io::Result<Summary> {
+    let mut machines = salvage(copy)?;
+    let known = Vec::from_iter(machines.keys().copied());
+    let host = match (host, &known[..]) {
+        (_, []) => return save(Vec::new(), output),
+        (None, [only]) => *only,
+        (Some(host), _) if known.contains(&host) => host,
+        _ => {
+            let why =
+                format!("the machines with registrations are {known:?}: name one with --host");
+            return Err(io::Error::other(why));
+        }
+    };
+    let summary = save(machines.remove(&host).unwrap_or_default(), output)?;
+    Ok(summary.with("host", host.to_string()).worded(|text| format!("{text}, of {host}")))
+}
+
+fn save(mut all: Vec<BindingItem>, output: &mut Output) -> io::Result<Summary> {
     all.retain(|it| it.binding.program != PROGRAM);
     output.append(&rpcbind::DUMP.reply(&all).map_err(fail)?.to_vec())?;
     Ok(describe(all.len()).worded(|_| format!("Registrations saved: {}", all.len())))

@@ -2,20 +2,25 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 use std::sync::OnceLock;
 
 use bytes::Bytes;
+use coda::Volume;
 use coda::conflict::{Conflict, ConflictKind};
 use coda::interface::{Cursor, Query, Reply};
 use coda::object::{Blob, Link, Object, Piece};
 use coda::transaction::{Change, Identity, PART_BYTES, Transaction};
 use coda::version::{ClientId, Id, VersionVector};
-use commands::backup::{BackupFlags, Input, Output, RestoreFlags, Summary};
+use commands::backup::{BackupFlags, DataCopy, DataFlag, Input, Output, RestoreFlags, Summary};
 use commands::failure::Failure;
+use commands::system::{OverRaft, System};
+use protocols_order::raft;
 use replica::Operation;
 
 use super::records::{self, FORMAT, Record};
 use crate::mount::status::size;
+use crate::node::{Coda, ContentFlags};
 use crate::remote::{Remote, ServerFlags, TRANSFERS, in_parallel, unexpected};
 
 /// The number of pieces in memory.
@@ -25,6 +30,10 @@ const BATCH: usize = 4 * TRANSFERS;
 pub struct Backup {
     #[command(flatten)]
     flags: BackupFlags,
+    #[command(flatten)]
+    source: DataFlag,
+    #[command(flatten, next_help_heading = "With --data")]
+    contents: ContentFlags,
     #[command(flatten)]
     servers: ServerFlags,
 }
@@ -39,7 +48,41 @@ pub struct Restore {
 
 impl Backup {
     pub fn run(self) -> Result<(), Failure> {
-        self.flags.save_or_replace(&FORMAT, |output| save(&self.servers.remote()?, output))
+        self.flags.save_or_replace(&FORMAT, |output| match &self.source.data {
+            Some(data) => self.read(data, output),
+            None => self.fetch(output),
+        })
+    }
+
+    fn fetch(&self, output: &mut Output) -> io::Result<Summary> {
+        if !self.contents.gfs.gfs.is_empty() {
+            return Err(io::Error::other("--gfs needs --data: running servers know their GFS"));
+        }
+        let remote = self.servers.remote()?;
+        let identity = remote.register().map_err(io::Error::other).map_err(DataFlag::suggest)?;
+        let objects = snapshot(&remote, identity).map_err(io::Error::other)?;
+        let gone = "a file has been replaced ten minutes ago, or GFS has lost it: try again";
+        save(&objects, |piece| Ok(remote.download(identity.volume, piece)?.ok_or(gone)?), output)
+    }
+
+    fn read(&self, data: &Path, output: &mut Output) -> io::Result<Summary> {
+        let Some(blobs) = self.contents.blobs().map_err(io::Error::other)? else {
+            return Err(io::Error::other(
+                "--data needs the server's --gfs, which has the contents",
+            ));
+        };
+        let copy = DataCopy::of_log(data, Coda::NUMBER, &self.flags.file)?;
+        let volume = OverRaft::<Volume>::salvage(&copy, raft::Record::Commit)?;
+        let objects = Vec::from_iter(volume.names().objects());
+        if objects.is_empty() {
+            return Err(io::Error::other("that server has never had a client, and has no files"));
+        }
+        let download = |piece| {
+            let gone = "GFS lacks the contents of a file. Check --gfs and --gfs-folder, or use the \
+                        directory of the server that ran last";
+            Ok(blobs.read(volume.number(), piece).map_err(|why| why.to_string())?.ok_or(gone)?)
+        };
+        Ok(save(&objects, download, output)?.warn([copy.warning()]))
     }
 }
 
@@ -52,19 +95,20 @@ impl Restore {
     }
 }
 
-fn save(remote: &Remote, output: &mut Output) -> io::Result<Summary> {
-    let identity = remote.register().map_err(io::Error::other)?;
-    let objects = snapshot(remote, identity).map_err(io::Error::other)?;
-    for object in &objects {
+fn save(
+    objects: &[Object],
+    read: impl Fn(Piece) -> Result<Bytes, String> + Sync,
+    output: &mut Output,
+) -> io::Result<Summary> {
+    for object in objects {
         records::write(output, &Record::Object(object.clone().into()))?;
     }
     records::write(output, &Record::End)?;
     let mut checksum = 0;
-    in_batches(&objects, |pieces| {
+    in_batches(objects, |pieces| {
         let slots = Vec::from_iter(pieces.iter().map(|piece| (*piece, OnceLock::new())));
         let download = |(piece, slot): &(Piece, OnceLock<Bytes>)| {
-            let gone = "a file has been replaced ten minutes ago, or GFS has lost it: try again";
-            _ = slot.set(remote.download(identity.volume, *piece)?.ok_or(gone)?);
+            _ = slot.set(read(*piece)?);
             Ok::<_, String>(())
         };
         in_parallel(&slots, download).map_err(io::Error::other)?;
@@ -76,7 +120,7 @@ fn save(remote: &Remote, output: &mut Output) -> io::Result<Summary> {
         })
     })?;
     records::write(output, &Record::End)?;
-    Ok(describe(&objects).worded(|contents| format!("saved {contents}")))
+    Ok(describe(objects).worded(|contents| format!("saved {contents}")))
 }
 
 fn check(input: &mut Input) -> io::Result<Summary> {

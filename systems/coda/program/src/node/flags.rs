@@ -26,13 +26,31 @@ pub struct Coda {
     /// Clients need a certificate that one of these has signed, besides the token
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     trusted_ca_file: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) contents: ContentFlags,
+    #[arg(skip)]
+    loaded: OnceLock<Settings>,
+}
+
+// The flags that lead to the contents of files.
+#[derive(clap::Args)]
+pub struct ContentFlags {
     /// The directory in GFS for the contents of files [default: /coda]
     #[arg(long, value_name = "PATH")]
     gfs_folder: Option<String>,
     #[command(flatten)]
-    pub(super) gfs: GfsFlags,
-    #[arg(skip)]
-    loaded: OnceLock<Settings>,
+    pub gfs: GfsFlags,
+}
+
+impl ContentFlags {
+    /// Returns the contents, if the flags name a GFS.
+    pub fn blobs(&self) -> Result<Option<Blobs>, String> {
+        let folder = self.gfs_folder.as_deref().unwrap_or("/coda");
+        if !folder.starts_with('/') {
+            return Err(format!("--gfs-folder must begin with a slash, as /{folder} does"));
+        }
+        self.gfs.config(GfsAccount::default())?.map(|it| Blobs::new(it, folder)).transpose()
+    }
 }
 
 /// The token and the GFS that the flags name.
@@ -47,12 +65,7 @@ impl Coda {
     pub(super) fn load(&self) -> Result<(), String> {
         let tls = Credentials::for_port(&self.cert_file, &self.key_file, &self.trusted_ca_file)?;
         let token = self.token_file.as_deref().map(Token::read).transpose()?;
-        let folder = self.gfs_folder.as_deref().unwrap_or("/coda");
-        if !folder.starts_with('/') {
-            return Err(format!("--gfs-folder must begin with a slash, as /{folder} does"));
-        }
-        let blobs =
-            self.gfs.config(GfsAccount::default())?.map(|it| Blobs::new(it, folder)).transpose()?;
+        let blobs = self.contents.blobs()?;
         let login = token.map(|token| Login { service: &SERVICE, token, tls });
         _ = self.loaded.set(Settings { login, blobs });
         Ok(())

@@ -18,7 +18,7 @@ use commands::system::{DrillProfile, KeyRecords, Logins, Surroundings, System};
 use exhibit::Entry;
 use tokio::net::TcpStream;
 
-pub use flags::Coda;
+pub use flags::{Coda, ContentFlags};
 use port::Port;
 use replication::Volumes;
 
@@ -42,7 +42,7 @@ impl System for Coda {
     }
 
     fn check_surroundings(&self) -> Result<(), Failure> {
-        if self.token_file.is_none() || self.gfs.gfs.is_empty() {
+        if self.token_file.is_none() || self.contents.gfs.gfs.is_empty() {
             return Err(Failure::new("a server needs --token-file and --gfs. `up` provides both"));
         }
         Ok(())

@@ -42,10 +42,10 @@ pub fn create(flags: &Coda, data: &Path, port: Option<u16>) -> Result<Surroundin
         let path = provide().map_err(|error| file::fail(&token_file, error))?;
         around.flags.push(format!("--token-file={}", path.display()));
     }
-    if flags.gfs.gfs.is_empty() {
+    if flags.contents.gfs.gfs.is_empty() {
         let fail =
             |why| Failure::new(format!("cannot start GFS: {why}\nName a running one with --gfs"));
-        if flags.gfs.has_credentials() {
+        if flags.contents.gfs.has_credentials() {
             return Err(fail("the one that `up` starts has neither tokens nor TLS".into()));
         }
         let program = installed::system("gfs")

@@ -46,7 +46,7 @@ fn the_kept_log_of_format_2_has_a_joined_directory_and_equal_files() {
 
 #[test]
 fn the_kept_backup_is_restored_whole_or_not_at_all() {
-    let site = Site::new(1);
+    let mut site = Site::new(1);
     let mut bytes = fs::read(sample("backup")).unwrap();
     fs::write(site.path("kept"), &bytes).unwrap();
     bytes.pop();
@@ -59,6 +59,17 @@ fn the_kept_backup_is_restored_whole_or_not_at_all() {
     site.fails("echo text > notes; coda backup notes", "is no backup");
     site.shell("coda backup short");
     site.fails("coda restore again", "the volume has files");
+
+    site.servers.kill(0);
+    site.fails("coda backup salvaged", "--data");
+    let gfs = format!("--gfs {}", site.gfs.endpoint(0));
+    let data = site.servers.node_data(0);
+    let command = format!("coda backup salvaged --data {}", data.display());
+    site.fails(&command, "needs the server's --gfs");
+    site.fails(&format!("{command} {gfs} --gfs-folder /other"), "GFS lacks");
+    testkit::back_up_directory(crate::support::PROGRAM, &data, &site.path("salvaged"), &gfs);
+    assert!(site.shell("coda restore salvaged --check").contains("5 objects with 14 bytes"));
+    site.servers.restart(0).unwrap();
     if has_fuse() {
         let _mount = site.mount("a", &[]);
         assert_eq!(site.shell("coda repair a/d/f --keep earlier; cat a/link"), "repaired\nearlier");

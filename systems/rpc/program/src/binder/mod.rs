@@ -5,6 +5,7 @@ mod client;
 mod datagrams;
 mod ipv6_loopback;
 mod procedures;
+mod salvage;
 mod simulation;
 mod transport_address;
 mod upgrade;
@@ -21,6 +22,7 @@ use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
 use rpc::binder::to_universal;
 use rpc_runtime::{Caller, tasks};
+pub use salvage::salvage;
 use simulation::Binder;
 use tokio::net::TcpStream;
 

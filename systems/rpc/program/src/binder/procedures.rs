@@ -210,7 +210,7 @@ fn string(text: &Text) -> Outcome<String> {
     text.as_str().map(String::from).ok_or(Refusal::GarbageArguments)
 }
 
-fn binding(Registration { key, address, owner }: Registration) -> BindingItem {
+pub fn binding(Registration { key, address, owner }: Registration) -> BindingItem {
     let Key { program, version, network, .. } = key;
     let (network, address, owner) = (network.into(), address.into(), owner.into());
     BindingItem { binding: Binding { program, version, network, address, owner } }

@@ -20,7 +20,14 @@ fn every_node_finds_a_server_also_after_all_were_killed() {
     succeed(&format!("restore tests/samples/v1.backup --binder {}", cluster.endpoint(0)));
     let (_server, [tcp, _]) = serve(&format!("--binder {}", cluster.endpoint(0)));
     assert_eq!(succeed(&format!("example add 5 --binder {}", cluster.endpoint(1))), "5\n");
+    let listed = succeed(&format!("registrations --json --binder {}", cluster.endpoint(0)));
     cluster.kill_all();
+    let data = cluster.node_data(0);
+    let file = cluster.data().join("salvaged");
+    let other = format!("backup {} --data {} --host 192.0.2.1", file.display(), data.display());
+    assert!(run(&other).1.contains("are [127.0.0.1]"));
+    let saved = testkit::back_up_directory(PROGRAM, &data, &file, "");
+    assert_eq!(saved["registrations"], listed.lines().filter(|it| !it.contains("100000")).count());
     cluster.start().unwrap();
     assert_eq!(succeed(&format!("example add 2 --udp --binder {}", cluster.endpoint(2))), "7\n");
 
