@@ -24,7 +24,13 @@ spec:
             capabilities: {drop: [ALL]}
             seccompProfile: {type: RuntimeDefault}
           command: [synod-percolator, collect, --repeat]
-          args: ["--bigtable=bigtable:8086", --token-file=/etc/bigtable/token]
+          args: ["--bigtable=bigtable:8086", --token-file=/etc/bigtable/token, "--admin=0.0.0.0:8385"]
+          ports:
+            - {name: admin, containerPort: 8385}
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
           volumeMounts:
             - {name: token, mountPath: /etc/bigtable, readOnly: true}
       volumes:
@@ -63,7 +69,13 @@ spec:
             capabilities: {drop: [ALL]}
             seccompProfile: {type: RuntimeDefault}
           command: [synod-percolator, worker, index, documents, contents, --duplicates=duplicates]
-          args: ["--bigtable=bigtable:8086", --token-file=/etc/bigtable/token]
+          args: ["--bigtable=bigtable:8086", --token-file=/etc/bigtable/token, "--admin=0.0.0.0:8385"]
+          ports:
+            - {name: admin, containerPort: 8385}
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
           volumeMounts:
             - {name: token, mountPath: /etc/bigtable, readOnly: true}
       volumes:

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `/metrics` | counts for Prometheus |
 //! | `/`, `/status` | the instances of each route with their breakers, as JSON |
-//! | `/health` | 200 while the proxy runs |
+//! | `/health`, `/livez`, `/readyz` | 200 while the proxy runs |
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -100,7 +100,8 @@ impl Routes {
                 (200, "application/json", format!("{:#}\n", json!({ "routes": routes })))
             }
             "/health" => (200, "application/json", json!({ "health": true }).to_string()),
-            _ => (404, "text/plain", "The paths are /status, /metrics and /health.\n".into()),
+            "/livez" | "/readyz" => (200, "text/plain", "ok\n".into()),
+            _ => (404, "text/plain", "Try /status, /metrics, /health, /livez or /readyz.\n".into()),
         };
         response(status, kind, body)
     }

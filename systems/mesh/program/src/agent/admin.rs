@@ -89,6 +89,7 @@ fn metrics(running: &Running, agent: &Agent) -> String {
     let mut metrics = node::metrics::Metrics::new("mesh");
     metrics.probes(is_ready, is_ready && agent.store_problem().is_none());
     let counts = &running.counts;
+    metrics.request_durations(&counts.durations);
     metrics.counter("mesh_dns_queries", "The queries of DNS.", counts.queries.load(Relaxed));
     metrics.counter(
         "mesh_http_requests",

@@ -106,11 +106,16 @@ async fn answer(
 ) -> Response<String> {
     running.counts.requests.fetch_add(1, Relaxed);
     let refuse = |Refusal(status, why)| response(status, TEXT, why + "\n");
-    let name = if request.method() == Method::PUT { "change" } else { "query" };
+    let began = std::time::Instant::now();
+    let is_change = request.method() == Method::PUT;
+    let name = if is_change { "change" } else { "query" };
     let caller = request.headers().get(spans::HEADER).map(HeaderValue::as_bytes);
     let mut span = Span::server(name, caller);
     let response = span.around(pin!(respond(&running, &access, request))).await;
     let response = response.unwrap_or_else(refuse);
+    if is_change {
+        running.counts.durations.add(began.elapsed());
+    }
     span.answer(response.status().as_u16());
     response
 }

@@ -51,7 +51,7 @@ pub struct Serve {
     /// The HTTP addresses of agents
     #[arg(long, alias = "agent", value_name = "ADDRESSES", value_delimiter = ',')]
     agents: Vec<String>,
-    /// The address for /metrics, /status and /health
+    /// The address for /metrics, /status, /health, /livez and /readyz
     #[arg(long, value_name = "ADDRESS")]
     admin: Option<String>,
     /// The directory of this service's certificate, for mutual TLS with the instances' proxies

@@ -7,6 +7,7 @@ use clap::{Args, value_parser};
 use commands::failure::Failure;
 use commands::print::print_notice;
 use commands::report::Format;
+use commands::service::lifetime::Lifetime;
 use percolator_client::{
     Address, Client, Collected, Error, Fate, Listed, LockedCell, Timestamp, TransactionId,
 };
@@ -14,6 +15,7 @@ use serde_json::json;
 
 use super::cells::print_commit;
 use super::fail;
+use super::monitor::AdminFlag;
 use crate::words;
 
 /// The time between two lines about the progress of a collection.
@@ -69,6 +71,8 @@ pub struct Collect {
     /// Begin again after each collection, also after one that fails
     #[arg(long)]
     repeat: bool,
+    #[command(flatten)]
+    admin: AdminFlag,
 }
 
 impl Create {
@@ -176,17 +180,28 @@ impl Resolve {
 }
 
 impl Collect {
-    pub async fn run(self, client: Client, format: Format) -> Result<(), Error> {
-        loop {
-            match self.collect(&client, format).await {
-                result if !self.repeat => return result,
-                result => result.unwrap_or_else(print_notice),
+    pub async fn run(self, client: Client, format: Format) -> Result<(), Failure> {
+        let monitor = self.admin.start(&client)?;
+        if !self.repeat {
+            return self.collect(&client, format).await.map(drop).map_err(fail);
+        }
+        let mut lifetime = Lifetime::begin(false)?;
+        lifetime.report_ready();
+        let repeat = async {
+            loop {
+                let result = self.collect(&client, format).await;
+                monitor.note_collection(&result);
+                result.map_or_else(print_notice, drop);
+                tokio::time::sleep(Duration::from_secs(1)).await;
             }
-            tokio::time::sleep(Duration::from_secs(1)).await;
+        };
+        tokio::select! {
+            never = repeat => never,
+            () = lifetime.until_stop() => Ok(()),
         }
     }
 
-    async fn collect(&self, client: &Client, format: Format) -> Result<(), Error> {
+    async fn collect(&self, client: &Client, format: Format) -> Result<Collected, Error> {
         let before = client.timestamp().await?;
         if self.grace > 0 {
             print_notice(format!("waiting {} s for transactions older than {before}", self.grace));
@@ -205,6 +220,6 @@ impl Collect {
         let all = client.collect(before, show).await?;
         let json = json!({ "before": before.0, "locks": all.locks, "rows": all.rows });
         format.print(json, describe(all));
-        Ok(())
+        Ok(all)
     }
 }

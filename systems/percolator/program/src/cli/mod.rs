@@ -4,6 +4,7 @@ mod bench;
 mod cells;
 mod connection;
 mod maintenance;
+mod monitor;
 mod up;
 mod worker;
 
@@ -86,9 +87,7 @@ impl ClientCommand {
                     it.own.run(it.connection.client()?, it.format).await.map_err(fail)
                 }
                 ClientCommand::Resolve(it) => it.own.run(it.connection.client()?, it.format).await,
-                ClientCommand::Collect(it) => {
-                    it.own.run(it.connection.client()?, it.format).await.map_err(fail)
-                }
+                ClientCommand::Collect(it) => it.own.run(it.connection.client()?, it.format).await,
             }
         })
     }

@@ -1,7 +1,7 @@
 //! `worker`: runs an observer.
 
 use std::ops::ControlFlow;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use clap::{Args, value_parser};
@@ -12,6 +12,7 @@ use commands::service::lifetime::Lifetime;
 use percolator_client::{Change, Client, Error, Observer, Outcome, Settings, Transaction};
 use serde_json::json;
 
+use super::monitor::AdminFlag;
 use super::{Connection, fail};
 use crate::{duplicates, external, words};
 
@@ -54,6 +55,8 @@ pub struct Work {
     /// End when no change is left, or at the first failure
     #[arg(long)]
     until_idle: bool,
+    #[command(flatten)]
+    admin: AdminFlag,
 }
 
 impl Work {
@@ -63,6 +66,7 @@ impl Work {
             Client::new(connection.servers()?, Settings { lease, ..connection.settings() });
         let observer = Observer::new(&self.name, &self.table, &self.column);
         let observer = observer.map_err(fail)?;
+        let monitor = self.admin.start(&client)?;
         if let Some(index) = &self.duplicates {
             client.check_table(index).await.map_err(fail)?;
         }
@@ -73,10 +77,14 @@ impl Work {
         let observe = async |transaction: &mut Transaction, change: &Change| {
             let run = self.observe(&observer, transaction, change);
             let why = || format!("The observer has run for {lease:?}. Raise --lease.");
-            tokio::time::timeout(lease, run).await.unwrap_or_else(|_| Err(Error::Invalid(why())))
+            let began = Instant::now();
+            let result = tokio::time::timeout(lease, run).await;
+            monitor.observer_durations.add(began.elapsed());
+            result.unwrap_or_else(|_| Err(Error::Invalid(why())))
         };
         let mut result = Ok(());
         let report = |row: &Bytes, outcome| {
+            monitor.note_outcome(&outcome, lease);
             match outcome {
                 Outcome::Committed(at) if format.is_json() => {
                     let row = words::json(row);

@@ -2,5 +2,6 @@
 
 mod commands;
 mod library;
+mod probes;
 mod support;
 mod workers;

@@ -9,7 +9,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::Builder;
 
 /// The address of a server that runs until the tests end.
-pub struct Bigtable(String);
+pub struct Bigtable(pub String);
 
 impl Bigtable {
     pub fn start() -> Bigtable {
