@@ -1,4 +1,5 @@
-# Three collectors of traces. Pods send to http://tracing:4317 or http://tracing:4318 without a token.
+# Three collectors of traces. Pods send to http://tracing:4317 or http://tracing:4318, with the
+# variable OTEL_EXPORTER_OTLP_HEADERS=authorization=Bearer%20TOKEN.
 #   kubectl create secret generic tracing-token --from-literal=token=$(openssl rand -hex 32)
 #   kubectl apply -f deploy/kubernetes-tracing.yaml
 #   kubectl port-forward service/tracing 4318     # the page; the token is the password
@@ -63,7 +64,6 @@ spec:
             - --listen=0.0.0.0:4317,0.0.0.0:4318
             - --peers-file=/etc/peers/peers
             - --token-file=/etc/token/token
-            - --open-exports
             - --max-disk-mib=9216
           startupProbe:
             httpGet: {path: /livez, port: 4318}

@@ -17,5 +17,5 @@ issue() {
 }
 
 [ -e ca.key ] || certify -days 3650 -subj /CN=synod-ca -keyout ca.key -out ca.crt
-issue synod-tls synod DNS:synod,DNS:synod-0.synod-nodes,DNS:synod-1.synod-nodes,DNS:synod-2.synod-nodes
+issue synod-tls synod DNS:localhost,DNS:synod,DNS:synod-0.synod-nodes,DNS:synod-1.synod-nodes,DNS:synod-2.synod-nodes
 issue synod-client-tls client DNS:client

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::{http1, http2};
 use hyper::header::{CONTENT_TYPE, HOST, TE};
-use hyper::{Request, Uri};
+use hyper::{HeaderMap, Request, Uri};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::net::TcpStream;
 
@@ -79,19 +79,27 @@ impl fmt::Display for Endpoint {
 impl Endpoint {
     /// Sends one request on a connection of its own, which is cheap at a few requests a second.
     /// Fails only if another attempt may succeed.
-    pub(crate) async fn post(&self, message: &[u8]) -> Result<Option<Rejection>, Failure> {
+    pub(crate) async fn post(
+        &self,
+        message: &[u8],
+        headers: &HeaderMap,
+    ) -> Result<Option<Rejection>, Failure> {
         let stream = TcpStream::connect(&self.address).await?;
         stream.set_nodelay(true)?;
         let stream = TokioIo::new(stream);
+        let mut request = Request::builder().method("POST");
+        for (name, value) in headers {
+            request = request.header(name, value);
+        }
         let (head, body) = if self.is_grpc {
             let framed = [&[0][..], &(message.len() as u32).to_be_bytes(), message].concat();
-            let request = Request::post(format!("http://{}{}", self.address, self.path));
+            let request = request.uri(format!("http://{}{}", self.address, self.path));
             let request = request.header(CONTENT_TYPE, "application/grpc").header(TE, "trailers");
             let (mut sender, connection) = http2::handshake(TokioExecutor::new(), stream).await?;
             tokio::spawn(connection);
             sender.send_request(request.body(Full::new(Bytes::from(framed)))?).await?.into_parts()
         } else {
-            let request = Request::post(&self.path).header(HOST, &self.address);
+            let request = request.uri(&self.path).header(HOST, &self.address);
             let request = request.header(CONTENT_TYPE, "application/x-protobuf");
             let (mut sender, connection) = http1::handshake(stream).await?;
             tokio::spawn(connection);

@@ -6,12 +6,13 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
+use hyper::HeaderMap;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::endpoint::{Endpoint, Rejection};
 use crate::record::{Record, Value};
 use crate::sampling::{Rate, is_exporting, set_rate};
-use crate::{lock, otlp};
+use crate::{headers, lock, otlp};
 
 /// The number of spans that wait for the collector: about 4 MiB. Further ones are dropped.
 pub const MAX_QUEUED: usize = 16_384;
@@ -71,7 +72,8 @@ impl Exporter {
     /// Starts the export. A process has at most one at a time.
     ///
     /// # Errors
-    /// Fails if one runs already, or if the operating system refuses a thread.
+    /// Fails if one runs already, if `OTEL_EXPORTER_OTLP_HEADERS` is invalid, or if the operating
+    /// system refuses a thread.
     pub fn start(settings: Settings) -> io::Result<Exporter> {
         if is_exporting() {
             return Err(io::Error::other("this process exports its spans already"));
@@ -84,7 +86,9 @@ impl Exporter {
         resource.extend(host.map(|name| ("host.name", name.trim().into())));
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let (quiet_until, batch) = (Instant::now(), Vec::new());
-        let mut uploads = Uploads { endpoint, resource, runtime, batch, attempts: 0, quiet_until };
+        let headers = headers::from_environment()?;
+        let mut uploads =
+            Uploads { endpoint, headers, resource, runtime, batch, attempts: 0, quiet_until };
         let ((stop, stopping), (end, ended)) = (mpsc::channel(), mpsc::channel());
         thread::Builder::new().name("spans".into()).spawn(move || {
             while stopping.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
@@ -125,6 +129,7 @@ pub(crate) fn push(record: &Record) {
 /// The state of the thread.
 struct Uploads {
     endpoint: Endpoint,
+    headers: HeaderMap,
     resource: Vec<(&'static str, Value)>,
     runtime: Runtime,
     /// The spans that are being sent, and how often that has failed.
@@ -161,7 +166,9 @@ impl Uploads {
 
     fn post(&self) -> Result<Option<Rejection>, String> {
         let message = otlp::encode(&self.resource, &self.batch);
-        let post = async { tokio::time::timeout(TIMEOUT, self.endpoint.post(&message)).await };
+        let post = async {
+            tokio::time::timeout(TIMEOUT, self.endpoint.post(&message, &self.headers)).await
+        };
         let result = self.runtime.block_on(post).map_err(|_| "it does not answer")?;
         result.map_err(|error| error.to_string())
     }
@@ -180,7 +187,8 @@ impl Uploads {
             tracing::warn!(
                 event = "tracing",
                 "cannot send spans to {}: {why}. Check that a collector runs there. Collectors \
-                 usually take http:// on port 4318 and grpc:// on 4317",
+                 usually take http:// on port 4318 and grpc:// on 4317. A token goes into \
+                 OTEL_EXPORTER_OTLP_HEADERS",
                 self.endpoint
             );
         }

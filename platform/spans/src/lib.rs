@@ -10,6 +10,7 @@
 mod context;
 mod endpoint;
 mod export;
+mod headers;
 mod otlp;
 mod record;
 mod sampling;

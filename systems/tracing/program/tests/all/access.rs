@@ -75,3 +75,37 @@ fn another_site_reads_nothing_and_sends_only_if_it_is_named() {
     assert!(!request(server.port, "GET /api/search", &[named], &[]).head.contains("allow-origin"));
     request(server.port, "GET /api/search", &["Host: other.example"], &[]).expect(403, "localhost");
 }
+
+#[test]
+fn a_node_of_synod_sends_the_token_with_its_spans() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name| folder.path().join(name);
+    fs::write(path("token"), "0123456789abcdef").unwrap();
+    let server = Server::start(&path("data"), &format!("--token-file={}", path("token").display()));
+    let gfs = std::path::Path::new(env!("CARGO_BIN_EXE_synod-tracing")).with_file_name("synod-gfs");
+    let port = testkit::free_ports(1);
+    let start = |headers: &str| {
+        let arguments = [
+            format!("OTEL_EXPORTER_OTLP_TRACES_HEADERS={headers}"),
+            if gfs.exists() { gfs.display().to_string() } else { "synod-gfs".into() },
+            "serve".into(),
+            "--with-parent".into(),
+            "--trace-one-in=1".into(),
+            format!("--data={}", path("gfs").display()),
+            format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1),
+            format!("--otlp-endpoint=http://127.0.0.1:{}", server.port),
+        ];
+        testkit::Running::spawn("env", &arguments)
+    };
+    let error = start("a=secret%0D%0Ab: c").wait_for_exit().stderr;
+    assert!(error.contains("must look like") && !error.contains("secret"), "{error}");
+    let _node = start("a=b, authorization=Bearer%200123456789abcdef");
+    let get = |port: u16, path: &str, headers: &[&str]| {
+        testkit::request_json(&format!("127.0.0.1:{port}"), &format!("GET {path}"), headers, "")
+    };
+    testkit::wait_for("a span", || {
+        get(port, "/webhdfs/v1/?op=LISTSTATUS", &[]);
+        let found = get(server.port, "/api/services", &["Authorization: Bearer 0123456789abcdef"])?;
+        found.to_string().contains("gfs").then_some(())
+    });
+}
