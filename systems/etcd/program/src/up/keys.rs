@@ -1,6 +1,6 @@
 //! The keys that `synod up` keeps for its nodes.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -40,7 +40,7 @@ fn create(data: &Path, folder: &Path, nodes: u16, scheme: Scheme) -> Result<(), 
     let mut names = (1..).map(|number| data.join(format!("keys.new-{number}")));
     let new = names.find(|name| !name.exists()).expect("Some number is free.");
     server::create_keys(&new, nodes, scheme).map_err(fail)?;
-    File::open(&new).and_then(|it| node::atomic_file::rename(&it, &new, folder)).map_err(unwritten)
+    fs::rename(new, folder).and_then(|()| File::open(data)?.sync_all()).map_err(unwritten)
 }
 
 fn fail(error: impl ToString) -> Failure {
