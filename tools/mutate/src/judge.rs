@@ -17,7 +17,7 @@ use crate::switches::VARIABLE;
 
 /// The processor time that a command gets to end after it was asked to. A run that has begun is
 /// completed; a command that takes longer counts as hanging.
-const PATIENCE: Duration = Duration::from_secs(2);
+const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The time between two looks at a command's processor time.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);

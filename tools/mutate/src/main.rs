@@ -8,12 +8,14 @@ mod equivalent;
 mod judge;
 mod mutants;
 mod operators;
+mod planted;
 mod program;
 mod report;
 mod results;
 mod sites;
 mod sound;
 mod switches;
+mod systems;
 mod targets;
 #[cfg(test)]
 mod tests;
@@ -38,7 +40,8 @@ use targets::Target;
 #[derive(Parser)]
 #[command(name = "mutate", arg_required_else_help = true)]
 struct Arguments {
-    /// Protocols of `synod list`, `store` for its replica, `etcd` for its state machine, or `all`
+    /// Protocols or systems of `synod list`, `store` for its replica, `etcd` for its state machine,
+    /// or `all` for the protocols and the store
     #[arg(required = true)]
     targets: Vec<String>,
     /// The processor time for each mutant, in seconds. Most are caught in the first second
@@ -50,6 +53,15 @@ struct Arguments {
     /// Judge only these mutants: FILE:LINE, the name of a function, or a number
     #[arg(long, value_name = "WHICH", value_delimiter = ',')]
     only: Vec<String>,
+    /// Judge only this many mutants of each target, picked at random. A system has thousands
+    #[arg(long, value_name = "COUNT")]
+    sample: Option<usize>,
+    /// Picks the sample
+    #[arg(long, default_value_t = 1, requires = "sample")]
+    seed: u64,
+    /// Judge the bugs of this list, and derive none; docs/lab/mutation.md has its format
+    #[arg(long, value_name = "FILE")]
+    planted: Option<PathBuf>,
     /// The protocol whose commands judge the mutants, such as `store`, which runs on Raft [default:
     /// the protocol itself]
     #[arg(long, value_name = "PROTOCOL")]
@@ -94,14 +106,16 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     let root = arguments.source.clone().unwrap_or_else(|| own_folder().join("../.."));
     let root = root.canonicalize().map_err(|error| format!("{}: {error}", root.display()))?;
     let targets = targets::read(&root)?;
-    let all = mutants::find(&root, &targets)?;
+    let mut built_in = targets.clone();
+    built_in.retain(|_, target| target.system.is_none());
+    let built_in = mutants::find(&root, &built_in)?;
+    let selected = targets::select(&targets, &arguments.targets)?;
+    if arguments.planted.is_some() && selected.len() > 1 {
+        return Err(String::from("--planted takes one target, which judges the whole list"));
+    }
     let mut work = Vec::new();
-    for target in targets::select(&targets, &arguments.targets)? {
-        let is_wanted = |mutant: &&Mutant| {
-            let is_named = arguments.only.iter().any(|which| is_selected(mutant, which));
-            mutant.targets.contains(&target.name) && (arguments.only.is_empty() || is_named)
-        };
-        work.push((target, all.iter().filter(is_wanted).collect::<Vec<_>>()));
+    for target in selected {
+        work.push((target, wanted(arguments, &root, target, &built_in)?));
     }
     work.retain(|(_, wanted)| !wanted.is_empty());
     if work.is_empty() {
@@ -116,9 +130,15 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     }
     ctrlc::set_handler(|| STOP.store(true, Ordering::Relaxed))
         .map_err(|error| error.to_string())?;
-    let program = program::build(&root, &root.join(FOLDER), &all, &|step| eprintln!("{step}"))?;
     let mut rows = Vec::new();
     for (target, wanted) in work.iter().take_while(|_| !STOP.load(Ordering::Relaxed)) {
+        // All protocols share one build. A system gets only the wanted switches, because each slows
+        // its runs.
+        let is_shared = target.system.is_none() && arguments.planted.is_none();
+        let compiled = if is_shared { &built_in } else { wanted };
+        let name = target.system.map_or("synod".to_string(), |system| format!("synod-{system}"));
+        let progress = |step: &str| eprintln!("{step}");
+        let program = program::build(&root, &root.join(FOLDER), &name, compiled, &progress)?;
         let row = measure(arguments, &root, target, &program, wanted);
         rows.push(row.map_err(|why| format!("{}: {why}", target.name))?);
     }
@@ -128,16 +148,42 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     Ok(())
 }
 
+/// Returns the mutants of a target that the arguments ask for.
+fn wanted(
+    arguments: &Arguments,
+    root: &Path,
+    target: &Target,
+    built_in: &[Mutant],
+) -> Result<Vec<Mutant>, String> {
+    let mut wanted = if let Some(path) = &arguments.planted {
+        let list = std::fs::read_to_string(path).map_err(|error| error.to_string());
+        let source = |file: &str| targets::read_file(root, file);
+        list.and_then(|list| planted::read(&list, &target.name, &source))
+            .map_err(|why| format!("{}: {why}", path.display()))?
+    } else if target.system.is_some() {
+        mutants::find(root, &[(target.name.clone(), target.clone())].into())?
+    } else {
+        built_in.iter().filter(|mutant| mutant.targets.contains(&target.name)).cloned().collect()
+    };
+    if !arguments.only.is_empty() {
+        wanted.retain(|mutant| arguments.only.iter().any(|which| is_selected(mutant, which)));
+    }
+    if let Some(count) = arguments.sample {
+        mutants::sample(&mut wanted, count, arguments.seed);
+    }
+    Ok(wanted)
+}
+
 /// Judges the wanted mutants and prints the report. Returns the row for a table of scores.
 fn measure(
     arguments: &Arguments,
     root: &Path,
     target: &Target,
     program: &Program,
-    wanted: &[&Mutant],
+    wanted: &[Mutant],
 ) -> Result<String, String> {
-    let is_valid = |mutant: &&&Mutant| !program.invalid.contains(&mutant.number);
-    let valid: Vec<&Mutant> = wanted.iter().filter(is_valid).copied().collect();
+    let is_valid = |mutant: &&Mutant| !program.invalid.contains(&mutant.number);
+    let valid: Vec<&Mutant> = wanted.iter().filter(is_valid).collect();
     let equivalents = Equivalents::read(&equivalent_folder(root), &target.name)?;
     let protocol = arguments.by.as_ref().unwrap_or(&target.protocol);
     let title = match &arguments.by {
@@ -148,7 +194,7 @@ fn measure(
         let campaign = Campaign {
             program: &program.file,
             protocol,
-            has_check: has_check(&program.file, protocol)?,
+            has_check: target.system.is_none() && has_check(&program.file, protocol)?,
             time: arguments.seconds,
             jobs: match arguments.jobs {
                 0 => thread::available_parallelism().map_or(1, usize::from),

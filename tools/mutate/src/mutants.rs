@@ -1,6 +1,7 @@
 //! The list of all mutants of a project.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
 use std::path::Path;
 
@@ -15,7 +16,7 @@ use crate::sound::mentions;
 use crate::targets::{self, Target};
 
 /// The identity of a mutant, which survives when the lines of its file move.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Name {
     /// The file, as a path from the root of the project.
     pub file: String,
@@ -102,6 +103,16 @@ pub fn find(root: &Path, targets: &BTreeMap<String, Target>) -> Result<Vec<Mutan
     Ok(mutants)
 }
 
+/// Keeps `count` mutants that the seed picks by their names, so a change of other code leaves most
+/// of the sample as it is.
+pub fn sample(mutants: &mut Vec<Mutant>, count: usize, seed: u64) {
+    mutants.sort_by_cached_key(|mutant| {
+        BuildHasherDefault::<DefaultHasher>::default().hash_one((seed, &mutant.name))
+    });
+    mutants.truncate(count);
+    mutants.sort_by_key(|mutant| mutant.number);
+}
+
 fn name(
     file: &str,
     function: &Function,
@@ -138,7 +149,10 @@ fn reachable(
         for function in functions {
             let body = &text[function.body.span().byte_range()];
             words_of.entry(&function.name).or_default().extend(words(body));
-            queue.extend(function.is_root.then(|| function.name.clone()));
+            // A program may call any function of its core.
+            if function.is_root || target.system.is_some() {
+                queue.push(function.name.clone());
+            }
         }
     }
     let mut reached = BTreeSet::new();

@@ -44,6 +44,8 @@ pub enum Operator {
     RemovedStatement,
     /// A `return`, `break` or `continue` is missing.
     RemovedReturn,
+    /// A change from a list of bugs.
+    Planted,
 }
 
 impl Display for Operator {
@@ -51,6 +53,7 @@ impl Display for Operator {
         f.write_str(match self {
             Operator::Condition => "condition always true or false",
             Operator::Comparison => "comparison shifted",
+            Operator::Planted => "planted",
             Operator::Arithmetic => "arithmetic",
             Operator::Number => "number off by one",
             Operator::Constant => "other constant",
@@ -168,6 +171,10 @@ fn with_operator(text: &str, binary: &syn::ExprBinary, operator: Operator, op: &
     let whole = binary.span().byte_range();
     let old = binary.op.span().byte_range();
     let (left, right) = (&text[whole.start..old.start], &text[old.end..whole.end]);
+    // After a type, `<` would open a list of generic arguments.
+    if op == "<" && left.split_whitespace().nth_back(1) == Some("as") {
+        return Change::new(operator, whole, format!("({}) <{right}", left.trim_end()));
+    }
     Change::new(operator, whole.clone(), format!("{left}{op}{right}"))
 }
 

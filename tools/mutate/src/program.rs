@@ -35,14 +35,15 @@ const OPTIMIZED: &[&str] =
 /// removes the mutants that it names.
 const MAX_ATTEMPTS: usize = 20;
 
-/// Copies a project to `folder`, adds a switch for every mutant, and compiles it. Reports each step
-/// to `progress`.
+/// Copies a project to `folder`, adds a switch for every mutant, and compiles the program `name`.
+/// Reports each step to `progress`.
 ///
 /// # Errors
 /// The original source does not compile, or a file cannot be read or written.
 pub fn build(
     root: &Path,
     folder: &Path,
+    name: &str,
     mutants: &[Mutant],
     progress: &dyn Fn(&str),
 ) -> Result<Program, String> {
@@ -52,7 +53,7 @@ pub fn build(
     let packages: BTreeSet<String> = packages.collect::<Result<_, _>>()?;
     let invalid = BTreeSet::new();
     let mut build = Build { root, copy: &copy, folder, mutants, packages: &packages, invalid };
-    let known = folder.join("invalid.json");
+    let known = folder.join(format!("invalid-{name}.json"));
     let names: BTreeSet<Name> = fs::read_to_string(&known)
         .ok()
         .and_then(|text| serde_json::from_str(&text).ok())
@@ -74,12 +75,12 @@ pub fn build(
         fs::write(&known, text).map_err(|error| error.to_string())?;
     }
     progress(&format!("compiling one program with {} mutants", build.valid()));
-    let errors = build.cargo("build", &["-p", "synod", "--bin", "synod"])?;
+    let errors = build.cargo("build", &["-p", name, "--bin", name])?;
     if let Some(error) = errors.first() {
         return Err(format!("the project does not compile:\n{}", rendered(error)));
     }
     let source = hash(&copy)?;
-    Ok(Program { file: folder.join("build/debug/synod"), invalid: build.invalid, source })
+    Ok(Program { file: folder.join("build/debug").join(name), invalid: build.invalid, source })
 }
 
 /// Returns the name of the package that a source file belongs to.

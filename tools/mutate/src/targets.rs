@@ -7,6 +7,8 @@ use std::path::Path;
 use syn::visit::{self, Visit};
 use syn::{Expr, Lit, Member};
 
+use crate::systems;
+
 /// A part of the project whose mutants are judged by the commands for one protocol.
 #[derive(Clone, Debug)]
 pub struct Target {
@@ -16,6 +18,8 @@ pub struct Target {
     pub protocol: String,
     /// The source files, as paths from the root of the project.
     pub files: BTreeSet<String>,
+    /// The system whose program has the protocol, unless `synod` itself has it.
+    pub system: Option<&'static str>,
 }
 
 /// The folders whose files state cards.
@@ -38,6 +42,8 @@ pub const SECOND_JUDGES: &[(&str, &str)] = &[
     ("pn-counter", "g-counter"),
     ("fifo-broadcast", "fifo-total-broadcast"),
     ("raft", "store"),
+    ("kerberos", "kerberos-lockout"),
+    ("rpc", "rpc-binder"),
     ("store", "store-watches"),
     ("multi-paxos", "store-multi-paxos"),
     ("zab", "store-zab"),
@@ -76,17 +82,31 @@ pub fn read(root: &Path) -> Result<BTreeMap<String, Target>, String> {
     let mut targets = BTreeMap::new();
     for (name, protocol, file) in protocols.chain(parts) {
         let files = files_of(root, &file)?;
-        targets.insert(name.clone(), Target { name, protocol, files });
+        targets.insert(name.clone(), Target { name, protocol, files, system: None });
     }
     for &(name, files) in DATA_TYPES {
         let files = files.iter().map(|file| format!("protocols/crdt/src/{file}")).collect();
-        targets.insert(name.into(), Target { name: name.into(), protocol: name.into(), files });
+        targets.insert(
+            name.into(),
+            Target { name: name.into(), protocol: name.into(), files, system: None },
+        );
+    }
+    for core in systems::CORES {
+        let mut files = BTreeSet::new();
+        for folder in core.crates {
+            files.extend(rust_files(root, &format!("{folder}/src"))?);
+        }
+        files.retain(|file| systems::is_served(file));
+        let name = core.name.to_string();
+        let target =
+            Target { name: name.clone(), protocol: name.clone(), files, system: Some(core.system) };
+        targets.insert(name, target);
     }
     targets.retain(|name, _| !COMBINATIONS.contains(&name.as_str()));
     Ok(targets)
 }
 
-/// Returns the targets with these names, or all of them for the name `all`.
+/// Returns the targets with these names, or all of `synod` itself for the name `all`.
 ///
 /// # Errors
 /// A name is unknown.
@@ -95,7 +115,7 @@ pub fn select<'a>(
     names: &[String],
 ) -> Result<Vec<&'a Target>, String> {
     if names == ["all"] {
-        return Ok(targets.values().collect());
+        return Ok(targets.values().filter(|target| target.system.is_none()).collect());
     }
     let unknown = |name| {
         let known: Vec<&str> = targets.keys().map(String::as_str).collect();

@@ -1,7 +1,9 @@
 //! Tests on small functions and on the project itself. Whether mutants are caught is measured, not
 //! tested.
 
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use crate::equivalent::{Equivalents, entry_of};
 use crate::mutants::{self, Mutant};
@@ -71,7 +73,11 @@ fn code_of_hand_written_mutants_is_left_alone() {
     assert_eq!(found, ["self.save() → removed"]);
 }
 
-fn project() -> (std::collections::BTreeMap<String, targets::Target>, Vec<Mutant>) {
+type Project = (BTreeMap<String, targets::Target>, Vec<Mutant>);
+
+static PROJECT: LazyLock<Project> = LazyLock::new(project);
+
+fn project() -> Project {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let targets = targets::read(&root).expect("The project can be read.");
     let mutants = mutants::find(&root, &targets).expect("The project can be parsed.");
@@ -82,7 +88,7 @@ fn project() -> (std::collections::BTreeMap<String, targets::Target>, Vec<Mutant
 #[test]
 fn files_with_switches_can_be_parsed() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let (targets, mutants) = project();
+    let (targets, mutants) = &*PROJECT;
     for target in targets.values() {
         let own = mutants.iter().filter(|mutant| mutant.targets.contains(&target.name));
         let count = own.count();
@@ -97,10 +103,27 @@ fn files_with_switches_can_be_parsed() {
     }
 }
 
+#[test]
+fn a_sample_of_a_system_depends_on_its_seed_and_spares_the_lab() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let mut targets = targets::read(&root).expect("The project can be read.");
+    targets.retain(|name, _| name == "rpc");
+    let all = mutants::find(&root, &targets).expect("The project can be parsed.");
+    assert!(all.iter().all(|mutant| !mutant.name.file.contains("/lab/")));
+    let sample = |seed| {
+        let mut sample = all.clone();
+        mutants::sample(&mut sample, 20, seed);
+        Vec::from_iter(sample.iter().map(|mutant| mutant.number))
+    };
+    assert_eq!(sample(1).len(), 20);
+    assert_eq!(sample(1), sample(1));
+    assert_ne!(sample(1), sample(2));
+}
+
 /// A list of equivalent mutants must not outlive the code that it describes.
 #[test]
 fn equivalent_mutants_exist() {
-    let (targets, mutants) = project();
+    let (targets, mutants) = &*PROJECT;
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("equivalent");
     let mut outdated = Vec::new();
     for entry in std::fs::read_dir(&folder).expect("The lists can be read.") {
