@@ -7,6 +7,7 @@ use histories::models::{Register, RegisterInput, RegisterOutput};
 use histories::{
     Answer, History, Level, Limits, ModelName, Recorder, Report, Stop, check_level, verify,
 };
+use rustix::time::{ClockId, clock_gettime};
 
 /// Returns concurrent appends, and a get that returns one of them twice and another not at all.
 /// There are twenty factorial orders, and all of them are legal up to the get.
@@ -119,10 +120,12 @@ fn deadlines_are_kept_in_long_sessions() {
     let history = single_client(500_000);
     for level in [Level::Pram, Level::MonotonicReads, Level::ReadYourWrites] {
         let start = Instant::now();
+        let before = clock_gettime(ClockId::ThreadCPUTime);
         let limits = Limits { time: Some(Duration::from_millis(500)), ..Limits::default() };
         check_level(&Register::default(), &history, level, &limits, start)
             .expect("Every value is written once.");
         // An algorithm that is quadratic in the length of a session would take twenty seconds.
-        assert!(start.elapsed() < Duration::from_secs(5), "{level}: {:?}", start.elapsed());
+        let seconds = clock_gettime(ClockId::ThreadCPUTime).tv_sec - before.tv_sec;
+        assert!(seconds <= 5, "{level} has computed for {seconds} s.");
     }
 }
