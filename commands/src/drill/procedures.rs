@@ -260,7 +260,13 @@ fn set_disks(cluster: &Cluster<'_>, state: DiskState) -> Step {
     }
     for path in gates {
         cluster.shell.note(format_args!("the disk of {} is {state:?}", path.display()));
-        Gate::open(&path).and_then(|gate| gate.set_disk(state)).map_err(at(&path))?;
+        let gate = Gate::open(&path).map_err(at(&path))?;
+        let changed = match cluster.runbook.foreign_reserve() {
+            Some(reserve) if state == DiskState::Full => gate.set_free_bytes(Some(reserve)),
+            Some(_) => gate.set_free_bytes(None),
+            None => gate.set_disk(state),
+        };
+        changed.map_err(at(&path))?;
     }
     Ok(())
 }

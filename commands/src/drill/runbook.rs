@@ -1,6 +1,7 @@
 //! What a system tells the drill: the commands that its manual gives to operators.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 
 use super::catalog::Procedure;
@@ -44,6 +45,11 @@ pub trait Runbook {
     /// Returns the gates of the disks that hold the data, if those are not the nodes' own.
     fn foreign_disks(&self) -> Vec<PathBuf> {
         Vec::new()
+    }
+
+    /// Returns the bytes that the system's own writes leave on those disks, if it needs them.
+    fn foreign_reserve(&self) -> Option<NonZeroU64> {
+        None
     }
 
     /// Runs what precedes the start of a node, and returns the flags of its `serve`. The drill adds

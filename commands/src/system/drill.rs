@@ -1,6 +1,7 @@
 //! `drill` for any [`System`]: the runbook of the commands that all of them have.
 
 use std::net::SocketAddr;
+use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -103,6 +104,10 @@ impl Runbook for SystemRunbook<'_> {
         paths.filter(|path| path.extension().is_some_and(|it| it == "gate")).collect()
     }
 
+    fn foreign_reserve(&self) -> Option<NonZeroU64> {
+        self.profile.foreign_reserve
+    }
+
     fn prepare_start(&self, _: &Shell, start: &Start) -> Result<Vec<String>, String> {
         let mut flags = match self.profile.has_members {
             true => start.member_flags(Machine::peers),
@@ -127,6 +132,9 @@ impl Runbook for SystemRunbook<'_> {
         }
         let contact = others[0].peers().to_string();
         let mut command = vec!["members".into(), contact, format!("--remove={}", node.name)];
+        if shell.has_flag("members", "--wait") {
+            command.push("--wait".into());
+        }
         command.extend(self.peer_flags());
         if let Some(file) = self.profile.secret_flag.and_then(|flag| self.value_of(flag))
             && shell.has_flag("members", "--logins-file")

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::num::NonZeroU64;
 
 use serde_json::Value;
 
@@ -17,6 +18,7 @@ pub struct DrillProfile {
     pub(super) secret_flag: Option<&'static str>,
     pub(super) services: &'static [&'static str],
     pub(super) is_stateless: bool,
+    pub(super) foreign_reserve: Option<NonZeroU64>,
     pub(super) has_members: bool,
     pub(super) has_costly_writes: bool,
 }
@@ -44,6 +46,7 @@ impl DrillProfile {
             secret_flag: None,
             services: &[],
             is_stateless: false,
+            foreign_reserve: None,
             has_members: true,
             has_costly_writes: false,
         }
@@ -74,6 +77,12 @@ impl DrillProfile {
     pub fn stateless(self) -> DrillProfile {
         assert!(!self.services.is_empty(), "A stateless system stands on another one.");
         DrillProfile { is_stateless: true, ..self }
+    }
+
+    /// Says that its writes leave these bytes on the disks of that system, for its own recovery. A
+    /// drill fills them only so far.
+    pub fn leaving_free(self, bytes: u64) -> DrillProfile {
+        DrillProfile { foreign_reserve: NonZeroU64::new(bytes), ..self }
     }
 
     /// Says that its nodes do not know each other.

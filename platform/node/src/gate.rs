@@ -1,15 +1,20 @@
 //! A file through which a test injects faults into the disk and the clock of a running node.
 //!
 //! An exclusive lock on the file stalls every sync. Its first byte is the state of the disk, and
-//! the next eight are the offset of the clock. An empty file means no fault.
+//! the next eight are the offset of the clock. The eight after those are the free bytes that the
+//! disk reports, unless they are 0. An empty file means no fault.
 
 use std::fs::{File, OpenOptions};
 use std::io;
+use std::num::NonZeroU64;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::time::Duration;
 
 use rustix::io::Errno;
+
+/// The offset of the free bytes in the file.
+const FREE_BYTES_AT: u64 = 9;
 
 /// The state of a disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -43,6 +48,16 @@ impl Gate {
     /// Sets the state of the disk.
     pub fn set_disk(&self, disk: DiskState) -> io::Result<()> {
         self.0.write_all_at(&[disk as u8], 0)
+    }
+
+    /// Lets the disk report that it is huge and has only these bytes left, or its real size again.
+    pub fn set_free_bytes(&self, free: Option<NonZeroU64>) -> io::Result<()> {
+        self.0.write_all_at(&free.map_or(0, NonZeroU64::get).to_le_bytes(), FREE_BYTES_AT)
+    }
+
+    /// Returns the free bytes that the disk reports in place of its own.
+    pub(crate) fn free_bytes(&self) -> Option<NonZeroU64> {
+        NonZeroU64::new(u64::from_le_bytes(self.read(FREE_BYTES_AT)))
     }
 
     /// Makes the clock jump by this many nanoseconds.

@@ -38,6 +38,9 @@ impl Space {
         if lacks_inodes || gate.is_some_and(|gate| gate.is(DiskState::Full)) {
             return Ok(Some(Space { free: 0, ..space.unwrap_or(Space::UNLIMITED) }));
         }
+        if let Some(free) = gate.and_then(Gate::free_bytes) {
+            return Ok(Some(Space { free: free.get(), ..Space::UNLIMITED }));
+        }
         Ok(space)
     }
 

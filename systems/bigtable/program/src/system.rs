@@ -125,7 +125,12 @@ impl System for Bigtable {
 
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<KeyRecords<Connection>>().standing_on(&["gfs", "locks"]);
-        Some(profile.stateless().with_backups("--from", "--into"))
+        Some(
+            profile
+                .stateless()
+                .leaving_free(crate::budget::MAX_RESERVE)
+                .with_backups("--from", "--into"),
+        )
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

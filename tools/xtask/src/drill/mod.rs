@@ -65,6 +65,9 @@ pub struct Drill {
     /// Upgrade from the programs beside this one, and not from the release
     #[arg(long, value_parser = find_program)]
     old: Option<PathBuf>,
+    /// The writes that each node must acknowledge after a step
+    #[arg(long, default_value_t = 40)]
+    writes: u64,
     /// How many systems are drilled at the same time
     #[arg(long, default_value_t = JOBS, value_parser = clap::value_parser!(u8).range(1..))]
     jobs: u8,
@@ -77,7 +80,9 @@ impl Drill {
         let new = dev_program(self.program.as_deref(), "synod")?;
         let old = self.old.clone().map_or_else(|| UPGRADE_FROM.program(), Ok)?;
         let drills = systems.iter().map(|(name, _)| {
-            let mut drill = command(program_of(name, &new), "drill --json --upgrade-from");
+            let mut drill =
+                command(program_of(name, &new), &format!("drill --json --writes {}", self.writes));
+            drill.arg("--upgrade-from");
             drill.arg(program_of(name, &old));
             drill
         });
@@ -97,7 +102,9 @@ impl Drill {
         let commit = in_root("git", "rev-parse --short=8 HEAD").read()?;
         let old = if self.old.is_some() { "an earlier build" } else { UPGRADE_FROM.commit };
         let source = format!(
-            "`cargo xtask drill --record` wrote this at commit {}. The upgrade is from {old}.",
+            "`cargo xtask drill --record --writes {}` wrote this at commit {}. \
+             The upgrade is from {old}.",
+            self.writes,
             commit.trim()
         );
         write(root().join(PAGE), &format!("{text}{HEADING}\n{source}\n\n{table}"))
