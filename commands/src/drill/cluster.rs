@@ -362,7 +362,13 @@ impl<'a> Cluster<'a> {
     }
 
     fn probe(&self, node: NodeId, path: &str) -> Result<(), RecordError> {
-        block_on(request(self.runbook.probes(&self.machine(node)), path, None)).map(drop)
+        match block_on(request(self.runbook.probes(&self.machine(node)), path, None)) {
+            // An upgrade of Bayou can begin with a release that has only `/health`.
+            Err(RecordError::Refused(why)) if why.starts_with("/readyz answers 404") => {
+                self.probe(node, "/health")
+            }
+            answer => answer.map(drop),
+        }
     }
 
     fn await_exit(&mut self, node: NodeId) -> Step {
