@@ -54,6 +54,31 @@ struct Totals {
     under_replicated: u64,
     damaged: u64,
     different: u64,
+    /// The highest replication of a chunk that lacks replicas.
+    #[serde(skip)]
+    needed_servers: usize,
+}
+
+impl Totals {
+    /// Returns the exit code and the advice, given the numbers of servers that are down and of
+    /// those that are not being drained.
+    fn judge(&self, down: usize, staying: usize) -> (u8, &'static str) {
+        match (self.missing, self.under_replicated + self.damaged, self.different) {
+            (0, 0, 0) => (0, "All are healthy."),
+            (0, 0, _) => (LIVENESS_VIOLATION, "Replicas may differ where a write has failed."),
+            (0, ..) if staying < self.needed_servers => {
+                (LIVENESS_VIOLATION, "The cluster has too few nodes: add some with --join.")
+            }
+            (0, ..) => (LIVENESS_VIOLATION, "The cluster copies them if it has servers with room."),
+            _ if down > 0 => (VIOLATION, "Start the servers that are down, or restore a backup."),
+            _ => (
+                VIOLATION,
+                "All servers are up. After --force-new-cluster, a former member may have these \
+                 chunks: copy its data directory, keep only chunks-* in it, and start it with \
+                 --join. Otherwise replace these files, or restore a backup.",
+            ),
+        }
+    }
 }
 
 struct Check<'a> {
@@ -97,17 +122,11 @@ impl Fsck {
     }
 
     fn conclude(&self, totals: &Totals, servers: &[Server]) -> Result<(), Failure> {
-        let Totals { files, chunks, bytes, missing, under_replicated, damaged, different } =
+        let Totals { files, chunks, bytes, missing, under_replicated, damaged, different, .. } =
             *totals;
-        let (code, verdict) = match (missing, under_replicated + damaged, different) {
-            (0, 0, 0) => (0, "All are healthy."),
-            (0, 0, _) => (LIVENESS_VIOLATION, "Replicas may differ where a write has failed."),
-            (0, ..) => (LIVENESS_VIOLATION, "The cluster copies them if it has servers with room."),
-            _ if servers.iter().all(|server| server.is_alive) => {
-                (VIOLATION, "All servers are up. Replace these files, or restore a backup.")
-            }
-            _ => (VIOLATION, "Start the servers that are down, or restore a backup."),
-        };
+        let down = servers.iter().filter(|it| !it.is_alive).count();
+        let staying = servers.iter().filter(|it| !it.is_draining).count();
+        let (code, verdict) = totals.judge(down, staying);
         let (files, chunks) = (count(files, "file"), count(chunks, "chunk"));
         let compared = if self.compare { format!(", {different} different") } else { "".into() };
         print_line(match self.json {
@@ -162,6 +181,7 @@ impl Check<'_> {
             self.report(path, &chunk, "missing", "no live server has it");
         } else if have < want.into() {
             self.totals.under_replicated += 1;
+            self.totals.needed_servers = self.totals.needed_servers.max(want.into());
             let text = format!("{have} of {want} replicas, on {}", names(&chunk.servers));
             self.report(path, &chunk, "under-replicated", &text);
         }
@@ -237,6 +257,14 @@ fn compare(mut replicas: Vec<(u64, impl Read)>, range: std::ops::Range<u64>) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lone_survivor_is_told_to_bring_nodes_back() {
+        let totals = Totals { under_replicated: 1, needed_servers: 3, ..Totals::default() };
+        assert!(totals.judge(0, 1).1.contains("too few nodes"));
+        assert!(totals.judge(0, 3).1.contains("copies them"));
+        assert!(Totals { missing: 1, ..totals }.judge(0, 1).1.contains("former member"));
+    }
 
     #[test]
     fn a_comparison_names_the_replicas_that_differ_or_end_early() {
