@@ -83,11 +83,7 @@ impl Client {
                 Ok(batch) if batch.is_empty() => return Ok(all),
                 Ok(batch) => all.extend(batch),
                 // The last entry was purged or restored meanwhile. Go on from the one before it.
-                Err(Error::Refused { message, .. })
-                    if message.contains("is not kept") && !all.is_empty() =>
-                {
-                    all.pop();
-                }
+                Err(error) if error.is_not_found() && !all.is_empty() => _ = all.pop(),
                 Err(error) => return Err(error),
             }
         }

@@ -38,6 +38,13 @@ struct Deletion {
 }
 
 impl Namespace {
+    /// Frees one deletion if it is still kept, and no other one at or below its path.
+    pub fn purge_deletion(&mut self, id: u64) {
+        if let Some(deletion) = self.deletion(&Caller::superuser(), id) {
+            self.expire(id, &deletion);
+        }
+    }
+
     pub(crate) fn delete(
         &mut self,
         at: &Resolved,
@@ -144,8 +151,7 @@ impl Namespace {
         let path = path::join(&path::split(path)?);
         let batch = self.batch(caller, &path, &[])?;
         for (id, deletion) in &batch {
-            self.forget(*id, deletion);
-            self.put(&Table::Garbage.key(deletion.top, ""), &());
+            self.expire(*id, deletion);
         }
         Ok(Reply::Boolean(batch.len() == BATCH))
     }
@@ -161,7 +167,9 @@ impl Namespace {
         let from = match after.map(|id| (id, self.deletion(caller, id))) {
             None => Vec::new(),
             Some((id, Some(last))) => path_key(&last.path, id + 1),
-            Some((id, None)) => refuse!(Io, "Deletion {id} is not kept. List from the start."),
+            Some((id, None)) => {
+                refuse!(FileNotFound, "Deletion {id} is not kept. List from the start.")
+            }
         };
         let batch = self.batch(caller, &path, &from)?.into_iter().map(|(id, deletion)| {
             let status = self.status("", self.inode(deletion.top), contents);
@@ -179,8 +187,7 @@ impl Namespace {
     pub(crate) fn sweep(&mut self, time: u64, contents: &mut impl Contents) {
         let expired = self.rows::<Deletion>(Table::Deletions).take_while(|it| it.1.expires <= time);
         for (id, deletion) in Vec::from_iter(expired.take(BATCH)) {
-            self.forget(id, &deletion);
-            self.put(&Table::Garbage.key(deletion.top, ""), &());
+            self.expire(id, &deletion);
         }
         let mut steps = BATCH;
         while steps > 0 {
@@ -241,6 +248,11 @@ impl Namespace {
         }
         let detached = self.detach(at.name(), inode, now);
         self.save(&detached);
+    }
+
+    fn expire(&mut self, id: u64, deletion: &Deletion) {
+        self.forget(id, deletion);
+        self.put(&Table::Garbage.key(deletion.top, ""), &());
     }
 
     fn forget(&mut self, id: u64, deletion: &Deletion) {

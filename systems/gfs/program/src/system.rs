@@ -18,7 +18,7 @@ use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
 use tokio::net::TcpStream;
 
-use crate::cluster::{FileSystem, GREETING, Process, allocate_buffers};
+use crate::cluster::{FORMAT_QUESTION, FileSystem, GREETING, Process, allocate_buffers};
 use crate::flags::{Gfs, Tuning};
 use crate::{chaos, cli, console, webhdfs};
 
@@ -134,6 +134,7 @@ impl Replication for Tuning {
 
     fn state(&self, node: Handle<Process>, _: &Member, config: &Config) -> FileSystem {
         let files = FileSystem::start(node, config);
+        tokio::spawn(files.clone().upgrade());
         tokio::spawn(files.clone().watch_room(self.settings(None).reserve));
         files
     }
@@ -143,10 +144,13 @@ impl Replication for Tuning {
     }
 
     fn is_routine(question: &[u8]) -> bool {
-        question.starts_with(GREETING)
+        question.starts_with(GREETING) || question == FORMAT_QUESTION
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
+        if question == FORMAT_QUESTION {
+            return gfs::metadata::FORMAT.to_string().into_bytes();
+        }
         answer_member_question::<Metadata, _>(question, config, node).await
     }
 }

@@ -147,3 +147,22 @@ fn a_stream_carries_the_trace_of_its_writer() {
         stream.write_all(answer.as_bytes()).unwrap();
     }
 }
+
+#[test]
+fn a_listing_of_deletions_continues_before_a_purged_cursor() {
+    let master = node(|line| {
+        let ids: &[u64] = match line.split_once("startafter=").map(|(_, rest)| &rest[..1]) {
+            None => &[1, 2],
+            Some("2") => return exception("FileNotFoundException"),
+            Some("1") => &[3],
+            Some(_) => &[],
+        };
+        let entries = Vec::from_iter(ids.iter().map(|id| {
+            serde_json::json!({"id": id, "path": "/f", "deletionTime": 0, "type": "FILE",
+                "length": 0})
+        }));
+        response(200, &serde_json::json!({ "Deleted": entries }).to_string())
+    });
+    let all = client(&[&master]).list_deleted("/").unwrap();
+    assert_eq!(Vec::from_iter(all.iter().map(|it| it.id)), [1, 3]);
+}

@@ -46,6 +46,10 @@ pub enum Command {
     Restarted(NodeId),
     /// Begins the use of watermarks, and notes the versions whose mutations may have none.
     UpgradeTo4,
+    /// Notes that all members understand `Purge`.
+    UpgradeTo5,
+    /// Frees exactly these deletions.
+    Purge(Vec<u64>),
 }
 
 /// A mutation that all replicas have.
@@ -73,6 +77,8 @@ pub enum Query {
     Draining,
     /// Reads a file by its number.
     Inodes(Box<inodes::Query>),
+    /// Asks whether the log has `UpgradeTo5`.
+    CanPurge,
 }
 
 /// The reply to a command or a query.
@@ -101,6 +107,8 @@ pub enum Applied {
     Failed(Failure),
     /// The reply about a file by its number.
     Inodes(Box<inodes::Reply>),
+    /// Whether all members understand `Purge`.
+    CanPurge(bool),
 }
 
 /// A chunk that can take a mutation.
@@ -127,7 +135,8 @@ impl Display for Command {
             Command::Open { file, .. } => write!(f, "open f{file}"),
             Command::Prepare { file, target, .. } => write!(f, "prepare f{file} {target}"),
             Command::Restarted(server) => write!(f, "restart of {server}"),
-            Command::Upgrade | Command::UpgradeTo4 => f.write_str("upgrade"),
+            Command::Upgrade | Command::UpgradeTo4 | Command::UpgradeTo5 => f.write_str("upgrade"),
+            Command::Purge(ids) => write!(f, "purge {} deletions", ids.len()),
             Command::Synced(chunk, _, None) => write!(f, "watermark of c{chunk}"),
             Command::Commit(Commit { chunk, end, .. })
             | Command::Synced(chunk, _, Some(Commit { end, .. })) => {
@@ -145,6 +154,7 @@ impl Display for Query {
         match self {
             Query::Names(query) => query.fmt(f),
             Query::Places { file, start, .. } => write!(f, "chunk of f{file} at {start}"),
+            Query::CanPurge => f.write_str("can purge"),
             Query::Draining => f.write_str("draining"),
             Query::Inodes(query) => write!(f, "{} f{}", query.read, query.file),
         }
@@ -162,6 +172,7 @@ impl Display for Applied {
             Applied::Prepared(slot) => write!(f, "c{} at {}", slot.chunk, slot.start),
             Applied::Places(places) => write!(f, "{} chunks", places.len()),
             Applied::Draining(servers) => write!(f, "{} draining", servers.len()),
+            Applied::CanPurge(can) => can.fmt(f),
             Applied::Failed(failure) => failure.fmt(f),
             Applied::Inodes(reply) => reply.fmt(f),
         }

@@ -22,7 +22,7 @@ pub use command::{Applied, Command, Commit, Query, Slot};
 pub(crate) use table::{Chunk, Table};
 
 /// The version of the commands in the log and of the parts in checkpoints.
-pub const FORMAT: u64 = 4;
+pub const FORMAT: u64 = 5;
 
 /// The number of chunks in the reply to one query.
 pub const PLACES_AT_ONCE: usize = 1024;
@@ -139,6 +139,14 @@ impl Machine for Metadata {
                 self.table.note_old_versions();
                 Ok(Applied::Done)
             }
+            Command::UpgradeTo5 => {
+                self.table.allow_purges();
+                Ok(Applied::Done)
+            }
+            Command::Purge(ids) => {
+                ids.into_iter().for_each(|id| self.names.purge_deletion(id));
+                Ok(Applied::Done)
+            }
             Command::Restarted(server) => {
                 self.table.count_restart(server);
                 Ok(Applied::Done)
@@ -198,6 +206,7 @@ impl Machine for Metadata {
                 let places = self.table.places(file, start).take_while(|it| it.start < end);
                 Applied::Places(places.take(PLACES_AT_ONCE).collect())
             }
+            Query::CanPurge => Applied::CanPurge(self.table.can_purge()),
             Query::Draining => Applied::Draining(self.table.draining().collect()),
             Query::Inodes(ref query) => {
                 Applied::Inodes(Box::new(self.names.read_inode(query, &self.table)))
@@ -243,6 +252,7 @@ impl Machine for Metadata {
         match command {
             Command::Names(command) => Namespace::weight(command),
             Command::Inodes(command) => command.weight(),
+            Command::Purge(ids) => COMMAND_WEIGHT + size_of_val(&ids[..]),
             _ => COMMAND_WEIGHT,
         }
     }

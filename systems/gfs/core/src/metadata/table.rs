@@ -7,6 +7,7 @@
 //! | `e`, a file, with the offset as the revision | [`Extent`] |
 //! | `n`, a chunkserver | the number of its restarts |
 //! | `o`, since format 4 | the last [`Version`] from before the upgrade |
+//! | `p`, since format 5, which purges single deletions | |
 //! | `r`, a shared chunk whose lease allows overwriting | |
 //! | `s`, a file | its [`Stream`] |
 //! | `u`, once the cluster uses watermarks | |
@@ -32,6 +33,7 @@ const DRAINING: u8 = b'd';
 const EXTENT: u8 = b'e';
 const RESTARTS: u8 = b'n';
 const OLD_VERSION: u8 = b'o';
+const PURGES: u8 = b'p';
 const REVOKED: u8 = b'r';
 const STREAM: u8 = b's';
 const UPGRADED: u8 = b'u';
@@ -281,6 +283,14 @@ impl Table {
 
     pub(super) fn upgrade(&mut self) {
         self.set(UPGRADED, 0, 0, Some(()));
+    }
+
+    pub(super) fn can_purge(&self) -> bool {
+        self.get::<()>(PURGES, 0).is_some()
+    }
+
+    pub(super) fn allow_purges(&mut self) {
+        self.set(PURGES, 0, 0, Some(()));
     }
 
     pub(super) fn note_old_versions(&mut self) {

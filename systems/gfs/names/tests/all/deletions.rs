@@ -85,3 +85,20 @@ fn many_deletions_are_listed_and_freed_in_batches() {
     example.sweep();
     assert_eq!(example.names.counts(), (1, 1));
 }
+
+#[test]
+fn the_purge_of_one_deletion_spares_later_ones_at_and_below_its_path() {
+    let mut example = Example::new();
+    for (text, path) in [("old", "/work"), ("thesis", "/work/f"), ("new", "/work")] {
+        example.put("ann", "/work/f", text);
+        example.ok("ann", path, DELETE);
+    }
+    let oldest = deleted(&example, ROOT, "/", None)[0].id;
+    example.names.purge_deletion(oldest);
+    example.sweep();
+    assert_eq!(example.texts.0.len(), 2);
+    let after_purged = example.read(ROOT, "/", Read::Deleted(Some(oldest)));
+    assert!(matches!(after_purged, Reply::Refused(it) if it.exception == Exception::FileNotFound));
+    example.ok("ann", "/work/f", UNDELETE);
+    assert_eq!(example.text("/work/f"), Some("thesis"));
+}

@@ -7,6 +7,7 @@ mod reader;
 mod removals;
 mod room;
 mod uncached;
+mod upgrade;
 mod writer;
 
 use std::collections::HashMap;
@@ -36,6 +37,7 @@ pub use links::GREETING;
 use links::Links;
 pub use reader::Reader;
 pub use uncached::allocate_buffers;
+pub use upgrade::FORMAT_QUESTION;
 pub use writer::Writer;
 
 /// The bytes of all writes in flight at one node. Four nodes then fill a chunkserver's buffer.

@@ -1,8 +1,7 @@
 //! Full disks: deleted files yield to live ones (§4.4.1), and the namespace stops growing.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use gfs::ServerStatus;
 use gfs::metadata::Command;
 use gfs_client::Room;
@@ -23,16 +22,12 @@ const MAX_MARGIN: u64 = 4 << 30;
 /// The listing has no size for a deleted tree, so one round purges at most this many.
 const TREES_PER_ROUND: u64 = 16;
 
-/// The purges in flight. They share their commits.
-const CONCURRENCY: usize = 64;
-
 /// The replicas of a chunkserver that the master checks for garbage in a second: two pages.
 const SWEPT_PER_SECOND: u64 = 2048;
 
 /// A deleted file or tree that is still kept. Older ones have lower IDs.
 struct Trash {
     id: u64,
-    path: String,
     /// Its length, unless it is a tree.
     bytes: Option<u64>,
 }
@@ -64,7 +59,7 @@ impl FileSystem {
     }
 
     /// Purges the oldest deletions if the cluster is short of room. The first node that is short
-    /// itself does that. It uses the command of operators, which earlier versions know too.
+    /// itself does that.
     async fn make_room(&self) -> Result<(), Failure> {
         let mut servers = self.servers().await?;
         servers.retain(|server| !server.is_draining);
@@ -72,22 +67,17 @@ impl FileSystem {
         let wanted = Room::of_cluster(servers.iter().map(room)).map_or(0, shortage);
         let first = servers.iter().find(|it| room(it).is_some_and(|room| shortage(room) > 0));
         let Some(first) = first else { return Ok(()) };
-        if wanted == 0 || first.node != self.me() {
+        if wanted == 0 || first.node != self.me() || !self.can_purge().await {
             return Ok(());
         }
-        let paths = choose(self.list_trash().await?, wanted);
-        if paths.is_empty() {
+        let ids = choose(self.list_trash().await?, wanted);
+        if ids.is_empty() {
             return Ok(());
         }
-        let count = paths.len();
+        let count = ids.len();
         tracing::warn!(event = "purge", "the disks are almost full: purging {count} deleted files");
-        let now = node::admin::millis(SystemTime::now());
-        let purge = |path: &String| {
-            let (caller, path) = (Caller::superuser(), path.clone());
-            self.change(gfs_names::Command { caller, now, path, change: Change::Purge })
-        };
-        for batch in paths.chunks(CONCURRENCY) {
-            try_join_all(batch.iter().map(purge)).await?;
+        for batch in ids.chunks(BATCH) {
+            self.command(Command::Purge(batch.to_vec())).await?;
         }
         // The next round must see the room that this one has made.
         sleep(Duration::from_secs(1 + first.chunks / SWEPT_PER_SECOND)).await;
@@ -106,7 +96,7 @@ impl FileSystem {
             let is_last = batch.len() < BATCH;
             all.extend(batch.into_iter().map(|it| {
                 let bytes = if it.status.children == 0 { Some(it.status.length) } else { None };
-                Trash { id: it.id, path: it.path, bytes }
+                Trash { id: it.id, bytes }
             }));
             if is_last || all.len() >= MAX_SEARCHED {
                 return Ok(all);
@@ -121,20 +111,20 @@ fn shortage(room: Room) -> u64 {
     if room.free < margin { 2 * margin - room.free } else { 0 }
 }
 
-/// Returns the paths of the oldest deletions that hold `wanted` bytes.
-fn choose(mut trash: Vec<Trash>, wanted: u64) -> Vec<String> {
-    // An empty one goes last: it frees no chunk, but takes later deletions below its path along.
+/// Returns the IDs of the oldest deletions that hold `wanted` bytes.
+fn choose(mut trash: Vec<Trash>, wanted: u64) -> Vec<u64> {
+    // An empty one goes last, because it frees no chunk.
     trash.sort_unstable_by_key(|it| (it.bytes == Some(0), it.id));
-    let mut paths = Vec::new();
+    let mut ids = Vec::new();
     let mut missing = wanted;
-    for Trash { path, bytes, .. } in trash {
+    for Trash { id, bytes } in trash {
         if missing == 0 {
             break;
         }
         missing = missing.saturating_sub(bytes.unwrap_or(wanted.div_ceil(TREES_PER_ROUND)));
-        paths.push(path);
+        ids.push(id);
     }
-    paths
+    ids
 }
 
 fn adds_names(command: &Command) -> bool {
@@ -161,23 +151,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_old_empty_directory_does_not_take_the_newest_deletion_along() {
-        let trash = [(1, "/work", 0), (2, "/junk", 120), (3, "/work/thesis", 9)];
-        let trash =
-            trash.map(|(id, path, bytes)| Trash { id, path: path.into(), bytes: Some(bytes) });
-        assert_eq!(choose(trash.into(), 100), ["/junk"]);
-    }
-
-    #[test]
     fn only_the_oldest_deletions_go_and_only_if_writes_need_their_room() {
         let purged = |free: &[Option<u64>]| {
             let room = Room::of_cluster(free.iter().map(|it| it.map(|it| Room::new(it, 800))));
-            let trash = [3, 1, 2].map(|id| Trash { id, path: id.to_string(), bytes: Some(60) });
-            choose(trash.into(), room.map_or(0, shortage)).concat()
+            let trash = [3, 1, 2].map(|id| Trash { id, bytes: Some(60) });
+            choose(trash.into(), room.map_or(0, shortage))
         };
-        assert_eq!(purged(&[Some(0), Some(100), Some(100)]), "");
-        assert_eq!(purged(&[Some(0), Some(99), Some(700)]), "12");
-        assert_eq!(purged(&[Some(0), None, None]), "");
-        assert_eq!(purged(&[Some(0)]), "123");
+        assert_eq!(purged(&[Some(0), Some(100), Some(100)]), [0u64; 0]);
+        assert_eq!(purged(&[Some(0), Some(99), Some(700)]), [1, 2]);
+        assert_eq!(purged(&[Some(0), None, None]), [0u64; 0]);
+        assert_eq!(purged(&[Some(0)]), [1, 2, 3]);
     }
 }

@@ -1,0 +1,34 @@
+//! Moves a cluster to format 5 once all members read it.
+
+use std::time::Duration;
+
+use commands::system::all_members_answer;
+use gfs::metadata::{Applied, Command, FORMAT, Query};
+use tokio::time::sleep;
+
+use super::FileSystem;
+
+/// The question for the newest format that a node reads. An older node answers with an error.
+pub const FORMAT_QUESTION: &[u8] = b"format?";
+
+/// The pause before a retry.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+impl FileSystem {
+    /// Returns once the cluster has format 5.
+    pub async fn upgrade(self) {
+        let is_new =
+            |answer: &[u8]| serde_json::from_slice(answer).is_ok_and(|it: u64| it >= FORMAT);
+        self.0.node.ready().await;
+        while !self.can_purge().await {
+            if all_members_answer(&self.0.node, &self.0.config, FORMAT_QUESTION, is_new).await {
+                _ = self.command(Command::UpgradeTo5).await; // The next round checks the result.
+            }
+            sleep(INTERVAL).await;
+        }
+    }
+
+    pub(super) async fn can_purge(&self) -> bool {
+        self.ask(Query::CanPurge).await == Ok(Applied::CanPurge(true))
+    }
+}
