@@ -149,7 +149,7 @@ pub enum Verdict {
 pub enum Removal {
     /// No chunk needs it.
     Safe,
-    /// It runs, so it must be drained first.
+    /// It runs or may return, so it must be drained first.
     NeedsDrain,
     /// It is being drained, and still has this many replicas.
     Draining(u64),

@@ -50,6 +50,12 @@ impl Master {
                 return Some(Removal::Loses(id));
             }
         }
-        Some(chunks.next().map_or(Removal::Safe, |(id, _)| Removal::SafeBefore(id)))
+        match chunks.next() {
+            Some((id, _)) => Some(Removal::SafeBefore(id)),
+            // It may return before its removal commits, and must get no new chunk then.
+            None if !cx.metadata.is_draining(node) => Some(Removal::NeedsDrain),
+            None if self.offers.values().any(|offer| offer.includes(node)) => None,
+            None => Some(Removal::Safe),
+        }
     }
 }

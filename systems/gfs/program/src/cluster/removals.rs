@@ -64,6 +64,7 @@ impl FileSystem {
                 Outcome::Checked(Removal::NeedsDrain) => {
                     self.drain(member, true).await.map_err(|failure| failure.to_string())?;
                     has_begun_drain = true;
+                    first = 0;
                 }
                 Outcome::Checked(Removal::Draining(left)) => {
                     obstacle = format!(
