@@ -40,6 +40,7 @@ mod mutant;
 pub mod node;
 mod readiness;
 mod settings;
+pub mod stream;
 pub mod task;
 
 pub use chunk::{ChunkId, Version, Watermark};

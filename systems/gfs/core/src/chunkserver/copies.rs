@@ -102,7 +102,8 @@ impl Chunkserver {
         result: &Result<Done, Fault>,
         cx: &mut Context<'_>,
     ) {
-        self.changing.remove(&chunk);
+        let expected = self.changing.remove(&chunk);
+        assert_eq!(expected, Some(version), "A replica takes one version at a time.");
         if result.is_ok() {
             self.replicas.insert(chunk, Replica { version, is_damaged: false });
             self.end_checks(chunk);

@@ -88,8 +88,9 @@ pub(crate) enum Stage {
 enum Work {
     List,
     Measure,
-    /// A new version, which this master has offered to these chunkservers.
-    Advance(Name, Origin, NodeId, Vec<NodeId>),
+    /// A new version, which this master has offered to these chunkservers. The second name is that
+    /// of the replica which the job opens or replaces.
+    Advance(Name, Origin, Name, NodeId, Vec<NodeId>),
     /// The mutations of a version, up to this count.
     Write(Name, u64),
     Fetch(Attempt, Fetch, Version),
@@ -211,8 +212,8 @@ impl Chunkserver {
                 self.is_measuring = false;
             }
             (Work::Measure, _) => (self.space.free, self.is_measuring) = (0, false),
-            (Work::Advance(name, origin, master, servers), result) => {
-                let result = self.finish_advance(name, origin, servers, result, cx);
+            (Work::Advance(name, origin, opened, master, servers), result) => {
+                let result = self.finish_advance(name, origin, opened, servers, result, cx);
                 let answer = Message::Master(ToMaster::Advanced(name.0, name.1, result));
                 cx.emit(Effect::Send(master, answer));
             }
@@ -294,28 +295,31 @@ impl Chunkserver {
         };
         self.end_copy(chunk, cx);
         self.end_lease(chunk, Refusal::Stale, cx);
+        // If an earlier job fails to rename the source, this one misses a file that is sound.
+        let opened = self.current((source, Version::NONE), cx).unwrap_or((source, Version::NONE));
         self.changing.insert(chunk, version);
-        self.run(job, Work::Advance((chunk, version), origin, master, servers), cx);
+        self.run(job, Work::Advance((chunk, version), origin, opened, master, servers), cx);
     }
 
     fn finish_advance(
         &mut self,
         (chunk, version): Name,
         origin: Origin,
+        opened: Name,
         servers: Vec<NodeId>,
         result: Result<Done, Fault>,
         cx: &mut Context<'_>,
     ) -> Result<(), Refusal> {
-        self.changing.remove(&chunk);
+        let expected = self.changing.remove(&chunk);
+        assert_eq!(expected, Some(version), "A replica takes one version at a time.");
         let Ok(Done::Length(length)) = result else {
-            let suspect = if let Origin::Parent(parent, _) = origin { parent } else { chunk };
-            let version = self.replicas.get(&suspect).map_or(Version::NONE, |it| it.version);
-            return Err(self.note_fault((suspect, version), result.err(), cx));
+            return Err(self.note_fault(opened, result.err(), cx));
         };
         let was_damaged = self.replicas.get(&chunk).is_some_and(|replica| replica.is_damaged);
         let is_damaged = was_damaged && matches!(origin, Origin::Own(_));
         self.replicas.insert(chunk, Replica { version, is_damaged });
-        self.sessions.insert(chunk, Session::new(version, servers, length, cx.now));
+        let old = self.sessions.insert(chunk, Session::new(version, servers, length, cx.now));
+        assert!(old.is_none(), "A lease ends before its replica takes another version.");
         Ok(())
     }
 

@@ -3,10 +3,12 @@
 //!
 //! A job first saves what a power cut in its middle would leave, and a moment later its result.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use files::{Image, MemoryFiles};
 
+use super::glitch::{Glitch, GlitchingFiles, JobKind};
+use crate::chunk::ChunkId;
 use crate::disk::{Done, Fault, Format, Job, JobId};
 use crate::mutant::Mutant;
 
@@ -19,7 +21,7 @@ const BLOCK: usize = 3;
 /// The new content of a file, or `None` if it is removed.
 pub type FileChange = (String, Option<Vec<u8>>);
 
-/// A disk that does one job at a time.
+/// A disk that does one job at a time. Only the jobs of one chunk keep their order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Disk {
     pub files: MemoryFiles,
@@ -32,6 +34,12 @@ pub struct Disk {
     pub is_torn: bool,
     /// Whether every job fails with an I/O error.
     pub is_failing: bool,
+    /// The glitches that wait for their jobs.
+    pub glitches: Vec<Glitch>,
+    /// The chunks whose jobs have had an I/O error. They may count as damaged.
+    pub suspects: BTreeSet<ChunkId>,
+    /// The files to which it will return.
+    pub earlier: Option<Image>,
 }
 
 impl Disk {
@@ -45,22 +53,24 @@ impl Disk {
             result: None,
             is_torn: false,
             is_failing: false,
+            glitches: Vec::new(),
+            suspects: BTreeSet::new(),
+            earlier: None,
         }
     }
 
     /// Runs the next job. Returns the changes that a power cut after `syncs` syncs would leave, or
     /// else those of the whole job.
     pub fn run(&mut self, syncs: u32, seed: u64, mutant: Option<Mutant>) -> Vec<FileChange> {
-        let Some((id, job)) = self.queue.pop_front() else { return Vec::new() };
+        let Some((id, job)) = self.take_job(seed) else { return Vec::new() };
         if self.is_failing {
             self.result = Some((id, Err(files::Error::Failed("I/O error".into()).into())));
             return Vec::new();
         }
-        let inner = if let Job::Checked { job, .. } = &job { &**job } else { &job };
-        let only_reads = matches!(inner, Job::Measure | Job::Read { .. });
+        let only_reads = job == Job::Measure || JobKind::of(&job) == Some(JobKind::Read);
         let format = Format { block: BLOCK, checksum: crc32c::crc32c_append, mutant };
         self.files.plan_power_cut(syncs, seed);
-        self.result = Some((id, job.run(&mut self.files, format)));
+        self.result = Some((id, self.execute(job, format)));
         match self.files.take_power_cut() {
             Some(image) => {
                 self.is_torn = true;
@@ -76,9 +86,27 @@ impl Disk {
         self.save(self.files.durable())
     }
 
-    /// Loses all files.
-    pub fn wipe(&mut self) {
-        self.files = MemoryFiles::new(SECTOR, &Image::new());
+    /// Replaces all files.
+    pub fn restore(&mut self, image: &Image) {
+        self.files = MemoryFiles::new(SECTOR, image);
+    }
+
+    fn take_job(&mut self, seed: u64) -> Option<(JobId, Job)> {
+        let (_, any) = &self.queue[(seed as usize).checked_rem(self.queue.len())?];
+        let first = self.queue.iter().position(|(_, job)| job.chunk() == any.chunk())?;
+        self.queue.remove(first)
+    }
+
+    fn execute(&mut self, job: Job, format: Format) -> Result<Done, Fault> {
+        let chunk = job.chunk();
+        let glitch = self.glitches.extract_if(.., |it| Some(it.job) == JobKind::of(&job)).next();
+        let mut files = GlitchingFiles { files: &mut self.files, glitch: glitch.into() };
+        let result = job.run(&mut files, format);
+        self.glitches.extend(files.glitch.get());
+        if matches!(result, Err(Fault::Io(_))) {
+            self.suspects.extend(chunk);
+        }
+        result
     }
 
     fn save(&mut self, image: Image) -> Vec<FileChange> {

@@ -1,29 +1,37 @@
-//! Turns the requests of simulated clients into calls of a node, as the port for WebHDFS does.
+//! Turns the requests of simulated clients into calls of a node, as its program does.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use gfs_names::inodes::{self, RequestId, Scope};
 use gfs_names::{Caller, FileId, Layout};
+use model::{Fingerprint, NodeId};
+use replica::{Member, MemberChange, Operation, ReplicatedCommand};
 
-use super::interface::{Action, Answer, Change, READ_LENGTH, Request, Response};
-use super::{CHUNK_SIZE, FIRST_FILES};
-use crate::metadata::{Applied, Command, Query};
+use super::interface::{Action, Answer, Change, READ_LENGTH, Request, Response, byte};
+use super::scripts::{path, script, temporary_path};
+use super::upload::Upload;
+use super::{CHUNK_SIZE, FIRST_FILES, member};
+use crate::chunk::ChunkId;
+use crate::message::Removal;
+use crate::metadata::{Applied, Command, Metadata, Query};
 use crate::node::Call;
-use crate::task::{Outcome, Read, StreamId, Target, Task};
+use crate::stream::{self, Stream, Window};
+use crate::task::{Failure, Outcome, Read, StreamId, Target, Task};
 
 /// The milliseconds after which others may end an idle stream.
-const IDLE: u64 = 500;
+const IDLE: u16 = 500;
 
 /// The requests without a response.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Gateway {
-    replication: u8,
+    pub replication: u8,
+    piece: usize,
     /// The step that waits for each call or task.
     waiting: BTreeMap<u64, (Request, Step)>,
     last: u64,
-    /// The number of pieces that each stream still waits for, by its request.
-    pieces: BTreeMap<u64, u8>,
+    /// The open streams, by their requests.
+    uploads: BTreeMap<u64, (FileId, Upload)>,
     /// The first files, once it has found them. So a client can begin while its node lags.
     files: BTreeMap<u64, FileId>,
     /// The calls for the node, each with its number.
@@ -31,165 +39,310 @@ pub struct Gateway {
     pub responses: Vec<Response>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Step {
-    Finding,
-    Creating,
+    Finding(u64),
+    Creating(u64),
+    /// The creation of the source of a concat.
+    CreatingSource,
+    /// A concat, whose source begins with this chunk, to the file with this name.
+    Concatenating(ChunkId, u64),
     Opening(FileId),
-    /// A piece of a stream that has begun at this offset.
-    Streaming(FileId, StreamId, u64),
+    /// A piece or a command of a stream.
+    Streaming,
     /// A write whose result the log must record.
-    WritingOnce(FileId, RequestId),
-    Closing(u64),
-    /// The result is the response.
-    Last,
+    WritingOnce(FileId),
+    /// The first half of a read, whose hint serves this second half.
+    ReadingAhead(Read),
+    /// The rest of a read, after these bytes.
+    Reading(Bytes),
+    /// The command with this index in a script.
+    Script(usize),
+    /// A check or a drain before the removal of a member.
+    Vacating(NodeId),
+    /// The last command or task. This is the answer if a command succeeds.
+    Last(Answer),
     /// Nobody waits for the result.
     Ignored,
 }
 
 impl Gateway {
-    pub fn new(replication: u8) -> Gateway {
-        Gateway { replication, ..Gateway::default() }
+    pub fn new(replication: u8, piece: usize) -> Gateway {
+        Gateway { replication, piece, ..Gateway::default() }
+    }
+
+    /// Returns a request that has no response yet.
+    pub fn unanswered(&self) -> Option<Request> {
+        self.waiting.values().next().map(|(request, _)| *request)
     }
 
     pub fn request(&mut self, request: Request) {
-        let names = |command| Call::command(Command::Names(command));
-        let call = match request.action {
-            Action::Change { file, .. } | Action::Read { file, .. } => {
-                return self.find(request, file);
+        match request.action {
+            Action::Change { change: Change::Concat, .. } => {
+                self.create(request, &temporary_path(request.id), Step::CreatingSource)
             }
-            Action::Snapshot { from, to } => {
-                names(gfs_names::Command::clone_to(&path(from), &path(to)))
+            Action::Change { file, .. }
+            | Action::Read { file, .. }
+            | Action::Resize { file, .. } => self.find(request, file),
+            Action::Drain { server, drains } => {
+                self.log(request, Step::Last(Answer::Done), Command::Drain(server, drains))
             }
-            Action::Delete { file } => names(gfs_names::Command::purge(&path(file))),
-            Action::Drain { server, drains } => Call::command(Command::Drain(server, drains)),
-            Action::Replicate { file, replicas } => {
-                let change = gfs_names::Change::SetReplication(replicas);
-                names(gfs_names::Command::new(&path(file), change))
+            Action::Add { server, is_learner } => {
+                let unstarted = Member { name: String::new(), is_learner, ..member(server) };
+                self.change_members(request, MemberChange::Add(unstarted));
             }
-            Action::Rot | Action::Fill | Action::Wipe | Action::Outage { .. } => return,
-        };
-        self.call(request, Step::Last, |_| call);
+            Action::Promote { server } => {
+                self.change_members(request, MemberChange::Promote(server))
+            }
+            Action::Remove { server } => self.check_removal(request, server, 0),
+            _ => self.run_script(request, 0),
+        }
     }
 
-    /// Continues with the reply of the master, or with `None` if that is lost.
-    pub fn applied(&mut self, number: u64, reply: Option<Applied>) {
+    /// Continues with the reply of the master, which has led to this state.
+    pub fn applied(&mut self, number: u64, reply: Applied, state: &Metadata) {
         let Some((request, step)) = self.waiting.remove(&number) else { return };
-        let (Action::Change { file: name, .. } | Action::Read { file: name, .. }) = request.action
-        else {
-            return self.respond(request, conclude(reply, Answer::Done));
-        };
         match (step, reply) {
             (Step::Ignored, _) => {}
-            (Step::Finding, Some(Applied::Names(gfs_names::Reply::Status(status), _))) => {
+            (Step::Finding(name), Applied::Names(gfs_names::Reply::Status(status), _)) => {
                 self.files.extend((name < FIRST_FILES).then_some((name, status.file)));
                 self.begin(request, status.file);
             }
-            (Step::Finding, _) if name < FIRST_FILES => {
-                let layout = Layout { replication: self.replication, chunk_size: CHUNK_SIZE };
-                let create = Command::Names(gfs_names::Command::create(&path(name), layout));
-                self.call(request, Step::Creating, |_| Call::command(create));
+            (Step::Finding(name), _) if name < FIRST_FILES => {
+                self.create(request, &path(name), Step::Creating(name))
             }
-            (Step::Creating, _) => self.find(request, name),
-            (Step::Opening(file), Some(Applied::Opened(stream, start))) => {
-                self.stream(request, file, stream, start);
+            (Step::Creating(name), _) => self.find(request, name),
+            (Step::CreatingSource, Applied::Names(gfs_names::Reply::Created(file), _)) => {
+                self.begin(request, file)
             }
-            (Step::Closing(start), reply) => {
-                self.respond(request, conclude(reply, Answer::Written(start)))
+            (Step::Opening(file), Applied::Opened(stream, start)) => {
+                self.open(request, file, stream, start);
+                self.upload(request, state);
             }
-            (_, reply) => self.respond(request, conclude(reply, Answer::Failed("no file".into()))),
+            (Step::Streaming, reply) => {
+                let (_, upload) = self.uploads.get_mut(&request.id).expect("The stream waits.");
+                let result = if let Applied::Failed(why) = reply { Err(why) } else { Ok(()) };
+                upload.stream.note_logged(result);
+                upload.is_logging = false;
+                self.upload(request, state);
+            }
+            (Step::Finding(_) | Step::Opening(_), reply) => {
+                self.respond(request, Answer::Refused(reply.to_string()))
+            }
+            (_, Applied::Failed(failure)) => self.fail(request, &failure),
+            (_, Applied::Names(gfs_names::Reply::Refused(why), _)) => {
+                self.respond(request, Answer::Refused(why.message))
+            }
+            (_, Applied::Inodes(reply)) if reply.result.is_err() => match request.action {
+                Action::Resize { .. } => self.respond(request, Answer::Refused(reply.to_string())),
+                _ => self.fail(request, &reply),
+            },
+            (Step::Concatenating(chunk, name), _) => match find_chunk(state, name, chunk) {
+                Some(offset) => self.respond(request, Answer::Written(offset)),
+                None => self.fail(request, &"the file has changed since"),
+            },
+            (Step::Script(index), _) => self.run_script(request, index + 1),
+            (Step::Vacating(server), _) => self.check_removal(request, server, 0),
+            (Step::Last(answer), _) => self.respond(request, answer),
+            (step, reply) => panic!("The reply `{reply}` does not fit {step:?}."),
         }
     }
 
     /// Continues with the result of a task.
-    pub fn finished(&mut self, ticket: u64, result: Result<Outcome, String>) {
-        let Some((request, step)) = self.waiting.remove(&ticket) else { return };
+    pub fn finished(&mut self, ticket: u64, result: Result<Outcome, Failure>, state: &Metadata) {
+        let (request, step) = self.waiting.remove(&ticket).expect("A task ends once.");
         match (step, result) {
-            (Step::Streaming(file, stream, start), result) => {
-                let Some(left) = self.pieces.remove(&request.id) else { return };
-                let Action::Change { length, .. } = request.action else { return };
-                let (length, closes) = (start + length, true);
-                let close = Command::Extend { file, stream, length, closes, time_of_day: 0 };
-                match result {
-                    Ok(_) if left > 1 => drop(self.pieces.insert(request.id, left - 1)),
-                    Ok(_) => self.call(request, Step::Closing(start), |_| Call::command(close)),
-                    Err(why) => self.abandon(request, file, stream, why),
-                }
+            (Step::Streaming, result) => {
+                let Some((_, upload)) = self.uploads.get_mut(&request.id) else { return };
+                let piece = upload.pieces.iter_mut().find(|(it, _)| *it == ticket);
+                piece.expect("The piece is in flight.").1 = Some(result.map(drop));
+                self.upload(request, state);
             }
-            (Step::WritingOnce(file, id), Ok(Outcome::Written(offset))) => {
-                let upgrade = gfs_names::Command::new("/", gfs_names::Change::Upgrade);
-                self.call(request, Step::Ignored, |_| Call::command(Command::Names(upgrade)));
-                let wrote = Command::Inodes(Box::new(inodes::Command {
-                    scope: Scope { caller: Caller::superuser(), top: "/".into(), volume: 0 },
-                    file,
-                    id,
-                    now: 0,
-                    layout: Layout { replication: self.replication, chunk_size: CHUNK_SIZE },
-                    change: inodes::Change::Wrote,
-                }));
-                self.call(request, Step::Closing(offset), |_| Call::command(wrote));
+            (_, Err(failure)) => self.fail(request, &failure),
+            (Step::WritingOnce(file), Ok(Outcome::Written(offset))) => {
+                self.change_inode(request, file, inodes::Change::Wrote, Answer::Written(offset))
             }
             (_, Ok(Outcome::Written(offset))) => self.respond(request, Answer::Written(offset)),
+            (Step::ReadingAhead(rest), Ok(Outcome::Read(bytes, hint)))
+                if bytes.len() == rest.length as usize =>
+            {
+                self.start(request, Step::Reading(bytes), Task::Read(Read { hint, ..rest }));
+            }
+            (Step::Reading(first), Ok(Outcome::Read(rest, _))) => {
+                self.respond(request, Answer::Read([first, rest].concat()))
+            }
             (_, Ok(Outcome::Read(bytes, _))) => self.respond(request, Answer::Read(bytes.into())),
-            (_, result) => self.respond(request, Answer::Failed(result.err().unwrap_or_default())),
+            (Step::Vacating(server), Ok(Outcome::Checked(removal))) => match removal {
+                Removal::Safe => self.change_members(request, MemberChange::Remove(server)),
+                Removal::SafeBefore(next) => self.check_removal(request, server, next),
+                Removal::NeedsDrain => {
+                    self.log(request, Step::Vacating(server), Command::Drain(server, true))
+                }
+                Removal::Draining(_) | Removal::Loses(_) => {
+                    self.respond(request, Answer::Refused(format!("{removal:?}")))
+                }
+            },
+            (step, Ok(outcome)) => panic!("{outcome:?} does not fit {step:?}."),
         }
     }
 
-    fn find(&mut self, request: Request, file: u64) {
-        if let Some(file) = self.files.get(&file) {
-            return self.begin(request, *file);
+    fn find(&mut self, request: Request, name: u64) {
+        match self.files.get(&name) {
+            Some(file) => self.begin(request, *file),
+            None => {
+                self.call(request, Step::Finding(name), Call::query(Query::Names(status(name))))
+            }
         }
-        let (caller, read) = (Caller::superuser(), gfs_names::Read::Status);
-        let query = Query::Names(gfs_names::Query { caller, path: path(file), read });
-        self.call(request, Step::Finding, |_| Call::query(query));
     }
 
     fn begin(&mut self, request: Request, file: FileId) {
-        let task = match request.action {
+        let last = Step::Last(Answer::Done);
+        match request.action {
             Action::Read { offset, only, .. } => {
-                Task::Read(Read { file, offset, length: READ_LENGTH as u32, only, hint: None })
+                let read =
+                    |offset, length| Read { file, offset, length: length as u32, only, hint: None };
+                // Reads at odd offsets take two steps, as long ones of real clients do.
+                let half = READ_LENGTH / 2;
+                let (step, length) = match offset % 2 {
+                    0 => (last, READ_LENGTH),
+                    _ => (Step::ReadingAhead(read(offset + half, half)), half),
+                };
+                self.start(request, step, Task::Read(read(offset, length)));
+            }
+            Action::Resize { length, .. } => {
+                let settings = inodes::Settings { length: Some(length), ..Default::default() };
+                self.change_inode(request, file, inodes::Change::Set(settings, None), Answer::Done);
             }
             Action::Change { change: Change::Write(offset), letter, length, .. } => {
-                Task::Mutate(file, Target::At(offset), bytes(letter, length))
+                let task = Task::Mutate(file, Target::At(offset), bytes(letter, length));
+                self.start(request, last, task);
             }
             Action::Change { change: Change::WriteOnce(offset), letter, length, .. } => {
-                let id = RequestId { number: letter.into(), ..RequestId::default() };
-                let task = Task::WriteOnce(id, file, offset, bytes(letter, length));
-                return self.call(request, Step::WritingOnce(file, id), |it| Call::Start(it, task));
+                let task = Task::WriteOnce(identify(request), file, offset, bytes(letter, length));
+                self.start(request, Step::WritingOnce(file), task);
             }
             Action::Change { change: Change::Append, letter, length, .. } => {
-                Task::Mutate(file, Target::Record, bytes(letter, length))
+                self.start(request, last, Task::Mutate(file, Target::Record, bytes(letter, length)))
             }
-            _ => {
-                let open = Call::command(Command::Open { file, idle: IDLE });
-                return self.call(request, Step::Opening(file), |_| open);
+            Action::Change { change: Change::Upload { idle, .. }, .. } => {
+                self.log(request, Step::Opening(file), Command::Open { file, idle: idle.into() })
             }
-        };
-        self.call(request, Step::Last, |ticket| Call::Start(ticket, task));
+            _ => self.log(request, Step::Opening(file), Command::Open { file, idle: IDLE.into() }),
+        }
     }
 
-    fn stream(&mut self, request: Request, file: FileId, stream: StreamId, start: u64) {
+    fn open(&mut self, request: Request, file: FileId, id: StreamId, start: u64) {
         let Action::Change { change, letter, length, .. } = request.action else { return };
-        for (offset, length) in [(0, length / 2), (length / 2, length - length / 2)] {
-            let task =
-                Task::Mutate(file, Target::Stream(stream, start + offset), bytes(letter, length));
-            self.call(request, Step::Streaming(file, stream, start), |it| Call::Start(it, task));
+        let window = match change {
+            Change::Stream => Window { piece: length.div_ceil(2).max(1) as usize, pieces: 2 },
+            Change::Upload { window, .. } => {
+                Window { piece: self.piece, pieces: window.max(1).into() }
+            }
+            _ => Window { piece: self.piece, pieces: usize::MAX },
+        };
+        let upload = Upload {
+            stream: Stream::new(file, id, start, window),
+            start,
+            rest: bytes(letter, length),
+            reports: matches!(change, Change::Upload { .. }),
+            leaves: change == Change::AbandonedStream,
+            pieces: VecDeque::new(),
+            is_logging: false,
+        };
+        self.uploads.insert(request.id, (file, upload));
+    }
+
+    /// Carries out the steps of a stream until it waits or ends.
+    fn upload(&mut self, request: Request, state: &Metadata) {
+        let Some((file, mut upload)) = self.uploads.remove(&request.id) else { return };
+        while !upload.is_logging {
+            match upload.step() {
+                Ok(stream::Step::Send(file, target, piece)) => {
+                    self.start(request, Step::Streaming, Task::Mutate(file, target, piece));
+                    upload.pieces.push_back((self.last, None));
+                }
+                Ok(stream::Step::Log(command)) => {
+                    self.log(request, Step::Streaming, command);
+                    upload.is_logging = true;
+                }
+                Ok(stream::Step::AwaitPiece) => break,
+                Ok(stream::Step::Idle) => {
+                    return self.end_upload(request, file, upload.start, state);
+                }
+                Err(failure) => {
+                    self.log(request, Step::Ignored, upload.stream.abandon());
+                    return self.fail(request, &failure);
+                }
+            }
         }
-        match change {
-            Change::Stream => drop(self.pieces.insert(request.id, 2)),
-            _ => self.abandon(request, file, stream, "the client has left".into()),
+        self.uploads.insert(request.id, (file, upload));
+    }
+
+    fn end_upload(&mut self, request: Request, file: FileId, start: u64, state: &Metadata) {
+        let Action::Change { file: name, change: Change::Concat, .. } = request.action else {
+            return self.respond(request, Answer::Written(start));
+        };
+        let first = state.table.places(file, 0).next().map_or(0, |place| place.chunk);
+        let concat = gfs_names::Change::Concat(vec![temporary_path(request.id)]);
+        let command = Command::Names(gfs_names::Command::new(&path(name), concat));
+        self.log(request, Step::Concatenating(first, name), command);
+    }
+
+    fn run_script(&mut self, request: Request, index: usize) {
+        match script(request).into_iter().nth(index) {
+            Some(command) => self.log(request, Step::Script(index), Command::Names(command)),
+            None => self.respond(request, Answer::Done),
         }
     }
 
-    fn abandon(&mut self, request: Request, file: FileId, stream: StreamId, why: String) {
-        self.call(request, Step::Ignored, |_| Call::command(Command::Abandon { file, stream }));
-        self.respond(request, Answer::Failed(why));
+    fn create(&mut self, request: Request, path: &str, step: Step) {
+        self.log(request, step, Command::Names(gfs_names::Command::create(path, self.layout())));
     }
 
-    fn call(&mut self, request: Request, step: Step, call: impl FnOnce(u64) -> Call) {
+    fn change_inode(
+        &mut self,
+        request: Request,
+        file: FileId,
+        change: inodes::Change,
+        success: Answer,
+    ) {
+        let upgrade = gfs_names::Command::new("/", gfs_names::Change::Upgrade);
+        self.log(request, Step::Ignored, Command::Names(upgrade));
+        let scope = Scope { caller: Caller::superuser(), top: "/".into(), volume: 0 };
+        let id = identify(request);
+        let command = inodes::Command { scope, file, id, now: 0, layout: self.layout(), change };
+        self.log(request, Step::Last(success), Command::Inodes(Box::new(command)));
+    }
+
+    fn check_removal(&mut self, request: Request, server: NodeId, first: ChunkId) {
+        self.start(request, Step::Vacating(server), Task::CheckRemoval(server, first));
+    }
+
+    fn change_members(&mut self, request: Request, change: MemberChange) {
+        let call = Call::Master(Operation::Update(ReplicatedCommand::Member(change)));
+        self.call(request, Step::Last(Answer::Done), call);
+    }
+
+    fn layout(&self) -> Layout {
+        Layout { replication: self.replication, chunk_size: CHUNK_SIZE }
+    }
+
+    fn log(&mut self, request: Request, step: Step, command: Command) {
+        self.call(request, step, Call::command(command));
+    }
+
+    fn start(&mut self, request: Request, step: Step, task: Task) {
+        self.call(request, step, Call::Start(self.last + 1, task));
+    }
+
+    fn call(&mut self, request: Request, step: Step, call: Call) {
         self.last += 1;
         self.waiting.insert(self.last, (request, step));
-        self.calls.push((self.last, call(self.last)));
+        self.calls.push((self.last, call));
+    }
+
+    fn fail(&mut self, request: Request, why: &impl ToString) {
+        self.respond(request, Answer::Failed(why.to_string()));
     }
 
     fn respond(&mut self, request: Request, answer: Answer) {
@@ -197,20 +350,31 @@ impl Gateway {
     }
 }
 
-/// Returns the answer to a command that has succeeded, or why it has not.
-fn conclude(reply: Option<Applied>, success: Answer) -> Answer {
-    match reply {
-        None => Answer::Failed("the result is unknown".into()),
-        Some(Applied::Failed(failure)) => Answer::Failed(failure.to_string()),
-        Some(Applied::Names(reply, _)) if reply.is_refusal() => Answer::Failed(reply.to_string()),
-        Some(_) => success,
+/// Returns the ID under which the log records a result. Equal writes share one.
+fn identify(request: Request) -> RequestId {
+    let digest = match request.action {
+        Action::Change { .. } => Fingerprint::of(&request.action),
+        _ => request.id,
+    };
+    RequestId { digest, ..RequestId::default() }
+}
+
+/// Returns the offset of a chunk in a file. The reply to a concat has none.
+fn find_chunk(state: &Metadata, name: u64, chunk: ChunkId) -> Option<u64> {
+    let gfs_names::Reply::Status(status) = state.names().query(&status(name), &state.table) else {
+        return None;
+    };
+    state.table.places(status.file, 0).find(|place| place.chunk == chunk).map(|place| place.start)
+}
+
+fn status(name: u64) -> gfs_names::Query {
+    gfs_names::Query {
+        caller: Caller::superuser(),
+        path: path(name),
+        read: gfs_names::Read::Status,
     }
 }
 
-fn path(file: u64) -> String {
-    format!("/{file}")
-}
-
 fn bytes(letter: u8, length: u64) -> Bytes {
-    vec![letter; length as usize].into()
+    (0..length).map(|index| byte(letter, index)).collect()
 }

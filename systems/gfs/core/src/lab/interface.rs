@@ -5,6 +5,8 @@ use std::fmt::{self, Display};
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::glitch::Glitch;
+
 /// The number of bytes that a read asks for: a chunk and a half.
 pub const READ_LENGTH: u64 = 48;
 
@@ -24,7 +26,7 @@ pub struct Request {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[allow(missing_docs)]
 pub enum Action {
-    /// Puts one letter into a file, `length` times.
+    /// Puts one letter into a file, `length` times. A digit counts up instead.
     Change {
         file: u64,
         change: Change,
@@ -63,6 +65,57 @@ pub enum Action {
         file: u64,
         replicas: u8,
     },
+    /// Copies a file out of a read-only snapshot of its directory.
+    Restore {
+        from: u64,
+        to: u64,
+    },
+    /// Deletes a file, and then purges its deletion.
+    Discard {
+        file: u64,
+    },
+    /// Takes a file away from its name, and brings it back.
+    Move {
+        file: u64,
+        through: Detour,
+    },
+    Truncate {
+        file: u64,
+        length: u64,
+    },
+    /// Cuts a file or adds zeros, as NFS does.
+    Resize {
+        file: u64,
+        length: u64,
+    },
+    Add {
+        server: NodeId,
+        is_learner: bool,
+    },
+    Promote {
+        server: NodeId,
+    },
+    /// Drains a member, and removes it if no chunk needs it.
+    Remove {
+        server: NodeId,
+    },
+    /// After this many milliseconds, the replicas return to their present state.
+    Rollback {
+        millis: u16,
+    },
+    Glitch(Glitch),
+}
+
+model::named! {
+    /// The place of a file while it is away from its name.
+    pub enum Detour {
+        /// Another name.
+        Rename,
+        /// The deleted files.
+        Trash,
+        /// A hard link.
+        Link,
+    }
 }
 
 /// The way in which bytes get into a file.
@@ -76,8 +129,17 @@ pub enum Change {
     Stream,
     /// A stream whose client leaves while its pieces are in flight.
     AbandonedStream,
-    /// A write of NFS at this offset. Writes of the same letter are retries of one request.
+    /// A write of NFS at this offset. Equal writes are retries of one request.
     WriteOnce(u64),
+    /// A stream that reports its progress.
+    Upload {
+        /// The number of pieces in flight.
+        window: u8,
+        /// The milliseconds of silence after which others may end it.
+        idle: u16,
+    },
+    /// A stream into a new file, which is then concatenated.
+    Concat,
 }
 
 /// The response to a request.
@@ -100,6 +162,15 @@ pub enum Answer {
     Done,
     /// It has failed, but may have taken effect in part.
     Failed(String),
+    /// It has changed no byte of its file.
+    Refused(String),
+    /// The node has not joined yet, or was removed.
+    Absent,
+}
+
+/// Returns the byte at an index of a change. Digits count up, so that misplaced bytes show.
+pub fn byte(letter: u8, index: u64) -> u8 {
+    if letter.is_ascii_digit() { b'0' + (letter - b'0' + (index % 10) as u8) % 10 } else { letter }
 }
 
 /// Returns bytes as text, with a dot for each zero.
@@ -113,13 +184,17 @@ impl Display for Request {
         match self.action {
             Action::Change { file, change, letter, length } => {
                 let bytes = if length <= MAX_SHOWN {
-                    show(&vec![letter; length as usize])
+                    show(&Vec::from_iter((0..length).map(|index| byte(letter, index))))
                 } else {
                     format!("more than {MAX_SHOWN} bytes")
                 };
                 match change {
                     Change::Write(offset) => write!(f, "write {bytes} to /{file} at {offset}"),
                     Change::WriteOnce(at) => write!(f, "write {bytes} once to /{file} at {at}"),
+                    Change::Upload { window, idle } => {
+                        write!(f, "upload {bytes} to /{file} window={window} idle={idle}")
+                    }
+                    Change::Concat => write!(f, "concat {bytes} to /{file}"),
                     Change::Append => write!(f, "append {bytes} to /{file}"),
                     Change::Stream => write!(f, "stream {bytes} to /{file}"),
                     Change::AbandonedStream => write!(f, "stream {bytes} to /{file} and leave"),
@@ -133,6 +208,20 @@ impl Display for Request {
             Action::Delete { file } => write!(f, "delete /{file}"),
             Action::Drain { server, drains: true } => write!(f, "drain {server}"),
             Action::Drain { server, drains: false } => write!(f, "keep {server}"),
+            Action::Restore { from, to } => write!(f, "restore /{from} as /{to}"),
+            Action::Discard { file } => write!(f, "discard /{file}"),
+            Action::Move { file, through } => write!(f, "move /{file} through {through}"),
+            Action::Truncate { file, length } => write!(f, "truncate /{file} to {length}"),
+            Action::Resize { file, length } => write!(f, "resize /{file} to {length}"),
+            Action::Add { server, is_learner: true } => write!(f, "add {server} as a learner"),
+            Action::Add { server, is_learner: false } => write!(f, "add {server}"),
+            Action::Promote { server } => write!(f, "promote {server}"),
+            Action::Remove { server } => write!(f, "remove {server}"),
+            Action::Rollback { millis } => write!(f, "the disk will lose the next {millis} ms"),
+            Action::Glitch(Glitch { job, after, is_full }) => {
+                let fault = if is_full { "lacks room" } else { "fails" };
+                write!(f, "{job} {fault} after {after} operations")
+            }
             Action::Rot => f.write_str("a bit flips"),
             Action::Fill => f.write_str("the disk fills up"),
             Action::Wipe => f.write_str("the replicas are lost"),
@@ -147,6 +236,8 @@ impl Display for Response {
         match &self.answer {
             Answer::Written(offset) => write!(f, "#{} written at {offset}", self.id),
             Answer::Read(bytes) => write!(f, "#{} \"{}\"", self.id, show(bytes)),
+            Answer::Refused(why) => write!(f, "#{} refused: {why}", self.id),
+            Answer::Absent => write!(f, "#{} no member", self.id),
             Answer::Done => write!(f, "#{} done", self.id),
             Answer::Failed(why) => write!(f, "#{} failed: {why}", self.id),
         }

@@ -1,16 +1,22 @@
 //! GFS in the lab: the served node on a simulated disk, with clients that write, append, stream,
-//! take snapshots and read single replicas.
+//! truncate, concatenate, take snapshots and read single replicas.
 //!
-//! A chunk has 32 bytes and a block 3. The disk of the last node also rots, fills up, fails for a
-//! while and loses its files, and an operator drains that node.
+//! A chunk has 32 bytes and a block 3. Any disk fills up or fails in the middle of a job. That of
+//! the last founder, the *victim*, also rots, loses its files and returns to earlier states. An
+//! operator adds a node, drains nodes and removes the victim.
 
+mod actions;
 mod checks;
+mod clients;
 mod disk;
 mod gateway;
+mod glitch;
 mod interface;
 mod lease;
 mod regions;
+mod scripts;
 mod server;
+mod upload;
 
 use std::time::Duration;
 
@@ -18,13 +24,17 @@ use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{NodeId, NodeSet, Random};
 use protocols_order::raft::{self, Leases, Raft};
 use replica::{KEPT_WEIGHT, Limits, Machine, Member, Membership, Replica, Replicated, Setup};
+use served::Peer;
 use simulator::timed::SECONDS;
-use simulator::{OpenLoop, Probes, Scale, SystemModel};
+use simulator::{Scale, SystemModel};
 
 use crate::node::Ordered;
 use crate::{Metadata, Node, Settings};
-pub use interface::{Action, Answer, Change, Request, Response};
+use gateway::Gateway;
+pub use glitch::{Glitch, JobKind};
+pub use interface::{Action, Answer, Change, Detour, Request, Response};
 pub use regions::Regions;
+use server::Phase;
 pub use server::Server;
 
 type Engine = Raft<Ordered>;
@@ -34,9 +44,6 @@ const CHUNK_SIZE: u64 = 32;
 
 /// The number of files that exist from the start. Snapshots get the later numbers.
 const FIRST_FILES: u64 = 2;
-
-/// The number of requests after which snapshots get the next name.
-const REQUESTS_PER_SNAPSHOT: u64 = 20;
 
 /// Returns the exhibits of GFS.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -56,6 +63,15 @@ fn engine(seat: NodeId, founders: NodeSet) -> Engine {
     })
 }
 
+fn member(node: NodeId) -> Member {
+    Member {
+        name: node.to_string(),
+        peers: vec![format!("http://{node}:9871")],
+        clients: vec![format!("{node}:9870")],
+        is_learner: false,
+    }
+}
+
 /// The family of file systems with relaxed consistency.
 pub struct FileSystems;
 
@@ -64,7 +80,7 @@ impl Family<Server> for FileSystems {
 
     type Parameters = ();
     type Monitor = Regions;
-    type Workload = OpenLoop;
+    type Workload = clients::Sessions;
 
     fn monitor(_: &Lab<Server>) -> Regions {
         Regions::default()
@@ -82,36 +98,7 @@ impl Family<Server> for FileSystems {
     }
 
     fn request(lab: &Lab<Server>, node: NodeId, id: u64, random: &mut Random) -> Option<Request> {
-        let is_probe = id >= Probes::FIRST;
-        let snapshot = FIRST_FILES + id / REQUESTS_PER_SNAPSHOT;
-        let file = match random.chance(1, 4) && !is_probe {
-            true => snapshot - random.below(2),
-            false => random.below(FIRST_FILES),
-        };
-        let (letter, victim) = (b'a' + (id % 26) as u8, NodeId(lab.nodes as u16 - 1));
-        let change = |change, length| Action::Change { file, change, letter, length };
-        let (short, long) = (1 + random.below(CHUNK_SIZE / 4), 1 + random.below(CHUNK_SIZE + 8));
-        // The first file is mostly overwritten, and the second mostly grows.
-        let reach = if file == 1 { 5 * CHUNK_SIZE } else { CHUNK_SIZE + 8 };
-        let action = match random.below(if is_probe { 32 } else { 40 }) {
-            0..6 if file != 1 => change(Change::Write(random.below(reach)), long.div_ceil(2)),
-            6..8 => change(Change::Write(random.below(CHUNK_SIZE / 2)), short),
-            0..12 => change(Change::Append, short),
-            12 => change(Change::Stream, long),
-            13..24 => {
-                Action::Read { file, offset: random.below(reach - CHUNK_SIZE), only: Some(node) }
-            }
-            24..32 => Action::Read { file, offset: random.below(reach - CHUNK_SIZE), only: None },
-            32 => change(Change::AbandonedStream, long),
-            33..36 => Action::Snapshot { from: random.below(FIRST_FILES), to: snapshot },
-            36 if snapshot > FIRST_FILES + 1 => Action::Delete { file: snapshot - 2 },
-            37 => Action::Drain { server: victim, drains: random.chance(1, 2) },
-            _ if node != victim || lab.nodes == 1 => Action::Read { file, offset: 0, only: None },
-            _ => [Action::Fill, Action::Wipe, Action::Outage { millis: 10 * long as u16 }]
-                .get(random.below(7) as usize)
-                .map_or(Action::Rot, |it| *it),
-        };
-        Some(Request { id, action })
+        Some(Request { id, action: actions::draw(&lab.own, lab.nodes, node, id, random) })
     }
 }
 
@@ -123,10 +110,36 @@ parameters! {
         /// The number of racks. Node i is in rack i modulo this.
         racks: u16 = 2 => [1, 3],
         /// The number of replicas in one report of a chunkserver.
-        page: usize = 16 => [4, 1024],
+        page: usize = 16 => [2, 4, 1024],
         /// The weight of the applied commands that a node keeps for others. It is low, so that a
         /// node that lags often needs a whole state.
         kept_weight: usize = 2_000 => [1, KEPT_WEIGHT],
+        /// The bytes in a piece of a stream or a copy. Eight pieces fill a batch of writes.
+        piece: usize = 20 => [2, 3, 8],
+        /// The number of whole chunks that a chunkserver holds for primaries.
+        buffer: usize = 1024 => [2, 8],
+        /// The ticks without mutations after which a lease ends.
+        lease: u16 = 30 => [3],
+        /// The ticks of silence after which the replicas of a chunkserver are copied.
+        repair_delay: u16 = 16 => [0],
+        /// The ticks after which a read or a write fails.
+        patience: u16 = 100 => [8, 20],
+        /// Whether the last of four or more nodes is no founder, and joins later.
+        joins: bool = true => [false],
+        /// Whether the operator removes the last founder. Otherwise it only drains it for a while.
+        removes: bool = true => [false],
+        /// Whether the disk of that founder loses data. Otherwise files may have one replica.
+        rots: bool = true => [false],
+    }
+}
+
+impl Tuning {
+    fn founders(&self, nodes: usize) -> usize {
+        if self.joins && nodes >= 4 { nodes - 1 } else { nodes }
+    }
+
+    fn victim(&self, nodes: usize) -> Option<NodeId> {
+        (nodes > 1).then(|| NodeId(self.founders(nodes) as u16 - 1))
     }
 }
 
@@ -144,6 +157,8 @@ impl Exhibit for Server {
     };
     /// A node has too many states. `synod check gfs-lease` explores its versions and leases.
     const EXPLORED: bool = false;
+    const AIMS_FAULTS: bool = true;
+    const STEP_SAMPLING: u32 = 16;
     const PINNED: Pinned = Pinned {
         // Tests of late messages and of disks catch the mutants that random runs rarely do.
         runs: &[
@@ -157,7 +172,7 @@ impl Exhibit for Server {
             ("trusts-old-places", 0),
             ("no-journal", 0),
             ("no-sync", 20),
-            ("no-checksums", 350),
+            ("no-checksums", 0),
             ("keeps-orphans", 20),
             ("ignores-lengths", 0),
             ("trusts-restarts", 0),
@@ -167,51 +182,57 @@ impl Exhibit for Server {
             ("late-writes", 0),
         ],
         sizes: &[1, 3, 4],
-        sound: 12,
+        sound: 6,
         marks_from: 4,
         ..Pinned::USUAL
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning { replication, racks, page, kept_weight } = lab.own;
-        let founder = |node: NodeId| Member {
-            name: node.to_string(),
-            peers: vec![format!("http://{node}:9871")],
-            clients: vec![format!("{node}:9870")],
-            is_learner: false,
+        let Tuning { replication, racks, page, kept_weight, piece, .. } = lab.own;
+        let all = NodeSet::first(lab.own.founders(lab.nodes));
+        let (founders, setup, phase) = if all.contains(node) {
+            (all, Setup::founder(node, all.iter().map(member).collect()), Phase::Running)
+        } else {
+            let peers = all.iter().map(|it| Peer { member: it, urls: member(it).peers }).collect();
+            (NodeSet::EMPTY, Setup::joiner(node, member(node), peers), Phase::Waiting)
         };
-        let (founders, limits) =
-            (NodeSet::first(lab.nodes), Limits { kept_weight, ..Limits::default() });
+        let limits = Limits { kept_weight, ..Limits::default() };
         let order = engine(node, founders);
         let replica = Replica::with_limits(node, founders, order, Replicated::default(), limits);
-        let setup = Setup::founder(node, founders.iter().map(founder).collect());
         let settings = Settings {
             rack: format!("r{}", node.0 % racks),
             tick: Duration::from_millis(50),
             retry: 2,
             suspicion: 6,
-            repair_delay: 16,
+            repair_delay: lab.own.repair_delay.into(),
             step: 12,
-            lease: 30,
-            patience: 100,
+            lease: lab.own.lease.into(),
+            patience: lab.own.patience.into(),
             scrub_pause: 4,
-            piece: 20,
+            piece,
+            buffer: lab.own.buffer.saturating_mul(CHUNK_SIZE as usize),
             page,
             ..Settings::default()
         };
-        let can_rot = lab.nodes > 1 && node.index() == lab.nodes - 1;
-        Server::new(
-            Node::new(Membership::new(setup, replica), settings, lab.mutant),
-            replication,
-            can_rot,
-        )
+        let can_rot = lab.own.rots && lab.own.victim(lab.nodes) == Some(node);
+        let node = Node::new(Membership::new(setup, replica), settings, lab.mutant);
+        Server::new(node, Gateway::new(replication, piece), phase, can_rot)
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
-        let Tuning { replication, racks, page, kept_weight } = lab.own;
-        let counts = [("racks", racks.into()), ("page", page), ("kept_weight", kept_weight)];
+        let Tuning { replication, racks, page, kept_weight, piece, buffer, .. } = lab.own;
+        let counts = [
+            ("racks", racks.into()),
+            ("page", page),
+            ("kept_weight", kept_weight),
+            ("piece", piece),
+            ("buffer", buffer),
+            ("lease", lab.own.lease.into()),
+            ("patience", lab.own.patience.into()),
+        ];
         match counts.into_iter().find(|(_, count)| *count == 0) {
             Some((name, _)) => Err(format!("{name} takes a number above 0")),
+            None if piece > crate::PIECE => Err(format!("piece takes at most {}", crate::PIECE)),
             None if replication < 2 => {
                 Err("replication takes at least 2, because one disk rots".into())
             }
@@ -225,8 +246,8 @@ impl Exhibit for Server {
         SystemModel { core: lab.nodes, ..SystemModel::consensus(lab.nodes) }
     }
 
-    /// Gives the master time to repair every chunk.
+    /// Returns short runs. Each operation is a whole session of clients.
     fn scale() -> Scale {
-        Scale { settle: 15 * SECONDS, operations: 300, ..Scale::default() }
+        Scale { faults: 5 * SECONDS, settle: 5 * SECONDS, operations: 12, max_faults: 30 }
     }
 }

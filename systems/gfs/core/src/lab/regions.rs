@@ -5,15 +5,17 @@
 //! | a mutation that succeeded alone, or a record | defined | that mutation's byte |
 //! | concurrent mutations that succeeded | consistent | one of their bytes, at all replicas alike |
 //! | a mutation that failed or still runs | inconsistent | its byte or the earlier one |
-//! | no mutation that succeeded | inconsistent | anything: padding, or a record's failed attempt |
+//! | none that succeeded since a cut | inconsistent | zero, a failed attempt, or the file's end |
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
-use model::{NodeId, NodeSet};
+use model::{Fingerprint, NodeId, NodeSet};
 use monitors::Monitor;
+use simulator::Probes;
 
 use super::FIRST_FILES;
-use super::interface::{Action, Answer, Change, READ_LENGTH, Request, Response, show};
+use super::interface::{Action, Answer, Change, READ_LENGTH, Request, Response, byte, show};
 
 /// A moment in the order of all requests and responses.
 type Instant = u64;
@@ -31,6 +33,8 @@ pub struct Regions {
     /// The requests without a response, with the moments at which they began.
     open: BTreeMap<u64, (Action, Instant)>,
     files: BTreeMap<u64, File>,
+    /// The letters of all records. A failed attempt can lie in a hole of any file with its chunk.
+    records: BTreeSet<u8>,
     is_healed: bool,
     /// The numbers of mutations and of reads since faults have healed, and since one has succeeded.
     unanswered: [usize; 2],
@@ -42,54 +46,146 @@ struct File {
     known_since: Option<Instant>,
     is_deleted: bool,
     mutations: BTreeMap<u64, Mutation>,
+    /// The first request of each write of NFS, by the fingerprint of its effect.
+    retried: BTreeMap<u64, u64>,
+    /// That request, for each attempt of such a write.
+    first_attempts: BTreeMap<u64, u64>,
     /// The byte that a read has returned at each consistent offset, after this many mutations.
     agreed: BTreeMap<u64, (usize, u8)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Mutation {
-    /// A record or a stream has none until it has succeeded. It never covers defined bytes.
-    offset: Option<u64>,
-    length: u64,
-    letter: u8,
+    effect: Effect,
     began: Instant,
     ended: Instant,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Effect {
+    /// A record or a stream has no offset until it has succeeded. It never covers defined bytes.
+    Bytes { offset: Option<u64>, length: u64, letter: u8, change: Change },
+    /// The file gets this length.
+    Cut(u64),
+}
+
+/// The creation of a file.
+const CREATION: Mutation = Mutation { effect: Effect::Cut(0), began: 0, ended: 0 };
+
+impl Mutation {
+    fn covers(&self, range: Range<u64>) -> bool {
+        match self.effect {
+            Effect::Bytes { offset, length, .. } => {
+                offset.is_some_and(|at| at < range.end && range.start < at + length)
+            }
+            Effect::Cut(length) => length < range.end,
+        }
+    }
+
+    fn cuts(&self, offset: u64) -> bool {
+        matches!(self.effect, Effect::Cut(length) if length <= offset)
+    }
+
+    /// Returns the length that the file has at least after it, if that is known.
+    fn end(&self) -> Option<u64> {
+        match self.effect {
+            Effect::Bytes { offset, length, .. } => Some(offset? + length),
+            Effect::Cut(length) => Some(length),
+        }
+    }
+
+    fn byte(&self, at: u64) -> Option<u8> {
+        let Effect::Bytes { offset, letter, .. } = self.effect else { return None };
+        Some(byte(letter, at - offset?))
+    }
+
+    /// Returns whether it can have put a byte at an offset that is not known.
+    fn may_leave(&self, byte: u8) -> bool {
+        let Effect::Bytes { offset: None, letter, .. } = self.effect else { return false };
+        letter == byte || (letter.is_ascii_digit() && byte.is_ascii_digit())
+    }
+
+    /// Returns whether it can have made the file longer than this. A record may pad a chunk.
+    fn may_pass(&self, length: u64) -> bool {
+        matches!(self.effect, Effect::Bytes { change: Change::Append, .. })
+            || self.end().is_none_or(|end| end > length)
+    }
+}
+
 impl File {
-    /// Checks the byte at an offset, or that the file ends before it.
-    fn check(&mut self, offset: u64, byte: Option<u8>, began: Instant) -> Result<(), String> {
-        let covers =
-            |it: &&Mutation| it.offset.is_some_and(|at| (at..at + it.length).contains(&offset));
-        let all = Vec::from_iter(self.mutations.values().filter(covers));
-        let finished = all.iter().filter(|it| it.ended < began);
-        let Some(latest) = finished.map(|it| it.began).max() else { return Ok(()) };
-        let allowed =
-            BTreeSet::from_iter(all.iter().filter(|it| it.ended > latest).map(|it| it.letter));
-        let Some(byte) = byte else {
-            return Err(format!("ends before offset {offset}, which a mutation has reached"));
-        };
-        let is_settled = all.iter().all(|it| it.ended < began);
-        if !allowed.contains(&byte) {
-            let state = match (is_settled, allowed.len()) {
-                (false, _) => "can only be one of",
-                (true, 1) => "is defined as",
-                (true, _) => "is consistent, and one of",
+    /// Checks the bytes from an offset on that a read has returned.
+    fn check(
+        &mut self,
+        start: u64,
+        bytes: &[u8],
+        began: Instant,
+        records: &BTreeSet<u8>,
+    ) -> Result<(), String> {
+        let end = start + bytes.len() as u64;
+        if end < start + READ_LENGTH {
+            self.check_absent(end, began)?;
+        }
+        if !bytes.is_empty() {
+            self.check_present(end - 1, began)?;
+        }
+        let mut near = Vec::from_iter(self.mutations.values().filter(|it| it.covers(start..end)));
+        near.push(&CREATION);
+        let mut all = Vec::<&Mutation>::new();
+        for (offset, &byte) in (start..).zip(bytes) {
+            all.clear();
+            all.extend(near.iter().filter(|it| it.covers(offset..offset + 1)));
+            let count = all.len();
+            let finished = all.iter().filter(|it| it.ended < began);
+            let latest = finished.map(|it| it.began).max().unwrap_or_default();
+            all.retain(|it| it.ended >= latest);
+            let is_hole = all.iter().any(|it| it.cuts(offset));
+            let is_filler = || {
+                byte == 0
+                    || records.contains(&byte)
+                    || self.mutations.values().any(|it| it.may_leave(byte))
             };
-            let letters = show(&Vec::from_iter(allowed));
-            return Err(format!(
-                "has \"{}\" at offset {offset}, which {state} \"{letters}\"",
-                show(&[byte])
-            ));
+            let allowed = all.iter().filter_map(|it| it.byte(offset));
+            let found = || format!("has \"{}\" at offset {offset}", show(&[byte]));
+            if !(allowed.clone().any(|it| it == byte) || is_hole && is_filler()) {
+                let letters = Vec::from_iter(allowed.chain(is_hole.then_some(0)));
+                return Err(format!(
+                    "{}, which can only be one of \"{}\"",
+                    found(),
+                    show(&letters)
+                ));
+            }
+            if !is_hole
+                && all.iter().all(|it| it.ended < began)
+                && let Some((earlier, other)) = self.agreed.insert(offset, (count, byte))
+                && earlier == count
+                && other != byte
+            {
+                let other = show(&[other]);
+                return Err(format!("{}, which is consistent, but was \"{other}\"", found()));
+            }
         }
-        match is_settled.then(|| self.agreed.insert(offset, (all.len(), byte))).flatten() {
-            Some((count, other)) if count == all.len() && other != byte => Err(format!(
-                "has \"{}\" at offset {offset}, which is consistent, but was read as \"{}\"",
-                show(&[byte]),
-                show(&[other])
-            )),
-            _ => Ok(()),
+        Ok(())
+    }
+
+    /// Checks that the file may end at or before an offset.
+    fn check_absent(&self, offset: u64, began: Instant) -> Result<(), String> {
+        let mut all = self.mutations.values();
+        let cut = all.clone().filter(|it| it.cuts(offset)).map(|it| it.ended).max();
+        if all.any(|it| it.end() > Some(offset) && it.ended < began && Some(it.began) > cut) {
+            return Err(format!("ends before offset {offset}, which a mutation has reached"));
         }
+        Ok(())
+    }
+
+    /// Checks that the file may have a byte at an offset.
+    fn check_present(&self, offset: u64, began: Instant) -> Result<(), String> {
+        let mut all = self.mutations.values();
+        let cuts = all.clone().filter(|it| it.cuts(offset) && it.ended < began);
+        let cut = cuts.map(|it| it.began).max();
+        if !all.any(|it| it.may_pass(offset) && Some(it.ended) > cut) {
+            return Err(format!("has a byte at offset {offset}, which is after its end"));
+        }
+        Ok(())
     }
 }
 
@@ -97,6 +193,39 @@ impl Regions {
     fn file(&mut self, file: u64) -> &mut File {
         let known_since = (file < FIRST_FILES).then_some(0);
         self.files.entry(file).or_insert(File { known_since, ..File::default() })
+    }
+
+    fn note_begun(&mut self, file: u64, id: u64, effect: Effect) {
+        let mutation = Mutation { effect, began: self.now, ended: NEVER };
+        let file = self.file(file);
+        if matches!(effect, Effect::Bytes { change: Change::WriteOnce(_), .. }) {
+            let first = *file.retried.entry(Fingerprint::of(&effect)).or_insert(id);
+            file.first_attempts.insert(id, first);
+            file.mutations.entry(first).or_insert(mutation);
+        } else {
+            file.mutations.insert(id, mutation);
+        }
+    }
+
+    /// Ends a mutation. A write of NFS ends with the first of its attempts that succeeds.
+    fn succeed(&mut self, file: u64, id: u64, at: Option<u64>) {
+        let now = self.now;
+        let file = self.file(file);
+        let id = file.first_attempts.get(&id).unwrap_or(&id);
+        let Some(mutation) = file.mutations.get_mut(id) else { return };
+        mutation.ended = mutation.ended.min(now);
+        if let Effect::Bytes { offset, .. } = &mut mutation.effect {
+            *offset = offset.or(at);
+        }
+    }
+
+    /// Forgets a mutation that has had no effect, unless another attempt may have one.
+    fn cancel(&mut self, file: u64, id: u64) {
+        let file = self.file(file);
+        let first = file.first_attempts.remove(&id).unwrap_or(id);
+        if !file.first_attempts.values().any(|other| *other == first) {
+            file.mutations.remove(&first);
+        }
     }
 
     /// Gives a snapshot the mutations of its source. Those that overlap it may be in it in part.
@@ -112,43 +241,62 @@ impl Monitor<Request, Response> for Regions {
     fn requested(&mut self, _: NodeId, &Request { id, action }: &Request) {
         self.now += 1;
         self.open.insert(id, (action, self.now));
+        // A stalled node may get earlier requests after the healing, with the faults of its disk.
+        let is_probe = self.is_healed && id >= Probes::FIRST;
         match action {
             Action::Change { file, change, letter, length } => {
                 let offset = match change {
                     Change::Write(offset) | Change::WriteOnce(offset) => Some(offset),
                     _ => None,
                 };
-                let mutation = Mutation { offset, length, letter, began: self.now, ended: NEVER };
-                self.file(file).mutations.insert(id, mutation);
-                self.unanswered[0] += usize::from(self.is_healed);
+                self.note_begun(file, id, Effect::Bytes { offset, length, letter, change });
+                if change == Change::Append {
+                    self.records.insert(letter);
+                }
+                self.unanswered[0] += usize::from(is_probe);
             }
-            Action::Read { only: None, .. } => self.unanswered[1] += usize::from(self.is_healed),
-            Action::Delete { file } => self.file(file).is_deleted = true,
+            Action::Read { only: None, .. } => self.unanswered[1] += usize::from(is_probe),
+            Action::Truncate { file, length } | Action::Resize { file, length } => {
+                self.note_begun(file, id, Effect::Cut(length))
+            }
+            Action::Delete { file } | Action::Discard { file } => self.file(file).is_deleted = true,
             _ => {}
         }
     }
 
     fn indicated(&mut self, _: NodeId, Response { id, answer }: &Response) -> Result<(), String> {
         self.now += 1;
-        let (Some((action, began)), now) = (self.open.remove(id), self.now) else { return Ok(()) };
+        let Some((action, began)) = self.open.remove(id) else { return Ok(()) };
+        if *answer == Answer::Absent && !matches!(action, Action::Read { only: Some(_), .. }) {
+            let count = &mut self.unanswered[usize::from(matches!(action, Action::Read { .. }))];
+            *count = count.saturating_sub(1);
+        }
         match (action, answer) {
             (Action::Change { file, .. }, Answer::Written(offset)) => {
                 self.unanswered[0] = 0;
-                let mutation = self.file(file).mutations.get_mut(id);
-                mutation.into_iter().for_each(|it| (it.offset, it.ended) = (Some(*offset), now));
+                self.succeed(file, *id, Some(*offset));
             }
-            (Action::Snapshot { from, to }, Answer::Done) => self.note_snapshot(from, to, began),
+            (Action::Truncate { file, .. } | Action::Resize { file, .. }, Answer::Done) => {
+                self.succeed(file, *id, None)
+            }
+            (
+                Action::Change { file, .. }
+                | Action::Truncate { file, .. }
+                | Action::Resize { file, .. },
+                Answer::Refused(_) | Answer::Absent,
+            ) => self.cancel(file, *id),
+            (Action::Snapshot { from, to } | Action::Restore { from, to }, Answer::Done) => {
+                self.note_snapshot(from, to, began)
+            }
             (Action::Read { file: name, offset, .. }, Answer::Read(bytes)) => {
                 self.unanswered[1] = 0;
                 let file = self.file(name);
                 if file.is_deleted || file.known_since.is_none_or(|since| began < since) {
                     return Ok(());
                 }
-                for index in 0..READ_LENGTH {
-                    let result =
-                        file.check(offset + index, bytes.get(index as usize).copied(), began);
-                    result.map_err(|why| format!("In the read #{id}, /{name} {why}."))?;
-                }
+                let file = self.files.entry(name).or_default();
+                let result = file.check(offset, bytes, began, &self.records);
+                result.map_err(|why| format!("In the read #{id}, /{name} {why}."))?;
             }
             _ => {}
         }

@@ -8,15 +8,16 @@ use files::Image;
 use model::{NodeId, Out, Process, Random};
 use replica::ReplicatedReply;
 use serde::{Deserialize, Serialize};
-use served::{Input, Output, Report, Served};
+use served::{Connection, Input, Output, Report, Served};
 
 use super::Engine;
 use super::disk::{Disk, FileChange};
 use super::gateway::Gateway;
-use super::interface::{Action, Request, Response};
-use crate::Node;
+use super::interface::{Action, Answer, Request, Response};
 use crate::message::Bulk;
-use crate::node::{Call, Reply};
+use crate::metadata::Applied;
+use crate::node::{self, Call, Reply};
+use crate::{Failure, Node};
 
 /// The time that the disk takes for a job, and in which a crash can tear it.
 const JOB_TIME: std::ops::Range<Duration> = Duration::from_micros(100)..Duration::from_millis(4);
@@ -31,9 +32,21 @@ type Inner = Node<Engine>;
 pub struct Server {
     pub(super) node: Inner,
     pub(super) disk: Disk,
-    gateway: Gateway,
+    pub(super) gateway: Gateway,
+    pub(super) phase: Phase,
+    /// The former members, whose connections it refuses.
+    removed: Vec<NodeId>,
     /// Whether its disk may damage replicas.
     pub(super) can_rot: bool,
+}
+
+/// Whether the program of a server runs.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) enum Phase {
+    /// It starts once the cluster has added it, which the first message of a member shows.
+    Waiting,
+    Running,
+    Removed,
 }
 
 /// A message between servers.
@@ -46,6 +59,8 @@ pub enum Message {
     Bulk(Bulk),
     /// A server tells itself that its last job is durable.
     Synced,
+    /// The sender refuses the connections of a former member.
+    Removed,
 }
 
 /// A timer of a server.
@@ -59,6 +74,8 @@ pub enum Timer {
     Room,
     /// The disk works again.
     Recovery,
+    /// The replicas return to an earlier state.
+    Rollback,
 }
 
 /// A record of a server.
@@ -84,22 +101,38 @@ impl Server {
         self.disk.saved = saved;
     }
 
-    pub(super) fn new(node: Inner, replication: u8, can_rot: bool) -> Server {
-        Server { node, disk: Disk::new(Image::new()), gateway: Gateway::new(replication), can_rot }
+    pub(super) fn new(node: Inner, gateway: Gateway, phase: Phase, can_rot: bool) -> Server {
+        Server { node, disk: Disk::new(Image::new()), gateway, phase, removed: Vec::new(), can_rot }
     }
 
     /// Runs a handler of the node, and then the calls that follow from it.
     fn with_node(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut Inner, &mut Out<Inner>)) {
+        if self.phase != Phase::Running {
+            return;
+        }
         let lift = (Message::Node, Timer::Node, Record::Node);
         for output in out.run_child(lift, |child| run(&mut self.node, child)) {
+            let state = self.node.metadata();
             match output {
-                Output::Reply { id, reply: Reply::Master(ReplicatedReply::Machine(reply)) } => {
-                    self.gateway.applied(id, Some(reply));
+                Output::Reply { id, reply: Reply::Master(reply) } => {
+                    let reply = match reply {
+                        ReplicatedReply::Machine(reply) => reply,
+                        ReplicatedReply::Changed(Err(why), _) => {
+                            Applied::Failed(Failure::Unavailable(why.to_string()))
+                        }
+                        _ => Applied::Done,
+                    };
+                    self.gateway.applied(id, reply, state);
                 }
-                Output::Unknown { id } => self.gateway.applied(id, None),
+                Output::Unknown { id } => {
+                    let lost = Failure::Unknown("the result is unknown".into());
+                    self.gateway.applied(id, Applied::Failed(lost), state);
+                }
                 Output::Notice(Reply::Done(ticket, result)) => {
-                    self.gateway.finished(ticket, result.map_err(|failure| failure.to_string()));
+                    self.gateway.finished(ticket, result, state)
                 }
+                Output::Peers(peers) => self.removed = peers.removed,
+                Output::Exit(_) => self.phase = Phase::Removed,
                 Output::Notice(Reply::Send(to, bulk)) => out.send(to, Message::Bulk(bulk)),
                 Output::Notice(Reply::Run(id, job)) => {
                     if self.disk.queue.is_empty() && self.disk.result.is_none() {
@@ -140,6 +173,10 @@ impl Server {
         }
     }
 
+    fn save_files(&mut self, out: &mut Out<Self>) {
+        self.disk.settle().into_iter().for_each(|change| out.save(Record::File(change)));
+    }
+
     fn finish_job(&mut self, out: &mut Out<Self>) {
         let Some((id, result)) = self.disk.result.take() else { return };
         if !self.disk.queue.is_empty() {
@@ -158,7 +195,10 @@ impl Process for Server {
 
     fn recover(&mut self, record: Record) {
         match record {
-            Record::Node(record) => self.node.recover(record),
+            Record::Node(record) => {
+                self.phase = Phase::Running;
+                self.node.recover(record);
+            }
             Record::File((name, Some(bytes))) => drop(self.disk.saved.insert(name, bytes)),
             Record::File((name, None)) => drop(self.disk.saved.remove(&name)),
         }
@@ -166,7 +206,8 @@ impl Process for Server {
 
     fn records(&self) -> Vec<Record> {
         let files = self.disk.saved.iter().map(|(name, bytes)| (name.clone(), Some(bytes.clone())));
-        self.node.records().into_iter().map(Record::Node).chain(files.map(Record::File)).collect()
+        let log = if self.phase == Phase::Waiting { Vec::new() } else { self.node.records() };
+        log.into_iter().map(Record::Node).chain(files.map(Record::File)).collect()
     }
 
     fn check_disk(&self, disk: &Self) -> Result<(), String> {
@@ -179,29 +220,60 @@ impl Process for Server {
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
-        match request.action {
-            Action::Rot | Action::Wipe if !self.can_rot => return,
-            Action::Rot => drop(self.disk.files.rot(&mut Random::new(request.id))),
-            Action::Wipe => self.disk.wipe(),
+        let after = |millis: u16| Duration::from_millis(millis.into());
+        let Request { id, action } = request;
+        // As in the program, a node changes no members before it knows them.
+        let is_early = matches!(action, Action::Add { .. }) && !self.node.member.is_ready();
+        if self.phase != Phase::Running || is_early {
+            return out.indicate(Response { id, answer: Answer::Absent });
+        }
+        match action {
+            Action::Rot | Action::Wipe | Action::Rollback { .. } if !self.can_rot => {}
+            Action::Rot => {
+                self.disk.files.rot(&mut Random::new(id));
+                self.save_files(out);
+            }
+            Action::Wipe => {
+                self.disk.restore(&Image::new());
+                self.save_files(out);
+            }
+            Action::Rollback { millis } => {
+                self.disk.earlier = Some(self.disk.files.durable());
+                out.set(Timer::Rollback, after(millis)..after(millis));
+            }
+            Action::Glitch(glitch) => self.disk.glitches.push(glitch),
             Action::Fill => {
                 self.disk.files.is_full = true;
-                return out.set(Timer::Room, FULL_TIME..FULL_TIME);
+                out.set(Timer::Room, FULL_TIME..FULL_TIME);
             }
             Action::Outage { millis } => {
-                let time = Duration::from_millis(millis.into());
                 self.disk.is_failing = true;
-                return out.set(Timer::Recovery, time..time);
+                out.set(Timer::Recovery, after(millis)..after(millis));
             }
             _ => {
                 self.gateway.request(request);
                 return self.serve_gateway(out);
             }
         }
-        self.disk.settle().into_iter().for_each(|change| out.save(Record::File(change)));
+        out.indicate(Response { id, answer: Answer::Done });
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        if self.phase == Phase::Waiting
+            && matches!(message, Message::Node(node::Message::Member(_)))
+        {
+            self.phase = Phase::Running;
+            self.with_node(out, Inner::start);
+        }
         match message {
+            Message::Removed => {
+                let news = Input::Connection(Connection::RemovedBy(from));
+                self.with_node(out, |node, out| node.request(news, out));
+            }
+            // A crash cannot undo the removal, because it is committed.
+            Message::Node(_) | Message::Bulk(_) if self.removed.contains(&from) => {
+                out.send(from, Message::Removed)
+            }
             Message::Node(it) => self.with_node(out, |node, out| node.message(from, it, out)),
             Message::Bulk(bulk) => self.report(Call::Received(from, bulk), out),
             Message::Synced => self.finish_job(out),
@@ -212,6 +284,12 @@ impl Process for Server {
         match timer {
             Timer::Node(timer) => self.with_node(out, |node, out| node.timer(timer, out)),
             Timer::Disk => self.step_disk(out),
+            Timer::Rollback => {
+                if let Some(earlier) = self.disk.earlier.take() {
+                    self.disk.restore(&earlier);
+                    self.save_files(out);
+                }
+            }
             Timer::Room => self.disk.files.is_full = false,
             Timer::Recovery => self.disk.is_failing = false,
         }
@@ -227,6 +305,7 @@ impl Display for Message {
         match self {
             Message::Node(message) => message.fmt(f),
             Message::Bulk(bulk) => bulk.fmt(f),
+            Message::Removed => f.write_str("Removed"),
             Message::Synced => f.write_str("Synced"),
         }
     }
@@ -237,6 +316,7 @@ impl Display for Timer {
         match self {
             Timer::Node(timer) => timer.fmt(f),
             Timer::Disk => f.write_str("disk"),
+            Timer::Rollback => f.write_str("rollback"),
             Timer::Room => f.write_str("room"),
             Timer::Recovery => f.write_str("recovery"),
         }

@@ -287,6 +287,7 @@ impl Master {
         }
         let sound = holders.sound.len();
         sources[..sound].rotate_left(id as usize % sound.max(1));
+        assert!(!self.is_busy(id), "A chunk has one offer or copy at a time.");
         self.note_chosen(target);
         self.leases.remove(&id);
         self.copies.insert(id, Repair { target, version, replaces, heard: cx.now });

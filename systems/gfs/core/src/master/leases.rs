@@ -34,6 +34,8 @@ impl Master {
             && !table.is_revoked(id)
             && lease.servers.iter().all(|it| self.servers.get(it).is_some_and(|it| it.is_alive(cx)))
         {
+            let is_busy = self.offers.contains_key(&id) || self.copies.contains_key(&id);
+            assert!(!is_busy, "An offer or a copy ends the lease.");
             *asked = cx.now;
             return cx.answer(attempt, ToAgent::Granted(lease.clone()));
         }

@@ -59,8 +59,8 @@ impl Offer {
         }
     }
 
-    fn log(&mut self, chunk: ChunkId, cx: &mut Context<'_>) {
-        self.missing.clear();
+    fn log(&self, chunk: ChunkId, cx: &mut Context<'_>) {
+        assert!(self.missing.is_empty(), "All chosen replicas have a version before the log.");
         let command = Command::Advance(chunk, self.version, self.lease.flatten());
         cx.emit(Effect::Propose(Asker::Master(self.version.epoch, chunk), command));
     }
@@ -69,6 +69,8 @@ impl Offer {
 impl Master {
     /// Offers the next version of a chunk that is not busy.
     pub(super) fn offer(&mut self, chunk: ChunkId, offer: Offer, cx: &mut Context<'_>) {
+        assert!(!self.is_busy(chunk), "A chunk has one offer or copy at a time.");
+        assert!(!offer.servers.is_empty(), "A version without replicas would make all stale.");
         self.last.count += 1;
         let mut offer = Offer { version: self.last, began: cx.now, ..offer };
         if cx.metadata.table.is_revoked(chunk) {

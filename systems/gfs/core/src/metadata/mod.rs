@@ -2,6 +2,8 @@
 
 mod command;
 mod contents;
+#[cfg(feature = "lab")]
+mod invariants;
 mod lengths;
 mod mutations;
 mod table;

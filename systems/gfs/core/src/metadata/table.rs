@@ -13,6 +13,7 @@
 //! | `u`, once the cluster uses watermarks | |
 //! | `w`, a chunk | its [`Watermark`] |
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::iter;
 
@@ -53,6 +54,8 @@ const PART_ENTRIES: usize = 8192;
 pub(crate) struct Table {
     tree: Tree<BLOCK>,
     lengths: ChunkLengths,
+    /// A copy of the entries `d`. The master reads them for every chunk that it examines.
+    draining: BTreeSet<NodeId>,
     pub totals: Totals,
 }
 
@@ -195,7 +198,7 @@ impl Table {
     }
 
     pub fn is_draining(&self, server: NodeId) -> bool {
-        self.get::<()>(DRAINING, server.0.into()).is_some()
+        self.draining.contains(&server)
     }
 
     /// Returns whether only this place of this file has the chunk.
@@ -236,10 +239,16 @@ impl Table {
         (entry.name == name).then_some((entry.revision as u64, decode(entry.value)?))
     }
 
-    /// Returns the files whose last chunk a stream can continue.
-    pub(super) fn files_open_to_streams(&self) -> Vec<FileId> {
+    /// Returns the files that have extents.
+    pub(super) fn files(&self) -> Vec<FileId> {
         let mut files = Vec::from_iter(self.range(EXTENT, 0).map(|(file, _)| file));
         files.dedup();
+        files
+    }
+
+    /// Returns the files whose last chunk a stream can continue.
+    pub(super) fn files_open_to_streams(&self) -> Vec<FileId> {
+        let mut files = self.files();
         files
             .retain(|it| self.last_extent(*it).is_some_and(|(_, it)| it.growth == Growth::Streams));
         files
@@ -306,6 +315,7 @@ impl Table {
 
     pub(super) fn set_draining(&mut self, server: NodeId, drains: bool) {
         self.set(DRAINING, server.0.into(), 0, drains.then_some(()));
+        self.draining = self.draining().collect();
     }
 
     pub(super) fn part(&self, from: &[u8]) -> (Part, Option<Vec<u8>>) {
@@ -334,6 +344,7 @@ impl Table {
             run.push(NewEntry { name, revision: *revision, attributes: &[], value });
         }
         self.tree.extend(run.finish());
+        self.draining = self.draining().collect();
     }
 
     fn get<T: DeserializeOwned>(&self, kind: u8, id: u64) -> Option<T> {

@@ -41,7 +41,7 @@ pub struct Node<O: Order<Command = Ordered>> {
     settings: Settings,
     /// The number that it has drawn at its start.
     boot: u32,
-    now: Ticks,
+    pub(crate) now: Ticks,
     leader: Option<NodeId>,
     /// The calls to the replica that have no reply, by number.
     pending: BTreeMap<u64, Asker>,

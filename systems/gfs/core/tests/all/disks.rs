@@ -22,6 +22,7 @@ fn read(only: Option<u16>) -> Action {
 fn cluster(nodes: usize, replication: u8) -> Network {
     let mut lab = Lab::<Server>::new(nodes);
     lab.own.replication = replication;
+    lab.own.joins = false;
     with_other_chunks(lab)
 }
 
@@ -171,7 +172,7 @@ fn a_replica_that_lacks_an_overwrite_from_before_the_upgrade_is_never_read() {
 #[test]
 fn a_replica_with_a_gap_from_before_the_upgrade_becomes_stale() {
     let mut network = Network::holding(Lab::new(3), |packet| {
-        offers_upgrade(packet) || (packet.contains("Push") && packet.ends_with(" 1 bytes"))
+        offers_upgrade(packet) || (packet.contains("Push") && packet.ends_with(" 2 bytes"))
     });
     let pieces = Action::Change { file: 0, change: Change::Stream, letter: b'b', length: 3 };
     let stream = network.begin(0, pieces);
@@ -210,7 +211,7 @@ fn an_overwrite_gets_a_watermark_although_its_primary_has_not_heard_of_the_upgra
 #[test]
 fn a_replica_from_a_gap_between_the_pieces_of_a_stream_is_never_read() {
     let mut network = Network::new(None);
-    network.holds = |packet| packet.contains("Push") && packet.ends_with(" 1 bytes");
+    network.holds = |packet| packet.contains("Push") && packet.ends_with(" 2 bytes");
     let pieces = Action::Change { file: 0, change: Change::Stream, letter: b'b', length: 3 };
     let stream = network.begin(0, pieces);
     network.run_for(50);
@@ -225,14 +226,14 @@ fn a_replica_from_a_gap_between_the_pieces_of_a_stream_is_never_read() {
 fn a_replica_that_lacks_a_piece_of_an_open_stream_gets_no_zeros() {
     expect(&mut lose_a_piece(None), "aabbb", 3);
     let answer = lose_a_piece(Some(Mutant::TrustsRestarts)).call(2, read(Some(2)));
-    assert_eq!(answer, Answer::Read(b"aa\0bb".into()));
+    assert_eq!(answer, Answer::Read(b"aa\0\0b".into()));
 }
 
 fn lose_a_piece(mutant: Option<Mutant>) -> Network {
     let mut network = with_other_chunks(Lab { mutant, ..Lab::new(3) });
     network.call(0, change(Change::Stream, b'a'));
     let earlier = network.files(2);
-    network.holds = |packet| packet.contains("Push") && packet.ends_with(" 2 bytes");
+    network.holds = |packet| packet.contains("Push") && packet.ends_with(" 1 bytes");
     let pieces = Action::Change { file: 0, change: Change::Stream, letter: b'b', length: 3 };
     let stream = network.begin(0, pieces);
     network.run_for(50);
@@ -424,4 +425,17 @@ fn a_node_that_restarts_while_it_fills_is_not_ready_and_the_others_are() {
     network.release();
     network.run_until(|network| network.is_ready(1));
     assert_eq!(network.gauge(1, "replicas"), OTHER_CHUNKS as i64);
+}
+
+#[test]
+fn only_the_checksum_keeps_a_flipped_bit_from_a_reader() {
+    for mutant in [None, Some(Mutant::NoChecksums)] {
+        let mut network = Network::new(mutant);
+        network.call(2, change(Change::Write(0), b'a'));
+        let mut files = network.files(2);
+        files.values_mut().filter_map(|bytes| bytes.last_mut()).for_each(|last| *last ^= 4);
+        network.replace_files(2, files);
+        network.call(2, read(Some(2)));
+        assert_eq!(network.violation.is_some(), mutant.is_some(), "{:?}", network.violation);
+    }
 }

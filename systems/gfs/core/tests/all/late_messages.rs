@@ -1,7 +1,7 @@
 //! Stories in which one message is late. Random runs rarely meet them.
 
 use gfs::Mutant;
-use gfs::lab::{Action, Answer, Change};
+use gfs::lab::{Action, Answer, Change, Glitch, JobKind};
 use model::NodeId;
 
 use crate::network::Network;
@@ -129,4 +129,38 @@ fn a_write_of_nfs_that_is_late_at_the_primary_does_not_undo_what_follows_its_ret
         network.finish(late);
         assert_eq!(network.call(0, read(0, 0)), Answer::Read(expected.into()));
     }
+}
+
+#[test]
+fn a_silent_member_that_returns_before_its_removal_gets_no_chunk() {
+    let mut network = Network::new(None);
+    network.call(0, read(0, 0));
+    assert_eq!(network.call(0, Action::Replicate { file: 0, replicas: 1 }), Answer::Done);
+    network.holds = |packet| packet == "n2>n0 Heartbeat" || packet.contains("remove");
+    network.run_for(500);
+    let removal = network.begin(1, Action::Remove { server: NodeId(2) });
+    network.run_for(50);
+    network.hold_only(|packet| packet.contains("remove"));
+    assert_eq!(network.call(2, write(0, b'a')), Answer::Written(0));
+    network.release();
+    assert_eq!(network.finish(removal), Answer::Done);
+    network.run_for(500);
+    let answer = network.call(0, Action::Read { file: 0, offset: 0, only: None });
+    assert_eq!(answer, Answer::Read(b"aa".into()));
+}
+
+#[test]
+fn a_copy_on_write_behind_a_failed_rename_does_not_blame_its_parent() {
+    let mut network = Network::new(None);
+    network.call(0, write(0, b'a'));
+    network.call(0, SNAPSHOT);
+    network.call(1, Action::Glitch(Glitch { job: JobKind::Advance, after: 1, is_full: true }));
+    network.holds = |packet| packet.starts_with("n0>n1 Advance");
+    network.begin(2, Action::Change { file: 0, change: Change::Append, letter: b'b', length: 2 });
+    network.run_for(10);
+    let copy = network.begin(0, write(2, b'c'));
+    network.run_for(10);
+    network.release();
+    assert_eq!(network.finish(copy), Answer::Written(0));
+    assert_eq!(network.gauge(1, "damaged_replicas"), 0);
 }

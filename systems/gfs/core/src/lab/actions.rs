@@ -1,0 +1,138 @@
+//! The random actions of clients, of the operator and of disks.
+
+use model::{Named, NodeId, Random};
+use simulator::Probes;
+
+use super::glitch::{Glitch, JobKind};
+use super::interface::{Action, Change, Detour};
+use super::{CHUNK_SIZE, FIRST_FILES, Tuning};
+
+/// The number of requests in a session. They have consecutive numbers.
+pub const SESSION_LENGTH: u64 = 64;
+
+/// The number of mixes of mutations. The number of a session, modulo this, chooses one.
+pub const MIXES: u64 = 6;
+
+/// A snapshot is taken, used and deleted within twice this many requests.
+const REQUESTS_PER_SNAPSHOT: u64 = 16;
+
+/// The file that is mostly overwritten and never cut, so that most of its bytes are defined.
+const OVERWRITTEN: u64 = 0;
+
+/// The file that grows and is cut.
+const GROWING: u64 = 1;
+
+/// Draws the action of a request at a node.
+pub fn draw(tuning: &Tuning, nodes: usize, node: NodeId, id: u64, random: &mut Random) -> Action {
+    if id >= Probes::FIRST {
+        let file = random.below(FIRST_FILES);
+        return match random.below(3) {
+            0 => write(file, random),
+            1 => append(file, random),
+            _ => read(file, None, random),
+        };
+    }
+    let mix = id / SESSION_LENGTH % MIXES;
+    let main = if mix < 2 { OVERWRITTEN } else { GROWING };
+    let snapshot = FIRST_FILES + 1 + id / REQUESTS_PER_SNAPSHOT;
+    match id % REQUESTS_PER_SNAPSHOT {
+        2 if random.chance(1, 6) => return Action::Restore { from: main, to: snapshot },
+        2 => return Action::Snapshot { from: main, to: snapshot },
+        9 if random.chance(1, 3) => return Action::Discard { file: snapshot - 1 },
+        9 => return Action::Delete { file: snapshot - 1 },
+        _ => {}
+    }
+    let file = if random.chance(1, 5) { snapshot } else { main };
+    match random.below(40) {
+        0..4 => read(file, Some(node), random),
+        4..6 => read(snapshot, None, random),
+        6 => Action::Move { file: snapshot, through: pick(Detour::ALL, random) },
+        7..9 => operate(tuning, nodes, file, random),
+        9..12 => disturb(tuning.victim(nodes) == Some(node) && tuning.rots, random),
+        12..16 if file != OVERWRITTEN => match random.below(3 * CHUNK_SIZE) {
+            length if random.chance(1, 3) => Action::Resize { file, length },
+            length => Action::Truncate { file, length },
+        },
+        _ => match (mix, random.below(12)) {
+            (0, _) | (1, 1..) | (4.., 0..4) => write(file, random),
+            (1 | 2, _) | (4.., 4..8) => append(file, random),
+            _ => stream(file, random),
+        },
+    }
+}
+
+fn read(file: u64, only: Option<NodeId>, random: &mut Random) -> Action {
+    let reach = if file == GROWING { 3 * CHUNK_SIZE } else { CHUNK_SIZE / 2 };
+    Action::Read { file, offset: random.below(reach), only }
+}
+
+fn write(file: u64, random: &mut Random) -> Action {
+    let offset = random.below(if file == OVERWRITTEN { CHUNK_SIZE + 8 } else { 3 * CHUNK_SIZE });
+    let change = pick(&[Change::Write(offset), Change::WriteOnce(offset)], random);
+    Action::Change { file, change, letter: letter(random), length: 1 + random.below(20) }
+}
+
+/// Draws a record. Only records have capitals, because their failed attempts can lie in any hole.
+fn append(file: u64, random: &mut Random) -> Action {
+    let letter = b'A' + random.below(26) as u8;
+    Action::Change {
+        file,
+        change: Change::Append,
+        letter,
+        length: 1 + random.below(CHUNK_SIZE / 4),
+    }
+}
+
+fn stream(file: u64, random: &mut Random) -> Action {
+    let change = match random.below(6) {
+        0 => Change::AbandonedStream,
+        1 => Change::Concat,
+        _ => {
+            Change::Upload { window: pick(&[1, 2, 32], random), idle: pick(&[0, 30, 500], random) }
+        }
+    };
+    let longest = pick(&[CHUNK_SIZE / 4, 2 * CHUNK_SIZE], random);
+    Action::Change { file, change, letter: letter(random), length: 1 + random.below(longest) }
+}
+
+/// Draws a step of the operator. It never leaves the disk that rots with the only replica.
+fn operate(tuning: &Tuning, nodes: usize, file: u64, random: &mut Random) -> Action {
+    let newest = NodeId(nodes as u16 - 1);
+    let has_joiner = tuning.founders(nodes) < nodes;
+    match (random.below(16), tuning.victim(nodes)) {
+        (0..4, _) if has_joiner => Action::Add { server: newest, is_learner: random.chance(1, 2) },
+        (4, _) if has_joiner => Action::Promote { server: newest },
+        (5, Some(server)) if tuning.removes => Action::Remove { server },
+        (5..9, Some(server)) if !tuning.removes => {
+            Action::Drain { server, drains: random.chance(1, 2) }
+        }
+        (9..11, _) if nodes > 1 && (!tuning.rots || tuning.founders(nodes) > 2) => {
+            Action::Drain { server: NodeId(0), drains: random.chance(1, 2) }
+        }
+        _ if tuning.rots => Action::Replicate { file, replicas: pick(&[2, 2, 3, 4], random) },
+        _ => Action::Replicate { file, replicas: pick(&[1, 1, 2, 3], random) },
+    }
+}
+
+fn disturb(can_rot: bool, random: &mut Random) -> Action {
+    match random.below(20) {
+        0 if can_rot || random.chance(1, 4) => Action::Fill,
+        1 if can_rot => Action::Wipe,
+        2 if can_rot => Action::Outage { millis: random.below(400) as u16 },
+        3..8 if can_rot => Action::Rollback { millis: random.below(200) as u16 },
+        8..16 if can_rot => Action::Rot,
+        _ => Action::Glitch(Glitch {
+            job: pick(JobKind::ALL, random),
+            after: random.below(12) as u8,
+            is_full: random.chance(1, 2),
+        }),
+    }
+}
+
+fn letter(random: &mut Random) -> u8 {
+    pick(b"abcdefghijklmnopqrstuvwxyz0123456789", random)
+}
+
+fn pick<T: Copy>(all: &[T], random: &mut Random) -> T {
+    all[random.below(all.len() as u64) as usize]
+}

@@ -1,0 +1,124 @@
+//! A single operation of a disk that fails in the middle of a job.
+
+use std::cell::Cell;
+
+use files::{Error, Files, MemoryFiles, Space};
+use serde::{Deserialize, Serialize};
+
+use crate::disk::Job;
+
+model::named! {
+    /// The jobs that a glitch can wait for.
+    pub enum JobKind {
+        /// A new replica, or a copy on write.
+        Create,
+        /// A new version.
+        Advance,
+        /// Mutations.
+        Write,
+        /// A read, a scrub or a verification.
+        Read,
+        /// A piece of a repair.
+        Receive,
+        /// The end of a repair.
+        Install,
+        /// A deletion.
+        Remove,
+    }
+}
+
+/// The failure of one operation in a later job.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Glitch {
+    /// The kind of the job.
+    pub job: JobKind,
+    /// The number of operations in such jobs that succeed first.
+    pub after: u8,
+    /// Whether the disk is full. Otherwise it reports an I/O error.
+    pub is_full: bool,
+}
+
+impl JobKind {
+    pub(super) fn of(job: &Job) -> Option<JobKind> {
+        Some(match job {
+            Job::List | Job::Measure => return None,
+            Job::Checked { job, .. } => return JobKind::of(job),
+            Job::Create { .. } => JobKind::Create,
+            Job::Advance { .. } => JobKind::Advance,
+            Job::Write { .. } => JobKind::Write,
+            Job::Read { .. } => JobKind::Read,
+            Job::Receive { .. } => JobKind::Receive,
+            Job::Install { .. } => JobKind::Install,
+            Job::Remove { .. } => JobKind::Remove,
+        })
+    }
+}
+
+/// Files with a glitch, until it has occurred.
+pub struct GlitchingFiles<'a> {
+    pub files: &'a mut MemoryFiles,
+    pub glitch: Cell<Option<Glitch>>,
+}
+
+impl GlitchingFiles<'_> {
+    /// Counts an operation, and fails it if the glitch is due.
+    fn count(&self) -> Result<(), Error> {
+        match self.glitch.take() {
+            None => {}
+            Some(Glitch { after: 0, is_full: true, .. }) => return Err(Error::Full),
+            Some(Glitch { after: 0, .. }) => return Err(Error::Failed("I/O error".into())),
+            Some(glitch) => self.glitch.set(Some(Glitch { after: glitch.after - 1, ..glitch })),
+        }
+        Ok(())
+    }
+}
+
+impl Files for GlitchingFiles<'_> {
+    fn list(&self) -> Result<Vec<String>, Error> {
+        self.files.list()
+    }
+
+    fn create(&mut self, name: &str) -> Result<(), Error> {
+        self.count()?;
+        self.files.create(name)
+    }
+
+    fn read(&self, name: &str, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
+        self.count()?;
+        self.files.read(name, offset, length)
+    }
+
+    fn write(&mut self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), Error> {
+        self.count()?;
+        self.files.write(name, offset, bytes)
+    }
+
+    fn truncate(&mut self, name: &str, length: u64) -> Result<(), Error> {
+        self.count()?;
+        self.files.truncate(name, length)
+    }
+
+    fn sync(&mut self, name: &str) -> Result<(), Error> {
+        self.count()?;
+        self.files.sync(name)
+    }
+
+    fn rename(&mut self, from: &str, to: &str) -> Result<(), Error> {
+        self.count()?;
+        self.files.rename(from, to)
+    }
+
+    fn remove(&mut self, name: &str) -> Result<(), Error> {
+        self.count()?;
+        self.files.remove(name)
+    }
+
+    fn sync_name(&mut self, name: &str) -> Result<(), Error> {
+        self.count()?;
+        self.files.sync_name(name)
+    }
+
+    fn space(&self) -> Result<Space, Error> {
+        self.files.space()
+    }
+}

@@ -1,0 +1,52 @@
+//! A simulated client of the served writer of streams.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+
+use crate::stream::{Step, Stream};
+use crate::task::{Failure, Ticket};
+
+/// The bytes that a client sends at once. They are no multiple of any piece.
+const PART: usize = 13;
+
+/// A stream with the bytes that it has not taken yet.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Upload {
+    pub stream: Stream,
+    /// The offset of its first byte.
+    pub start: u64,
+    pub rest: Bytes,
+    /// Whether the stream reports after each part.
+    pub reports: bool,
+    /// Whether the client leaves instead of closing the stream.
+    pub leaves: bool,
+    /// The tasks of the pieces in flight, each with its result once it has one.
+    pub pieces: VecDeque<(Ticket, Option<Result<(), Failure>>)>,
+    pub is_logging: bool,
+}
+
+impl Upload {
+    /// Returns the next step that needs the node. The stream is idle only once it is closed.
+    pub fn step(&mut self) -> Result<Step, Failure> {
+        loop {
+            match self.stream.step(0)? {
+                Step::AwaitPiece => match self.pieces.pop_front_if(|(_, it)| it.is_some()) {
+                    Some((_, Some(result))) => self.stream.note_piece(result),
+                    _ => return Ok(Step::AwaitPiece),
+                },
+                Step::Idle if !self.rest.is_empty() => {
+                    self.stream.write(self.rest.split_to(PART.min(self.rest.len())));
+                    if self.reports {
+                        self.stream.report();
+                    }
+                }
+                Step::Idle if self.leaves => {
+                    return Err(Failure::Unknown("the client has left".into()));
+                }
+                Step::Idle if self.stream.final_length().is_none() => self.stream.close(),
+                step => return Ok(step),
+            }
+        }
+    }
+}

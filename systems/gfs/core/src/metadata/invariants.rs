@@ -1,0 +1,79 @@
+//! The invariants of the table of chunks, which the simulator checks.
+
+use std::collections::BTreeMap;
+
+use gfs_names::FileId;
+
+use super::Metadata;
+use super::table::Growth;
+use crate::chunk::{ChunkId, Version};
+
+/// What the files need of a chunk.
+#[derive(Default)]
+struct Demand {
+    references: u64,
+    written: u64,
+    replication: u8,
+}
+
+impl Metadata {
+    /// Checks that extents and chunks agree. Concats add chunks with `usual` replicas to any file.
+    pub(crate) fn check(&self, usual: u8) -> Result<(), String> {
+        let table = &self.table;
+        let mut demands = BTreeMap::new();
+        for file in table.files() {
+            self.check_file(file, &mut demands).map_err(|why| format!("f{file} {why}."))?;
+        }
+        for parent in table.chunks(0).filter_map(|(_, chunk)| chunk.parent) {
+            demands.entry(parent).or_default().references += 1;
+        }
+        for (id, chunk) in table.chunks(0) {
+            let demand = demands.remove(&id).unwrap_or_default();
+            let has_bytes = chunk.version > Version::NONE || chunk.parent.is_some();
+            let is_exposed = chunk.is_overwritable && !table.is_revoked(id);
+            let faults = [
+                (chunk.references != demand.references, "has a wrong count of references"),
+                (table.written(id) != demand.written, "has another length than its extents"),
+                (demand.written > 0 && !has_bytes, "has written bytes, but no replicas"),
+                (chunk.references > 1 && is_exposed, "is shared, and can be overwritten"),
+                (chunk.replication < demand.replication.min(usual), "has too low a replication"),
+            ];
+            if let Some((_, why)) = faults.iter().find(|(is_present, _)| *is_present) {
+                return Err(format!("c{id} {why}."));
+            }
+        }
+        demands.keys().next().map_or(Ok(()), |id| Err(format!("c{id} is freed, but still used.")))
+    }
+
+    fn check_file(
+        &self,
+        file: FileId,
+        demands: &mut BTreeMap<ChunkId, Demand>,
+    ) -> Result<(), &'static str> {
+        if !self.names.is_readable(file) {
+            return Err("is freed, but has chunks");
+        }
+        let layout = self.names.layout(file);
+        let mut next = self.table.last_extent(file);
+        while let Some((start, extent)) = next {
+            if extent.written > extent.length {
+                return Err("has written bytes after the end of an extent");
+            }
+            let demand = demands.entry(extent.chunk).or_default();
+            demand.references += 1;
+            demand.written = demand.written.max(extent.written);
+            demand.replication = demand.replication.max(layout.map_or(0, |it| it.replication));
+            next = start.checked_sub(1).and_then(|before| self.table.extent(file, before));
+            if next.map_or(0, |(at, it)| at + it.length) != start {
+                return Err("has a gap or an overlap between two extents");
+            }
+            if let (Some((_, before)), Some(layout)) = (next, layout)
+                && before.growth != Growth::Sealed
+                && before.length < layout.chunk_size
+            {
+                return Err("has an extent that can grow into the next one");
+            }
+        }
+        Ok(())
+    }
+}
