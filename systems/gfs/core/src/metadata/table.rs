@@ -7,11 +7,13 @@
 //! | `e`, a file, with the offset as the revision | [`Extent`] |
 //! | `n`, a chunkserver | the number of its restarts |
 //! | `o`, since format 4 | the last [`Version`] from before the upgrade |
+//! | `p`, since format 5, which purges single deletions | |
 //! | `r`, a shared chunk whose lease allows overwriting | |
 //! | `s`, a file | its [`Stream`] |
 //! | `u`, once the cluster uses watermarks | |
 //! | `w`, a chunk | its [`Watermark`] |
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::iter;
 
@@ -32,6 +34,7 @@ const DRAINING: u8 = b'd';
 const EXTENT: u8 = b'e';
 const RESTARTS: u8 = b'n';
 const OLD_VERSION: u8 = b'o';
+const PURGES: u8 = b'p';
 const REVOKED: u8 = b'r';
 const STREAM: u8 = b's';
 const UPGRADED: u8 = b'u';
@@ -51,6 +54,8 @@ const PART_ENTRIES: usize = 8192;
 pub(crate) struct Table {
     tree: Tree<BLOCK>,
     lengths: ChunkLengths,
+    /// A copy of the entries `d`. The master reads them for every chunk that it examines.
+    draining: BTreeSet<NodeId>,
     pub totals: Totals,
 }
 
@@ -193,7 +198,7 @@ impl Table {
     }
 
     pub fn is_draining(&self, server: NodeId) -> bool {
-        self.get::<()>(DRAINING, server.0.into()).is_some()
+        self.draining.contains(&server)
     }
 
     /// Returns whether only this place of this file has the chunk.
@@ -234,10 +239,16 @@ impl Table {
         (entry.name == name).then_some((entry.revision as u64, decode(entry.value)?))
     }
 
-    /// Returns the files whose last chunk a stream can continue.
-    pub(super) fn files_open_to_streams(&self) -> Vec<FileId> {
+    /// Returns the files that have extents.
+    pub(super) fn files(&self) -> Vec<FileId> {
         let mut files = Vec::from_iter(self.range(EXTENT, 0).map(|(file, _)| file));
         files.dedup();
+        files
+    }
+
+    /// Returns the files whose last chunk a stream can continue.
+    pub(super) fn files_open_to_streams(&self) -> Vec<FileId> {
+        let mut files = self.files();
         files
             .retain(|it| self.last_extent(*it).is_some_and(|(_, it)| it.growth == Growth::Streams));
         files
@@ -283,6 +294,14 @@ impl Table {
         self.set(UPGRADED, 0, 0, Some(()));
     }
 
+    pub(super) fn can_purge(&self) -> bool {
+        self.get::<()>(PURGES, 0).is_some()
+    }
+
+    pub(super) fn allow_purges(&mut self) {
+        self.set(PURGES, 0, 0, Some(()));
+    }
+
     pub(super) fn note_old_versions(&mut self) {
         if self.last_old_version().is_none() {
             let last = self.chunks(0).map(|(_, chunk)| chunk.version).max();
@@ -296,6 +315,7 @@ impl Table {
 
     pub(super) fn set_draining(&mut self, server: NodeId, drains: bool) {
         self.set(DRAINING, server.0.into(), 0, drains.then_some(()));
+        self.draining = self.draining().collect();
     }
 
     pub(super) fn part(&self, from: &[u8]) -> (Part, Option<Vec<u8>>) {
@@ -324,6 +344,7 @@ impl Table {
             run.push(NewEntry { name, revision: *revision, attributes: &[], value });
         }
         self.tree.extend(run.finish());
+        self.draining = self.draining().collect();
     }
 
     fn get<T: DeserializeOwned>(&self, kind: u8, id: u64) -> Option<T> {
