@@ -95,6 +95,13 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
         None
     }
 
+    /// Returns whether these members have only a part of some changes that belong together. The
+    /// voters of the order stay as they are until the rest has followed.
+    fn awaits_member_changes(&self, members: &Directory) -> bool {
+        let _ = members;
+        false
+    }
+
     /// Returns the command that changes the members, if the state includes them.
     fn member_change(change: MemberChange) -> Option<Self::Command> {
         let _ = change;

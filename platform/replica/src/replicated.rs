@@ -140,6 +140,10 @@ impl<M: Machine> Machine for Replicated<M> {
         Some(&self.directory)
     }
 
+    fn awaits_member_changes(&self, members: &Directory) -> bool {
+        self.machine.awaits_member_changes(members)
+    }
+
     fn member_change(change: MemberChange) -> Option<Self::Command> {
         Some(ReplicatedCommand::Member(change))
     }

@@ -292,7 +292,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
     /// Returns the voters and the learners that the order should have. A member that has not
     /// started yet could delay other changes for ever, so it has no vote.
     fn wanted_configuration(&self) -> Option<(NodeSet, NodeSet)> {
-        let directory = self.machine().directory().filter(|_| self.is_informed_leader())?;
+        let directory = self.machine().directory()?;
+        if !self.is_informed_leader() || self.machine().awaits_member_changes(directory) {
+            return None;
+        }
         let unstarted = directory.unstarted();
         let voters: NodeSet =
             directory.voters().iter().filter(|seat| !unstarted.contains(*seat)).collect();

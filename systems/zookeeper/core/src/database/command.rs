@@ -8,6 +8,7 @@ use core::fmt::{self, Display};
 use serde::{Deserialize, Serialize};
 
 use super::import::Import;
+use super::intent::INTENT;
 use crate::acl::{Acl, Identity};
 use crate::request::Transaction;
 use crate::response::{Error, Event, List, Outcome, SessionId, Zxid, describe};
@@ -25,6 +26,7 @@ pub enum Command {
     /// Ends the sessions and deletes the znodes whose time is over.
     Sweep,
     /// Lists the members in `/zookeeper/config`, unless it has this version or a later one.
+    /// Version 0 decides a `reconfig` instead.
     Configure(u64, String),
     /// Executes a step of an import.
     Import(Arc<Import>),
@@ -103,6 +105,7 @@ impl Display for Command {
             Command::Batch(batch) => write!(f, "{} {}", batch.owner, List(&batch.transactions)),
             Command::Import(step) => write!(f, "{step}"),
             Command::Sweep => f.write_str("sweep"),
+            Command::Configure(INTENT, changes) => write!(f, "reconfig {changes}"),
             Command::Configure(changes, _) => write!(f, "configuration {changes}"),
         }
     }

@@ -8,6 +8,7 @@
 //! | `f9`, session, path | an ephemeral znode of that session |
 //! | `fa`, time, key | a session or a znode that ends at this time of the log |
 //! | `fb`, key | the data of that znode, if it is large |
+//! | `fc` | the changes of an unfinished `reconfig` |
 //!
 //! The children of a znode are neighbours. No path has a 0, and no text has the bytes from `f8` on.
 //! Numbers have eight bytes, the highest first.
@@ -23,6 +24,9 @@ const SESSIONS: u8 = 0xf8;
 const EPHEMERALS: u8 = 0xf9;
 const DEADLINES: u8 = 0xfa;
 const LARGE_DATA: u8 = 0xfb;
+
+/// The key of the changes of an unfinished `reconfig`.
+pub const INTENT: &[u8] = &[0xfc];
 
 /// The beginning of the keys of all sessions.
 pub const ALL_SESSIONS: &[u8] = &[SESSIONS];

@@ -4,10 +4,11 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
-use replica::Machine;
+use replica::{Directory, Machine};
 use serde::{Deserialize, Serialize};
 use storage::tree::{NewEntry, RunWriter, Tree};
 
+use super::intent::INTENT;
 use super::{Applied, Command, Database, Totals, keys};
 use crate::request::Transaction;
 
@@ -45,6 +46,7 @@ impl Machine for Database {
             Command::Connect(handshake) => return self.connect(&handshake, time),
             Command::Batch(batch) => return self.execute(&batch, time),
             Command::Sweep => self.sweep(time),
+            Command::Configure(INTENT, changes) => self.store_intent(&changes),
             Command::Configure(changes, servers) => self.configure(changes, &servers),
         }
         Applied::Done
@@ -54,6 +56,7 @@ impl Machine for Database {
         /// One of ZooKeeper's epochs: ten hours of 100,000 transactions a second.
         const SKIPPED_ZXIDS: i64 = 1 << 32;
         self.totals.zxid += SKIPPED_ZXIDS;
+        self.remove(keys::INTENT);
         // A client that resumed its session would believe in a lock whose znode is lost.
         for session in Vec::from_iter(self.sessions()) {
             self.end_session(session, time);
@@ -62,6 +65,10 @@ impl Machine for Database {
             "all sessions have expired, with their ephemeral znodes. No zxid is used again, but \
              the versions and sequence numbers of lost writes may be",
         )
+    }
+
+    fn awaits_member_changes(&self, members: &Directory) -> bool {
+        !self.missing_changes(members).is_empty()
     }
 
     fn query(&self, _: &Barrier) -> Applied {

@@ -6,6 +6,7 @@
 
 mod command;
 mod import;
+mod intent;
 mod keys;
 mod machine;
 mod quota;

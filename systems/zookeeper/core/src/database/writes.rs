@@ -180,6 +180,7 @@ impl Database {
             return;
         }
         self.totals.configuration = changes;
+        self.remove(keys::INTENT);
         let text: String = format!("{servers}version=");
         if old.is_some_and(|old| old.starts_with(text.as_bytes())) {
             return;

@@ -28,6 +28,8 @@ named! {
         KeepsWatches,
         /// A restored watch ignores what has happened since the client's last response.
         ForgetsMissed,
+        /// The leader proposes the changes of a `reconfig` one by one, without an intent.
+        NoIntent,
     }
 }
 

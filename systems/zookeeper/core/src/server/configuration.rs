@@ -22,12 +22,16 @@ pub(super) struct Versions {
 }
 
 impl<O: Order<Command = Ordered>> Server<O> {
-    /// Returns the command that brings the znode up to date, if this node leads.
+    /// Returns whether nothing has changed since the znode was last found to be current.
+    pub(super) fn is_configuration_checked(&self) -> bool {
+        self.checked_configuration == self.versions()
+    }
+
+    /// Returns the command that brings the znode up to date.
     pub(super) fn missing_configuration(&mut self) -> Option<Command> {
         let directory = self.member.directory()?;
-        let totals = self.database().totals();
-        let versions = Versions { members: directory.changes(), znode: totals.configuration };
-        if !self.leads() || totals.is_importing || self.checked_configuration == Some(versions) {
+        let versions = self.versions()?;
+        if self.database().totals().is_importing {
             return None;
         }
         // An operator may stop a server as soon as the znode omits it.
@@ -47,6 +51,11 @@ impl<O: Order<Command = Ordered>> Server<O> {
             return None;
         }
         Some(Command::Configure(versions.members.max(versions.znode + 1), wanted))
+    }
+
+    fn versions(&self) -> Option<Versions> {
+        let members = self.member.directory()?.changes();
+        Some(Versions { members, znode: self.database().totals().configuration })
     }
 
     fn server_lines(&self, directory: &Directory) -> String {

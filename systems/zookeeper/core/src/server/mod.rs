@@ -119,7 +119,8 @@ pub struct Server<O: Order<Command = Ordered>> {
     elected_at: u64,
     /// Whether the replica has stopped after its removal, and the node has not.
     is_exit_deferred: bool,
-    is_configuring: bool,
+    /// The pending calls for [`Purpose::Configuration`], in order.
+    configuring: Vec<u64>,
     /// The state in which `/zookeeper/config` was last found to be current.
     checked_configuration: Option<configuration::Versions>,
     /// The state that a backup reads.
@@ -138,10 +139,8 @@ enum Purpose {
     Renewal(ConnectionId, Moment),
     /// A barrier for its requests up to this call.
     Barrier(ConnectionId, u64),
-    /// The members in `/zookeeper/config`.
+    /// A step of a client's `reconfig`, or the members in `/zookeeper/config`.
     Configuration,
-    /// A change that a client's `reconfig` needs.
-    Plan,
     /// This call about the members.
     Members(u64),
 }
@@ -171,7 +170,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             contact: Contact::Waiting,
             elected_at: 0,
             is_exit_deferred: false,
-            is_configuring: false,
+            configuring: Vec::new(),
             checked_configuration: None,
             exported: None,
             mutant: None,
@@ -213,7 +212,7 @@ impl Purpose {
             | Purpose::Transactions(connection, _)
             | Purpose::Renewal(connection, _)
             | Purpose::Barrier(connection, _) => Some(connection),
-            Purpose::Configuration | Purpose::Plan | Purpose::Members(_) => None,
+            Purpose::Configuration | Purpose::Members(_) => None,
         }
     }
 }

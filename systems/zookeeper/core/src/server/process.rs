@@ -80,12 +80,7 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
             self.drop_abandoned_calls(out);
         }
         self.send_all(out);
-        if !self.is_configuring
-            && let Some(command) = self.missing_configuration()
-        {
-            self.is_configuring = true;
-            self.propose(Purpose::Configuration, command, out);
-        }
+        self.continue_plan(out);
         self.with_member(out, Member::flush);
         self.exit_if_due(out);
     }
@@ -151,6 +146,10 @@ impl<O: Order<Command = Ordered>> Server<O> {
         self.last_call += 1;
         let id = self.last_call;
         self.pending.insert(id, purpose);
+        if purpose == Purpose::Configuration {
+            self.configuring.push(id);
+            self.checked_configuration = None;
+        }
         self.with_member(out, |member, out| member.request(Input::Call { id, call }, out));
     }
 
@@ -264,7 +263,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
     ) {
         let Some(purpose) = self.pending.remove(&id) else { return };
         match (purpose, reply) {
-            (Purpose::Configuration, _) => self.is_configuring = false,
+            (Purpose::Configuration, _) => self.configuring.retain(|it| *it != id),
             (Purpose::Members(id), None) => out.indicate(Output::Unknown { id }),
             (Purpose::Members(id), Some(reply)) => {
                 out.indicate(Output::Reply { id, reply: Reply::Members(Box::new(reply)) });

@@ -1,11 +1,13 @@
 //! The steps of a client's `reconfig`.
 //!
 //! 1. The client's node checks the request, and returns a [`Plan`].
-//! 2. The leader refuses the plan, or proposes all its changes. It never sends them to a later
-//!    leader, so at most one plan for each configuration takes effect.
-//! 3. The leader writes `/zookeeper/config` once the voters have changed. That completes the plan.
+//! 2. The leader refuses the plan, or proposes it as one command, the intent. It never sends that
+//!    to a later leader, so at most one plan for each configuration takes effect.
+//! 3. Any leader that has applied the intent proposes the changes that the members lack. The voters
+//!    wait for the last of them, and then change in one step.
+//! 4. The leader writes `/zookeeper/config`. That completes the plan.
 //!
-//! A node that the plan removes never sees step 3. It asks another one, and answers its client
+//! A node that the plan removes never sees step 4. It asks another one, and answers its client
 //! before it stops.
 
 use alloc::string::String;
@@ -18,22 +20,21 @@ use replica::{Directory, JoinerMutant, seat};
 use served::{Exit, Output};
 
 use super::interface::{ConnectionId, Reason, Timer};
-use super::{Ordered, Purpose, Server};
-use crate::database::Change;
+use super::{Mutant, Ordered, Purpose, Server};
+use crate::database::{Change, Command};
 use crate::path::CONFIG;
 use crate::reconfiguration::{Plan, lists};
 use crate::response::{Error, Event, EventKind, Outcome, Response};
 
 impl<O: Order<Command = Ordered>> Server<O> {
-    /// Proposes the changes of a plan. After an error, none of them takes effect.
+    /// Proposes a plan. After an error, none of its changes takes effect.
     pub(super) fn begin_plan(
         &mut self,
         mut plan: Plan,
         connected: &[NodeId],
         out: &mut Out<Self>,
     ) -> Outcome {
-        let is_informed = self.leads() && self.member.replica().applied() >= self.elected_at;
-        if !is_informed || self.last_planned_call().is_some() {
+        if !self.may_configure() || !self.missing_changes().is_empty() {
             return Err(Error::ReconfigInProgress);
         }
         let members = self.published_members().ok_or(Error::ReconfigInProgress)?;
@@ -41,17 +42,33 @@ impl<O: Order<Command = Ordered>> Server<O> {
             return Err(Error::BadVersion);
         }
         self.check_quorum(&plan, members, connected)?;
-        // A crash can cut the list short. In this order, every prefix leaves a connected majority.
+        // A successor with an older program does not complete the list. In this order, every prefix
+        // leaves a connected majority.
         plan.changes.sort_by_key(|change| match change {
             MemberCall::Remove(number) => {
                 Some((connected.contains(number), *number == self.member.id()))
             }
             _ => None,
         });
-        for change in &plan.changes {
-            self.call(Purpose::Plan, change.operation(), out);
+        if self.mutant == Some(Mutant::NoIntent) {
+            self.propose_changes(&plan.changes, out);
+        } else if !plan.changes.is_empty() {
+            self.propose(Purpose::Configuration, Command::intend(&plan.changes), out);
         }
         Ok(Response::Changes(plan.changes))
+    }
+
+    /// Proposes what the members lack of a decided plan, or else what `/zookeeper/config` lacks.
+    pub(super) fn continue_plan(&mut self, out: &mut Out<Self>) {
+        if !self.may_configure() || self.is_configuration_checked() {
+            return;
+        }
+        let changes = self.missing_changes();
+        if !changes.is_empty() {
+            self.propose_changes(&changes, out);
+        } else if let Some(command) = self.missing_configuration() {
+            self.propose(Purpose::Configuration, command, out);
+        }
     }
 
     /// Returns `/zookeeper/config` if it shows that a plan is complete.
@@ -74,10 +91,11 @@ impl<O: Order<Command = Ordered>> Server<O> {
         self.observe(Change::Znode(event, Some(znode.acl.into())), out);
     }
 
-    /// Keeps the replica from retrying the changes of a plan under a new leader. It can only forget
+    /// Keeps the replica from retrying the steps of a plan under a new leader. It can only forget
     /// them together with all earlier calls.
     pub(super) fn abandon_plan(&mut self, out: &mut Out<Self>) {
-        let Some(last) = self.last_planned_call() else { return };
+        self.checked_configuration = None;
+        let Some(&last) = self.configuring.last() else { return };
         for id in Vec::from_iter(self.pending.range(..=last).map(|(id, _)| *id)) {
             self.take_reply(id, None, out);
         }
@@ -143,7 +161,20 @@ impl<O: Order<Command = Ordered>> Server<O> {
         self.member.directory().filter(|members| lists(&String::from_utf8_lossy(&data), members))
     }
 
-    fn last_planned_call(&self) -> Option<u64> {
-        self.pending.iter().rfind(|(_, purpose)| **purpose == Purpose::Plan).map(|(id, _)| *id)
+    /// Returns whether this node leads, and has applied every step that can still take effect.
+    fn may_configure(&self) -> bool {
+        self.leads()
+            && self.member.replica().applied() >= self.elected_at
+            && self.configuring.is_empty()
+    }
+
+    pub(super) fn missing_changes(&self) -> Vec<MemberCall> {
+        self.member.directory().map(|it| self.database().missing_changes(it)).unwrap_or_default()
+    }
+
+    fn propose_changes(&mut self, changes: &[MemberCall], out: &mut Out<Self>) {
+        for change in changes {
+            self.call(Purpose::Configuration, change.operation(), out);
+        }
     }
 }

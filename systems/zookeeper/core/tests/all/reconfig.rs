@@ -1,5 +1,6 @@
 //! A client's `reconfig`: a success is complete, and an error has changed nothing.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use model::NodeId;
@@ -100,6 +101,31 @@ fn a_deposed_leader_does_not_retry_its_plan() {
     cluster.isolated = None;
     cluster.settle();
     assert_eq!(member_count(&cluster), 3);
+}
+
+#[test]
+fn a_plan_takes_effect_whole_or_not_at_all_whenever_its_leader_is_lost() {
+    let mut cluster = Cluster::new(3);
+    let leader = cluster.leader();
+    let [staying, leaving] = followers(&cluster)[..] else { panic!() };
+    // After only one of the removals, every quorum would need the lost leader.
+    let ids = format!("{},{}", leader.0 + 1, leaving.0 + 1);
+    let Ok(Response::Plan(plan)) = request(&mut cluster, staying, "", &ids) else { panic!() };
+    begin(&mut cluster, &plan).unwrap();
+    let mut sizes = BTreeSet::new();
+    while outcome(&mut cluster, staying, Call::PlanResult(plan.clone().into())).is_err() {
+        let mut cut = cluster.clone();
+        cut.isolated = Some(leader);
+        cut.settle();
+        let size = member_count(&cut);
+        let voters = cut.servers[staying.index()].member().settled_voters();
+        assert_eq!(voters.map(|it| it.len()), Some(size));
+        let result = outcome(&mut cut, staying, Call::PlanResult(plan.clone().into()));
+        assert_eq!(result.is_ok(), size == 1);
+        sizes.insert(size);
+        cluster.step();
+    }
+    assert_eq!(sizes, BTreeSet::from([1, 3]));
 }
 
 #[test]

@@ -36,7 +36,8 @@ impl Cluster {
         };
         let server = |node| {
             let timeout = Duration::from_millis(150)..Duration::from_millis(300);
-            let order = Zab::new(zab::Setup::served(node, all, |_| 1, timeout));
+            // Each command fills a message, so that a fault can separate any two.
+            let order = Zab::new(zab::Setup::served(node, all, |_| 1 << 20, timeout));
             let setup = Setup::founder(node, all.iter().map(founder).collect());
             Server::new(Membership::new(setup, Replica::new(node, all, order)), Settings::default())
         };
@@ -97,7 +98,7 @@ impl Cluster {
         panic!("The cluster makes no progress.");
     }
 
-    fn step(&mut self) {
+    pub fn step(&mut self) {
         if let Some((from, to, message)) = self.messages.pop_front() {
             if from == to || self.isolated.is_none_or(|it| it != from && it != to) {
                 self.handle(to, |server, out| server.message(from, message, out));
