@@ -216,7 +216,7 @@ impl Client {
         }
     }
 
-    async fn call(&self, call: Call) -> Reply {
+    pub(crate) async fn call(&self, call: Call) -> Reply {
         match call {
             Call::Bigtable(operation) => self.0.link.send(operation).await,
             Call::Timestamp => grant(&self.0.oracle).await.map(Answer::Grant),

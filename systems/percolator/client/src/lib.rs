@@ -7,6 +7,7 @@
 mod client;
 mod link;
 mod transaction;
+mod watermark;
 mod worker;
 
 pub use bigtable_api::{Client as Bigtable, ClientOptions as BigtableOptions};

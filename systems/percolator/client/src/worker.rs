@@ -8,11 +8,13 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use percolator::watermark::WatermarkCheck;
+use percolator::Call;
+use percolator::watermark::{DeferredClear, WatermarkCheck};
 use percolator::worker::{Completion, Finding, Observation, Search};
 use tokio::time::sleep;
 
 use crate::client::random;
+use crate::watermark::Watermark;
 use crate::{Change, Client, Error, Observer, Timestamp, Transaction};
 
 /// The time between two checks that the observed table was not replaced.
@@ -45,15 +47,6 @@ pub enum Outcome {
     Failed(Error),
 }
 
-/// The progress of a worker, against which it checks the watermark of its table.
-#[derive(Clone, Copy)]
-struct Progress {
-    time: Instant,
-    commits: u64,
-    /// Whether that check has advanced the watermark.
-    has_advanced: bool,
-}
-
 impl Worker {
     pub(crate) fn new(client: Client, observer: Observer) -> Worker {
         let poll_interval = Duration::from_millis(50);
@@ -67,52 +60,61 @@ impl Worker {
         observe: impl AsyncFn(&mut Transaction, &Change) -> Result<(), Error>,
         mut report: impl FnMut(&Bytes, Outcome) -> ControlFlow<()>,
     ) {
+        let watermark = &Watermark::default();
         let (mut queue, mut active) = (VecDeque::<Bytes>::new(), HashSet::new());
         let (mut running, mut pause) = (FuturesUnordered::new(), Duration::ZERO);
-        let mut commits = 0;
-        let mut checked = Progress { time: Instant::now(), commits, has_advanced: false };
-        let mut search = pin!(self.search(pause, checked, commits));
+        let mut clearing = FuturesUnordered::new();
+        let mut checked = Instant::now();
+        let mut search = pin!(self.search(pause, checked));
         let mut window = self.concurrency.max(1);
         loop {
-            while active.len() < window
+            while running.len() < window
                 && let Some(row) = queue.pop_front()
             {
                 active.insert(row.clone());
                 let observe = &observe;
-                running.push(async move { (self.handle(row.clone(), observe).await, row) });
+                running
+                    .push(async move { (self.handle(row.clone(), observe, watermark).await, row) });
             }
             let (row, outcome) = tokio::select! {
                 Some((result, row)) = running.next() => {
+                    let (outcome, clear) = result.unwrap_or_else(|it| (Outcome::Failed(it), None));
+                    match outcome {
+                        // Workers that have met would stay together: one starts elsewhere (§2.4).
+                        Outcome::Taken => queue.clear(),
+                        // If n runs write the same cell at once, they conflict about n² / 2 times.
+                        Outcome::Failed(Error::Conflict(_)) => window = (window - 1).max(1),
+                        Outcome::Committed(_) if window < self.concurrency => window += 1,
+                        _ => {}
+                    }
+                    clearing.push(async move {
+                        self.clear(clear, &outcome, watermark).await;
+                        (row, outcome)
+                    });
+                    continue;
+                }
+                Some((row, outcome)) = clearing.next() => {
                     active.remove(&row);
-                    (row, result.unwrap_or_else(Outcome::Failed))
+                    (row, outcome)
                 }
                 found = &mut search, if queue.is_empty() => {
-                    checked = found.as_ref().map_or(checked, |(_, progress)| *progress);
+                    checked = found.as_ref().map_or(checked, |(_, time)| *time);
                     let rows = found.iter().flat_map(|(rows, _)| rows);
                     queue.extend(rows.filter(|it| !active.contains(*it)).cloned());
                     let longer = (2 * pause).max(Duration::from_millis(1)).min(self.poll_interval);
                     pause = if queue.is_empty() { longer } else { Duration::ZERO };
-                    search.set(self.search(pause, checked, commits));
+                    search.set(self.search(pause, checked));
                     let may_stop = self.stops_when_idle && queue.is_empty() && active.is_empty();
                     match found {
                         Err(error) => (Bytes::new(), Outcome::Failed(error)),
                         Ok(_) if may_stop && self.is_idle().await == Ok(true) => {
-                            let Err(error) = self.check(checked, commits).await else { return };
+                            let Err(error) = self.check().await else { return };
                             (Bytes::new(), Outcome::Failed(error))
                         }
                         Ok(_) => continue,
                     }
                 }
             };
-            commits += u64::from(matches!(outcome, Outcome::Committed(_)));
-            match outcome {
-                // Workers that have met would go on together, so one starts elsewhere (§2.4).
-                Outcome::Taken => queue.clear(),
-                // If n runs write the same cell at once, they conflict about n² / 2 times.
-                Outcome::Failed(Error::Conflict(_)) => window = (window - 1).max(1),
-                Outcome::Committed(_) if window < self.concurrency => window += 1,
-                _ => {}
-            }
             if report(&row, outcome).is_break() {
                 return;
             }
@@ -125,48 +127,60 @@ impl Worker {
         Ok(self.client.drive(search, Duration::ZERO, |_| {}).await?.is_empty())
     }
 
-    /// Returns rows with notifications, and the progress at the last check.
+    /// Returns rows with notifications, and the time of the last check.
     async fn search(
         &self,
         pause: Duration,
-        mut checked: Progress,
-        commits: u64,
-    ) -> Result<(Vec<Bytes>, Progress), Error> {
+        mut checked: Instant,
+    ) -> Result<(Vec<Bytes>, Instant), Error> {
         if !pause.is_zero() {
             sleep(pause).await;
         }
-        if checked.time.elapsed() >= CHECK_INTERVAL {
-            checked = self.check(checked, commits).await?;
+        if checked.elapsed() >= CHECK_INTERVAL {
+            self.check().await?;
+            checked = Instant::now();
         }
         let rows = self.client.run(Search::new(&self.observer, random() as u16)).await?;
-        // A backup from the idle time must be behind, even if this worker dies after one run.
-        if !rows.is_empty() && !checked.has_advanced {
-            self.client.run(WatermarkCheck::new(self.observer.clone(), true)).await?;
-            checked.has_advanced = true;
-        }
         Ok((rows, checked))
     }
 
-    async fn check(&self, last: Progress, commits: u64) -> Result<Progress, Error> {
-        let advances = commits > last.commits;
-        self.client.run(WatermarkCheck::new(self.observer.clone(), advances)).await?;
-        Ok(Progress { time: Instant::now(), commits, has_advanced: advances })
+    async fn check(&self) -> Result<(), Error> {
+        self.client.run(WatermarkCheck::new(self.observer.clone(), false)).await
     }
 
+    /// Handles a notification, and returns the request that clears it.
     async fn handle(
         &self,
         row: Bytes,
         observe: &impl AsyncFn(&mut Transaction, &Change) -> Result<(), Error>,
-    ) -> Result<Outcome, Error> {
+        watermark: &Watermark,
+    ) -> Result<(Outcome, Option<Call>), Error> {
         let observation = Observation::new(self.observer.clone(), row);
-        let (change, buffer) = match self.client.run(observation).await? {
-            Finding::Taken => return Ok(Outcome::Taken),
-            Finding::Unchanged => return Ok(Outcome::Unchanged),
-            Finding::Changed(change, buffer) => (change, buffer),
+        let (finding, clear) = self.client.run(DeferredClear::new(observation)).await?;
+        let (change, buffer) = match finding {
+            Ok(Finding::Changed(change, buffer)) => (change, buffer),
+            Ok(Finding::Taken) => return Ok((Outcome::Taken, clear)),
+            Ok(Finding::Unchanged) => return Ok((Outcome::Unchanged, clear)),
+            Err(error) => return Ok((Outcome::Failed(error), clear)),
         };
+        // A read does not tell the time of a deletion.
+        if !watermark.covers(change.commit.unwrap_or(buffer.start())) {
+            watermark.advance(&self.client, &self.observer).await?;
+            watermark.note_covered(buffer.start());
+        }
         let mut transaction = Transaction { client: self.client.clone(), buffer };
         observe(&mut transaction, &change).await?;
         let completion = Completion::new(&self.observer, &change, transaction.buffer);
-        self.client.run(completion).await.map(Outcome::Committed)
+        let (result, clear) = self.client.run(DeferredClear::new(completion)).await?;
+        Ok((result.map_or_else(Outcome::Failed, Outcome::Committed), clear))
+    }
+
+    /// Sends the last request of a run. After an error the notification stays for the next worker.
+    async fn clear(&self, request: Option<Call>, outcome: &Outcome, watermark: &Watermark) {
+        let Some(request) = request else { return };
+        let only_ends_lease = matches!(outcome, Outcome::Failed(_));
+        if only_ends_lease || watermark.advance(&self.client, &self.observer).await.is_ok() {
+            _ = self.client.call(request).await;
+        }
     }
 }

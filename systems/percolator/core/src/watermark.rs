@@ -7,9 +7,11 @@
 //! notifications. The table was replaced if it is behind a copy.
 //!
 //! - The *marker* is a cell that Bigtable's `restore` leaves out. It reveals every restore of the
-//!   table, unless the notifications are restored too.
-//! - The *watermark* is a timestamp that advances around runs, about once a second. It reveals a
-//!   table from an older backup than the notifications, or one that another program has copied.
+//!   table, unless the notifications are restored too, and every copy with new timestamps.
+//! - The *watermark* is a timestamp. It reveals a table from an older backup than the
+//!   notifications, or one that another program has copied. It advances between the commit of a
+//!   change and that of its run, and again before the notification is cleared. A table that is not
+//!   behind thus has every change that a run has seen, and every run without a notification.
 //!
 //! No read or search selects these cells, and the removal of the observer deletes the copies.
 
@@ -35,6 +37,14 @@ pub struct WatermarkCheck {
     observer: Observer,
     advances: bool,
     phase: Phase,
+}
+
+/// Runs a task of a worker, but returns the request that clears the notification instead of sending
+/// it. To other clients, that is a request which arrives late.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct DeferredClear<T> {
+    task: T,
+    clear: Option<Call>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -140,7 +150,10 @@ impl Task for WatermarkCheck {
                     self.enter(Phase::ReadingMarker, self.read_marker(&table, &ROW, DATA))
                 }
             }
-            Phase::ReadingMarker => self.expect_cell(replies).and_then(|()| self.read_copy()),
+            Phase::ReadingMarker => match &replies.row()?.cells[..] {
+                [marker] if marker.timestamp == 0 => self.read_copy(),
+                _ => Err(self.replaced()),
+            },
             Phase::Marking => {
                 replies.check()?;
                 let write = self.write_marker(observer::TABLE, &observer::prefix(&name), LEASE);
@@ -182,5 +195,36 @@ impl Task for WatermarkCheck {
             }
             Phase::Copying => replies.check().map(Step::Done),
         }
+    }
+}
+
+impl<T> DeferredClear<T> {
+    /// Wraps an [`Observation`](crate::worker::Observation) or a
+    /// [`Completion`](crate::worker::Completion).
+    pub fn new(task: T) -> DeferredClear<T> {
+        DeferredClear { task, clear: None }
+    }
+}
+
+impl<T: Task> Task for DeferredClear<T> {
+    type Output = (Result<T::Output, Error>, Option<Call>);
+
+    fn step(&mut self, replies: Replies, context: Context) -> Result<Step<Self::Output>, Error> {
+        let result = match self.task.step(replies, context) {
+            Ok(Step::Calls(mut calls)) => {
+                // It is the last call of its step, and no task reads its reply.
+                if matches!(calls.last(), Some(Call::Bigtable(it)) if it.purpose == Purpose::Clear)
+                {
+                    self.clear = calls.pop();
+                }
+                if calls.is_empty() {
+                    return self.step(Replies::default(), context);
+                }
+                return Ok(Step::Calls(calls));
+            }
+            Ok(Step::Done(output)) => Ok(output),
+            Err(error) => Err(error),
+        };
+        Ok(Step::Done((result, self.clear.take())))
     }
 }

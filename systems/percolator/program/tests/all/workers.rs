@@ -3,12 +3,13 @@
 use std::io::{BufRead, BufReader};
 use std::ops::ControlFlow;
 
-use bigtable_rows::{ByteRange, Mutation, Read, Request, Response, RowMutation};
+use bigtable_rows::{ByteRange, Mutation, Read, Request, Response, Row, RowMutation};
 use percolator_client::{Error, Observer, Outcome, Settings};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::support::{Bigtable, finish};
 
+const DOCUMENTS: &str = "projects/synod/instances/local/tables/documents";
 const INDEX: &str = "worker|index|documents|contents|--duplicates=duplicates|--until-idle";
 
 #[test]
@@ -121,12 +122,9 @@ fn a_worker_refuses_a_replaced_table_until_its_observer_is_removed() {
 async fn a_backup_from_before_the_only_run_of_a_dead_worker_is_refused() {
     let bigtable = tokio::task::spawn_blocking(Bigtable::start).await.unwrap();
     let client = bigtable.client(Settings::default());
-    let connection = bigtable.connection();
     let observer = Observer::new("w", "documents", "contents").unwrap();
     let worker = client.observe(observer.clone()).await.unwrap();
-    let table = "projects/synod/instances/local/tables/documents";
-    let backup = connection.execute(Request::ReadRows(Read::new(table, ByteRange::default())));
-    let Ok(Response::Page(backup)) = backup.await else { panic!() };
+    let backup = copy(&bigtable).await;
 
     bigtable.run("transaction|set documents a contents x");
     let die = |_: &_, outcome| match outcome {
@@ -135,13 +133,50 @@ async fn a_backup_from_before_the_only_run_of_a_dead_worker_is_refused() {
     };
     worker.run(async |_, _| Ok(()), die).await;
 
+    copy_back(&bigtable, backup, 0).await;
+    assert!(matches!(client.observe(observer).await, Err(Error::Corrupt(_))));
+}
+
+#[tokio::test]
+async fn a_copy_from_between_two_runs_of_a_killed_worker_is_refused() {
+    let bigtable = tokio::task::spawn_blocking(Bigtable::start).await.unwrap();
+    let mut worker = bigtable.spawn(&INDEX.replace("|--until-idle", ""));
+    let mut runs = BufReader::new(worker.stdout.take().unwrap()).lines();
+    bigtable.run("transaction|set documents a contents x");
+    runs.next().unwrap().unwrap();
+    let backup = copy(&bigtable).await;
+    bigtable.run("transaction|set documents a contents y");
+    runs.next().unwrap().unwrap();
+    worker.kill().unwrap();
+    worker.wait().unwrap();
+    let current = copy(&bigtable).await;
+
+    for (rows, delay) in [(backup, 0), (current.clone(), 1_000_000)] {
+        copy_back(&bigtable, rows, delay).await;
+        let (code, text) = finish(bigtable.spawn(INDEX), "");
+        assert!(code == 2 && text.contains("documents was replaced"), "{delay}: {text}");
+    }
+    assert_eq!(finish(bigtable.spawn("get|documents|a|contents"), "").0, 2);
+    copy_back(&bigtable, current, 0).await;
+    assert_eq!(bigtable.run(INDEX), "");
+}
+
+async fn copy(bigtable: &Bigtable) -> Vec<Row> {
+    let all = Request::ReadRows(Read::new(DOCUMENTS, ByteRange::default()));
+    let Ok(Response::Page(page)) = bigtable.connection().execute(all).await else { panic!() };
+    page.rows
+}
+
+/// Replaces the documents by these rows, with timestamps that are so many microseconds later.
+async fn copy_back(bigtable: &Bigtable, rows: Vec<Row>, delay: i64) {
     bigtable.run("delete-table|documents");
     bigtable.run("create|documents");
-    for row in backup.rows {
+    for row in rows {
         let cells = row.cells.into_iter();
-        let sets = cells.map(|it| Mutation::set(&it.family, it.qualifier, it.timestamp, it.value));
+        let sets =
+            cells.map(|it| Mutation::set(&it.family, it.qualifier, it.timestamp + delay, it.value));
         let entries = vec![RowMutation { key: row.key, mutations: sets.collect() }];
-        connection.execute(Request::MutateRows { table: table.into(), entries }).await.unwrap();
+        let request = Request::MutateRows { table: DOCUMENTS.into(), entries };
+        bigtable.connection().execute(request).await.unwrap();
     }
-    assert!(matches!(client.observe(observer).await, Err(Error::Corrupt(_))));
 }
