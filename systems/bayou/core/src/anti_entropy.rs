@@ -62,6 +62,9 @@ impl<S: Storage> Replica<S> {
         mut is_full: impl FnMut(&Item<S::Operation>) -> bool,
     ) -> Result<NextBatch<S>, Error<S::Error>> {
         check_no_fork(&self.state, receiver)?;
+        if self.has_other_commits(receiver)? {
+            return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+        }
         if receiver.covers(&self.state.known) {
             return Ok(None);
         }
@@ -98,8 +101,9 @@ impl<S: Storage> Replica<S> {
             return Err(Refusal::Malformed.into());
         }
         let snapshot = batch.snapshot.filter(|it| it.summary.commit > state.known.commit);
-        if let Some(Snapshot { summary, .. }) = &snapshot {
-            self.omit(summary, &mut state, &mut changes).map_err(Error::Storage)?;
+        if let Some(snapshot) = &snapshot {
+            self.check_snapshot(snapshot)?;
+            self.omit(&snapshot.summary, &mut state, &mut changes).map_err(Error::Storage)?;
         }
         for item in batch.items {
             number += u64::from(!matches!(item, Item::Tentative(_)));

@@ -1,11 +1,18 @@
 //! The signs that a replica's storage was copied, or set back to an earlier state.
 
-use crate::anti_entropy::{Batch, Item, check_no_fork};
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use crate::anti_entropy::{Batch, Item, Snapshot, check_no_fork};
 use crate::error::{Error, Refusal};
 use crate::replica::Replica;
 use crate::storage::Storage;
-use crate::vector::Summary;
-use crate::write::{Write, WriteId};
+use crate::vector::{Summary, extend_order};
+use crate::write::{ReplicaId, Write, WriteId};
+
+/// The commits between two landmarks. Without them, each batch of a long transfer would read the
+/// digests of all later commits.
+const LANDMARK_INTERVAL: u64 = 256;
 
 impl<S: Storage> Replica<S> {
     /// Returns whether a summary has writes or commits that another copy of this replica has made.
@@ -24,19 +31,82 @@ impl<S: Storage> Replica<S> {
         Ok(!self.has_tentative(&last, digest).map_err(Error::Storage)?)
     }
 
-    /// Checks that the tentative writes which [`receive`](Replica::receive) would skip are really
-    /// in the log. A digest covers earlier writes, so the last one of each replica is enough.
+    /// Checks that the writes which [`receive`](Replica::receive) would skip are really
+    /// in the log. A digest covers earlier writes, so a replica's last tentative one is enough.
     pub fn check_duplicates(
         &self,
         batch: &Batch<S::Operation, S::Image>,
     ) -> Result<(), Error<S::Error>> {
+        let mut number = batch.snapshot.as_ref().map_or(batch.base.commit, |it| it.summary.commit);
         for item in &batch.items {
+            number = number.saturating_add(1); // The commits come first.
+            if let Item::Committed(write) = item
+                && number <= self.state.known.commit
+                && let Some(own) = self.storage.digest(number).map_err(Error::Storage)?
+                && own != write.digest
+            {
+                return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+            }
             if let Item::Tentative(write) = item
                 && batch.sender.vector.digest(&write.id.replica) == Some(write.digest)
                 && self.state.known.vector.contains(&write.id)
                 && !self.may_have(write, batch.sender.commit).map_err(Error::Storage)?
             {
                 return Err(Refusal::Fork(write.id.replica.clone()).into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a summary with fewer commits has other ones than this replica. They then
+    /// come from two copies of the primary. Returns false if the digests no longer tell.
+    pub fn has_other_commits(&mut self, other: &Summary) -> Result<bool, Error<S::Error>> {
+        let known = &self.state.known;
+        if other.commit == 0 || other.commit >= known.commit {
+            return Ok(false);
+        }
+        let landmark = self.landmarks.range(other.commit..).next();
+        let (&end, &expected) = landmark.unwrap_or((&known.commit, &known.order));
+        let mut order = other.order;
+        let mut passed = Vec::new();
+        for number in other.commit + 1..=end {
+            let Some(digest) = self.storage.digest(number).map_err(Error::Storage)? else {
+                return Ok(false);
+            };
+            order = extend_order(order, digest);
+            if number.is_multiple_of(LANDMARK_INTERVAL) && number + LANDMARK_INTERVAL <= end {
+                passed.push((number, order));
+            }
+        }
+        if order == expected {
+            self.landmarks.extend(passed);
+        }
+        Ok(order != expected)
+    }
+
+    /// Checks that a later snapshot has the commits and the tentative writes that it would replace,
+    /// and not only others with their names.
+    pub(crate) fn check_snapshot(
+        &self,
+        Snapshot { summary, image }: &Snapshot<S::Image>,
+    ) -> Result<(), Error<S::Error>> {
+        let known = &self.state.known;
+        if !summary.vector.covers(&self.state.committed.vector) {
+            return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+        }
+        let digests = self.storage.image_digests(image, known.commit).map_err(Error::Storage)?;
+        if known.commit + digests.len() as u64 != summary.commit {
+            return Ok(());
+        }
+        if digests.iter().copied().fold(known.order, extend_order) != summary.order {
+            return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+        }
+        let digests = BTreeSet::from_iter(digests);
+        for id in self.storage.tentative_writes().map_err(Error::Storage)? {
+            if summary.vector.contains(&id)
+                && !digests.contains(&self.storage.write(&id).map_err(Error::Storage)?.digest)
+            {
+                return Err(Refusal::Fork(id.replica).into());
             }
         }
         Ok(())
@@ -50,11 +120,13 @@ impl<S: Storage> Replica<S> {
         if !self.state.committed.vector.contains(&write.id) {
             return self.has_tentative(&write.id, write.digest);
         }
-        if commit < self.state.omitted {
-            return Ok(true);
-        }
         for previous in commit..self.state.known.commit {
-            if self.storage.committed_write(previous + 1)?.digest == write.digest {
+            let digest = if previous < self.state.omitted {
+                self.storage.digest(previous + 1)?
+            } else {
+                Some(self.storage.committed_write(previous + 1)?.digest)
+            };
+            if digest.is_none_or(|digest| digest == write.digest) {
                 return Ok(true);
             }
         }

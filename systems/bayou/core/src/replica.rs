@@ -1,5 +1,6 @@
 //! A replica, and what it does for its own clients and its operator.
 
+use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -25,13 +26,15 @@ pub struct Replica<S> {
     pub(crate) storage: S,
     /// Whether the databases may be behind the log.
     pub(crate) is_stale: bool,
+    /// The hash of the order of commits at some commit numbers.
+    pub(crate) landmarks: BTreeMap<u64, u64>,
     pub(crate) mutant: Option<Mutant>,
 }
 
 impl<S: Storage> Replica<S> {
     /// Returns the replica that has saved this state in this storage.
     pub fn new(state: State, storage: S) -> Replica<S> {
-        Replica { state, storage, is_stale: true, mutant: None }
+        Replica { state, storage, is_stale: true, landmarks: BTreeMap::new(), mutant: None }
     }
 
     /// Replaces the sound replica with a mutant.

@@ -86,6 +86,19 @@ pub trait Storage {
     /// Returns the write of the log with this commit number.
     fn committed_write(&self, number: u64) -> Result<Write<Self::Operation>, Self::Error>;
 
+    /// Returns the digest of the write with this commit number, if the storage has kept it. Digests
+    /// outlive their writes, so that they reveal a copied replica after a truncation.
+    fn digest(&self, number: u64) -> Result<Option<u64>, Self::Error> {
+        let _ = number;
+        Ok(None)
+    }
+
+    /// Returns the digests that an image has of the commits after this one, in order.
+    fn image_digests(&self, image: &Self::Image, after: u64) -> Result<Vec<u64>, Self::Error> {
+        let _ = (image, after);
+        Ok(Vec::new())
+    }
+
     /// Returns the tentative writes of the log, in order.
     fn tentative_writes(&self) -> Result<Vec<WriteId>, Self::Error>;
 

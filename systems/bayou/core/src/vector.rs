@@ -132,8 +132,7 @@ impl Summary {
     /// Gives a write the next commit number.
     pub(crate) fn count_commit<Operation>(&mut self, write: &Write<Operation>) {
         self.commit += 1;
-        // The multiplier is odd, so each step is a bijection, and a difference never vanishes.
-        self.order = (self.order.rotate_left(5) ^ write.digest).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        self.order = extend_order(self.order, write.digest);
     }
 
     /// Adds what a snapshot with a higher commit number contains.
@@ -141,4 +140,10 @@ impl Summary {
         (self.commit, self.order) = (snapshot.commit, snapshot.order);
         self.vector.merge(&snapshot.vector);
     }
+}
+
+/// Returns the hash of an order of commits after one more.
+pub(crate) fn extend_order(order: u64, digest: u64) -> u64 {
+    // The multiplier is odd, so each step is a bijection, and a difference never vanishes.
+    (order.rotate_left(5) ^ digest).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }

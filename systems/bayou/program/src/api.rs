@@ -51,6 +51,8 @@ pub struct Status {
     pub replica: String,
     /// One of `primary`, `active`, `retired` and `incomplete`.
     pub role: &'static str,
+    /// Whether this directory is known to be an outdated copy of its replica.
+    pub superseded: bool,
     pub sqlite: String,
     pub commit: u64,
     pub omitted: u64,
@@ -132,6 +134,7 @@ pub fn status(folder: &Folder) -> Result<Status> {
             database: format!("{:016x}", files.identity.database),
             replica: state.id.to_string(),
             role,
+            superseded: folder.check_is_current().is_err(),
             sqlite: files.identity.sqlite.clone(),
             commit: state.known.commit,
             omitted: state.omitted,
@@ -185,7 +188,7 @@ fn in_session<T>(
     })
 }
 
-fn look_up(replica: &mut Replica, id: &WriteId) -> Result<Fate> {
+pub fn look_up(replica: &mut Replica, id: &WriteId) -> Result<Fate> {
     replica.catch_up()?;
     let committed = &replica.state().committed;
     let found = replica.storage().tentative.outcome(id)?;
@@ -239,6 +242,9 @@ impl Display for Status {
             self;
         let vector = Vec::from_iter(vector.iter().map(|(id, stamp)| format!("{stamp}@{id}")));
         writeln!(f, "replica    {replica} ({role}) of the database {database}, SQLite {sqlite}")?;
+        if self.superseded {
+            writeln!(f, "outdated   the command stranded lists what only this copy has")?;
+        }
         writeln!(f, "committed  {commit}, of which the log has {}", commit - omitted)?;
         writeln!(f, "tentative  {tentative}")?;
         if self.failed > 0 {

@@ -33,11 +33,16 @@ impl Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Error::Invalid(why) | Error::Failed(why) => f.write_str(why),
+            // Peers recognise this refusal by its end.
+            Error::Refused(fork @ Refusal::Fork(_)) => {
+                write!(f, "some writes cannot spread, and the command stranded lists them: {fork}")
+            }
             Error::Refused(refusal) => refusal.fmt(f),
             Error::Full => f.write_str("the disk is almost full: free some space on it"),
             Error::Superseded => f.write_str(
                 "this directory is an outdated copy of its replica, so the others would refuse its \
-                 writes: use the current directory, or replace the replica. If the other copy and \
+                 writes: use the current directory, or replace the replica. The command stranded \
+                 lists the writes that only this copy has. If the other copy and \
                  its writes are discarded, delete the file `superseded` in this one",
             ),
             Error::Damaged(why) => write!(

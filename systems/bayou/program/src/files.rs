@@ -4,9 +4,10 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use bayou::{Change, Execution, State, Storage, View, Write, WriteId};
-use rusqlite::OpenFlags;
+use rusqlite::{Connection, OpenFlags};
 use tempfile::NamedTempFile;
 
+use crate::digests;
 use crate::error::{Error, Result, invalid};
 use crate::log::{Identity, Log};
 use crate::sql::connection;
@@ -30,7 +31,7 @@ pub struct Files {
     pub identity: Identity,
     pub tentative: Database,
     folder: PathBuf,
-    log: Log,
+    pub log: Log,
     committed: Database,
     /// Whether the keys of the published state are stored. Each aborted redo undoes it again.
     has_noted_undo: bool,
@@ -109,6 +110,16 @@ impl Files {
     }
 }
 
+fn open_image(image: &NamedTempFile) -> Result<Connection> {
+    let opened = connection::open_existing(image.path(), OpenFlags::SQLITE_OPEN_READ_WRITE)?;
+    opened.execute_batch("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF")?;
+    Ok(opened)
+}
+
+fn wrong_image() -> Error {
+    invalid("the transfer has another database than it says: make a new one")
+}
+
 fn database_file(folder: &Path, view: View) -> PathBuf {
     folder.join(format!("{view}.db"))
 }
@@ -128,6 +139,15 @@ impl Storage for Files {
 
     fn committed_write(&self, number: u64) -> Result<Write<Operation>> {
         self.log.committed_write(number)
+    }
+
+    fn digest(&self, number: u64) -> Result<Option<u64>> {
+        self.log.digest(number)
+    }
+
+    fn image_digests(&self, image: &NamedTempFile, after: u64) -> Result<Vec<u64>> {
+        let entries = open_image(image).and_then(|it| digests::after(&it, after));
+        Ok(entries.map_err(|_| wrong_image())?.into_iter().map(|(_, digest)| digest).collect())
     }
 
     fn tentative_writes(&self) -> Result<Vec<WriteId>> {
@@ -186,17 +206,24 @@ impl Storage for Files {
 
     fn image(&self) -> Result<NamedTempFile> {
         let file = temporary_file(&self.folder)?;
-        let mut copy = connection::open_existing(file.path(), OpenFlags::SQLITE_OPEN_READ_WRITE)?;
-        copy.execute_batch("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF")?;
-        connection::copy(&self.committed.connection, &mut copy)?;
+        connection::copy(&self.committed.connection, &mut open_image(&file)?)?;
+        let mut copy = open_image(&file)?;
+        let addition = copy.transaction()?;
+        digests::add(&addition, &self.log.digests(self.position(View::Committed)?)?)?;
+        addition.commit()?;
         Ok(file)
     }
 
     fn stage(&mut self, image: NamedTempFile, position: u64) -> Result<()> {
-        let opened = connection::open_existing(image.path(), OpenFlags::SQLITE_OPEN_READ_WRITE);
-        if opened.and_then(|it| database::position(&it)).ok() != Some(position) {
-            return Err(invalid("the transfer has another database than it says: make a new one"));
+        let opened = open_image(&image).map_err(|_| wrong_image())?;
+        if database::position(&opened).ok() != Some(position) {
+            return Err(wrong_image());
         }
+        let addition = self.log.connection.transaction()?;
+        digests::add(&addition, &digests::after(&opened, 0)?)?;
+        addition.commit()?;
+        digests::remove_all(&opened)?;
+        drop(opened);
         persist(image, &self.folder.join(STAGED))
     }
 

@@ -12,6 +12,7 @@ use node::{Gate, Histogram};
 use crate::error::{Error, Result, invalid};
 use crate::files::{self, Files};
 use crate::log::{Identity, Log};
+use crate::peers::PeerVerdicts;
 use crate::room;
 
 /// The default limit for the steps of a write. Changing a row takes some dozens.
@@ -29,6 +30,7 @@ pub struct Folder {
     pub path: PathBuf,
     /// The latencies of the reads and writes over HTTP.
     pub request_durations: Histogram,
+    pub peers: PeerVerdicts,
     /// The faults that a test injects.
     gate: Option<Gate>,
     /// The replica, with the versions that its files had after the last request.
@@ -58,6 +60,7 @@ impl Folder {
         let folder = Folder {
             path: path.into(),
             request_durations: Histogram::default(),
+            peers: PeerVerdicts::default(),
             gate: None,
             open: Mutex::new(None),
         };
@@ -151,7 +154,8 @@ impl Folder {
         let (state, files) = Files::open(&self.path)?;
         let is_same_sqlite = files.identity.sqlite == rusqlite::version();
         let mut replica = Replica::new(state, files);
-        if !is_same_sqlite {
+        // An outdated copy sends no writes, and its log must keep the stranded ones.
+        if !is_same_sqlite && self.check_is_current().is_ok() {
             // The new SQLite might execute an old write differently. No replica must do that for a
             // committed one, so those that lack one will get the data instead.
             replica.truncate(0)?;

@@ -3,6 +3,7 @@
 
 mod api;
 mod cli;
+mod digests;
 mod encoding;
 mod error;
 mod files;
@@ -10,6 +11,7 @@ mod folder;
 pub mod fuzzing;
 mod http;
 mod log;
+mod peers;
 mod room;
 mod sql;
 mod transfer;

@@ -7,6 +7,7 @@ use rusqlite::{Connection, OptionalExtension, Params, params};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::digests;
 use crate::encoding::{seal, unseal};
 use crate::error::{Error, Result};
 use crate::sql::connection::{self, key, own, write_ids};
@@ -71,6 +72,7 @@ impl Log {
                         .execute(key(&id))?
                 }
                 Change::Truncate(omitted) => {
+                    digests::add(&log, &logged_digests(&log, 1, omitted)?)?;
                     own(&log, "DELETE FROM log WHERE number <= ?")?.execute([omitted as i64])?
                 }
             };
@@ -87,6 +89,22 @@ impl Log {
         self.read("SELECT write FROM log WHERE number = ?", [number as i64], "a committed write")
     }
 
+    pub fn digest(&self, number: u64) -> Result<Option<u64>> {
+        match logged_digests(&self.connection, number, number)?.pop() {
+            Some((_, digest)) => Ok(Some(digest)),
+            None => digests::get(&self.connection, number),
+        }
+    }
+
+    /// Returns all known digests of the commits up to this one.
+    pub fn digests(&self, last: u64) -> Result<Vec<digests::Entry>> {
+        let mut entries = digests::after(&self.connection, 0)?;
+        // A crash may have left those of a snapshot that was never saved.
+        entries.retain(|(number, _)| *number <= last);
+        entries.extend(logged_digests(&self.connection, 1, last)?);
+        Ok(entries)
+    }
+
     pub fn tentative_writes(&self) -> Result<Vec<WriteId>> {
         write_ids(&self.connection, "SELECT stamp, replica FROM log WHERE number IS NULL")
     }
@@ -97,4 +115,17 @@ impl Log {
         let value = bytes.and_then(|bytes| unseal(&bytes));
         value.ok_or_else(|| Error::Damaged(format!("{what} in its log is missing or changed")))
     }
+}
+
+/// Returns the digests of some commits in the log. A damaged write must not prevent its truncation.
+fn logged_digests(log: &Connection, first: u64, last: u64) -> Result<Vec<digests::Entry>> {
+    let mut query = own(log, "SELECT number, write FROM log WHERE number BETWEEN ? AND ?")?;
+    let mut entries = Vec::new();
+    for row in query.query_map([first as i64, last as i64], |row| row.try_into())? {
+        let (number, bytes): (i64, Vec<u8>) = row?;
+        if let Some(write) = unseal::<Write<Operation>>(&bytes) {
+            entries.push((number as u64, write.digest));
+        }
+    }
+    Ok(entries)
 }

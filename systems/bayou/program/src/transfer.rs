@@ -8,7 +8,7 @@
 use std::io::{self, Read, Seek, Write};
 use std::path::Path;
 
-use bayou::{Batch, Item, ReplicaId, Snapshot, Summary};
+use bayou::{Batch, Item, Refusal, ReplicaId, Snapshot, Summary};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
@@ -29,6 +29,9 @@ const OLD_MAGICS: [&[u8]; 3] =
 
 /// The last line of a backup, which keeps `export` and `invite` from replacing it.
 pub const BACKUP_MARK: &[u8] = b"synod-bayou backup\n";
+
+/// The words by which a replica recognises that refusal of a peer.
+pub const OTHER_DATABASE: &str = "the replicas belong to different databases";
 
 /// The default number of items in a batch. An interruption loses at most one batch.
 pub const BATCH_ITEMS: u32 = 1_000;
@@ -102,6 +105,14 @@ pub fn export(
     Ok(counts)
 }
 
+/// Writes the transfer of a replica that knows nothing. No history contradicts it.
+pub fn export_empty(folder: &Folder, out: &mut dyn Write) -> Result<()> {
+    let identity = folder.with(|it| Ok(it.storage().identity.clone()))?;
+    out.write_all(MAGIC)?;
+    write_frame(out, &Header { identity, summary: Summary::default(), invited: None })?;
+    write_frame(out, &None::<()>)
+}
+
 pub fn read_header(input: &mut dyn Read) -> Result<Header> {
     let mut magic = Vec::new();
     input.take(MAGIC.len() as u64).read_to_end(&mut magic)?;
@@ -126,8 +137,8 @@ pub fn is_backup(mut input: impl Read + Seek) -> Result<bool> {
 pub fn check_identity(own: &Identity, other: &Identity) -> Result<()> {
     if own.database != other.database {
         return Err(invalid(format!(
-            "the replicas belong to different databases, {:016x} and {:016x}: a replica is made \
-             from another with create --from",
+            "{OTHER_DATABASE}, {:016x} and {:016x}: a replica is made from another with create \
+             --from",
             own.database, other.database
         )));
     }
@@ -150,6 +161,21 @@ pub fn create_invited(path: &Path, header: &Header) -> Result<Folder> {
     Folder::create(path, &identity, id)
 }
 
+/// Checks that a sender has the same database and history. Marks an outdated copy as such.
+pub fn check_header(folder: &Folder, header: &Header) -> Result<()> {
+    folder.with(|replica| check_identity(&replica.storage().identity, &header.identity))?;
+    folder.check_is_current()?;
+    folder.with(|replica| {
+        let has_other_commits = replica.has_other_commits(&header.summary)?;
+        let is_rival_primary = has_other_commits && replica.state().id.is_primary();
+        if is_rival_primary || replica.is_superseded(&header.summary)? {
+            folder.mark_superseded()?;
+            return Err(Error::Superseded);
+        }
+        if has_other_commits { Err(Refusal::Fork(ReplicaId::PRIMARY).into()) } else { Ok(()) }
+    })
+}
+
 /// Saves the batches that follow a header. Those before an error stay.
 pub fn import(
     folder: &Folder,
@@ -157,11 +183,7 @@ pub fn import(
     input: &mut dyn Read,
     counts: &mut Counts,
 ) -> Result<()> {
-    folder.with(|replica| check_identity(&replica.storage().identity, &header.identity))?;
-    if folder.with(|replica| Ok(replica.is_superseded(&header.summary)?))? {
-        folder.mark_superseded()?;
-    }
-    folder.check_is_current()?;
+    check_header(folder, header)?;
     while let Some(batch) = read_batch(input, &folder.path)? {
         counts.add(&batch);
         folder.with(|replica| {

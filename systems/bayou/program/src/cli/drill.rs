@@ -31,10 +31,6 @@ impl Runbook for BayouRunbook {
         match procedure {
             Procedure::WrongMembers => Some("its nodes have no list of members"),
             Procedure::WrongClock => Some("its writes are ordered by logical clocks"),
-            Procedure::WrongDirectory => Some(
-                "a replica takes writes offline, so nothing keeps it from serving the directory of \
-                 another database",
-            ),
             _ => None,
         }
     }

@@ -8,6 +8,7 @@ mod failures;
 mod flags;
 mod replicas;
 mod serve;
+mod stranded;
 mod synchronise;
 
 use std::process::ExitCode;
@@ -46,6 +47,8 @@ enum Command {
     Truncate(replicas::Truncate),
     /// Retire a replica for good
     Retire(replicas::Retire),
+    /// List the writes of a copied or outdated replica that a current one lacks
+    Stranded(stranded::Stranded),
     /// Write all that a replica knows to a file
     Backup(replicas::Backup),
     /// Found a new database from a backup, after the primary is lost
@@ -106,6 +109,7 @@ fn run(command: Command) -> Result<(), Failure> {
         Command::Invite(invite) => invite.run(),
         Command::Truncate(truncate) => truncate.run(),
         Command::Retire(retire) => retire.run(),
+        Command::Stranded(stranded) => stranded.run(),
         Command::Backup(backup) => backup.run(),
         Command::Restore(restore) => restore.run(),
         Command::Bench(bench) => bench.run(),

@@ -136,7 +136,9 @@ impl Invite {
 
 impl Truncate {
     pub fn run(self) -> Result<()> {
-        let removed = self.target.open()?.with(|replica| Ok(replica.truncate(self.keep)?))?;
+        let folder = self.target.open()?;
+        folder.check_is_current()?;
+        let removed = folder.with(|replica| Ok(replica.truncate(self.keep)?))?;
         let text = format!("committed writes removed from the log: {removed}");
         self.target.print(json!({ "removed": removed }), text);
         Ok(())
@@ -145,7 +147,9 @@ impl Truncate {
 
 impl Retire {
     pub fn run(self) -> Result<()> {
-        let id = self.target.open()?.with(|replica| Ok(replica.retire()?))?;
+        let folder = self.target.open()?;
+        folder.check_is_current()?;
+        let id = folder.with(|replica| Ok(replica.retire()?))?;
         let text = format!(
             "{} has retired with the write {id}. Synchronise it once more, and then delete it",
             id.replica

@@ -103,6 +103,10 @@ impl Serve {
         let _exporter = export::start(self.export.settings("bayou", &status.replica))?;
         let scheme = if access.tls.is_some() { "https" } else { "http" };
         self.chores.start(&folder, peers)?;
+        folder.peers.check()?;
+        if !self.peers.is_empty() {
+            folder.check_is_current()?;
+        }
         let address =
             server::start(folder.clone(), self.listen, access, self.chores.max_clients(1))?;
         let url = format!("{scheme}://{address}");
@@ -253,7 +257,11 @@ impl Chores {
             let mut untried = Some(untried.clone());
             repeat(period, move || {
                 let mut span = spans::Span::server("anti-entropy", None);
-                let result = span.run(|| peer.synchronise(&folder, BATCH_ITEMS, |_| {}));
+                let on_round = |_: &_| folder.peers.note_same_database();
+                let result = span.run(|| peer.synchronise(&folder, BATCH_ITEMS, on_round));
+                if let Err(error) = &result {
+                    folder.peers.note_error(error);
+                }
                 drop(untried.take());
                 result.inspect_err(|_| span.fail("the synchronisation has failed")).map(drop)
             })?;
@@ -268,6 +276,7 @@ impl Chores {
             // This also executes what an interrupted synchronisation has left.
             folder.catch_up()?;
             failures.announce(&folder)?;
+            folder.check_is_current()?; // Its log keeps the stranded writes.
             folder.with(|replica| Ok(replica.truncate(self.keep).map(drop)?))
         })
     }

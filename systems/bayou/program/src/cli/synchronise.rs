@@ -81,9 +81,10 @@ impl Sync {
 impl Export {
     pub fn run(self) -> Result<()> {
         let (folder, mut receiver) = (self.target.open()?, Summary::default());
+        folder.check_is_current()?;
         if let Some(path) = &self.receiver {
             let (header, _) = open(path)?;
-            folder.with(|it| transfer::check_identity(&it.storage().identity, &header.identity))?;
+            transfer::check_header(&folder, &header)?;
             receiver = header.summary;
         }
         let extent = if self.summary { Extent::NOTHING } else { Extent::ALL };

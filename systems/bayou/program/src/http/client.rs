@@ -65,14 +65,25 @@ impl Peer {
         // A peer that notices the other copy first responds with this text, and with no summary.
         if let Err(Error::Invalid(why)) = &result {
             let me = folder.with(|replica| Ok(replica.state().id.clone()))?;
+            let names_me = why.ends_with(&Refusal::Fork(me.clone()).to_string());
             // The primary is also named if its commit meets the write of another replica's copy.
-            if !me.is_primary() && why.ends_with(&Refusal::Fork(me).to_string()) {
+            if !me.is_primary() && names_me {
                 folder.mark_superseded()?;
+            }
+            if me.is_primary() && names_me {
+                self.compare_summaries(folder)?;
             }
         }
         // The batches before an interruption are executed too.
         let executed = folder.catch_up();
         result.and(executed).map(|()| exchange)
+    }
+
+    /// Lets an outdated primary see the summary of a peer that refuses its own.
+    fn compare_summaries(&self, folder: &Folder) -> Result<()> {
+        let (request, ()) = Body::new(&folder.path, |out| transfer::export_empty(folder, out))?;
+        let mut response = self.post("/sync?batch=1", request, &folder.path)?;
+        transfer::check_header(folder, &transfer::read_header(&mut response)?)
     }
 
     fn exchange(

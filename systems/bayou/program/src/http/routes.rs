@@ -40,6 +40,11 @@ pub fn respond(folder: &Folder, request: &Parts, body: &mut dyn Read) -> Result<
     if parameters.is_some() && path != "/sync" {
         return Err(invalid("this path takes no parameters: put them into the body"));
     }
+    if matches!(path, "/write" | "/read" | "/health" | "/readyz")
+        && let Err(why) = folder.peers.check()
+    {
+        return Ok(refuse(StatusCode::SERVICE_UNAVAILABLE, &why.to_string()));
+    }
     let began = std::time::Instant::now();
     let mut json = match (request.method.as_str(), path) {
         ("POST", "/write") => {

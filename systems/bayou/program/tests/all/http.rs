@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 
 use serde_json::{Value, json};
-use testkit::{Running, free_ports};
+use testkit::{Running, free_ports, wait_for};
 
 use crate::workspace::{PROGRAM, Workspace, source};
 
@@ -112,6 +112,40 @@ fn an_older_copy_of_a_directory_takes_no_writes_once_it_has_met_a_peer() {
     it.ok("a", &["write", "INSERT INTO notes VALUES ('kept')"]);
     it.ok("a", &["sync", &primary]);
     assert_eq!(it.rows("p", &["SELECT text FROM notes"]), "kept kept");
+}
+
+#[test]
+fn an_older_primary_stops_when_a_peer_refuses_it() {
+    let it = Workspace::new(&["a"]);
+    it.copy("p", "old");
+    it.reserve("old", "Design");
+    it.reserve("p", "Board");
+    it.carry("p", "a");
+    let (_server, url) = it.serve("a", &[]);
+    it.refuses("old", &["sync", &url], "copy");
+    it.refuses("old", &["write", "DELETE FROM meetings"], "outdated copy");
+}
+
+#[test]
+fn a_directory_is_not_served_among_the_peers_of_another_database() {
+    let it = Workspace::new(&["a"]);
+    it.ok("stranger", &["create"]);
+    let address = format!("127.0.0.1:{}", free_ports(1));
+    let peer = format!("--peer=http://{address}");
+    let (_stranger, stranger) = it.serve("stranger", std::slice::from_ref(&peer));
+    let write = || call(&stranger, "POST /write", "", r#"{"update": "CREATE TABLE t (v)"}"#).0;
+    assert_eq!(write(), 200);
+
+    let data = format!("--data={}", it.path("p").display());
+    let flags = ["serve", "--with-parent", "--listen", &address, &data].map(String::from);
+    let mut primary = Running::spawn(PROGRAM, &flags);
+    primary.wait_for("serves at");
+    let serve = ["serve", "--listen=127.0.0.1:0", &peer];
+    wait_for("a failing probe", || (call(&stranger, "GET /readyz", "", "").0 == 503).then_some(()));
+    assert_eq!(write(), 503);
+    it.refuses("stranger", &serve, "no peer has the database");
+    let (_sound, sound) = it.serve("a", &[peer, format!("--peer={stranger}")]);
+    assert_eq!(call(&sound, "GET /readyz", "", "").0, 200);
 }
 
 #[test]

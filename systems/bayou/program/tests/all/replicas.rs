@@ -102,6 +102,51 @@ fn the_write_of_an_older_copy_is_not_taken_for_a_duplicate() {
 }
 
 #[test]
+fn a_snapshot_does_not_replace_a_write_by_another_with_its_name() {
+    let it = Workspace::new(&["a", "b"]);
+    it.reserve("a", "Shared");
+    it.copy("a", "old");
+    it.reserve("old", "Design");
+    it.carry("old", "b");
+    it.reserve("a", "Budget");
+    it.reserve("a", "Board");
+    it.carry("a", "p");
+    it.ok("p", &["truncate"]);
+    // The digests pass through a replica that never had the commits in its log.
+    it.carry("p", "a");
+    it.ok("a", &["export", "all"]);
+    it.refuses("b", &["import", "all"], "two copies of the replica r0.2");
+    assert_eq!(it.rows("b", &[MEETINGS]), "10:Shared 11:Design");
+
+    let stranded: serde_json::Value = it.ok("b", &["stranded", "a", "--json"]).parse().unwrap();
+    assert_eq!(stranded["certain"], true);
+    fs::write(it.path("again.json"), stranded["content"].to_string()).unwrap();
+    it.ok("a", &["write", "--file=again.json"]);
+    assert_eq!(it.rows("a", &["SELECT * FROM unscheduled"]), "Board Design");
+}
+
+#[test]
+fn an_older_primary_that_has_run_ahead_replaces_no_commit() {
+    let it = Workspace::new(&["a"]);
+    it.copy("p", "old");
+    it.reserve("p", "Board");
+    it.carry("p", "a");
+    it.reserve("old", "Budget");
+    it.reserve("old", "Design");
+    it.ok("old", &["truncate", "--keep=0"]);
+    it.reserve("old", "Lunch");
+    it.ok("old", &["export", "all"]);
+    it.refuses("a", &["import", "all"], "two copies of the replica r0 ");
+    assert_eq!(it.rows("a", &[MEETINGS, "--committed"]), "10:Board");
+
+    it.ok("a", &["export", "summary", "--summary"]);
+    it.refuses("old", &["import", "summary"], "outdated copy");
+    it.refuses("old", &["truncate"], "outdated copy");
+    let stranded = it.ok("old", &["stranded", "a"]);
+    assert!(stranded.contains("Lunch") && stranded.contains("left the log: 2"), "{stranded}");
+}
+
+#[test]
 fn a_backup_founds_a_new_database() {
     let it = Workspace::new(&["a"]);
     it.reserve("a", "Budget");

@@ -101,7 +101,8 @@ impl Workspace {
         let fixed = ["serve", "--listen=127.0.0.1:0", "--with-parent", &data].map(String::from);
         let mut server = Running::spawn(PROGRAM, &[&fixed, flags].concat());
         server.wait_for("serves at");
-        let url = server.log().split_whitespace().last().unwrap().to_string();
+        let log = server.log();
+        let url = log.split_once("serves at ").unwrap().1.lines().next().unwrap().to_string();
         (server, url)
     }
 }
