@@ -149,6 +149,7 @@ fn older_copy(cluster: &mut Cluster<'_>) -> Step {
     cluster.stop(THIRD)?;
     cluster.shell.copy(&data, &older)?;
     cluster.start(&[THIRD])?;
+    hand_over_single_copies(cluster, THIRD)?;
     cluster.stop(THIRD)?;
     cluster.shell.delete(&data)?;
     cluster.shell.rename(&older, &data)?;
