@@ -9,6 +9,7 @@
 //! | `fa`, time, key | a session or a znode that ends at this time of the log |
 //! | `fb`, key | the data of that znode, if it is large |
 //! | `fc` | the changes of an unfinished `reconfig` |
+//! | `fd`, index | an entry of the journal, in the lab |
 //!
 //! The children of a znode are neighbours. No path has a 0, and no text has the bytes from `f8` on.
 //! Numbers have eight bytes, the highest first.
@@ -27,6 +28,9 @@ const LARGE_DATA: u8 = 0xfb;
 
 /// The key of the changes of an unfinished `reconfig`.
 pub const INTENT: &[u8] = &[0xfc];
+
+/// The key of the length of the journal.
+pub const JOURNAL: &[u8] = &[0xfd];
 
 /// The beginning of the keys of all sessions.
 pub const ALL_SESSIONS: &[u8] = &[SESSIONS];
@@ -69,6 +73,11 @@ pub fn below(path: &str) -> [Vec<u8>; 2] {
 /// Returns the key of the large data of the znode with this key.
 pub fn large_data(key: &[u8]) -> Vec<u8> {
     [&[LARGE_DATA], key].concat()
+}
+
+/// Returns the key of an entry of the journal.
+pub fn journal_entry(index: u64) -> Vec<u8> {
+    [JOURNAL, &index.to_be_bytes()].concat()
 }
 
 /// Returns the key of a session.

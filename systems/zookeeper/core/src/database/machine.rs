@@ -38,18 +38,12 @@ impl Machine for Database {
     type Part = Part;
 
     fn apply(&mut self, command: Command, time: u64) -> Applied {
-        match command {
-            Command::Import(step) => {
-                return self.import(&step, time).map_or_else(Applied::Refused, |()| Applied::Done);
-            }
-            _ if self.totals.is_importing => return Applied::Behind,
-            Command::Connect(handshake) => return self.connect(&handshake, time),
-            Command::Batch(batch) => return self.execute(&batch, time),
-            Command::Sweep => self.sweep(time),
-            Command::Configure(INTENT, changes) => self.store_intent(&changes),
-            Command::Configure(changes, servers) => self.configure(changes, &servers),
+        if !self.has_journal {
+            return self.dispatch(command, time);
         }
-        Applied::Done
+        let reply = self.dispatch(command.clone(), time);
+        self.extend_journal(command, time, reply.clone());
+        reply
     }
 
     fn skip_lost_history(&mut self, time: u64) -> Option<&'static str> {
@@ -91,13 +85,14 @@ impl Machine for Database {
 
     fn add_part(&mut self, part: Part) {
         if let Some(totals) = part.totals {
-            *self = Database { totals, tree: Tree::default(), changes: None };
+            *self = Database { totals, tree: Tree::default(), changes: None, has_journal: false };
         }
         let mut run = RunWriter::default();
         for [name, attributes, value] in &part.entries {
             run.push(NewEntry { name, revision: 0, attributes, value });
         }
         self.tree.extend(run.finish());
+        self.has_journal = self.entry(keys::JOURNAL).is_some();
     }
 
     fn due(&self) -> Option<(u64, Command)> {
@@ -129,6 +124,23 @@ impl Machine for Database {
             ("sessions", "The number of sessions in the cluster.", sessions as i64),
             ("zxid", "The last transaction that this node has applied.", zxid),
         ])
+    }
+}
+
+impl Database {
+    fn dispatch(&mut self, command: Command, time: u64) -> Applied {
+        match command {
+            Command::Import(step) => {
+                return self.import(&step, time).map_or_else(Applied::Refused, |()| Applied::Done);
+            }
+            _ if self.totals.is_importing => return Applied::Behind,
+            Command::Connect(handshake) => return self.connect(&handshake, time),
+            Command::Batch(batch) => return self.execute(&batch, time),
+            Command::Sweep => self.sweep(time),
+            Command::Configure(INTENT, changes) => self.store_intent(&changes),
+            Command::Configure(changes, servers) => self.configure(changes, &servers),
+        }
+        Applied::Done
     }
 }
 

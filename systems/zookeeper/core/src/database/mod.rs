@@ -7,6 +7,7 @@
 mod command;
 mod import;
 mod intent;
+mod journal;
 mod keys;
 mod machine;
 mod quota;
@@ -22,6 +23,7 @@ use storage::tree::{Entry, NewEntry, Tree};
 
 pub use command::{Applied, Batch, Change, Command, Handshake, Ownership, Password};
 pub use import::Import;
+pub use journal::JournalEntry;
 pub use machine::{Barrier, Part};
 pub use sessions::{GRACE, Session};
 pub use writes::{CONTAINER_DELAY, MAX_TTL};
@@ -53,6 +55,7 @@ pub struct Database {
     /// The changes that the server has not taken yet, once it follows them. They are not
     /// replicated.
     changes: Option<Vec<Change>>,
+    has_journal: bool,
 }
 
 /// The numbers that describe a whole database.
@@ -80,7 +83,8 @@ impl Default for Database {
     /// Returns the database with the znodes that every ZooKeeper has.
     fn default() -> Database {
         let totals = Totals { zxid: FIRST_ZXID, ..Totals::default() };
-        let mut database = Database { totals, tree: Tree::default(), changes: None };
+        let mut database =
+            Database { totals, tree: Tree::default(), changes: None, has_journal: false };
         let with = |children| Znode { children, length: Some(0), ..Znode::default() };
         let acl = Vec::from([Acl { permissions: READ, id: Id::Anyone }]);
         let config = Znode { acl, aversion: -1, ..with(0) };

@@ -139,6 +139,7 @@ impl Database {
 
     /// Deletes a znode that has no children.
     pub(super) fn unlink(&mut self, path: &str, znode: &Znode, time: u64) {
+        assert!(znode.children == 0, "A znode must outlive its children.");
         self.remove_znode(path, znode);
         self.report(EventKind::Deleted, path, znode);
         path::parent(path).inspect(|parent| self.count_child(parent, -1, time));

@@ -12,19 +12,33 @@ use simulator::{
 };
 
 use super::history::History;
-use super::{Indication, REGISTERS, connect};
+use super::operator::Operator;
+use super::{Event, Indication, REGISTERS, WRONG_PASSWORD, audit, connect, requests};
+use crate::acl::Id;
 use crate::database::Handshake;
+use crate::path::CONFIG;
 use crate::request::{ANY_VERSION, Create, Lifetime, Read, Request, Transaction, WatchKind, Write};
 use crate::response::{Response, SessionId, Zxid};
 use crate::server::{Call, ConnectionId, Reason, Reply};
 
 /// The timeout of each client's sessions, in milliseconds.
-const TIMEOUTS: [u32; 3] = [900, 1_800, 4_500];
+const TIMEOUTS: [u32; 5] = [900, 1_800, 2_700, 900, 900];
+
+/// The number of clients that make requests. The others only ping, and are slow to leave their
+/// nodes, so that they still ask one that is cut off.
+const BUSY_CLIENTS: usize = 3;
 
 /// The pause before a client connects again.
 const BACKOFF: u64 = 20 * MILLIS;
 
-type Event = InterfaceEvent<Input<Call>, Indication>;
+/// The usual limit for the time between two steps of an operation: about a round trip.
+const STEP_PAUSE: u64 = 12 * MILLIS;
+
+/// The operation with the number n has this many steps, divided by n + 3.
+const STEPS: u64 = 100;
+
+/// The time between two requests for the journal, while clients are active.
+const JOURNAL_INTERVAL: u64 = 200 * MILLIS;
 
 /// Clients with sessions and watches.
 #[derive(Clone, Copy, Debug, Default)]
@@ -40,7 +54,10 @@ impl Workload<Input<Call>, Indication> for SessionClients {
             seed: plan.seed,
             settle: plan.settle,
             is_quiet: plan.quiet,
-            operations: plan.operations.iter().copied().collect(),
+            operations: steps(plan).into(),
+            // A removed node that is never told so would not come to rest.
+            reconfigures: !plan.quiet && Random::child(plan.seed, "reconfig").chance(1, 2),
+            operator: Operator::new(plan.core),
             clients: TIMEOUTS.map(|timeout| Client { timeout, ..Client::default() }),
             ..Run::default()
         })
@@ -49,8 +66,25 @@ impl Workload<Input<Call>, Indication> for SessionClients {
     fn check_history(&self, events: &[(u64, Event)]) -> HistoryVerdict {
         let mut history = History::default();
         events.iter().for_each(|(time, event)| history.record(*time, event));
-        history.check().map_or_else(HistoryVerdict::Violated, |()| HistoryVerdict::Holds)
+        let checked = history.check().and_then(|()| audit::check(events));
+        checked.map_or_else(HistoryVerdict::Violated, |()| HistoryVerdict::Holds)
     }
+}
+
+/// Divides each operation of a plan into steps that follow each other closely.
+fn steps(plan: &Plan) -> Vec<Operation> {
+    let mut steps = Vec::new();
+    for operation in &plan.operations {
+        let mut random = operation_random(plan.seed, operation.count);
+        let mut at = operation.at;
+        for step in 0..(STEPS / (operation.count + 3)).max(1) {
+            steps.push(Operation { at, count: operation.count * STEPS + step, ..*operation });
+            let pause = if random.chance(1, 8) { 50 * STEP_PAUSE } else { STEP_PAUSE };
+            at += random.below(pause);
+        }
+    }
+    steps.sort_by_key(|step| step.at);
+    steps
 }
 
 /// The clients of one run.
@@ -63,10 +97,19 @@ struct Run {
     probes: Option<Probes>,
     clients: [Client; TIMEOUTS.len()],
     /// The calls that are sent next.
-    queue: VecDeque<(NodeId, u64, Call)>,
+    queue: VecDeque<(NodeId, Input<Call>)>,
     /// The last number of a call. A connection has the number of its first call.
     last_id: u64,
-    history: History,
+    events: Vec<(u64, Event)>,
+    /// The entries of the journal that have arrived, and the time of the last request for more.
+    journal_length: u64,
+    journal_asked: u64,
+    reconfigures: bool,
+    operator: Operator,
+    /// The nodes that are up and not removed.
+    up: NodeSet,
+    /// The removed nodes that were told to stop since their last crash.
+    stopped: NodeSet,
     is_healed: bool,
     has_written_since_healing: bool,
 }
@@ -98,7 +141,7 @@ struct Link {
 impl Run {
     fn call(&mut self, node: NodeId, call: impl FnOnce(u64) -> Call) -> u64 {
         self.last_id += 1;
-        self.queue.push_back((node, self.last_id, call(self.last_id)));
+        self.queue.push_back((node, Input::Call { id: self.last_id, call: call(self.last_id) }));
         self.last_id
     }
 
@@ -107,10 +150,13 @@ impl Run {
             return;
         };
         let watched = match &request {
-            Request::Read(Read::GetData(path, true)) => Some(path.clone()),
+            Request::Read(Read::GetData(path, true)) if !requests::is_contended(path) => {
+                Some(path.clone())
+            }
             _ => None,
         };
-        let call = self.call(node, |_| Call::Request(id, 0, request));
+        // The time of day sometimes goes back, as between two nodes.
+        let call = self.call(node, |call| Call::Request(id, (call ^ 0x1f) as i64, request));
         self.clients[client]
             .link
             .iter_mut()
@@ -127,7 +173,11 @@ impl Run {
         let Some(node) = up.iter().nth(random.below(up.len().max(1) as u64) as usize) else {
             return;
         };
+        let timeout = if random.chance(1, 4) { TIMEOUTS[0] } else { timeout };
         let handshake = Handshake { session, password: [client as u8; 16], timeout, seen };
+        if session != 0 && random.chance(1, 10) {
+            self.call(node, |id| connect(id, Handshake { password: WRONG_PASSWORD, ..handshake }));
+        }
         let id = self.call(node, |id| connect(id, handshake));
         let calls = VecDeque::from([(id, None)]);
         self.clients[client].link = Some(Link { node, id, is_open: false, heard: now, calls });
@@ -136,8 +186,9 @@ impl Run {
     /// Pings, or tries another node after two thirds of the timeout without a response.
     fn wake(&mut self, now: u64, client: usize, up: NodeSet) {
         let third = u64::from(self.clients[client].timeout) * MILLIS / 3;
+        let patience = if client < BUSY_CLIENTS { 2 * third } else { 8 * third };
         match &self.clients[client].link {
-            Some(link) if link.is_open && now < link.heard + 2 * third => {
+            Some(link) if link.is_open && now < link.heard + patience => {
                 self.clients[client].wakes_at = Some(now + third);
                 self.send(client, Request::Ping);
             }
@@ -148,18 +199,75 @@ impl Run {
     /// Does what the operation with this number is.
     fn operate(&mut self, now: u64, up: NodeSet, count: u64) {
         let random = &mut operation_random(self.seed, count);
-        let client = random.below(TIMEOUTS.len() as u64) as usize;
-        match random.below(40) {
+        for idle in BUSY_CLIENTS..TIMEOUTS.len() {
+            if self.clients[idle].wakes_at.is_none() {
+                self.reconnect(now, idle, up, random);
+            }
+        }
+        let client = random.below(BUSY_CLIENTS as u64) as usize;
+        match random.below(64) {
             _ if self.clients[client].wakes_at.is_none() => self.reconnect(now, client, up, random),
-            0 => self.send(client, Request::Transaction(Transaction::Close)),
+            0 => {
+                self.send(client, Request::Transaction(Transaction::Close));
+                self.send(client, requests::draw(self.clients[client].seen, random));
+            }
             1 => self.clients[client].forget_session(), // It dies without a word.
             2..6 => self.reconnect(now, client, up, random),
+            6 => {
+                // The node gives up the calls that have waited for too long.
+                let before = self.last_id.saturating_sub(random.below(20));
+                let node = self.clients[client].link.as_ref().map(|link| link.node);
+                self.queue.extend(node.map(|node| (node, Input::Forget { before })));
+            }
+            7..11 if self.reconfigures => self.reconfigure(client, random),
+            11..46 => {
+                for _ in 0..=random.below(6) {
+                    self.send(client, requests::draw(self.clients[client].seen, random));
+                }
+            }
             _ => {
                 for part in 0..=random.below(4) {
                     let request = self.clients[client].draw(format!("{count}.{part}"), random);
                     self.send(client, request);
                 }
             }
+        }
+    }
+
+    fn reconfigure(&mut self, client: usize, random: &mut Random) {
+        if let Some(request) = self.operator.draw(random) {
+            self.send(client, Request::Login(vec![Id::Super]));
+            self.send(client, Request::Reconfigure(request.into()));
+        }
+        self.send(client, Request::Read(Read::GetData(CONFIG.into(), true)));
+    }
+
+    /// Fetches the journal and carries plans, after any reply of a node.
+    fn follow(&mut self, now: u64, node: NodeId, reply: &Reply) {
+        match reply {
+            Reply::Journal(first, entries) => {
+                self.journal_length = self.journal_length.max(first + entries.len() as u64);
+            }
+            Reply::Response(_, outcome) => {
+                if let Some(begin) = self.operator.observe(outcome, self.up) {
+                    for leader in self.operator.leaders.iter() {
+                        self.call(leader, |_| begin.clone());
+                    }
+                }
+                if now >= self.journal_asked + JOURNAL_INTERVAL {
+                    self.journal_asked = now;
+                    self.poll(node);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn poll(&mut self, node: NodeId) {
+        // The overlap compares this node with the previous one.
+        let journal = Call::Journal(self.journal_length.saturating_sub(1));
+        for call in [journal].into_iter().chain(self.operator.poll()) {
+            self.call(node, |_| call);
         }
     }
 
@@ -190,8 +298,9 @@ impl Run {
                 if let Ok(Response::Data(_, stat)) = outcome {
                     client.version = stat.version;
                 }
-                let is_write = matches!(outcome, Ok(Response::Stat(_) | Response::Created(..)));
-                self.has_written_since_healing |= is_write && self.is_healed;
+                if let Ok(Response::Stat(stat) | Response::Created(_, stat)) = outcome {
+                    self.has_written_since_healing |= stat.mzxid == *zxid && self.is_healed;
+                }
             }
             _ => {}
         }
@@ -245,12 +354,19 @@ impl Clients<Input<Call>, Indication> for Run {
     }
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Input<Call>)> {
+        self.up = up.iter().filter(|node| !self.operator.is_removed(*node)).collect();
+        if let Some(node) =
+            up.iter().find(|it| !self.up.contains(*it) && !self.stopped.contains(*it))
+        {
+            self.stopped.insert(node);
+            return Some((node, Input::Stop));
+        }
+        let up = self.up;
         loop {
             let is_due = |client: &Client| client.wakes_at.is_some_and(|time| time <= now);
-            if let Some((node, id, call)) = self.queue.pop_front() {
+            if let Some((node, input)) = self.queue.pop_front() {
                 if up.contains(node) {
-                    let input = Input::Call { id, call };
-                    self.history.record(now, &InterfaceEvent::Request(node, input.clone()));
+                    self.events.push((now, InterfaceEvent::Request(node, input.clone())));
                     return Some((node, input));
                 }
             } else if let Some(client) = self.clients.iter().position(is_due) {
@@ -258,8 +374,8 @@ impl Clients<Input<Call>, Indication> for Run {
             } else if let Some(operation) = self.operations.pop_front_if(|next| next.at <= now) {
                 self.operate(now, up, operation.count);
             } else {
-                let (node, count) = self.probes.as_mut()?.due(now)?;
-                self.operate(now, NodeSet::from_iter([node]), count);
+                let (_, count) = self.probes.as_mut()?.due(now)?;
+                self.operate(now, up, count);
             }
         }
     }
@@ -269,12 +385,22 @@ impl Clients<Input<Call>, Indication> for Run {
     }
 
     fn observe(&mut self, now: u64, event: Event) {
-        self.history.record(now, &event);
+        self.events.push((now, event.clone()));
         match event {
             InterfaceEvent::Indication(node, Output::Reply { id, reply }) => {
+                self.follow(now, node, &reply);
                 self.receive(now, node, id, &reply);
             }
+            InterfaceEvent::Indication(node, Output::Leader { leader, .. }) => {
+                self.operator.leaders.remove(node);
+                if leader == Some(node) {
+                    self.operator.leaders.insert(node);
+                }
+            }
             InterfaceEvent::Indication(node, Output::Notice(Reply::Event(ids, event))) => {
+                if event.path == CONFIG {
+                    self.poll(node);
+                }
                 self.clients_at(node, &ids).for_each(|it| _ = it.watches.remove(&event.path));
             }
             InterfaceEvent::Indication(node, Output::Notice(Reply::Closed(id, reason))) => {
@@ -284,6 +410,7 @@ impl Clients<Input<Call>, Indication> for Run {
                 });
             }
             InterfaceEvent::Crash(node) => {
+                self.stopped.remove(node);
                 self.queue.retain(|(to, ..)| *to != node);
                 let is_there =
                     |it: &&mut Client| it.link.as_ref().is_some_and(|it| it.node == node);
@@ -299,7 +426,7 @@ impl Clients<Input<Call>, Indication> for Run {
             self.operations.clear();
             self.clients.iter_mut().for_each(Client::forget_session);
         } else {
-            self.probes = Some(Probes::new(now, core, self.settle / 3));
+            self.probes = Some(Probes::new(now, core, self.settle / 2));
         }
     }
 
@@ -311,6 +438,6 @@ impl Clients<Input<Call>, Indication> for Run {
     }
 
     fn check_history(&self) -> HistoryVerdict {
-        self.history.check().map_or_else(HistoryVerdict::Violated, |()| HistoryVerdict::Holds)
+        SessionClients.check_history(&self.events)
     }
 }

@@ -13,7 +13,8 @@ use served::{Input, Output};
 use simulator::InterfaceEvent;
 use simulator::timed::MILLIS;
 
-use super::Indication;
+use super::requests::is_contended;
+use super::{Indication, WRONG_PASSWORD};
 use crate::database::GRACE;
 use crate::request::{ANY_VERSION, Lifetime, Read, Request, Transaction, Write};
 use crate::response::{Error, Outcome, Response, SessionId, Stat, Zxid};
@@ -91,7 +92,9 @@ impl History {
             InterfaceEvent::Indication(node, Output::Notice(Reply::Event(owners, event))) => {
                 for owner in owners {
                     let connection = self.connections.entry((*node, *owner)).or_default();
-                    if connection.watches.remove(&event.path).is_none() {
+                    if connection.watches.remove(&event.path).is_none()
+                        && !is_contended(&event.path)
+                    {
                         self.violation.get_or_insert(format!("c{owner} has no watch for {event}."));
                     }
                 }
@@ -109,7 +112,9 @@ impl History {
 
     fn send(&mut self, now: u64, node: NodeId, id: u64, call: &Call) {
         let mut step = 0;
-        if let Call::Connect(number, greeting) = call {
+        if let Call::Connect(number, greeting) = call
+            && greeting.handshake.password != WRONG_PASSWORD
+        {
             let connection =
                 Connection { session: greeting.handshake.session, ..Default::default() };
             self.connections.insert((node, *number), connection);
@@ -159,6 +164,7 @@ impl History {
         };
         self.highest = self.highest.max(*zxid);
         let watched = connection.watches.iter();
+        let watched = watched.filter(|(path, _)| !is_contended(path));
         self.calm.extend(watched.map(|(path, since)| (path.clone(), *since, *zxid, "a watch")));
         match (&request, outcome) {
             (Request::Read(Read::GetData(path, true)), Ok(_))
@@ -186,7 +192,9 @@ impl History {
         outcome: &Outcome,
     ) {
         match (request, outcome) {
-            (Request::Read(Read::GetData(path, _)), Ok(Response::Data(Some(data), stat))) => {
+            (Request::Read(Read::GetData(path, _)), Ok(Response::Data(Some(data), stat)))
+                if !is_contended(path) =>
+            {
                 self.place(data, stat);
                 self.calm.push((path.clone(), stat.mzxid, at, "a read"));
             }
@@ -201,7 +209,7 @@ impl History {
             (
                 Request::Transaction(Transaction::One(Write::Create(it))),
                 Ok(Response::Created(path, stat)),
-            ) if it.lifetime == Lifetime::Ephemeral => {
+            ) if it.lifetime == Lifetime::Ephemeral && !is_contended(&it.path) => {
                 self.ephemerals.retain(|(known, ..)| known != path);
                 self.listings.iter_mut().for_each(|(_, seen_at, names)| {
                     names.retain(|name| *seen_at >= stat.czxid || *name != path[1..]);
@@ -341,6 +349,9 @@ impl Session {
 /// Returns the path, the data and the expected version of a request that writes data.
 fn written(request: &Request) -> Option<(&String, &Bytes, i32)> {
     match request {
+        Request::Transaction(Transaction::One(write)) if write.path().is_some_and(is_contended) => {
+            None
+        }
         Request::Transaction(Transaction::One(Write::SetData(path, Some(data), version))) => {
             Some((path, data, *version))
         }

@@ -9,7 +9,7 @@ use replica::{Machine, Operation, Replicated, ReplicatedCommand, ReplicatedQuery
 use simulator::HistoryVerdict;
 
 use super::members_model::{self, JOBS};
-use super::{Engine, REGISTERS, engine};
+use super::{Engine, REGISTERS, setup};
 use crate::Database;
 use crate::acl::Identity;
 use crate::database::{Applied, Barrier, Batch, Command, Handshake};
@@ -38,7 +38,7 @@ impl Application for Ensemble {
     const PINNED: Pinned = Pinned { runs: &[("*", 0)], sizes: &[4], sound: 120, ..Pinned::USUAL };
 
     fn order(seat: NodeId, founders: NodeSet) -> Engine {
-        engine(seat, founders)
+        Engine::new(setup(seat, founders))
     }
 
     /// Opens sessions that outlive the run, and writes within the first one. Each reply has a zxid

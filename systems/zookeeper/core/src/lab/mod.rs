@@ -1,11 +1,17 @@
 //! ZooKeeper in the lab: the served process with simulated clients, and its servers under an
 //! operator.
 
+mod audit;
 mod clients;
+mod connection_model;
 mod history;
 mod members;
 mod members_model;
+mod operator;
 mod order;
+mod requests;
+mod timeline;
+mod tree_model;
 
 use std::time::Duration;
 
@@ -14,10 +20,11 @@ use model::{NodeId, NodeSet, Random};
 use protocols_order::zab::{self, Zab};
 use replica::{KEPT_WEIGHT, Limits, Machine, Member, Membership, Replica, Replicated, Setup};
 use served::{Input, Output};
-use simulator::{Clocks, SystemModel};
+use simulator::timed::SECONDS;
+use simulator::{Clocks, InterfaceEvent, Scale, SystemModel};
 
 use crate::acl::Identity;
-use crate::database::Handshake;
+use crate::database::{Handshake, Password};
 use crate::request::{ANY_VERSION, Create, Lifetime, Read, Request, Transaction, Write};
 use crate::server::{Call, Greeting, Ordered, Reply, Settings};
 use crate::{Database, Server};
@@ -29,6 +36,11 @@ type Engine = Zab<Ordered>;
 /// What a node outputs.
 type Indication = Output<Reply>;
 
+type Event = InterfaceEvent<Input<Call>, Indication>;
+
+/// The password that no session has.
+const WRONG_PASSWORD: Password = [u8::MAX; 16];
+
 /// The znodes whose data clients set, read and watch. Every write has data of its own.
 const REGISTERS: [&str; 2] = ["/a", "/b"];
 
@@ -38,11 +50,20 @@ pub fn entries() -> &'static [Entry] {
     const { &[exhibit::<Server<Engine>>(), exhibit::<members::Servers>()] }
 }
 
-/// Returns the order of a member as a node serves it, with the timers of the textbook.
-fn engine(seat: NodeId, founders: NodeSet) -> Engine {
+/// Returns the setup of an order as a node serves it, with the timers of the textbook.
+fn setup(seat: NodeId, founders: NodeSet) -> zab::Setup<Ordered> {
     let weight = |command: &Ordered| Replicated::<Database>::weight(&command.body);
     let timeout = Duration::from_millis(150)..Duration::from_millis(300);
-    Zab::new(zab::Setup::served(seat, founders, weight, timeout))
+    zab::Setup::served(seat, founders, weight, timeout)
+}
+
+fn founder(node: NodeId, is_learner: bool) -> Member {
+    Member {
+        name: node.to_string(),
+        peers: vec![format!("http://{node}:2182")],
+        clients: vec![format!("{node}:2181")],
+        is_learner,
+    }
 }
 
 /// The family of servers with sessions and watches.
@@ -116,6 +137,12 @@ parameters! {
         kept_weight: usize = 500 => [1, KEPT_WEIGHT],
         /// The number of commands that a node applies before it handles other events.
         commands_at_once: usize = Limits::default().commands_at_once => [1, 2],
+        /// The weight at which the transactions of a connection fill a command.
+        batch_weight: usize = Settings::default().batch_weight => [1, 200],
+        /// The weight at which commands fill a message.
+        message_weight: usize = setup(NodeId(0), NodeSet::EMPTY).message_weight => [1],
+        /// Whether the last of an even number of nodes begins as an observer.
+        observer: bool = false => [true],
     }
 }
 
@@ -134,41 +161,74 @@ impl Exhibit for Server<Engine> {
     const NEEDS: &'static [&'static str] = &["clocks"];
     /// A server has too many states. `synod check zab` explores its order.
     const EXPLORED: bool = false;
-    const PINNED: Pinned =
-        Pinned { runs: &[("*", 1_300)], sizes: &[1, 3, 5], sound: 30, needs: 370, ..Pinned::USUAL };
+    const AIMS_FAULTS: bool = true;
+    const STEP_SAMPLING: u32 = 16;
+    const PINNED: Pinned = Pinned {
+        runs: &[
+            ("read-overtakes", 200),
+            ("late-events", 200),
+            ("local-resume", 200),
+            ("no-renewal", 200),
+            ("local-sync", 200),
+            ("keeps-watches", 200),
+            ("forgets-missed", 200),
+            ("no-intent", 0),
+        ],
+        sizes: &[1, 3, 5],
+        sound: 24,
+        needs: 1_000,
+        ..Pinned::USUAL
+    };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning { linearizable_reads, read_only_mode, patience, kept_weight, commands_at_once } =
-            lab.own;
-        let founder = |node: NodeId| Member {
-            name: node.to_string(),
-            peers: vec![format!("http://{node}:2182")],
-            clients: vec![format!("{node}:2181")],
-            is_learner: false,
-        };
+        let Tuning {
+            linearizable_reads,
+            read_only_mode,
+            patience,
+            kept_weight,
+            commands_at_once,
+            ..
+        } = lab.own;
+        let has_observer = lab.own.observer && lab.nodes.is_multiple_of(2);
+        let founder = |node: NodeId| founder(node, has_observer && node.index() + 1 == lab.nodes);
         let (founders, limits) = (
             NodeSet::first(lab.nodes),
             Limits { kept_weight, commands_at_once, ..Limits::default() },
         );
-        let order = engine(node, founders);
-        let replica = Replica::with_limits(node, founders, order, Replicated::default(), limits);
+        let mut order = setup(node, founders);
+        order.message_weight = lab.own.message_weight;
+        let order = Zab::new(order);
+        let mut machine = Replicated::default();
+        *machine.inner_mut() = Database::with_journal();
+        let replica = Replica::with_limits(node, founders, order, machine, limits);
         let setup = Setup::founder(node, founders.iter().map(founder).collect());
         let settings = Settings {
             min_timeout: 1,
             has_linearizable_reads: linearizable_reads,
             has_read_only_mode: read_only_mode,
             patience,
+            batch_weight: lab.own.batch_weight,
             ..Settings::default()
         };
         Server::new(Membership::new(setup, replica), settings).with_mutant(lab.mutant)
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
-        match (lab.own.kept_weight, lab.own.commands_at_once) {
-            (0, _) => Err("kept_weight takes a number above 0".into()),
-            (_, 0) => Err("commands_at_once takes a number above 0".into()),
-            _ => Ok(()),
+        let limits = [
+            ("kept_weight", lab.own.kept_weight),
+            ("commands_at_once", lab.own.commands_at_once),
+            ("batch_weight", lab.own.batch_weight),
+            ("message_weight", lab.own.message_weight),
+        ];
+        match limits.into_iter().find(|(_, value)| *value == 0) {
+            Some((name, _)) => Err(format!("{name} takes a number above 0")),
+            None => Ok(()),
         }
+    }
+
+    /// Keeps runs short. The time to settle outlasts the longest session.
+    fn scale() -> Scale {
+        Scale { faults: 6 * SECONDS, settle: 5 * SECONDS, ..Scale::default() }
     }
 
     fn model(lab: &Lab<Self>) -> SystemModel {

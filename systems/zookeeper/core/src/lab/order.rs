@@ -7,6 +7,7 @@ use monitors::Monitor;
 use served::{Input, Output};
 
 use super::Indication;
+use super::requests::is_contended;
 use crate::request::{Read, Request, Transaction, Write};
 use crate::response::{Error, Outcome, Response, SessionId, Zxid};
 use crate::server::{Call, ConnectionId, Reply};
@@ -52,7 +53,7 @@ impl Connection {
                 "A response shows a change of {path} before the event of its watch."
             ));
         }
-        if watches {
+        if watches && !is_contended(&path) {
             self.watches.entry(path).or_insert(zxid);
         }
         Ok(())

@@ -5,9 +5,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use model::order::Order;
-use model::{Epoch, Event, Mark, Protocol, named};
+use model::{Epoch, Event, Invariant, Mark, Protocol, named};
 use replica::Message;
 
+use super::connection::State;
 use super::{Contact, Member, Ordered, Server};
 
 named! {
@@ -36,6 +37,9 @@ named! {
 impl<O: Protocol + Order<Command = Ordered>> Protocol for Server<O> {
     type Mutant = Mutant;
 
+    const INVARIANTS: &'static [Invariant<Self>] =
+        &[Invariant { name: "nodes at one slot have the same totals", holds: Self::totals_agree }];
+
     const MARKS: &'static [Mark<Self>] = &[
         Mark {
             name: "several transactions share a command",
@@ -47,6 +51,17 @@ impl<O: Protocol + Order<Command = Ordered>> Protocol for Server<O> {
                 server.connections.values().any(|it| it.is_renewing && !it.queue.is_empty())
             },
         },
+        Mark {
+            name: "a request arrives behind a barrier",
+            seen: |event, server| {
+                matches!(event, Event::Request(_))
+                    && server.connections.values().any(|it| it.is_syncing && it.queue.len() > 1)
+            },
+        },
+        Mark {
+            name: "a leader changes several members",
+            seen: |_, server| server.configuring.len() > 1,
+        },
         Mark { name: "a node is isolated", seen: |_, server| server.contact == Contact::Isolated },
         Mark {
             name: "a node receives a state",
@@ -55,6 +70,7 @@ impl<O: Protocol + Order<Command = Ordered>> Protocol for Server<O> {
     ];
 
     fn check_step(before: &Self, after: &Self) -> Result<(), String> {
+        after.check_connections()?;
         Member::check_step(&before.member, &after.member)
     }
 
@@ -88,5 +104,40 @@ impl<O: Protocol + Order<Command = Ordered>> Protocol for Server<O> {
 
     fn epoch(&self) -> Option<Epoch> {
         self.member.epoch()
+    }
+}
+
+impl<O: Order<Command = Ordered>> Server<O> {
+    fn totals_agree(servers: &[&Self]) -> Result<(), String> {
+        for pair in servers.windows(2) {
+            let [one, other] = pair else { continue };
+            let slot = one.member.replica().applied();
+            if slot == other.member.replica().applied()
+                && one.database().totals() != other.database().totals()
+            {
+                let (one, other) = (one.member.id(), other.member.id());
+                return Err(format!("{one} and {other} have different totals at slot {slot}."));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that exactly the open connections are listed, and that each still owns its session.
+    fn check_connections(&self) -> Result<(), String> {
+        let mut open = 0;
+        for (id, connection) in &self.connections {
+            let State::Open(owner) = connection.state else { continue };
+            let generation = self.database().session(owner.session).map(|it| it.generation);
+            if generation != Some(owner.generation)
+                || self.by_session.get(&owner.session) != Some(id)
+            {
+                return Err(format!("c{id} is open, but no longer owns its {owner}."));
+            }
+            open += 1;
+        }
+        if open != self.by_session.len() || self.watches.counts().0 > self.connections.len() {
+            return Err("A closed connection still has a session or a watch.".into());
+        }
+        Ok(())
     }
 }

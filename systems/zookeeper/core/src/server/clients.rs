@@ -165,7 +165,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
                 .is_some_and(|it| it.call > connection.synced && self.settings.syncs(&it.request));
         let barrier = last.filter(|_| needs_barrier && !connection.is_syncing).map(|it| it.call);
         connection.is_syncing |= barrier.is_some();
-        if let Some(batch) = connection.take_batch(out.now()) {
+        if let Some(batch) = connection.take_batch(out.now(), self.settings.batch_weight) {
             let purpose = match batch.transactions.is_empty() {
                 true => Purpose::Renewal(id, out.now()),
                 false => Purpose::Transactions(id, batch.renews.then_some(out.now())),

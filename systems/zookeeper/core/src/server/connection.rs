@@ -15,9 +15,6 @@ use crate::acl::Identity;
 use crate::database::{Batch, GRACE, Ownership};
 use crate::request::Request;
 
-/// The weight at which a batch is full. The transaction that reaches it is still included.
-const BATCH_WEIGHT: usize = 256 << 10;
-
 /// [`GRACE`] in the unit of a [`Moment`].
 const GRACE_NANOS: u64 = GRACE * 1_000_000;
 
@@ -110,14 +107,14 @@ impl Connection {
 
     /// Returns the next command of the connection, if it has one: the transactions at the front of
     /// the queue, or only a renewal.
-    pub fn take_batch(&mut self, now: Moment) -> Option<Batch> {
+    pub fn take_batch(&mut self, now: Moment, full_weight: usize) -> Option<Batch> {
         let State::Open(owner) = self.state else { return None };
         if !self.sent.is_empty() {
             return None;
         }
         let (mut transactions, mut weight) = (Vec::new(), 0);
         let is_transaction = |it: &mut Queued| matches!(it.request, Request::Transaction(_));
-        while weight < BATCH_WEIGHT
+        while weight < full_weight
             && let Some(Queued { call, request: Request::Transaction(transaction), .. }) =
                 self.queue.pop_front_if(is_transaction)
         {

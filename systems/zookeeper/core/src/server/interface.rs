@@ -11,7 +11,7 @@ use replica::{MembershipTimer, Operation, ReplicatedCommand, ReplicatedQuery, Re
 use serde::{Deserialize, Serialize};
 
 use crate::acl::Identity;
-use crate::database::{Applied, Barrier, Command, Handshake, Part, Totals};
+use crate::database::{Applied, Barrier, Command, Handshake, JournalEntry, Part, Totals};
 use crate::reconfiguration::Plan;
 use crate::request::Request;
 use crate::response::{Event, Outcome, SessionId, Zxid, describe};
@@ -46,6 +46,8 @@ pub enum Call {
     PlanResult(Box<Plan>),
     /// Prepares a connection for the response to a `reconfig` that has removed this node.
     AnnounceRemoval(ConnectionId),
+    /// Asks a node of the lab for its journal, from the entry with this index on.
+    Journal(u64),
 }
 
 /// What a node knows about a new connection.
@@ -76,6 +78,8 @@ pub enum Reply {
     Export(Option<Box<Export>>),
     /// The reply of the replica to an operator.
     Members(Box<ReplicatedReply<Applied>>),
+    /// The entries of the journal from this index on.
+    Journal(u64, Vec<JournalEntry>),
 }
 
 /// The session of a new connection.
@@ -225,6 +229,7 @@ impl Display for Call {
             Call::Disconnect(connection) => write!(f, "c{connection} leaves"),
             Call::Browse(path, _) => write!(f, "browse {path}"),
             Call::Export(_) => f.write_str("export"),
+            Call::Journal(first) => write!(f, "journal from {first}"),
             Call::Inspect(_) => f.write_str("inspect"),
             Call::Members(operation) => write!(f, "{operation}"),
             Call::BeginPlan(plan, _) => write!(f, "reconfig from {:#x}", plan.base),
@@ -248,6 +253,7 @@ impl Display for Reply {
             Reply::Closed(connection, reason) => write!(f, "c{connection} closed: {reason}"),
             Reply::Overview(overview) => write!(f, "zxid {:#x}", overview.totals.zxid),
             Reply::Export(Some(export)) => write!(f, "{}", export.part),
+            Reply::Journal(_, entries) => write!(f, "{} commands", entries.len()),
             Reply::Export(None) => f.write_str("no such state"),
             Reply::Members(reply) => write!(f, "{reply}"),
         }

@@ -77,6 +77,8 @@ pub struct Settings {
     pub is_standalone: bool,
     /// Whether `/zookeeper/config` omits the client addresses while this node leads.
     pub hides_client_addresses: bool,
+    /// The weight at which a batch is full. The transaction that reaches it is still included.
+    pub batch_weight: usize,
 }
 
 impl Default for Settings {
@@ -92,6 +94,7 @@ impl Default for Settings {
             patience: Duration::from_secs(1),
             is_standalone: false,
             hides_client_addresses: false,
+            batch_weight: 256 << 10,
         }
     }
 }

@@ -131,6 +131,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
                 Reply::Response(self.database().totals().zxid, Ok(Response::Done))
             }
             Call::Export(place) => Reply::Export(self.export(place, out).map(Box::new)),
+            Call::Journal(first) => Reply::Journal(first, self.database().journal(first)),
             Call::Inspect(lists) => Reply::Overview(Box::new(self.overview(lists))),
         };
         out.indicate(Output::Reply { id, reply });

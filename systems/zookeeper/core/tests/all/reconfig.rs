@@ -10,7 +10,7 @@ use zookeeper::database::Handshake;
 use zookeeper::reconfiguration::{Plan, Reconfiguration};
 use zookeeper::request::Request;
 use zookeeper::response::{Error, Outcome, Response};
-use zookeeper::server::{Call, Greeting, Reply};
+use zookeeper::server::{Call, Greeting, Mutant, Reply};
 
 use crate::stepped::Cluster;
 
@@ -105,7 +105,15 @@ fn a_deposed_leader_does_not_retry_its_plan() {
 
 #[test]
 fn a_plan_takes_effect_whole_or_not_at_all_whenever_its_leader_is_lost() {
+    assert_eq!(sizes_after_losses(None), BTreeSet::from([1, 3]));
+    assert!(sizes_after_losses(Some(Mutant::NoIntent)).contains(&2));
+}
+
+/// Removes two of three servers, and cuts the leader off after each step. Returns the numbers of
+/// members that result.
+fn sizes_after_losses(mutant: Option<Mutant>) -> BTreeSet<usize> {
     let mut cluster = Cluster::new(3);
+    cluster.servers = cluster.servers.into_iter().map(|it| it.with_mutant(mutant)).collect();
     let leader = cluster.leader();
     let [staying, leaving] = followers(&cluster)[..] else { panic!() };
     // After only one of the removals, every quorum would need the lost leader.
@@ -117,15 +125,15 @@ fn a_plan_takes_effect_whole_or_not_at_all_whenever_its_leader_is_lost() {
         let mut cut = cluster.clone();
         cut.isolated = Some(leader);
         cut.settle();
-        let size = member_count(&cut);
+        let size = cut.servers[staying.index()].member().directory().unwrap().members().count();
         let voters = cut.servers[staying.index()].member().settled_voters();
-        assert_eq!(voters.map(|it| it.len()), Some(size));
+        assert!(mutant.is_some() || voters.map(|it| it.len()) == Some(size));
         let result = outcome(&mut cut, staying, Call::PlanResult(plan.clone().into()));
-        assert_eq!(result.is_ok(), size == 1);
+        assert!(mutant.is_some() || result.is_ok() == (size == 1));
         sizes.insert(size);
         cluster.step();
     }
-    assert_eq!(sizes, BTreeSet::from([1, 3]));
+    sizes
 }
 
 #[test]

@@ -1,0 +1,107 @@
+//! The client that sends `reconfig`, with the part of the program that carries its plan.
+
+use std::collections::BTreeMap;
+
+use model::{NodeId, NodeSet, Random};
+
+use super::founder;
+use crate::reconfiguration::{Plan, Reconfiguration, line};
+use crate::response::{Outcome, Response, Zxid};
+use crate::server::Call;
+
+/// Whether each server votes.
+pub type Roles = BTreeMap<NodeId, bool>;
+
+#[derive(Default)]
+pub struct Operator {
+    /// The nodes that are up in the end. They must have a majority in every configuration.
+    core: NodeSet,
+    /// The last configuration that a client has read, with its version.
+    known: (Zxid, Roles),
+    /// The last plan.
+    plan: Option<Plan>,
+    /// The nodes that have said that they lead, and have not taken it back.
+    pub leaders: NodeSet,
+}
+
+/// Parses the lines of servers.
+pub fn roles(lines: &str) -> Roles {
+    let parse = |line: &str| {
+        let (id, rest) = line.strip_prefix("server.")?.split_once('=')?;
+        Some((node(id)?, !rest.contains("observer")))
+    };
+    lines.lines().filter_map(parse).collect()
+}
+
+/// Returns the servers after a request.
+pub fn apply_request(mut servers: Roles, request: &Reconfiguration) -> Roles {
+    if !request.members.is_empty() {
+        return roles(&request.members);
+    }
+    for leaving in request.leaving.split(',').filter_map(node) {
+        servers.remove(&leaving);
+    }
+    servers.extend(roles(&request.joining));
+    servers
+}
+
+impl Operator {
+    pub fn new(core: NodeSet) -> Operator {
+        Operator { core, ..Operator::default() }
+    }
+
+    /// Returns whether the configuration omits a node, so that it may be stopped.
+    pub fn is_removed(&self, node: NodeId) -> bool {
+        !self.known.1.is_empty() && !self.known.1.contains_key(&node)
+    }
+
+    /// Draws a request that promotes and removes some servers.
+    pub fn draw(&self, random: &mut Random) -> Option<Reconfiguration> {
+        let mut request = Reconfiguration { version: self.known.0, ..Reconfiguration::default() };
+        let mut voters = NodeSet::EMPTY;
+        for (&node, &has_voted) in &self.known.1 {
+            if random.chance(1, 2) {
+                request.leaving += &format!("{},", node.0 + 1);
+                continue;
+            }
+            let votes = has_voted || random.chance(2, 3);
+            request.joining += &line(node, &founder(node, !votes))?;
+            if votes {
+                voters.insert(node);
+            }
+        }
+        if random.chance(1, 2) {
+            request.members = std::mem::take(&mut request.joining);
+            request.leaving.clear();
+        }
+        let lasting = voters.iter().filter(|it| self.core.contains(*it)).count();
+        (2 * lasting > voters.len()).then_some(request)
+    }
+
+    /// Returns the call that asks for the result of the last plan.
+    pub fn poll(&self) -> Option<Call> {
+        self.plan.clone().map(|plan| Call::PlanResult(plan.into()))
+    }
+
+    /// Learns from any response. Returns the call for the leaders if it has a plan.
+    pub fn observe(&mut self, outcome: &Outcome, up: NodeSet) -> Option<Call> {
+        match outcome {
+            Ok(Response::Data(Some(data), stat))
+                if data.starts_with(b"server.") && stat.mzxid > self.known.0 =>
+            {
+                self.known = (stat.mzxid, roles(&String::from_utf8_lossy(data)));
+                self.plan = None;
+                None
+            }
+            Ok(Response::Plan(plan)) => {
+                self.plan = Some(plan.clone());
+                Some(Call::BeginPlan(plan.clone().into(), up.iter().collect()))
+            }
+            _ => None,
+        }
+    }
+}
+
+fn node(id: &str) -> Option<NodeId> {
+    id.parse::<u16>().ok()?.checked_sub(1).map(NodeId)
+}

@@ -1,0 +1,175 @@
+//! The reference model of the database: its sessions, and its tree at every zxid. It takes from the
+//! journal only the commands and their times, and checks the rest.
+
+use std::collections::BTreeMap;
+
+use super::tree_model::{Author, Tree, split};
+use crate::database::{
+    Applied, Batch, Command, GRACE, Handshake, JournalEntry, Ownership, Session,
+};
+use crate::request::Transaction;
+use crate::response::{Error, Outcome, Response, SessionId, Zxid};
+
+pub struct Timeline<'a> {
+    /// The states in the order of their zxids. There is at least one.
+    trees: Vec<Tree>,
+    /// The transactions of clients, each with its batch and its result.
+    pub transactions: BTreeMap<Zxid, (&'a Batch, &'a Transaction, Outcome)>,
+    /// The servers in each version of `/zookeeper/config`.
+    pub configurations: Vec<(Zxid, &'a str)>,
+    configuration_version: u64,
+    sessions: BTreeMap<SessionId, Session>,
+}
+
+/// What ends at a deadline, in the order in which it does at one time.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Ending<'a> {
+    /// The parent, and the path.
+    Znode(&'a str, &'a str),
+    Session(SessionId),
+}
+
+impl<'a> Timeline<'a> {
+    /// Executes a journal. Fails where the database has done something else.
+    pub fn of(journal: &'a [JournalEntry]) -> Result<Timeline<'a>, String> {
+        let mut timeline = Timeline {
+            trees: vec![Tree::default()],
+            transactions: BTreeMap::new(),
+            configurations: Vec::new(),
+            configuration_version: 0,
+            sessions: BTreeMap::new(),
+        };
+        for JournalEntry { command, time, reply, zxid, deadline } in journal {
+            let own = timeline.apply(command, *time);
+            let expected = (&own, timeline.last().zxid, timeline.next_ending().map(|it| it.0));
+            let actual = (reply, *zxid, *deadline);
+            if actual != expected {
+                return Err(format!(
+                    "After `{command}`, the reply, the zxid and the next deadline are {actual:?}, \
+                     but should be {expected:?}."
+                ));
+            }
+        }
+        Ok(timeline)
+    }
+
+    /// Returns the state at a zxid, if the journal reaches it.
+    pub fn at(&self, zxid: Zxid) -> Option<&Tree> {
+        self.trees.get(usize::try_from(zxid - self.trees[0].zxid).ok()?)
+    }
+
+    fn apply(&mut self, command: &'a Command, time: u64) -> Applied {
+        match command {
+            Command::Connect(handshake) => return self.connect(handshake, time),
+            Command::Batch(batch) => return self.execute(batch, time),
+            Command::Sweep => self.sweep(time),
+            Command::Configure(version, servers) if *version > self.configuration_version => {
+                self.configuration_version = *version;
+                if self.configurations.last().is_none_or(|(_, last)| last != servers) {
+                    self.begin().configure(servers);
+                    self.configurations.push((self.last().zxid, servers));
+                }
+            }
+            Command::Configure(..) | Command::Import(_) => {}
+        }
+        Applied::Done
+    }
+
+    fn connect(&mut self, handshake: &Handshake, time: u64) -> Applied {
+        let Handshake { mut session, password, timeout, seen } = *handshake;
+        if seen > self.last().zxid {
+            return Applied::Behind;
+        }
+        let (generation, deadline) = match self.sessions.get(&session) {
+            Some(old) if old.password == password => (old.generation + 1, old.deadline),
+            None if session == 0 => {
+                session = (1 << 56) + self.begin().zxid;
+                (0, 0)
+            }
+            _ => return Applied::Refused(Error::SessionExpired),
+        };
+        let mut state = Session { password, timeout, generation, deadline };
+        renew(&mut state, time);
+        self.sessions.insert(session, state);
+        Applied::Connected(Ownership { session, generation })
+    }
+
+    fn execute(&mut self, batch: &'a Batch, time: u64) -> Applied {
+        let session = batch.owner.session;
+        let Some(state) = self.sessions.get_mut(&session) else {
+            return Applied::Refused(Error::SessionExpired);
+        };
+        if state.generation != batch.owner.generation {
+            return Applied::Refused(Error::SessionMoved);
+        }
+        if batch.renews {
+            renew(state, time);
+        }
+        let logins = &batch.identity.logins;
+        let author = Author { session, logins, time, time_of_day: batch.time_of_day };
+        let mut results = Vec::new();
+        for transaction in &batch.transactions {
+            let outcome = match transaction {
+                _ if !self.sessions.contains_key(&session) => Err(Error::SessionExpired),
+                Transaction::One(write) => self.begin().write(write, &author),
+                Transaction::Multi(all) => {
+                    Ok(Response::Multi(self.begin().write_all(all, &author)))
+                }
+                Transaction::Close => {
+                    self.end_session(session, time);
+                    Ok(Response::Done)
+                }
+            };
+            let zxid = self.last().zxid;
+            self.transactions.entry(zxid).or_insert((batch, transaction, outcome.clone()));
+            results.push((zxid, outcome));
+        }
+        Applied::Executed(results)
+    }
+
+    fn sweep(&mut self, time: u64) {
+        while let Some((deadline, ending)) = self.next_ending()
+            && deadline <= time
+        {
+            match ending {
+                Ending::Session(session) => self.end_session(session, time),
+                Ending::Znode(_, path) => {
+                    let path = path.to_string();
+                    self.begin().delete(&path, time);
+                }
+            }
+        }
+    }
+
+    fn next_ending(&self) -> Option<(u64, Ending<'_>)> {
+        let sessions = self.sessions.iter().map(|(id, it)| (it.deadline, Ending::Session(*id)));
+        let znodes = self.last().znodes.iter();
+        let znodes = znodes
+            .filter_map(|(path, it)| Some((it.deadline()?, Ending::Znode(split(path).0, path))));
+        sessions.chain(znodes).min()
+    }
+
+    fn end_session(&mut self, session: SessionId, time: u64) {
+        self.sessions.remove(&session);
+        let tree = self.begin();
+        for path in tree.ephemerals(session) {
+            tree.delete(&path, time);
+        }
+    }
+
+    /// Returns the state of the next transaction.
+    fn begin(&mut self) -> &mut Tree {
+        let last = self.last();
+        let next = Tree { zxid: last.zxid + 1, znodes: last.znodes.clone(), events: Vec::new() };
+        self.trees.push(next);
+        self.trees.last_mut().expect("It was just added.")
+    }
+
+    fn last(&self) -> &Tree {
+        &self.trees[self.trees.len() - 1]
+    }
+}
+
+fn renew(session: &mut Session, time: u64) {
+    session.deadline = session.deadline.max(time + u64::from(session.timeout) + GRACE + 1);
+}
