@@ -4,10 +4,11 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
-use replica::Machine;
+use replica::{Directory, Machine};
 use serde::{Deserialize, Serialize};
 use storage::tree::{NewEntry, RunWriter, Tree};
 
+use super::intent::INTENT;
 use super::{Applied, Command, Database, Totals, keys};
 use crate::request::Transaction;
 
@@ -37,23 +38,19 @@ impl Machine for Database {
     type Part = Part;
 
     fn apply(&mut self, command: Command, time: u64) -> Applied {
-        match command {
-            Command::Import(step) => {
-                return self.import(&step, time).map_or_else(Applied::Refused, |()| Applied::Done);
-            }
-            _ if self.totals.is_importing => return Applied::Behind,
-            Command::Connect(handshake) => return self.connect(&handshake, time),
-            Command::Batch(batch) => return self.execute(&batch, time),
-            Command::Sweep => self.sweep(time),
-            Command::Configure(changes, servers) => self.configure(changes, &servers),
+        if !self.has_journal {
+            return self.dispatch(command, time);
         }
-        Applied::Done
+        let reply = self.dispatch(command.clone(), time);
+        self.extend_journal(command, time, reply.clone());
+        reply
     }
 
     fn skip_lost_history(&mut self, time: u64) -> Option<&'static str> {
         /// One of ZooKeeper's epochs: ten hours of 100,000 transactions a second.
         const SKIPPED_ZXIDS: i64 = 1 << 32;
         self.totals.zxid += SKIPPED_ZXIDS;
+        self.remove(keys::INTENT);
         // A client that resumed its session would believe in a lock whose znode is lost.
         for session in Vec::from_iter(self.sessions()) {
             self.end_session(session, time);
@@ -62,6 +59,10 @@ impl Machine for Database {
             "all sessions have expired, with their ephemeral znodes. No zxid is used again, but \
              the versions and sequence numbers of lost writes may be",
         )
+    }
+
+    fn awaits_member_changes(&self, members: &Directory) -> bool {
+        !self.missing_changes(members).is_empty()
     }
 
     fn query(&self, _: &Barrier) -> Applied {
@@ -84,13 +85,14 @@ impl Machine for Database {
 
     fn add_part(&mut self, part: Part) {
         if let Some(totals) = part.totals {
-            *self = Database { totals, tree: Tree::default(), changes: None };
+            *self = Database { totals, tree: Tree::default(), changes: None, has_journal: false };
         }
         let mut run = RunWriter::default();
         for [name, attributes, value] in &part.entries {
             run.push(NewEntry { name, revision: 0, attributes, value });
         }
         self.tree.extend(run.finish());
+        self.has_journal = self.entry(keys::JOURNAL).is_some();
     }
 
     fn due(&self) -> Option<(u64, Command)> {
@@ -122,6 +124,23 @@ impl Machine for Database {
             ("sessions", "The number of sessions in the cluster.", sessions as i64),
             ("zxid", "The last transaction that this node has applied.", zxid),
         ])
+    }
+}
+
+impl Database {
+    fn dispatch(&mut self, command: Command, time: u64) -> Applied {
+        match command {
+            Command::Import(step) => {
+                return self.import(&step, time).map_or_else(Applied::Refused, |()| Applied::Done);
+            }
+            _ if self.totals.is_importing => return Applied::Behind,
+            Command::Connect(handshake) => return self.connect(&handshake, time),
+            Command::Batch(batch) => return self.execute(&batch, time),
+            Command::Sweep => self.sweep(time),
+            Command::Configure(INTENT, changes) => self.store_intent(&changes),
+            Command::Configure(changes, servers) => self.configure(changes, &servers),
+        }
+        Applied::Done
     }
 }
 

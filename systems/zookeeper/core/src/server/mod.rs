@@ -77,6 +77,8 @@ pub struct Settings {
     pub is_standalone: bool,
     /// Whether `/zookeeper/config` omits the client addresses while this node leads.
     pub hides_client_addresses: bool,
+    /// The weight at which a batch is full. The transaction that reaches it is still included.
+    pub batch_weight: usize,
 }
 
 impl Default for Settings {
@@ -92,6 +94,7 @@ impl Default for Settings {
             patience: Duration::from_secs(1),
             is_standalone: false,
             hides_client_addresses: false,
+            batch_weight: 256 << 10,
         }
     }
 }
@@ -119,7 +122,8 @@ pub struct Server<O: Order<Command = Ordered>> {
     elected_at: u64,
     /// Whether the replica has stopped after its removal, and the node has not.
     is_exit_deferred: bool,
-    is_configuring: bool,
+    /// The pending calls for [`Purpose::Configuration`], in order.
+    configuring: Vec<u64>,
     /// The state in which `/zookeeper/config` was last found to be current.
     checked_configuration: Option<configuration::Versions>,
     /// The state that a backup reads.
@@ -138,10 +142,8 @@ enum Purpose {
     Renewal(ConnectionId, Moment),
     /// A barrier for its requests up to this call.
     Barrier(ConnectionId, u64),
-    /// The members in `/zookeeper/config`.
+    /// A step of a client's `reconfig`, or the members in `/zookeeper/config`.
     Configuration,
-    /// A change that a client's `reconfig` needs.
-    Plan,
     /// This call about the members.
     Members(u64),
 }
@@ -171,7 +173,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             contact: Contact::Waiting,
             elected_at: 0,
             is_exit_deferred: false,
-            is_configuring: false,
+            configuring: Vec::new(),
             checked_configuration: None,
             exported: None,
             mutant: None,
@@ -213,7 +215,7 @@ impl Purpose {
             | Purpose::Transactions(connection, _)
             | Purpose::Renewal(connection, _)
             | Purpose::Barrier(connection, _) => Some(connection),
-            Purpose::Configuration | Purpose::Plan | Purpose::Members(_) => None,
+            Purpose::Configuration | Purpose::Members(_) => None,
         }
     }
 }
