@@ -133,7 +133,7 @@ impl Binder<'_> {
         &mut self,
         call: &ast::Call,
     ) -> Result<(&'static Function, Vec<Expr>, Type)> {
-        let is_star = matches!(call.arguments[..], [ast::Expr::Star(None)]);
+        let is_star = matches!(call.arguments[..], [ast::Expr::Star(None, _)]);
         let arguments = if is_star { Vec::new() } else { self.exprs(&call.arguments)? };
         let (function, types, result) =
             choose(&call.name.name, &arguments.iter().map(|it| it.ty).collect::<Vec<_>>())?;

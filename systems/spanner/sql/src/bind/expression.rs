@@ -59,9 +59,11 @@ impl Binder<'_> {
                 Typed::new(Expr::Parameter(*index), self.parameters[*index])
             }
             Syntax::Default => fail!(SYNTAX, "DEFAULT is not allowed in this context"),
-            Syntax::Star(_) | Syntax::Row(_) => return Err(Error::unsupported("a row as a value")),
+            Syntax::Star(..) | Syntax::Row(_) => {
+                return Err(Error::unsupported("a row as a value"));
+            }
             Syntax::Column(table, name, position) => {
-                self.column(table.as_deref(), name).map_err(|it| it.at(*position))?.value
+                self.column(table.as_deref(), name, *position).map_err(|it| it.at(*position))?.value
             }
             Syntax::Operator(symbol, operands, position) => {
                 self.operator(symbol, operands).map_err(|it| it.at(*position))?

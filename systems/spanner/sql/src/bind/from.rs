@@ -236,11 +236,12 @@ impl Binder<'_> {
                 terms
             }
             JoinCondition::Using(names) => self.merge(kind, names, first_field, middle)?,
-            JoinCondition::Natural => {
+            JoinCondition::Natural(keyword, end) => {
                 let names = fields[first_field..middle].iter().map(|it| it.name.clone());
                 let names: Vec<_> = names
                     .filter(|name| fields[middle..].iter().any(|it| it.name == *name))
                     .collect();
+                self.spell_natural(keyword, *end, &names);
                 self.merge(kind, &names, first_field, middle)?
             }
         };

@@ -11,6 +11,7 @@ mod literals;
 mod query;
 mod select;
 mod sequence_calls;
+mod spelling;
 mod types;
 mod window;
 
@@ -20,6 +21,7 @@ pub use change::{Action, Change, Conflict, IndexRule, Rules};
 pub use literals::{Literals, neutral_environment};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
+pub use spelling::{spell_view, spell_views};
 
 use crate::catalog::{Catalog, Relation, Table};
 use crate::plan::{Aggregate, Plan, Subquery, Window};
@@ -105,6 +107,8 @@ pub struct Binder<'a> {
     pub needs_literals: bool,
     /// The strings of the text that is being stored or changed.
     pub literals: Option<Literals>,
+    /// The replacements in the text of a view that is being shown.
+    spelling: Option<spelling::Spelling>,
     pub has_system_table: bool,
     pub sequence_calls: sequence_calls::SequenceCalls,
     /// The queries of each WITH RECURSIVE that is being bound.
@@ -134,6 +138,7 @@ impl<'a> Binder<'a> {
             takes_locks: false,
             needs_literals: false,
             literals: None,
+            spelling: None,
             has_system_table: false,
             sequence_calls: Default::default(),
             recursive_names: Vec::new(),
@@ -172,8 +177,10 @@ impl<'a> Binder<'a> {
     /// Binds a text of the catalog, whose strings are not those of the statement.
     fn in_stored_text<T>(&mut self, bind: impl FnOnce(&mut Self) -> T) -> T {
         let literals = self.literals.take();
+        let spelling = self.spelling.take();
         let bound = bind(self);
         self.literals = literals;
+        self.spelling = spelling;
         bound
     }
 
@@ -250,7 +257,7 @@ impl<'a> Binder<'a> {
     }
 
     /// Finds a column in the innermost query that has it.
-    fn column(&mut self, table: Option<&str>, name: &str) -> Result<Field> {
+    fn column(&mut self, table: Option<&str>, name: &str, position: u32) -> Result<Field> {
         for depth in (0..self.levels.len()).rev() {
             let level = &self.levels[depth];
             let fields = match table.map(|table| level.tables.iter().find(|it| it.0 == table)) {
@@ -260,7 +267,13 @@ impl<'a> Binder<'a> {
             };
             let mut found = fields.iter().filter(|field| field.name == name);
             match (found.next(), found.next(), table) {
-                (Some(field), None, _) => return Ok(self.reach(depth, field.clone())),
+                (Some(field), None, _) => {
+                    let field = field.clone();
+                    if table.is_none() {
+                        self.spell_column(position, depth, &field);
+                    }
+                    return Ok(self.reach(depth, field));
+                }
                 (Some(_), Some(_), _) => {
                     fail!(AMBIGUOUS_COLUMN, "column reference \"{name}\" is ambiguous")
                 }

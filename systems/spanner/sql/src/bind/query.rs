@@ -71,7 +71,7 @@ impl Binder<'_> {
             let width = fields.len();
             let columns = binder.add_fields(&ast::Alias::default(), numbered(fields), width)?;
             let all = ast::Select {
-                items: vec![(ast::Expr::Star(None), None)],
+                items: vec![(ast::Expr::Star(None, 0..0), None)],
                 ..ast::Select::default()
             };
             binder.select(query, &all, vec![Tree::Leaf { source, columns, captures: Vec::new() }])

@@ -3,6 +3,8 @@
 //! A grouped row is the first row of its group, then the aggregates, then the keys. The results of
 //! calls with OVER follow, and those of functions that return rows come last.
 
+use std::ops::Range;
+
 use spanner_syntax::ast::{self, Expr as Syntax};
 use spanner_values::{Expr, Result, Type, error, fail};
 
@@ -92,7 +94,7 @@ impl Binder<'_> {
     }
 
     /// Returns the columns of `*`. A table's name may be one of an enclosing query.
-    fn star(&mut self, table: Option<&str>) -> Result<Vec<Field>> {
+    fn star(&mut self, table: Option<&str>, bytes: &Range<usize>) -> Result<Vec<Field>> {
         let (depth, fields) = match table {
             None if self.level().tables.is_empty() => {
                 fail!(SYNTAX, "SELECT * with no tables specified is not valid")
@@ -108,6 +110,7 @@ impl Binder<'_> {
                 })?
             }
         };
+        self.spell_star(bytes, depth, &fields);
         Ok(fields.into_iter().map(|field| self.reach(depth, field)).collect())
     }
 
@@ -115,12 +118,12 @@ impl Binder<'_> {
         let mut fields = Vec::new();
         for (expr, alias) in items {
             let mut field = match expr {
-                Syntax::Star(table) => {
-                    fields.extend(self.star(table.as_deref())?);
+                Syntax::Star(table, bytes) => {
+                    fields.extend(self.star(table.as_deref(), bytes)?);
                     continue;
                 }
                 Syntax::Column(table, name, position) => {
-                    self.column(table.as_deref(), name).map_err(|it| it.at(*position))?
+                    self.column(table.as_deref(), name, *position).map_err(|it| it.at(*position))?
                 }
                 _ => Field::new(
                     &column_name(expr).map_or("?column?".into(), |it| it.0),
@@ -199,6 +202,9 @@ impl Binder<'_> {
             let is_input =
                 matches!(key, Syntax::Column(None, name, _) if inputs.any(|it| it == name));
             let output = if is_input { None } else { named_output(key, fields, "GROUP BY")? };
+            if let (Syntax::Column(_, _, position), Some(index)) = (key, output) {
+                self.spell_output(*position, index);
+            }
             keys.push(output.map_or_else(
                 || self.expr(key).map(|it| it.expr),
                 |it| Ok(fields[it].value.expr.clone()),

@@ -21,6 +21,7 @@ use spanner_values::{
 };
 pub use write::{RowChange, duplicate_error};
 
+use crate::bind::spell_view;
 use crate::catalog::Catalog;
 use crate::plan::{Subquery, SubqueryKind};
 use crate::settings::Settings;
@@ -315,6 +316,11 @@ impl Context {
                 }
                 self.set(&name, (!value.is_null()).then(|| value.text()), is_local.is_true())?;
                 self.show(&name)?.into()
+            }
+            ("pg_get_viewdef", [oid, ..]) if !arguments.contains(&Value::Null) => {
+                let catalog = &self.transaction.snapshot.catalog;
+                let view = catalog.views().find(|it| i64::from(it.oid) == oid.int());
+                view.map(|it| format!(" {};", spell_view(catalog, it))).into()
             }
             (name, _) => {
                 system::call(name, arguments, &self.transaction.snapshot.catalog, &self.settings)?

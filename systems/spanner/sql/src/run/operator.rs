@@ -10,6 +10,7 @@ use super::Context;
 use super::join::JoinState;
 use super::scan::ScanState;
 use crate::Task;
+use crate::bind::spell_views;
 use crate::plan::Plan;
 use crate::store::PAGE_ROWS;
 
@@ -152,7 +153,11 @@ impl Operator {
             Plan::System(table) => {
                 let listed = &mut context.frame.listed;
                 let catalog = listed.get_or_insert_with(|| context.transaction.listed_catalog());
-                self.output = table.rows(catalog, &context.settings).into();
+                let rows = match table.name {
+                    "pg_views" => table.rows(&spell_views(catalog), &context.settings),
+                    _ => table.rows(catalog, &context.settings),
+                };
+                self.output = rows.into();
                 self.is_done = true;
             }
             Plan::Shared(slot, _) | Plan::Working(slot) => {

@@ -32,9 +32,6 @@ pub fn call(
             None => own_name(catalog, oid).map(|_| true).into(),
         },
         ("pg_get_expr", [text, ..]) => bare(text.text(), is_pretty).into(),
-        ("pg_get_viewdef", _) => {
-            catalog.views().find(|it| it.oid == oid).map(|it| format!(" {};", it.text)).into()
-        }
         ("pg_get_constraintdef", _) => {
             catalog.tables().find_map(|it| constraint(catalog, it, oid, is_pretty)).into()
         }

@@ -25,7 +25,8 @@ pub enum Expr {
     Default,
     /// The qualifier, the name and the position.
     Column(Option<String>, String, u32),
-    Star(Option<String>),
+    /// `*` with its table, and with its bytes in the text. They are empty if it is implied.
+    Star(Option<String>, std::ops::Range<usize>),
     /// The symbol, one or two operands, and the position.
     Operator(String, Vec<Expr>, u32),
     And(Vec<Expr>),
@@ -161,7 +162,8 @@ pub enum JoinKind {
 pub enum JoinCondition {
     On(Expr),
     Using(Vec<String>),
-    Natural,
+    /// NATURAL with its bytes in the text, and the end of its join there.
+    Natural(std::ops::Range<usize>, usize),
 }
 
 /// INSERT, UPDATE or DELETE.

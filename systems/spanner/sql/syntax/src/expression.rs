@@ -197,7 +197,7 @@ impl Parser<'_> {
             Token::Number(digits) => Expr::Number(digits.to_string()),
             Token::String(text) => Expr::Literal(text.clone(), self.tokens[self.next].1.clone()),
             Token::Parameter(index) => Expr::Parameter(*index),
-            Token::Operator("*") => Expr::Star(None),
+            Token::Operator("*") => Expr::Star(None, self.tokens[self.next].1.clone()),
             &Token::Operator(symbol) if matches!(self.precedence(), Some(SUM | OTHER)) => {
                 self.next += 1;
                 return Ok(
@@ -323,11 +323,12 @@ impl Parser<'_> {
                 None => value,
             });
         }
+        let start = self.tokens[self.next].1.start;
         let is_function = self.is("left (") || self.is("right (");
         let mut parts = vec![if is_function { self.label()? } else { self.identifier()? }];
         while parts.len() < 3 && self.eat(".") {
             if self.eat("*") {
-                return Ok(Expr::Star(parts.pop()));
+                return Ok(Expr::Star(parts.pop(), start..self.last_bytes().end));
             }
             parts.push(self.label()?);
         }

@@ -12,4 +12,4 @@ mod statement;
 mod types;
 
 pub use lexer::{Template, template};
-pub use parser::{MAX_DEPTH, parse, parse_expression, parse_name, parse_type};
+pub use parser::{MAX_DEPTH, parse, parse_expression, parse_name, parse_type, token_length};

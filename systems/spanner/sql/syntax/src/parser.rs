@@ -61,6 +61,11 @@ pub fn parse_type(text: &str) -> Result<TypeName> {
     whole(text, Parser::type_name)
 }
 
+/// Returns the bytes up to the end of a text's first token, or 0 if that is malformed.
+pub fn token_length(text: &str) -> usize {
+    Lexer { text, offset: 0 }.next().map_or(0, |(_, bytes)| bytes.end)
+}
+
 fn whole<'a, T>(text: &'a str, parse: impl FnOnce(&mut Parser<'a>) -> Result<T>) -> Result<T> {
     let (mut lexer, mut tokens) = (Lexer { text, offset: 0 }, Vec::<(Token, _, _)>::new());
     let (mut counted, mut position) = (0, 1);
@@ -99,6 +104,11 @@ impl<'a> Parser<'a> {
 
     pub fn position(&self) -> u32 {
         self.tokens[self.next].2
+    }
+
+    /// Returns the bytes of the token that was taken last.
+    pub fn last_bytes(&self) -> Range<usize> {
+        self.tokens[self.next - 1].1.clone()
     }
 
     pub fn is_at(&self, distance: usize, word: &str) -> bool {

@@ -120,8 +120,8 @@ impl Parser<'_> {
         } else if self.eat("values") {
             return Ok(Body::Values(self.list(|it| it.enclosed(Self::exprs))?));
         } else if self.eat("table") {
-            (select.items, select.from) =
-                (vec![(Expr::Star(None), None)], vec![From::Table(self.name()?, None)]);
+            select.items = vec![(Expr::Star(None, self.last_bytes()), None)];
+            select.from = vec![From::Table(self.name()?, None)];
             return Ok(Body::Select(select.into()));
         }
         self.expect("select")?;
@@ -150,6 +150,7 @@ impl Parser<'_> {
             let mut left = parser.table()?;
             loop {
                 let is_natural = parser.eat("natural");
+                let keyword = parser.last_bytes().start..parser.tokens[parser.next].1.start;
                 let is_cross = !is_natural && parser.eat("cross");
                 let sides = [
                     ("left", JoinKind::Left),
@@ -166,7 +167,7 @@ impl Parser<'_> {
                 let right =
                     if is_natural || is_cross { parser.table()? } else { parser.joined()? };
                 let condition = match () {
-                    () if is_natural => JoinCondition::Natural,
+                    () if is_natural => JoinCondition::Natural(keyword, parser.last_bytes().end),
                     () if is_cross => JoinCondition::Using(Vec::new()),
                     () if parser.is("using (") && parser.eat("using") => {
                         let columns = parser.columns()?;

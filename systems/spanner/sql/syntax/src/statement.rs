@@ -99,7 +99,7 @@ impl Parser<'_> {
             }
             let values = match parser.expect("=").and_then(|()| parser.expr())? {
                 Expr::Row(values)
-                    if is_row && !values.iter().any(|it| matches!(it, Expr::Star(_))) =>
+                    if is_row && !values.iter().any(|it| matches!(it, Expr::Star(..))) =>
                 {
                     values
                 }
@@ -156,7 +156,7 @@ impl Parser<'_> {
         }
         let mut items: Vec<_> =
             columns.into_iter().map(|it| (Expr::Column(None, it, 0), None)).collect();
-        items.extend(items.is_empty().then_some((Expr::Star(None), None)));
+        items.extend(items.is_empty().then_some((Expr::Star(None, 0..0), None)));
         let select = Select { items, from: vec![From::Table(name, None)], ..Select::default() };
         Ok(Statement::CopyOut(query.unwrap_or(Body::Select(select.into()).into()).into(), options))
     }

@@ -126,3 +126,37 @@ fn a_regclass_literal_depends_on_its_relation() {
         }
     }
 }
+
+#[test]
+fn the_shown_definition_of_a_view_keeps_its_meaning_when_tables_gain_columns() {
+    let (_, mut a, _) = two_nodes();
+    run(
+        &mut a,
+        "create table l (k int primary key, \"É\" int); insert into l values (1, 2), (3, 4);
+         create table r (k bigint, b int); insert into r values (1, 5), (6, 2);
+         create index on l ((k + 1)); create view inner_view as select * from l",
+    );
+    for query in [
+        "select*from l",
+        "table l union all select x.* from l x (m) order by k",
+        "select public.l.*, count(*) from l group by k",
+        "select * from l natural full join r",
+        "select * from l natural join (select 7 n) s natural left join r",
+        "select\"É\", b from l, r",
+        "select k from r where exists (select from l where \"É\" = b)",
+        "select k % 2 as n, count(*) from l group by n",
+        "with w as (select * from l) select * from w natural join inner_view",
+        "select c from (select * from l, (select 8 a, 9 a) s) x (a, b, c)",
+    ] {
+        run(&mut a, &format!("begin; create view x as {query}"));
+        let rows = run(&mut a, "table x");
+        assert!(!rows.is_empty() && !rows.contains("ERROR"), "{query}: {rows}");
+        let before = run(&mut a, "select pg_get_viewdef('x'::regclass)");
+        run(&mut a, "alter table l add b int, add n int");
+        let after = run(&mut a, "select definition from pg_views where viewname = 'x'");
+        assert_eq!(before, format!(" {after};"));
+        assert_eq!(run(&mut a, &after), rows, "{after}");
+        assert_eq!(run(&mut a, &format!("create or replace view x as {after}")), "CREATE VIEW");
+        run(&mut a, "rollback");
+    }
+}

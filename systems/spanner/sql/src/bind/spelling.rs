@@ -1,0 +1,163 @@
+//! Spells out what a view's text leaves to the catalog: `*`, NATURAL, and the tables of columns.
+//!
+//! A view keeps its meaning when its tables gain columns. The text that clients see must keep it
+//! too, because they create views from it again.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use spanner_values::{Deparser, Expr, quote_name};
+
+use super::{Binder, Field, neutral_environment};
+use crate::catalog::{Catalog, Relation, View};
+
+/// The replacements in one text.
+pub(super) struct Spelling {
+    text: String,
+    /// The first byte of each character.
+    offsets: Vec<usize>,
+    /// The new texts, by the first byte that each replaces and the byte after its last.
+    edits: BTreeMap<(usize, usize), String>,
+}
+
+/// Returns the definition of a view as clients see it.
+pub fn spell_view(catalog: &Arc<Catalog>, view: &View) -> String {
+    let environment = neutral_environment(catalog.clone());
+    let mut binder = Binder::new(catalog, &environment);
+    let offsets = view.text.char_indices().map(|it| it.0).collect();
+    binder.spelling = Some(Spelling { text: view.text.clone(), offsets, edits: BTreeMap::new() });
+    match (binder.view_definition(view), binder.spelling) {
+        (Ok(()), Some(spelling)) => spelling.apply(),
+        // An earlier version may have left a name without its relation.
+        _ => view.text.clone(),
+    }
+}
+
+/// Returns a catalog whose views have the definitions that clients see.
+pub fn spell_views(catalog: &Arc<Catalog>) -> Catalog {
+    let mut shown = Catalog::clone(catalog);
+    for view in catalog.views() {
+        let text = spell_view(catalog, view);
+        shown.put(Relation::View(View { text, ..View::clone(view) }.into()));
+    }
+    shown
+}
+
+impl Binder<'_> {
+    /// Lists the columns of `*`, `t.*` or TABLE, which are fields of the query at some depth.
+    pub(super) fn spell_star(&mut self, bytes: &Range<usize>, depth: usize, fields: &[Field]) {
+        let Some(spelling) = &self.spelling else { return };
+        let mut items = Vec::new();
+        let mut rest = fields;
+        let names = self.qualified_names(depth);
+        let deparser = Deparser { environment: self.environment, columns: &names };
+        while let Some(field) = rest.first() {
+            let expr = &field.value.expr;
+            // Only a subquery has two columns of one name, and its `*` never changes.
+            let whole = self.levels[depth].tables.iter().find(|(_, own)| {
+                let next = rest.iter().take(own.len()).map(|it| &it.value.expr);
+                own.iter().map(|it| &it.value.expr).eq(next)
+                    && own.iter().any(|it| is_ambiguous(it, own))
+            });
+            items.push(match (whole, expr) {
+                (Some((table, _)), _) => format!("{}.*", quote_name(table)),
+                _ if expr.columns().iter().any(|it| names[*it].is_empty()) => return,
+                (None, Expr::Column(column)) => names[*column].clone(),
+                (None, _) => format!("{} AS {}", deparser.text(expr), quote_name(&field.name)),
+            });
+            rest = &rest[whole.map_or(1, |it| it.1.len())..];
+        }
+        let list = items.join(", ");
+        if spelling.text[bytes.clone()].eq_ignore_ascii_case("table") {
+            self.replace(bytes.clone(), format!("SELECT {list} FROM"));
+        } else if !bytes.is_empty() && !items.is_empty() {
+            self.replace(bytes.clone(), list);
+        }
+    }
+
+    /// Adds its table to a name, which is that of a field of the query at some depth.
+    pub(super) fn spell_column(&mut self, position: u32, depth: usize, field: &Field) {
+        if let (Some(spelling), Expr::Column(column)) = (&self.spelling, &field.value.expr) {
+            let name = self.qualified_names(depth).swap_remove(*column);
+            if !name.is_empty() {
+                self.replace(spelling.token_at(position), name);
+            }
+        }
+    }
+
+    /// Replaces the name of an output in GROUP BY, where a new column would take precedence.
+    pub(super) fn spell_output(&mut self, position: u32, index: usize) {
+        if let Some(spelling) = &self.spelling {
+            self.replace(spelling.token_at(position), (index + 1).to_string());
+        }
+    }
+
+    /// Replaces NATURAL by a condition at the end of its join.
+    pub(super) fn spell_natural(&mut self, keyword: &Range<usize>, end: usize, names: &[String]) {
+        if self.spelling.is_some() {
+            let list = Vec::from_iter(names.iter().map(|it| quote_name(it))).join(", ");
+            let condition =
+                if names.is_empty() { " ON true".into() } else { format!(" USING ({list})") };
+            self.replace(keyword.clone(), String::new());
+            self.replace(end..end, condition);
+        }
+    }
+
+    /// Returns the name of each column of a query's wide row. It is empty if no qualified name
+    /// reaches the column from the innermost query.
+    fn qualified_names(&self, depth: usize) -> Vec<String> {
+        let mut names = vec![String::new(); self.levels[depth].used.len()];
+        for (table, fields) in &self.levels[depth].tables {
+            let mut inner = self.levels[depth + 1..].iter().flat_map(|it| &it.tables);
+            if table.is_empty() || inner.any(|it| it.0 == *table) {
+                continue;
+            }
+            for field in fields.iter().filter(|it| !is_ambiguous(it, fields)) {
+                if let Expr::Column(column) = field.value.expr {
+                    names[column] = format!("{}.{}", quote_name(table), quote_name(&field.name));
+                }
+            }
+        }
+        names
+    }
+
+    fn replace(&mut self, bytes: Range<usize>, text: String) {
+        if let Some(spelling) = &mut self.spelling {
+            spelling.edits.insert((bytes.start, bytes.end), text);
+        }
+    }
+}
+
+impl Spelling {
+    /// Returns the bytes of the token at a position, which counts characters from 1.
+    fn token_at(&self, position: u32) -> Range<usize> {
+        let start = self.offsets[position as usize - 1];
+        start..start + spanner_syntax::token_length(&self.text[start..])
+    }
+
+    fn apply(&self) -> String {
+        let mut result = String::new();
+        let mut copied = 0;
+        for ((start, end), new) in &self.edits {
+            append_tokens(&mut result, &self.text[copied..*start]);
+            append_tokens(&mut result, new);
+            copied = *end;
+        }
+        append_tokens(&mut result, &self.text[copied..]);
+        result
+    }
+}
+
+fn is_ambiguous(field: &Field, all: &[Field]) -> bool {
+    all.iter().filter(|it| it.name == field.name).count() > 1
+}
+
+/// Appends a text, after a space if two names would touch.
+fn append_tokens(text: &mut String, more: &str) {
+    let is_in_name = |it: char| it.is_alphanumeric() || "_$\"".contains(it) || !it.is_ascii();
+    if text.ends_with(is_in_name) && more.starts_with(is_in_name) {
+        text.push(' ');
+    }
+    text.push_str(more);
+}
