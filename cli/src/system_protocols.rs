@@ -126,6 +126,12 @@ pub const PROTOCOLS: &[ExternalProtocol] = &[
     ),
     ExternalProtocol::new(
         "spanner",
+        "spanner-sql",
+        "the served SQL sessions on Spanner's nodes, while the schema changes",
+        "Corbett et al. 2012",
+    ),
+    ExternalProtocol::new(
+        "spanner",
         "spanner-commit",
         "Spanner's locks, two-phase commit, commit wait and snapshots, on two ranges",
         "Corbett et al. 2012",

@@ -7,7 +7,7 @@ use model::Moment;
 use node::Handle;
 use node::request_queue::RequestError;
 use spanner::{Call, Node, Reply};
-use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber, View};
+use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber};
 use spanner_sql::{Map, Task};
 use truetime::MachineTime;
 
@@ -23,26 +23,10 @@ pub struct Ranges(pub Handle<Node>);
 
 impl Map for Ranges {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
-        // It says what the caller may assume if the node gives no result.
-        let refuse = match &request {
-            Request::Commit { writes, .. } if !writes.is_empty() => Refusal::Unknown,
-            Request::Commit { .. } | Request::Read { view: View::Locked(..), .. } => {
-                Refusal::Aborted
-            }
-            _ => Refusal::Unavailable,
-        };
-        let mut call = Call::from(request);
-        Box::pin(async move {
-            loop {
-                // The sessions limit the memory of their calls, so the queue need not.
-                match self.0.call(call, 0).await {
-                    Ok(Reply::Keys(result)) => return result,
-                    Ok(Reply::Later(number)) => call = Call::Await(number),
-                    Ok(_) => return Err(refuse(RequestError::Unknown.to_string())),
-                    Err(error) => return Err(refuse(error.to_string())),
-                }
-            }
-        })
+        // The sessions limit the memory of their calls, so the queue need not.
+        let submit =
+            move |call| async move { self.0.call(call, 0).await.map_err(|it| it.to_string()) };
+        Box::pin(spanner_bridge::call_node(self, request, submit))
     }
 
     fn abort(&self, number: TransactionNumber) {

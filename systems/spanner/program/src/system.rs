@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::LazyLock;
 
 use commands::failure::Failure;
 use commands::system::{
@@ -106,11 +107,14 @@ impl System for Spanner {
     }
 
     fn exhibit() -> Entry {
-        spanner::lab::entries()[0]
+        spanner::lab::entries()[0].with_companions(&[spanner_bridge::lab::NAME])
     }
 
     fn further_exhibits() -> &'static [Entry] {
-        &spanner::lab::entries()[1..]
+        static ALL: LazyLock<Vec<Entry>> = LazyLock::new(|| {
+            [&[spanner_bridge::lab::entry()], &spanner::lab::entries()[1..]].concat()
+        });
+        &ALL
     }
 }
 

@@ -102,6 +102,7 @@ impl Database {
 
     /// Keeps a committed catalog, if it is newer than the node's.
     pub(crate) fn publish(&self, fresh: &Snapshot) {
+        assert!(fresh.known < Timestamp(u64::MAX), "Only its locker knows all future fences.");
         let mut own = lock(&self.snapshot);
         if fresh.catalog.header == own.catalog.header {
             own.known = own.known.max(fresh.known);

@@ -543,7 +543,7 @@ impl Session {
                 it.running.is_none() && matches!(it.prepared.statement, Some(Statement::Query(_)))
             };
             for (name, mut portal) in
-                Vec::from_iter(self.portals.extract_if(|_, it| is_waiting(it)))
+                Vec::from_iter(self.portals.extract_if(.., |_, it| is_waiting(it)))
             {
                 self.advance(&mut portal, &mut Output::new(client, false, 0), false).await?;
                 self.portals.insert(name, portal);

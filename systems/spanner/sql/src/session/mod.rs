@@ -7,7 +7,7 @@ mod execute;
 mod listing;
 mod room;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
@@ -45,7 +45,8 @@ pub struct Session {
     committed: Settings,
     savepoints: Vec<Savepoint>,
     statements: HashMap<String, Described>,
-    portals: HashMap<String, Portal>,
+    /// They are ordered, because they make their calls in this order before a write.
+    portals: BTreeMap<String, Portal>,
     /// The queries of system tables that the transaction has run.
     catalog_queries: Vec<CatalogQuery>,
     /// The settings that the client knows.
@@ -78,7 +79,7 @@ impl Session {
             committed: settings,
             savepoints: Vec::new(),
             statements: HashMap::new(),
-            portals: HashMap::new(),
+            portals: BTreeMap::new(),
             catalog_queries: Vec::new(),
             reported: None,
             commit_timestamp: None,

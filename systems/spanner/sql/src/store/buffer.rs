@@ -181,6 +181,7 @@ impl Buffer {
     }
 
     pub fn roll_back(&mut self, mark: Mark) {
+        assert!(mark.cleared <= self.cleared.len(), "A buffer returns only to an earlier state.");
         if mark.bytes == 0 {
             self.pending.clear();
         }

@@ -87,7 +87,9 @@ impl Transaction {
             }
             Cursor::Done => Vec::new(),
         };
-        Ok(cursors.iter_mut().map(advance).collect())
+        let entries = cursors.iter_mut().map(advance).collect();
+        assert!(pages.next().is_none() && parts.next().is_none(), "Each page has a cursor.");
+        Ok(entries)
     }
 
     /// Reads keys, and returns their values in the same order.

@@ -261,6 +261,7 @@ impl Transaction {
     /// Commits. It returns the time of the commit, if there were writes.
     pub async fn commit(&mut self) -> Result<Result<Option<Timestamp>, Refusal>> {
         self.check_alive()?;
+        assert!(self.base.is_none() || self.has_locks, "A change of the catalog has its lock.");
         let _ = self.catch_up();
         loop {
             let mut writes = self.catalog_writes();
@@ -399,6 +400,7 @@ impl Transaction {
         self.check_alive()?;
         let is_locking = matches!(view, View::Locked(..));
         self.has_locks |= is_locking;
+        let count = reads.len();
         let mut call = self.database.map.call(Request::Read { view, known, reads });
         if self.has_locks && !is_locking {
             call = Box::pin(first_of(call, Box::pin(self.wound_catalog_writer())));
@@ -409,7 +411,10 @@ impl Transaction {
             self.is_lost = true;
         }
         match outcome? {
-            Ok(Response::Read { at, pages }) => Ok(Ok((at, pages))),
+            Ok(Response::Read { at, pages }) => {
+                assert_eq!(pages.len(), count, "Each read has a page.");
+                Ok(Ok((at, pages)))
+            }
             Ok(_) => fail!(INTERNAL, "the response to a read is not a read"),
             Err(refusal) => Ok(Err(refusal)),
         }
@@ -457,6 +462,7 @@ impl Transaction {
     }
 
     fn adopt(&mut self, fresh: Snapshot) -> Result<()> {
+        assert!(self.base.is_none(), "No catalog replaces the changes of a transaction.");
         if Arc::ptr_eq(&fresh.catalog, &self.snapshot.catalog) {
             self.snapshot.known = self.snapshot.known.max(fresh.known);
             self.extend_listing();
@@ -494,6 +500,7 @@ impl Transaction {
         let Some(base) = self.base.as_ref().filter(|base| base.header != own.header) else {
             return writes;
         };
+        assert_eq!(own.header.version, base.header.version + 1, "A version names one catalog.");
         let restarted = BTreeSet::from_iter(self.restarts.iter().map(|it| it.oid));
         for (oid, old) in &base.relations {
             let new = own.relations.get(oid);

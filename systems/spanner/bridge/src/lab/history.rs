@@ -1,0 +1,190 @@
+//! What the clients were told, and what the nodes have replied to their commits.
+
+use std::collections::BTreeSet;
+use std::fmt::{self, Display};
+
+use model::NodeId;
+use spanner_keys::Timestamp;
+
+use super::statement::{Change, Rows, SERIES, Statement};
+
+/// The place of an event among all events of a history.
+pub type Tick = u64;
+
+#[derive(Default)]
+pub struct History {
+    pub transactions: Vec<Transaction>,
+    /// The commits with writes, except the steps of sequences.
+    pub commits: Vec<Commit>,
+    /// The first violation that a client has noticed itself.
+    violation: Option<String>,
+    /// The values that sequences have returned.
+    drawn: BTreeSet<i64>,
+    last_tick: Tick,
+}
+
+pub struct Transaction {
+    pub number: usize,
+    client: usize,
+    node: NodeId,
+    pub began: Tick,
+    /// It is the greatest tick until the client is told an outcome.
+    pub ended: Tick,
+    pub steps: Vec<Step>,
+    pub told: Told,
+}
+
+pub struct Step {
+    pub statement: Statement,
+    pub answer: Answer,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub enum Answer {
+    Rows(Rows),
+    /// An error that follows from the state of the database, with its code.
+    Error(&'static str),
+    /// An error that says nothing about that state, such as a conflict.
+    Failure(&'static str),
+    /// The node has crashed, or does not know whether the statement has committed.
+    Unknown,
+}
+
+/// The outcome of a transaction, as its client knows it.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Told {
+    Committed,
+    RolledBack,
+    Nothing,
+}
+
+#[derive(Clone, Copy)]
+pub struct Commit {
+    pub transaction: usize,
+    pub sent: Tick,
+    pub has_locks: bool,
+    pub fate: Fate,
+}
+
+/// The outcome of a commit, as its node knows it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Fate {
+    Committed(Timestamp),
+    Refused,
+    Unknown,
+}
+
+impl History {
+    pub fn tick(&mut self) -> Tick {
+        self.last_tick += 1;
+        self.last_tick
+    }
+
+    /// Adds a transaction, and returns its number.
+    pub fn begin(&mut self, client: usize, node: NodeId) -> usize {
+        let number = self.transactions.len();
+        let began = self.tick();
+        self.transactions.push(Transaction {
+            number,
+            client,
+            node,
+            began,
+            ended: Tick::MAX,
+            steps: Vec::new(),
+            told: Told::Nothing,
+        });
+        number
+    }
+
+    /// Returns the number of a client's last transaction.
+    pub fn current(&self, client: usize) -> usize {
+        self.transactions.iter().rposition(|it| it.client == client).expect("It has begun one.")
+    }
+
+    /// Records the answer to a transaction's last step, with each value of a sequence as its start.
+    pub fn answer(&mut self, number: usize, mut answer: Answer) {
+        let step = self.transactions[number].steps.last_mut().expect("It has asked.");
+        let draws = matches!(
+            step.statement,
+            Statement::NextValue(_) | Statement::Change(_, Change::Insert(_))
+        );
+        let mut repeated = None;
+        if let Answer::Rows(rows) = &mut answer {
+            for value in rows.iter_mut().flatten().filter(|it| **it >= SERIES) {
+                if draws && !self.drawn.insert(*value) {
+                    repeated = Some(*value);
+                }
+                *value -= *value % SERIES;
+            }
+            rows.sort();
+        }
+        step.answer = answer;
+        if let Some(value) = repeated {
+            self.report(number, &format!("A sequence returns {value} a second time"));
+        }
+    }
+
+    pub fn end(&mut self, number: usize, told: Told) {
+        self.transactions[number].ended = self.tick();
+        self.transactions[number].told = told;
+    }
+
+    /// Records a violation in a transaction, unless there was one before.
+    pub fn report(&mut self, number: usize, what: &str) {
+        self.violation.get_or_insert_with(|| format!("{what}. {}", self.transactions[number]));
+    }
+
+    /// Checks everything that needs no order of the transactions.
+    pub fn check_outcomes(&self) -> Result<(), String> {
+        if let Some(violation) = &self.violation {
+            return Err(violation.clone());
+        }
+        let mut committers = BTreeSet::new();
+        for commit in self.commits.iter().filter(|it| it.fate != Fate::Refused) {
+            let transaction = &self.transactions[commit.transaction];
+            if !committers.insert(commit.transaction) {
+                return Err(format!("A transaction may have committed twice. {transaction}"));
+            }
+            // Two-phase locking: only a single statement can read again after a failed commit.
+            let mut attempts =
+                self.commits.iter().filter(|it| it.transaction == commit.transaction);
+            if transaction.steps.len() > 1
+                && attempts.any(|it| it.has_locks && it.sent < commit.sent)
+            {
+                return Err(format!("A transaction commits without its locks. {transaction}"));
+            }
+            if let (Told::RolledBack, fate) | (Told::Committed, fate @ Fate::Unknown) =
+                (transaction.told, commit.fate)
+            {
+                return Err(format!(
+                    "A commit has the outcome {fate:?} at its node. {transaction}"
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Display for Transaction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "T{} at {} runs ", self.number, self.node)?;
+        for Step { statement, answer } in &self.steps {
+            write!(f, "`{statement}` → {answer}, ")?;
+        }
+        f.write_str(match self.told {
+            Told::Committed => "and is told that it has committed.",
+            Told::RolledBack => "and is told that it has rolled back.",
+            Told::Nothing => "and is told no outcome.",
+        })
+    }
+}
+
+impl Display for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Answer::Rows(rows) => write!(f, "{rows:?}"),
+            Answer::Error(code) | Answer::Failure(code) => write!(f, "error {code}"),
+            Answer::Unknown => f.write_str("unknown"),
+        }
+    }
+}

@@ -1,0 +1,294 @@
+//! The map of a simulated node. Its queue refuses some calls, and loses or delays some replies.
+//!
+//! It also records each commit with the node's own reply, even if no session waits for that.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Poll, Waker};
+use std::time::Duration;
+
+use bytes::Bytes;
+use model::{NodeId, Random};
+use simulator::timed::{MICROS, MILLIS, SECONDS};
+use spanner::{Call, Reply};
+use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber, View, Write};
+use spanner_sql::{INDEX_PREFIX_BYTES, Map, Task};
+
+use super::executor::Clock;
+use super::history::{Commit, Fate, History};
+use super::host::{self, Situation};
+use crate::calls::call_node;
+
+/// The time of day at which a run begins, in nanoseconds.
+pub const BEGINNING: u64 = 100 * SECONDS;
+
+/// The difference between the times of day of two neighbouring nodes.
+const SKEW: u64 = 7 * MILLIS;
+
+/// The longest time for which a busy thread keeps a reply from its session.
+const MAX_STALL: u64 = 200 * MILLIS;
+
+/// The state that the sessions of all nodes share with the workload.
+pub struct World {
+    pub clock: Clock,
+    pub random: Random,
+    pub history: History,
+    pub outbox: VecDeque<(NodeId, host::Request)>,
+    /// The client whose task is running.
+    pub client: usize,
+    /// The number of calls in a thousand that meet each fault of the queue.
+    pub fault_rate: u64,
+    pub has_healed: bool,
+    /// The transactions that may have locks, with their clients.
+    pub lockers: BTreeMap<(NodeId, TransactionNumber), usize>,
+    /// The time at which each client has last waited for a commit.
+    pub committing: BTreeMap<usize, u64>,
+    /// A key that was written lately.
+    pub last_key: Bytes,
+    /// Whether a table gets a range of its own, so that the fences of others do not cover it.
+    separates_tables: bool,
+    flights: BTreeMap<u64, Flight>,
+    last_call: u64,
+}
+
+/// The handle of a run's world.
+#[derive(Clone)]
+pub struct Shared(Arc<Mutex<World>>);
+
+/// The map of one node.
+#[derive(Clone)]
+pub struct Link {
+    pub world: Shared,
+    pub node: NodeId,
+}
+
+/// A call that a node has got.
+#[derive(Default)]
+struct Flight {
+    purpose: Purpose,
+    reply: Option<Reply>,
+    waker: Option<Waker>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Purpose {
+    /// The transaction that the call ends.
+    ends: Option<(NodeId, TransactionNumber)>,
+    /// Its place among the commits of the history.
+    commit: Option<usize>,
+}
+
+impl Shared {
+    pub fn new(mut random: Random) -> Shared {
+        Shared(Arc::new(Mutex::new(World {
+            clock: Clock::default(),
+            fault_rate: [0, 2, 10, 30][random.below(4) as usize],
+            separates_tables: random.chance(1, 2),
+            random,
+            history: History::default(),
+            outbox: VecDeque::new(),
+            client: 0,
+            has_healed: false,
+            lockers: BTreeMap::new(),
+            committing: BTreeMap::new(),
+            last_key: Bytes::new(),
+            flights: BTreeMap::new(),
+            last_call: 0,
+        })))
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, World> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl World {
+    /// Passes a call to a node, and returns its number.
+    pub fn send(&mut self, node: NodeId, call: Call) -> u64 {
+        self.last_call += 1;
+        self.outbox.push_back((node, host::Request::Call(self.last_call, call.into())));
+        self.last_call
+    }
+
+    pub fn reach(&mut self, node: NodeId, situation: Situation) {
+        self.outbox.push_back((node, host::Request::Reached(situation)));
+    }
+
+    pub fn take_reply(&mut self, node: NodeId, id: u64, reply: Reply) {
+        let Some(mut flight) = self.flights.remove(&id) else { return };
+        if let Reply::Keys(result) = &reply {
+            if let Some(index) = flight.purpose.commit {
+                self.history.commits[index].fate = match result {
+                    Ok(Response::Committed(time)) => Fate::Committed(*time),
+                    Ok(_) | Err(Refusal::Unknown(_)) => Fate::Unknown,
+                    Err(_) => Fate::Refused,
+                };
+            }
+            match (result, flight.purpose.ends) {
+                (Err(Refusal::Fenced(_)), None) => self.reach(node, Situation::FencedRead),
+                (Err(Refusal::Fenced(_)), Some(_)) => self.reach(node, Situation::FencedCommit),
+                (Err(Refusal::Exists(_)), _) => self.reach(node, Situation::TakenKey),
+                _ => {}
+            }
+        }
+        if let Some(waker) = flight.waker.take() {
+            waker.wake();
+            flight.reply = Some(reply);
+            self.flights.insert(id, flight);
+        }
+    }
+
+    /// Draws whether a call meets a fault. Commits are few, so they meet more.
+    fn has_fault(&mut self, purpose: Purpose) -> bool {
+        let rate = if purpose.ends.is_some() { 3 * self.fault_rate } else { self.fault_rate };
+        !self.has_healed && self.random.chance(rate, 1000)
+    }
+
+    /// Records a call of the running client.
+    fn note(&mut self, node: NodeId, request: &Request) -> Purpose {
+        if let Request::Read { view: View::Locked(transaction, _), .. } = request {
+            self.lockers.insert((node, transaction.number), self.client);
+        }
+        let Request::Commit { transaction, writes, .. } = request else {
+            return Purpose::default();
+        };
+        let mut purpose = Purpose { ends: Some((node, transaction.number)), commit: None };
+        match &writes[..] {
+            [] => {}
+            // The key of a sequence's state has no values.
+            [Write::Put(key, _)] if key.len() == INDEX_PREFIX_BYTES => {
+                self.reach(node, Situation::SequenceStep);
+            }
+            [.., last] => {
+                if let Write::Put(key, _) = last {
+                    self.last_key = key.clone();
+                }
+                if writes.iter().any(|it| matches!(it, Write::Fence(_))) {
+                    self.reach(node, Situation::SchemaCommit);
+                }
+                if self.separates_tables {
+                    self.split_at_tables(node, writes);
+                }
+                let has_locks = self.lockers.contains_key(&(node, transaction.number));
+                purpose.commit = Some(self.add_commit(node, has_locks));
+            }
+        }
+        purpose
+    }
+
+    /// Begins a range at some of the tables that a commit writes.
+    fn split_at_tables(&mut self, node: NodeId, writes: &[Write]) {
+        for write in writes {
+            if let Write::Put(key, _) = write
+                && self.random.chance(1, 8)
+            {
+                self.send(node, Request::Split(key.slice(..size_of::<u32>())).into());
+            }
+        }
+    }
+
+    /// Adds a commit of the running client to the history, and returns its place.
+    fn add_commit(&mut self, node: NodeId, has_locks: bool) -> usize {
+        let transaction = self.history.current(self.client);
+        if self.history.commits.iter().any(|it| it.transaction == transaction) {
+            self.reach(node, Situation::RepeatedCommit);
+        }
+        let sent = self.history.tick();
+        self.history.commits.push(Commit { transaction, sent, has_locks, fate: Fate::Refused });
+        self.history.commits.len() - 1
+    }
+}
+
+impl Link {
+    /// Waits for some nanoseconds.
+    pub fn wait(&self, delay: u64) -> impl Future<Output = ()> + Send + '_ {
+        let key = self.world.lock().clock.key_after(delay.max(MICROS));
+        poll_fn(move |context| {
+            let clock = &mut self.world.lock().clock;
+            if clock.now >= key.0 {
+                return Poll::Ready(());
+            }
+            clock.set(key, context.waker().clone());
+            Poll::Pending
+        })
+    }
+
+    async fn submit(&self, call: Call, purpose: Purpose) -> Result<Reply, String> {
+        let id = self.enqueue(call, purpose)?;
+        let stall = self.world.lock().random.below(MAX_STALL);
+        if self.world.lock().has_fault(purpose) {
+            self.wait(stall).await;
+            return Err("no response came in time".into());
+        }
+        let reply = poll_fn(|context| {
+            let flights = &mut self.world.lock().flights;
+            let flight = flights.get_mut(&id).expect("A call stays while its session waits.");
+            flight.waker = Some(context.waker().clone());
+            let Some(reply) = flight.reply.take() else { return Poll::Pending };
+            flights.remove(&id);
+            Poll::Ready(reply)
+        });
+        let reply = reply.await;
+        if self.world.lock().has_fault(purpose) {
+            self.wait(stall).await;
+        }
+        Ok(reply)
+    }
+
+    fn enqueue(&self, call: Call, purpose: Purpose) -> Result<u64, String> {
+        let mut world = self.world.lock();
+        if world.has_fault(purpose) {
+            world.reach(self.node, Situation::FullQueue);
+            return Err("too many requests are pending".into());
+        }
+        if let Some(transaction) = purpose.ends {
+            world.lockers.remove(&transaction);
+        }
+        if let Some(index) = purpose.commit {
+            world.history.commits[index].fate = Fate::Unknown;
+        }
+        let id = world.send(self.node, call);
+        world.flights.insert(id, Flight { purpose, ..Flight::default() });
+        Ok(id)
+    }
+}
+
+impl Map for Link {
+    fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
+        Box::pin(async move {
+            let purpose = self.world.lock().note(self.node, &request);
+            let mut call = std::pin::pin!(call_node(self, request, |it| self.submit(it, purpose)));
+            poll_fn(|context| {
+                if purpose.ends.is_some() {
+                    let world = &mut *self.world.lock();
+                    world.committing.insert(world.client, world.clock.now);
+                }
+                call.as_mut().poll(context)
+            })
+            .await
+        })
+    }
+
+    fn abort(&self, number: TransactionNumber) {
+        let mut world = self.world.lock();
+        if world.flights.values().any(|it| it.purpose.ends == Some((self.node, number))) {
+            world.reach(self.node, Situation::CancelledCommit);
+        }
+        world.lockers.remove(&(self.node, number));
+        world.send(self.node, Request::Abort(number).into());
+    }
+
+    fn now(&self) -> Timestamp {
+        let offset = BEGINNING + SKEW * u64::from(self.node.0);
+        Timestamp((offset + self.world.lock().clock.now) / MICROS)
+    }
+
+    fn random(&self) -> u64 {
+        self.world.lock().random.bits()
+    }
+
+    fn sleep(&self, time: Duration) -> Task<'_, ()> {
+        Box::pin(self.wait(time.as_nanos() as u64))
+    }
+}

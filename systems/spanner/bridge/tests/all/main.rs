@@ -1,0 +1,65 @@
+//! The tests of SQL on simulated nodes.
+
+use std::future::ready;
+use std::pin::pin;
+use std::sync::Mutex;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+use spanner_bridge::{call_node, lab};
+use spanner_keys::{Refusal, Request, Response, Timestamp, Transaction, Write};
+use spanner_sql::{Map, Task};
+
+/// A node that takes only aborts, and keeps their numbers.
+#[derive(Default)]
+struct FullQueue(Mutex<Vec<u64>>);
+
+impl Map for FullQueue {
+    fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
+        Box::pin(call_node(self, request, |_| ready(Err("full".into()))))
+    }
+
+    fn abort(&self, number: u64) {
+        self.0.lock().unwrap().push(number);
+    }
+
+    fn now(&self) -> Timestamp {
+        Timestamp(0)
+    }
+
+    fn random(&self) -> u64 {
+        0
+    }
+
+    fn sleep(&self, _: Duration) -> Task<'_, ()> {
+        Box::pin(ready(()))
+    }
+}
+
+#[test]
+fn a_commit_that_the_queue_refuses_releases_its_locks() {
+    for (writes, refusal) in [
+        (vec![Write::Delete("key".into())], Refusal::Unknown("full".into())),
+        (Vec::new(), Refusal::Aborted("full".into())),
+    ] {
+        let map = FullQueue::default();
+        let transaction = Transaction { number: 7, age: Timestamp(0) };
+        let call = pin!(map.call(Request::Commit { transaction, known: Timestamp(0), writes }));
+        assert_eq!(call.poll(&mut Context::from_waker(Waker::noop())), Poll::Ready(Err(refusal)));
+        assert_eq!(*map.0.lock().unwrap(), [7]);
+    }
+}
+
+#[test]
+fn sessions_agree_with_the_reference_model() {
+    pinned::simulate(&[lab::entry()]);
+}
+
+#[test]
+fn a_seed_decides_a_run() {
+    let runs = lab::entry().runs.unwrap();
+    let settings = exhibit::Settings { nodes: Some(3), ..Default::default() };
+    let plan = runs.plan(&settings, 2).unwrap();
+    let hash = || runs.replay(&settings, &plan, 1000, 0).unwrap().hash;
+    assert_eq!(hash(), hash());
+}
