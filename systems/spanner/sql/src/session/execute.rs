@@ -209,6 +209,7 @@ impl Session {
         if portal.is_spent {
             fail!(PREREQUISITE, "the portal cannot be run again: bind its statement anew");
         }
+        self.start_timeout();
         let tag = self.advance(portal, output, is_last).await?;
         portal.is_spent = portal.prepared.statement.is_some()
             && portal.described().is_some_and(|it| it.fields.is_none());
@@ -238,7 +239,6 @@ impl Session {
     ) -> Result<Option<String>> {
         let prepared = portal.prepared.clone();
         self.open(&prepared)?;
-        self.start_timeout();
         let result = match &prepared.statement {
             None => Ok(Some(String::new())),
             Some(Statement::Control(control)) => {

@@ -131,3 +131,12 @@ fn a_statement_with_few_slow_rows_times_out() {
         assert_eq!(run(&mut a, &text), "ERROR:  57014");
     }
 }
+
+#[test]
+fn a_statement_inside_another_does_not_restart_its_timeout() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "prepare p (bool) as select $1, pg_sleep(0.7), pg_sleep(0.1)");
+    run(&mut a, "set statement_timeout = 1000");
+    assert_eq!(run(&mut a, "execute p (true)"), "t||");
+    assert_eq!(run(&mut a, "execute p (pg_sleep(0.7) is null)"), "ERROR:  57014");
+}
