@@ -9,12 +9,12 @@ use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value, code, error, fail, 
 
 use super::execute::{Arguments, Output, Portal};
 use super::{Prepared, Session, check_count, undefined_portal};
-use crate::Task;
 use crate::bind::Binder;
 use crate::catalog::{Catalog, Column};
 use crate::run::duplicate_error;
 use crate::settings::Settings;
 use crate::store::{Mark, Mode, Snapshot, Transaction, refusal_error};
+use crate::{CHANGED_RESULT, Client, Task};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Block {
@@ -408,15 +408,7 @@ impl Session {
                 fail!(NO_TRANSACTION, "DECLARE CURSOR can only be used in transaction blocks")
             }
             Control::Declare(name, query) => {
-                let (types, values) = outer.parameters();
-                let prepared = Prepared::new(Some(Statement::Query(query.clone())), types);
-                let described = self.describe(prepared, true).await?;
-                if described.compiled.parameters.len() > values.len() {
-                    fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", values.len() + 1);
-                }
-                let mut portal =
-                    Portal::new(described.prepared, Arguments::Values(values, described.compiled));
-                self.advance(&mut portal, &mut Output::new(output.client, false, 0), false).await?;
+                let portal = self.open_cursor(query, outer, output.client).await?;
                 self.add_portal(name, portal).map(|()| Some("DECLARE CURSOR".into()))?
             }
             Control::Fetch(name, count) => {
@@ -430,6 +422,29 @@ impl Session {
             _ => None,
         };
         Ok(tag.unwrap_or_default())
+    }
+
+    /// Starts a cursor's query. The client has seen no columns yet, so they may still change.
+    async fn open_cursor(
+        &mut self,
+        query: &ast::Query,
+        outer: &Portal,
+        client: &mut dyn Client,
+    ) -> Result<Portal> {
+        loop {
+            let (types, values) = outer.parameters();
+            let prepared = Prepared::new(Some(Statement::Query(query.clone().into())), types);
+            let described = self.describe(prepared, true).await?;
+            if described.compiled.parameters.len() > values.len() {
+                fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", values.len() + 1);
+            }
+            let mut portal =
+                Portal::new(described.prepared, Arguments::Values(values, described.compiled));
+            match self.advance(&mut portal, &mut Output::new(client, false, 0), false).await {
+                Err(error) if error.message == CHANGED_RESULT => {}
+                started => return started.map(|_| portal),
+            }
+        }
     }
 
     async fn argument_values(

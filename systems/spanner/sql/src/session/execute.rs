@@ -320,7 +320,8 @@ impl Session {
         let is_final = ["08", "25", "5", "72", code::COMPLETION_UNKNOWN]
             .iter()
             .any(|it| error.code.starts_with(it));
-        if is_final || transaction.is_lost || transaction.base.is_some() {
+        let is_aborted = transaction.is_lost && error.code == code::SERIALIZATION;
+        if is_final || is_aborted || transaction.base.is_some() {
             return Ok(false);
         }
         transaction.refresh(Timestamp::default()).await?;

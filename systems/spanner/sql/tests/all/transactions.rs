@@ -140,3 +140,13 @@ fn a_statement_inside_another_does_not_restart_its_timeout() {
     assert_eq!(run(&mut a, "execute p (true)"), "t||");
     assert_eq!(run(&mut a, "execute p (pg_sleep(0.7) is null)"), "ERROR:  57014");
 }
+
+#[test]
+fn a_transaction_that_has_lost_its_locks_does_not_deny_a_new_table() {
+    let (map, mut a, mut b) = two_nodes();
+    run(&mut b, "create table fresh ()");
+    run(&mut a, "begin; savepoint s; set local statement_timeout = 1");
+    map.step.store(10_000, SeqCst);
+    assert_eq!(run(&mut a, "select * from t"), "ERROR:  57014");
+    assert_eq!(run(&mut a, "rollback to s; table fresh"), "ROLLBACK\nERROR:  40001");
+}
