@@ -209,6 +209,7 @@ impl Session {
         if portal.is_spent {
             fail!(PREREQUISITE, "the portal cannot be run again: bind its statement anew");
         }
+        self.start_timeout();
         let tag = self.advance(portal, output, is_last).await?;
         portal.is_spent = portal.prepared.statement.is_some()
             && portal.described().is_some_and(|it| it.fields.is_none());
@@ -238,7 +239,6 @@ impl Session {
     ) -> Result<Option<String>> {
         let prepared = portal.prepared.clone();
         self.open(&prepared)?;
-        self.start_timeout();
         let result = match &prepared.statement {
             None => Ok(Some(String::new())),
             Some(Statement::Control(control)) => {
@@ -320,7 +320,8 @@ impl Session {
         let is_final = ["08", "25", "5", "72", code::COMPLETION_UNKNOWN]
             .iter()
             .any(|it| error.code.starts_with(it));
-        if is_final || transaction.is_lost || transaction.base.is_some() {
+        let is_aborted = transaction.is_lost && error.code == code::SERIALIZATION;
+        if is_final || is_aborted || transaction.base.is_some() {
             return Ok(false);
         }
         transaction.refresh(Timestamp::default()).await?;
@@ -543,7 +544,7 @@ impl Session {
                 it.running.is_none() && matches!(it.prepared.statement, Some(Statement::Query(_)))
             };
             for (name, mut portal) in
-                Vec::from_iter(self.portals.extract_if(|_, it| is_waiting(it)))
+                Vec::from_iter(self.portals.extract_if(.., |_, it| is_waiting(it)))
             {
                 self.advance(&mut portal, &mut Output::new(client, false, 0), false).await?;
                 self.portals.insert(name, portal);

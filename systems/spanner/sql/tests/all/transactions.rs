@@ -131,3 +131,22 @@ fn a_statement_with_few_slow_rows_times_out() {
         assert_eq!(run(&mut a, &text), "ERROR:  57014");
     }
 }
+
+#[test]
+fn a_statement_inside_another_does_not_restart_its_timeout() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "prepare p (bool) as select $1, pg_sleep(0.7), pg_sleep(0.1)");
+    run(&mut a, "set statement_timeout = 1000");
+    assert_eq!(run(&mut a, "execute p (true)"), "t||");
+    assert_eq!(run(&mut a, "execute p (pg_sleep(0.7) is null)"), "ERROR:  57014");
+}
+
+#[test]
+fn a_transaction_that_has_lost_its_locks_does_not_deny_a_new_table() {
+    let (map, mut a, mut b) = two_nodes();
+    run(&mut b, "create table fresh ()");
+    run(&mut a, "begin; savepoint s; set local statement_timeout = 1");
+    map.step.store(10_000, SeqCst);
+    assert_eq!(run(&mut a, "select * from t"), "ERROR:  57014");
+    assert_eq!(run(&mut a, "rollback to s; table fresh"), "ROLLBACK\nERROR:  40001");
+}
