@@ -185,6 +185,16 @@ impl<P: Served> EventLoop<P> {
     /// Fails if the process exits for another reason than that request, or if the disk fails. The
     /// node must stop then, because it no longer knows what is durable.
     pub fn run(mut self) -> Result<(), Error> {
+        match self.iterate() {
+            // Only a stop ends that wait. Nothing that depends on the unwritten frames was sent.
+            Err(Error::Log(why)) if why.is_disk_full() && self.status.health().is_log_waiting() => {
+                Ok(())
+            }
+            ended => ended,
+        }
+    }
+
+    fn iterate(&mut self) -> Result<(), Error> {
         let mut poll_events = Events::with_capacity(MAX_POLL_EVENTS);
         let (mut messages, mut requests) = (Vec::new(), Vec::new());
         self.host.step(Step::Start, &mut self.out, &mut self.environment);

@@ -1,4 +1,4 @@
-//! Flags that contradict a data directory.
+//! Flags that contradict a data directory, and a directory without room.
 
 use std::fs;
 
@@ -38,4 +38,32 @@ fn a_node_does_not_join_in_the_directory_of_another_system() {
     ]);
     assert!(exit.code == Some(2) && exit.stderr.contains("another system"), "{exit}");
     assert_eq!(data.path().read_dir().unwrap().count(), 1);
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_node_stops_cleanly_while_its_log_waits_for_room() {
+    let mut cluster = Cluster::new(1);
+    cluster.stop();
+    let mut node = testkit::Running::spawn(crate::PROGRAM, &cluster.serve_arguments(0));
+    node.wait_for(r#""event":"serving""#);
+    // The second segment is prepared already.
+    let third = cluster.node_data(0).join("0000000000000003.next");
+    std::os::unix::fs::symlink("/dev/full", &third).unwrap();
+    let mut client = cluster.client(0).await;
+    let stopped = tokio::task::spawn_blocking(move || {
+        node.wait_for("no room for the log");
+        node.stop()
+    });
+    let mut acknowledged = 0;
+    while client.put("key", vec![1; 1 << 20], None).await.is_ok() {
+        acknowledged += 1;
+        assert!(acknowledged < 16, "Two segments hold less.");
+    }
+    let exit = stopped.await.unwrap();
+    assert_eq!(exit.code, Some(0), "{exit}");
+    fs::remove_file(third).unwrap();
+    cluster.start().unwrap();
+    let read = cluster.client(0).await.get("key", None).await.unwrap();
+    assert!(read.kvs()[0].version() >= acknowledged);
 }
