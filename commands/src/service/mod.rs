@@ -2,7 +2,7 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | `program` | the trait `Service`, and the commands that every program has |
+//! | [`program`] | the trait `Service`, and the commands that every program has |
 //! | [`servers`] | the start of a command that runs until it is stopped |
 //! | [`settings`], [`flag_file`], [`config`] | files and variables as flags, and `config check` |
 //! | [`log`], [`export`] | events and spans |
@@ -21,9 +21,10 @@ pub mod open_files;
 pub mod peer_token;
 pub mod ports;
 pub mod preflight;
-#[cfg(all(feature = "completions", feature = "lab"))]
 pub mod program;
 pub mod servers;
 pub mod settings;
 pub mod stop;
 pub mod systemd;
+#[cfg(all(feature = "completions", feature = "lab"))]
+mod tools;

@@ -1,15 +1,15 @@
 //! The frame of a system's program: [`main`] gives any [`Service`] the commands that all have.
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::config::Config;
 use super::servers::Servers;
-use crate::completions::Completions;
+#[cfg(all(feature = "completions", feature = "lab"))]
+use super::tools::Tool;
 use crate::failure::{CODES, Failure};
-use crate::lab::LabCommand;
-use crate::manual::Manual;
 use crate::name;
 use crate::program::{asks_for_json, finish, parse_matches};
 
@@ -19,6 +19,10 @@ pub trait Service: Subcommand {
     const SERVERS: Servers;
     /// What it is, in one line of help.
     const ABOUT: &'static str;
+    /// The commands to try first, for the end of the help.
+    const START: Option<&'static str> = None;
+    /// Whether the program gets `completions`, `manual` and the commands of the lab.
+    const HAS_TOOLS: bool = true;
 
     /// Returns what `--version` prints after the name of the program.
     fn version() -> String;
@@ -38,38 +42,39 @@ pub trait Service: Subcommand {
 }
 
 #[derive(Parser)]
-#[command(name = &*format!("synod-{}", S::SERVERS.system()).leak(), about = S::ABOUT, version,
+#[command(name = &*format!("synod-{}", S::SERVERS.system()).leak(), version,
     long_version = &*S::version().leak(), arg_required_else_help = true, after_long_help = CODES)]
 struct Program<S: Service> {
     #[command(subcommand)]
-    command: Command<S>,
-}
-
-#[derive(Subcommand)]
-enum Command<S: Service> {
-    #[command(flatten)]
-    Own(S),
-    /// Print the completions for a shell
-    Completions(Completions),
-    /// Write the manual pages
-    Manual(Manual),
-    #[command(flatten)]
-    Lab(Box<LabCommand>),
+    command: S,
 }
 
 /// Runs the program of a service with the arguments of this process.
 pub fn main<S: Service>() -> ExitCode {
     let program = command_line::<S>();
     name::set(&program);
-    let arguments = Vec::from_iter(std::env::args_os());
+    run_as::<S>(program, std::env::args_os().collect())
+}
+
+/// Runs a program that comes from [`command_line`]. The arguments begin with its name.
+pub fn run_as<S: Service>(program: clap::Command, arguments: Vec<OsString>) -> ExitCode {
     if S::SERVERS.are_named_by(&arguments) {
         return S::SERVERS.run(program, &arguments, run::<S>);
     }
     finish(run::<S>(&parse_matches(program, arguments)), asks_for_json())
 }
 
-fn command_line<S: Service>() -> clap::Command {
-    let program = S::SERVERS.add_flags(Program::<S>::command());
+/// Returns the commands and flags of a service.
+pub fn command_line<S: Service>() -> clap::Command {
+    let mut program = Program::<S>::command();
+    #[cfg(all(feature = "completions", feature = "lab"))]
+    if S::HAS_TOOLS {
+        program = Tool::augment_subcommands(program);
+    }
+    if let Some(start) = S::START {
+        program = program.after_help(start).after_long_help(format!("{start}\n{CODES}"));
+    }
+    let program = S::SERVERS.add_flags(program.about(S::ABOUT));
     if S::has_subcommand("config") {
         return program;
     }
@@ -85,12 +90,11 @@ fn run<S: Service>(matches: &ArgMatches) -> Result<(), Failure> {
             read::<S>(server)?.check(warnings)
         });
     }
-    match read::<Program<S>>(matches)?.command {
-        Command::Own(command) => command.run(given),
-        Command::Completions(script) => script.run(vec![command_line::<S>()]),
-        Command::Manual(manual) => manual.run(vec![command_line::<S>()]),
-        Command::Lab(command) => command.run(),
+    #[cfg(all(feature = "completions", feature = "lab"))]
+    if !S::has_subcommand(name) {
+        return read::<Tool>(matches)?.run(command_line::<S>);
     }
+    read::<Program<S>>(matches)?.command.run(given)
 }
 
 fn read<A: FromArgMatches>(matches: &ArgMatches) -> Result<A, Failure> {

@@ -4,12 +4,14 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
-use clap::{CommandFactory, Parser, Subcommand};
-use commands::failure::{CODES, Failure};
+use clap::{ArgMatches, Subcommand};
+use commands::failure::Failure;
 use commands::installed;
 #[cfg(feature = "lab")]
 use commands::lab::{LabCommand, verify::Verify};
-use commands::program::{asks_for_json, finish, introduce, parse_as};
+use commands::program::{asks_for_json, finish, parse_as};
+use commands::service::program::{self, Service};
+use commands::service::servers::Servers;
 
 use crate::drill::StoreRunbook;
 use crate::serve::Serve;
@@ -45,21 +47,6 @@ Start here:
 Other commands of the program `synod`, such as chaos, sim and learn, work here too if that is
 installed.
 ";
-
-/// A replicated key-value store for any etcd v3 client.
-#[derive(Parser)]
-#[command(
-    name = "synod-etcd",
-    version,
-    long_version = long_version(),
-    arg_required_else_help = true,
-    after_help = START,
-    after_long_help = format!("{START}\n{CODES}")
-)]
-struct Program {
-    #[command(subcommand)]
-    command: Command,
-}
 
 #[derive(Subcommand)]
 enum Command {
@@ -109,7 +96,7 @@ pub enum StoreCommand {
 
 /// Runs the program `synod-etcd` with the arguments of this process.
 pub fn main() -> ExitCode {
-    introduce::<Program>();
+    commands::name::set(&command_line());
     run("synod-etcd", &Vec::from_iter(std::env::args_os().skip(1)))
 }
 
@@ -119,40 +106,27 @@ pub fn run(name: &'static str, arguments: &[OsString]) -> ExitCode {
     let all = [&[name.into()], arguments].concat();
     match arguments.first().and_then(|command| command.to_str()) {
         Some("serve") => return serve(&arguments[1..]),
-        Some("up") => return up::SERVERS.run(program, &all, |it| up::Up::of_program(it)?.run()),
         Some(command)
             if program.find_subcommand(command).is_none()
                 && (LAB_COMMANDS.contains(&command) || OTHER_COMMANDS.contains(&command)) =>
         {
-            return pass_to_synod(command, arguments);
+            return finish(Err(pass_to_synod(command, arguments)), asks_for_json());
+        }
+        Some("bench")
+            if !cfg!(feature = "lab") && draws_chart(&parse_as(program.clone(), all.clone())) =>
+        {
+            return finish(Err(pass_to_synod("bench --chart", arguments)), asks_for_json());
         }
         _ => {}
     }
     #[cfg(feature = "lab")]
     exhibit::register(store::lab::entries().iter().copied());
-    match parse_as::<Program>(program, all).command {
-        Command::Backup(backup) => finish(backup.run(), asks_for_json()),
-        Command::Store(StoreCommand::Bench(bench))
-            if bench.has_chart() && !cfg!(feature = "lab") =>
-        {
-            pass_to_synod("bench --chart", arguments)
-        }
-        Command::Store(command) => command.run(),
-        #[cfg(feature = "lab")]
-        Command::Chaos(chaos) => finish(chaos.run(), asks_for_json()),
-        Command::Drill(drill) => finish(drill.run(&mut StoreRunbook), asks_for_json()),
-        #[cfg(feature = "lab")]
-        Command::Engines(engines) => finish(engines.run(), asks_for_json()),
-        #[cfg(feature = "lab")]
-        Command::Lab(command) => finish(command.run(), asks_for_json()),
-        #[cfg(feature = "lab")]
-        Command::Verify(verify) => finish(verify.run(), asks_for_json()),
-    }
+    program::run_as::<Command>(program, all)
 }
 
 /// Returns the commands and flags of `synod-etcd`.
 pub fn command_line() -> clap::Command {
-    up::SERVERS.add_flags(Program::command())
+    program::command_line::<Command>()
 }
 
 /// Returns what `--version` prints after the name of a program that contains the store.
@@ -162,15 +136,18 @@ pub fn long_version() -> &'static str {
 }
 
 /// Executes `synod` with the arguments, or says how to get it.
-fn pass_to_synod(command: &str, arguments: &[OsString]) -> ExitCode {
-    let failure = match installed::synod() {
+fn pass_to_synod(command: &str, arguments: &[OsString]) -> Failure {
+    match installed::synod() {
         Some(synod) => installed::execute(&synod, arguments),
         None => Failure::new(format!(
             "`{command}` needs another program: {}",
             installed::describe_missing("synod")
         )),
-    };
-    finish(Err(failure), asks_for_json())
+    }
+}
+
+fn draws_chart(command: &Command) -> bool {
+    matches!(command, Command::Store(StoreCommand::Bench(bench)) if bench.has_chart())
 }
 
 /// Runs `serve`, which reads its arguments as etcd does.
@@ -182,12 +159,51 @@ pub fn serve(arguments: &[OsString]) -> ExitCode {
     }
 }
 
+impl Service for Command {
+    const SERVERS: Servers = up::SERVERS;
+    const ABOUT: &'static str = "A replicated key-value store for any etcd v3 client";
+    const START: Option<&'static str> = Some(START);
+    /// The store builds without the lab, and `synod` writes its completions and its manual.
+    const HAS_TOOLS: bool = false;
+
+    fn version() -> String {
+        long_version().into()
+    }
+
+    fn run(self, _: &ArgMatches) -> Result<(), Failure> {
+        match self {
+            Command::Backup(backup) => backup.run(),
+            Command::Store(command) => command.execute(),
+            #[cfg(feature = "lab")]
+            Command::Chaos(chaos) => chaos.run(),
+            Command::Drill(drill) => drill.run(&mut StoreRunbook),
+            #[cfg(feature = "lab")]
+            Command::Engines(engines) => engines.run(),
+            #[cfg(feature = "lab")]
+            Command::Lab(command) => command.run(),
+            #[cfg(feature = "lab")]
+            Command::Verify(verify) => verify.run(),
+        }
+    }
+
+    fn check(self, warnings: &mut Vec<String>) -> Result<String, Failure> {
+        match self {
+            Command::Store(StoreCommand::Up(up)) => up.check(warnings),
+            _ => unreachable!("Only servers are checked."),
+        }
+    }
+}
+
 impl StoreCommand {
     /// Runs the command, prints its error, and returns the exit code.
     pub fn run(self) -> ExitCode {
         // A server has no result to print as JSON, so its errors go to standard error.
         let is_server = matches!(self, StoreCommand::Up(_));
-        let result = match self {
+        finish(self.execute(), asks_for_json() && !is_server)
+    }
+
+    fn execute(self) -> Result<(), Failure> {
+        match self {
             StoreCommand::Up(up) => up.run(),
             StoreCommand::Serve(serve) => serve.run(Vec::new()),
             StoreCommand::Config(config) => config.run(),
@@ -198,7 +214,6 @@ impl StoreCommand {
             StoreCommand::Bench(command) => command.run(),
             #[cfg(feature = "lab")]
             StoreCommand::Quorum(command) => command.run(),
-        };
-        finish(result, asks_for_json() && !is_server)
+        }
     }
 }
