@@ -2,7 +2,7 @@
 
 use clap::Args;
 use commands::failure::Failure;
-use commands::print::{print_notice, print_or_continue};
+use commands::print::print_or_continue;
 use server::Backup;
 
 use crate::download::{MAY_LAG, RootLogin};
@@ -13,7 +13,14 @@ use crate::restore::Target;
 pub struct Migrate {
     /// The URL of a member for clients, such as http://127.0.0.1:2379, or several with commas.
     /// Later writes to etcd are not copied, so stop its clients first
-    url: String,
+    #[arg(required_unless_present = "endpoints")]
+    url: Option<String>,
+    /// The same URLs as a flag, as in other commands
+    #[arg(long, value_name = "URLS", conflicts_with = "url")]
+    endpoints: Option<String>,
+    /// Print the result as JSON
+    #[arg(long)]
+    json: bool,
     #[command(flatten)]
     login: RootLogin,
     #[command(flatten)]
@@ -26,13 +33,19 @@ impl Migrate {
         let fail = |error: server::Error| Failure::new(error.to_string());
         let tls = self.login.tls.load()?;
         self.target.check()?;
-        let (download, url) = self.login.fetch(&self.url, &tls)?;
-        print_or_continue(format_args!("Fetched {} bytes from {url}.", download.size()));
-        if !download.is_current() {
-            print_notice(format_args!("WARNING: {MAY_LAG}"));
+        let urls = self.url.or(self.endpoints).expect("The parser demands one of them.");
+        let (download, url) = self.login.fetch(&urls, &tls)?;
+        let bytes = download.size();
+        if !self.json {
+            print_or_continue(format_args!("Fetched {bytes} bytes from {url}."));
         }
+        let warning = if download.is_current() { None } else { Some(MAY_LAG.into()) };
         let backup = Backup::from_download(download).map_err(fail)?;
-        print_or_continue(format_args!("The backup has revision {}.", backup.state().revision()));
-        self.target.restore(backup)?.print("etcd", url.as_ref(), false)
+        if !self.json {
+            let revision = backup.state().revision();
+            print_or_continue(format_args!("The backup has revision {revision}."));
+        }
+        let summary = self.target.restore(backup)?.with("bytes", bytes).warn(warning);
+        summary.print("etcd", url.as_ref(), self.json)
     }
 }

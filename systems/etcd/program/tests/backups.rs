@@ -72,6 +72,21 @@ async fn a_cluster_of_format_1_opens_whole() {
 }
 
 #[tokio::test]
+async fn a_directory_of_format_1_is_saved_whole_and_stays_as_it_is() {
+    let cluster = Cluster::prepared(1, "raft", |data| {
+        let old = sample("clusters/v1/n0");
+        let line = format!(
+            "cp -R '{0}' old && synod backup b --data old && diff -r '{0}' old && \
+             synod restore b --data data --nodes 1",
+            old.display()
+        );
+        let (code, output) = run(data.parent().unwrap(), &line);
+        assert_eq!(code, 0, "{output}");
+    });
+    assert_eq!(content(&mut cluster.client(0).await).await, "11: a=2 b=2 c=1 late=1 restarted=1");
+}
+
+#[tokio::test]
 async fn users_of_etcd_move_with_their_passwords_and_migrate_logs_in() {
     let first = Cluster::prepared(1, "raft", |data| {
         let line = "synod restore \"$BACKUP\" --data data --nodes 1 --bump-revision 990 \
@@ -95,7 +110,10 @@ async fn users_of_etcd_move_with_their_passwords_and_migrate_logs_in() {
             let (code, output) = migrate(flags);
             assert!(code == 2 && output.contains(advice) && !data.exists(), "{output}");
         }
-        assert_eq!(migrate("--user root:secret").0, 0);
+        let line = line.replace("migrate", "migrate --user root:secret --json --endpoints");
+        let (code, output) = run(data.parent().unwrap(), &line);
+        let result: serde_json::Value = serde_json::from_str(&output).expect(&output);
+        assert!(code == 0 && result["revision"] == 1001, "{output}");
     });
     let mut root = log_in(&second, "root", "secret").await;
     assert_eq!(content(&mut root).await, "1001: a=2 b=2 c=1 leased=x new=1");

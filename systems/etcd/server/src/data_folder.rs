@@ -30,7 +30,7 @@ pub fn prepare(config: &Config, options: &Options) -> Result<(), LogError> {
     let identity = Identity { cluster: config.cluster, node: config.me.0, engine };
     check_data_folder(config, options)?;
     log::use_wal_folder(&config.data, wal_folder(config, options), identity)?;
-    format_1::convert(&config.data, identity, config.founders())
+    format_1::convert(&config.data, identity, config.founders()).map_err(log::store_error)
 }
 
 fn wal_folder<'a>(config: &'a Config, options: &'a Options) -> &'a Path {
@@ -78,5 +78,6 @@ pub fn check_folder_of_node(
     }
     log::check_folder_with(data, &flags)?;
     log::check_is_one_node(data, &flags)?;
-    options.wal_folder.iter().try_for_each(|wal| log::check_segments_have_data(data, wal))
+    let Some(wal) = &options.wal_folder else { return Ok(()) };
+    node::log::check_segments_have_data(data, wal).map_err(log::store_error)
 }

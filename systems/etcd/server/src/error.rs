@@ -48,6 +48,10 @@ pub enum Error {
 }
 
 impl Error {
+    pub(crate) fn of_log(error: node::log::LogError) -> Error {
+        Error::Log(store_error(error))
+    }
+
     /// Returns the refusal of something that needs the feature `all-engines`.
     pub(crate) fn not_built(what: &str) -> Error {
         Error::Config(format!(
@@ -95,7 +99,7 @@ impl error::Error for Error {}
 impl From<node::Error> for Error {
     fn from(error: node::Error) -> Error {
         match error {
-            node::Error::Log(error) => Error::Log(store_error(error)),
+            node::Error::Log(error) => Error::of_log(error),
             node::Error::Peers(error) => Error::Peers(error),
             node::Error::Listen { address, source } => Error::Listen { address, source },
             node::Error::Config(reason) => Error::Config(reason),

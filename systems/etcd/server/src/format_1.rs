@@ -6,12 +6,11 @@
 use std::path::Path;
 
 use model::{NodeId, NodeSet};
+use node::log::{self, LogError};
 use protocols_order::raft::{self, Base, Content};
 use serde::Deserialize;
 use store::etcd::{self, Part};
 use store::{Command, Introductions, Origin};
-
-use crate::log::{self, LogError};
 
 /// A record of the current format.
 type Current = store::Record<raft::Record<Command<etcd::Command>>, Base, Part>;
@@ -36,11 +35,7 @@ struct Entry {
 
 /// Converts the log in a data folder, if it has format 1. Every record keeps its meaning, so each
 /// node converts its own log, and Raft settles their differences as after any restart.
-pub fn convert(
-    data: &Path,
-    identity: node::log::Identity,
-    founders: NodeSet,
-) -> Result<(), LogError> {
+pub fn convert(data: &Path, identity: log::Identity, founders: NodeSet) -> Result<(), LogError> {
     let first = encode(&[Current::Introductions(Introductions::of_running_cluster(founders))]);
     let convert = |frame: &[u8]| {
         let records: Vec<Record> = postcard::from_bytes(frame)

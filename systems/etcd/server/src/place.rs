@@ -80,7 +80,7 @@ pub(crate) fn write(data: &Path, record: &Record) -> Result<(), Error> {
         Record::Learner(is_learner) => set_mark(data, LEARNER_FILE, *is_learner)
             .and_then(|()| set_mark(data, REJOINING_FILE, true)),
         Record::SetAside => {
-            log::set_segments_aside(data).map_err(Error::Log)?;
+            node::log::set_segments_aside(data).map_err(Error::of_log)?;
             set_mark(data, LEARNER_FILE, false).and_then(|()| set_log_aside(data, &FILES_OF_MEMBER))
         }
         Record::Place(place) => Place::from(place.clone())

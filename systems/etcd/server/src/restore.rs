@@ -108,7 +108,7 @@ impl NewFolder {
         NewFolder::check(path)?;
         let before = path.exists().then(|| entries(path)).transpose();
         let before = before.map_err(|error| unwritten(path, &error))?;
-        log::create_dir(path).map_err(Error::Log)?;
+        node::log::create_dir(path).map_err(Error::of_log)?;
         // Of two restores, only one creates the mark.
         let mark = private::options().write(true).create_new(true).open(path.join(log::RESTORING));
         mark.map_err(|error| unwritten(path, &error))?;
@@ -280,5 +280,5 @@ where
         from = next;
     }
     let records = one_per_frame(replica.checkpoint().records());
-    log::create_from_checkpoint(data, wal, owner, records).map_err(Error::Log)
+    node::log::create_from_checkpoint(data, wal, owner, records).map_err(Error::of_log)
 }

@@ -137,19 +137,14 @@ impl Download {
 /// Copies a backup to a private file beside `path`, and renames that once it is durable.
 fn save(backup: &mut File, path: &Path) -> io::Result<()> {
     let target = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
-    let directory = target.parent().ok_or(io::ErrorKind::InvalidFilename)?;
-    let mut partial =
-        tempfile::Builder::new().prefix("backup-").suffix(".partial").tempfile_in(directory)?;
     io::Seek::rewind(backup)?;
-    io::copy(backup, partial.as_file_mut())?;
-    partial.as_file().sync_all()?;
-    if !is_replaceable(&target)? {
-        return Err(io::Error::other(
-            "it exists already, and is no intact backup. Name a new file",
-        ));
-    }
-    partial.persist(&target)?;
-    File::open(directory)?.sync_all()
+    node::atomic_file::replace(&target, |file| {
+        io::copy(backup, file)?;
+        if is_replaceable(&target)? {
+            return Ok(());
+        }
+        Err(io::Error::other("it exists already, and is no intact backup. Name a new file"))
+    })
 }
 
 /// Returns whether a path is free, or has an empty file or a backup.

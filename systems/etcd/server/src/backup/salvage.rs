@@ -12,12 +12,15 @@ use replica::seat;
 use store::etcd::{self, Etcd};
 use store::{Command, Record, Replica};
 
+use crate::format_1;
 use crate::replay::apply;
 
 /// Returns the state after all entries of a log. That includes those which the member did not know
 /// to be committed, because a lost leader may have acknowledged them.
 pub fn read(data: &Path) -> Result<Etcd, String> {
     let owner = log::owner(data).ok_or("the directory has no log")?;
+    // A backup has no members, so the founders do not matter.
+    format_1::convert(data, owner, NodeSet::EMPTY).map_err(|why| why.to_string())?;
     let me = seat(NodeId(owner.node));
     match owner.engine.protocol {
         Protocol::Raft => {

@@ -48,14 +48,6 @@ pub(crate) fn lock(dir: &Path) -> Result<File, LogError> {
     log::lock(dir).map_err(store_error)
 }
 
-pub(crate) fn create_dir(dir: &Path) -> Result<(), LogError> {
-    log::create_dir(dir).map_err(store_error)
-}
-
-pub(crate) fn check_segments_have_data(dir: &Path, wal: &Path) -> Result<(), LogError> {
-    log::check_segments_have_data(dir, wal).map_err(store_error)
-}
-
 pub(crate) fn check_wal_folder(dir: &Path, wal: &Path) -> Result<(), LogError> {
     if !log::is_same(dir, wal) {
         check_segment_folder(wal)?;
@@ -75,26 +67,4 @@ pub(crate) fn use_wal_folder(
         }
     }
     log::use_wal_folder(dir, wal, identity).map_err(store_error)
-}
-
-pub(crate) fn set_segments_aside(dir: &Path) -> Result<(), LogError> {
-    log::set_segments_aside(dir).map_err(store_error)
-}
-
-pub(crate) fn create_from_checkpoint(
-    dir: &Path,
-    wal: &Path,
-    identity: log::Identity,
-    encode: impl FnMut(&mut Vec<u8>) -> bool,
-) -> Result<(), LogError> {
-    log::create_from_checkpoint(dir, wal, identity, encode).map_err(store_error)
-}
-
-pub(crate) fn convert_format_1(
-    dir: &Path,
-    identity: log::Identity,
-    first: Vec<u8>,
-    convert: impl Fn(&[u8]) -> Result<Vec<u8>, String>,
-) -> Result<bool, LogError> {
-    log::convert_format_1(dir, identity, first, convert).map_err(store_error)
 }

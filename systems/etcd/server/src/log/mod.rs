@@ -11,10 +11,7 @@ mod open;
 
 pub use error::LogError;
 pub(crate) use error::store_error;
-pub(crate) use folder::{
-    check_segments_have_data, check_wal_folder, convert_format_1, create_dir,
-    create_from_checkpoint, lock, set_segments_aside, store_owner, use_wal_folder,
-};
+pub(crate) use folder::{check_wal_folder, lock, store_owner, use_wal_folder};
 pub use folder::{exists, owner, write_checkpoint};
 pub(crate) use foreign::{RESTORING, check_is_one_node};
 pub use foreign::{check_folder, check_folder_with};
