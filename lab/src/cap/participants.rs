@@ -25,7 +25,7 @@ pub const EXCLUDED: &[(&[&str], &str)] = &[
     (&["multi-paxos"], "the row of store-multi-paxos measures it, with a register on top"),
     (&["zab"], "the row of store-zab measures it, with a register on top"),
     (&["viewstamped"], "the row of store-viewstamped measures it, with a register on top"),
-    (&["store-members", "store-watches"], "they read and write as store does"),
+    (&["store-members", "store-watches", "store-services"], "they read and write as store does"),
     (&["store-pbft", "store-hotstuff"], "they need over two thirds of the nodes on one side"),
     (&["g-counter", "pn-counter"], "a counter cannot hold a written value"),
 ];

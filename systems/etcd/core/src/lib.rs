@@ -7,6 +7,7 @@ pub mod byzantine;
 pub mod etcd;
 #[cfg(feature = "lab")]
 pub mod lab;
+pub mod services;
 pub mod watched;
 
 pub use replica::{

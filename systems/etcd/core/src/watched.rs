@@ -2,12 +2,12 @@
 //! which keys have changed. The simulator checks etcd's guarantees on it: events are ordered,
 //! unique, complete and atomic, and a watcher can resume at another node.
 //!
-//! The server sends events on a thread of its own, which shares
-//! [`some_changes`](Etcd::some_changes) with this layer. A watcher has received all events up to a
-//! revision. It gets those after it when the node executes them, some at a time.
+//! The server's [`Dispatcher`] decides what a watcher receives. Here each watcher has a stream of
+//! its own, reads at once, and asks for its progress after every change.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
+use alloc::vec;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
@@ -16,10 +16,11 @@ use model::{Epoch, Event, Mark, NodeId, Out, Process, Protocol, Rule, named};
 use serde::{Deserialize, Serialize};
 
 use crate::etcd::{self, Etcd, KeyValue, Keys, LeaseCommand, Query, Reply};
+use crate::services::{self, BatchLimits, Dispatcher, Head, StreamId, Transport, Watch};
 use crate::{Command, Operation, Replica};
 
 /// The number of changes that a watcher receives at once.
-pub const EVENTS_AT_ONCE: usize = 2048;
+pub const EVENTS_AT_ONCE: usize = BatchLimits::SERVED.changes;
 
 /// The id of a request that only a mutant makes. No client uses it.
 const OWN_REQUEST: u64 = u64::MAX;
@@ -30,7 +31,7 @@ pub struct WatchedStore<O: Order> {
     replica: Replica<O, Etcd>,
     /// The open watchers by id. A crash closes them.
     watchers: BTreeMap<u64, Watcher>,
-    events_at_once: usize,
+    dispatcher: Dispatcher<StreamId>,
     mutant: Option<Mutant>,
 }
 
@@ -38,10 +39,31 @@ pub struct WatchedStore<O: Order> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Watcher {
     keys: Keys,
-    /// The first revision whose events it lacks.
-    next: i64,
     /// The revision that it was told last.
     told: i64,
+    /// The revision whose events a mutant drops.
+    lost: Option<i64>,
+}
+
+type StreamRequest = services::Request<StreamId>;
+
+/// The responses of one turn of the dispatcher.
+struct Responses(Vec<(StreamId, Head, Vec<KeyValue>)>);
+
+impl Transport<StreamId> for Responses {
+    type Events = Vec<KeyValue>;
+
+    fn encode(events: Vec<services::Event>) -> Vec<KeyValue> {
+        events.into_iter().map(|event| event.kv).collect()
+    }
+
+    fn is_full(&mut self, _: &StreamId) -> bool {
+        false
+    }
+
+    fn send(&mut self, stream: &StreamId, head: Head, events: Option<&mut Vec<KeyValue>>) {
+        self.0.push((*stream, head, events.cloned().unwrap_or_default()));
+    }
 }
 
 /// A request of a client.
@@ -131,7 +153,9 @@ named! {
 impl<O: Order<Command = Command<etcd::Command>>> WatchedStore<O> {
     /// Creates a replica without watchers. Each receives about this many events at once.
     pub fn new(replica: Replica<O, Etcd>, events_at_once: usize, mutant: Option<Mutant>) -> Self {
-        WatchedStore { replica, watchers: BTreeMap::new(), events_at_once, mutant }
+        let limits = BatchLimits { changes: events_at_once, ..BatchLimits::SERVED };
+        let dispatcher = Dispatcher::new(limits);
+        WatchedStore { replica, watchers: BTreeMap::new(), dispatcher, mutant }
     }
 
     /// Runs a handler of the replica, and tells the watchers what has changed.
@@ -144,53 +168,83 @@ impl<O: Order<Command = Command<etcd::Command>>> WatchedStore<O> {
         for indication in out.run_child(lift, |child| run(&mut self.replica, child)) {
             let is_change = matches!(indication, crate::Indication::Leader { leader: Some(_), .. });
             if is_change && self.mutant == Some(Mutant::LostAtLeaderChange) {
-                self.watchers.values_mut().for_each(|watcher| watcher.next += 1);
+                self.watchers.values_mut().for_each(|it| it.lost = Some(it.told + 1));
             }
             let is_own = matches!(indication, crate::Indication::Reply { id: OWN_REQUEST, .. });
             if !is_own {
                 out.indicate(Indication::Store(indication));
             }
         }
-        self.inform_watchers(out);
+        let revision = self.replica.machine().revision();
+        if self.watchers.values().any(|watcher| watcher.told < revision) {
+            self.dispatch(Vec::new(), out);
+        }
     }
 
-    fn inform_watchers(&mut self, out: &mut Out<Self>) {
-        let (state, mutant) = (self.replica.machine(), self.mutant);
-        let current = state.revision();
-        self.watchers.retain(|&id, watcher| {
-            while watcher.next <= current {
-                let changes = state.some_changes(watcher.next, current, self.events_at_once);
-                let Ok((mut events, reached)) = changes else {
-                    let revision = state.compacted();
-                    if mutant == Some(Mutant::HiddenCompaction) {
-                        watcher.next = revision;
-                        continue;
-                    }
-                    out.indicate(Indication::Compacted { id, revision });
-                    return false;
-                };
-                watcher.next = reached + 1;
-                events.retain(|kv| watcher.keys.contains(&kv.key));
-                if mutant == Some(Mutant::CompactedDeletion) {
-                    events.retain(|kv| kv.version > 0 || kv.mod_revision != state.compacted());
-                }
-                let revision =
-                    if mutant == Some(Mutant::ProgressBeforeEvents) { current } else { reached };
-                if mutant == Some(Mutant::SplitRevision) && events.len() > 1 {
-                    let events = events.drain(..1).collect();
-                    out.indicate(Indication::Events { id, events, revision });
-                }
-                // A revision without events is told only once the watcher has all others.
-                if !events.is_empty() || (reached == current && watcher.told < current) {
-                    watcher.told = revision;
-                    out.indicate(Indication::Events { id, events, revision });
+    /// Passes the state and requests to the dispatcher, and runs it until no watcher lags.
+    fn dispatch(&mut self, mut requests: Vec<StreamRequest>, out: &mut Out<Self>) {
+        let mut state = Some(self.replica.machine().clone());
+        while state.is_some() || !requests.is_empty() || self.dispatcher.has_work() {
+            requests.extend(self.watchers.keys().copied().map(StreamRequest::Progress));
+            let mut responses = Responses(Vec::new());
+            self.dispatcher.turn(state.take(), core::mem::take(&mut requests), &mut responses);
+            for (id, head, events) in responses.0 {
+                match head.compacted {
+                    Some(revision) => requests.push(self.end_compacted(id, revision, out)),
+                    None if head.is_created => {}
+                    None => self.inform(id, events, head.revision, out),
                 }
             }
-            true
-        });
+        }
+        if self.watchers.is_empty() {
+            self.dispatcher.forget_state();
+        }
+    }
+
+    fn end_compacted(&mut self, id: u64, revision: i64, out: &mut Out<Self>) -> StreamRequest {
+        if self.mutant == Some(Mutant::HiddenCompaction) {
+            return StreamRequest::Create(
+                id,
+                Watch::new(self.watchers[&id].keys.clone(), revision),
+            );
+        }
+        self.watchers.remove(&id);
+        out.indicate(Indication::Compacted { id, revision });
+        StreamRequest::Close(id)
+    }
+
+    fn inform(&mut self, id: u64, mut events: Vec<KeyValue>, reached: i64, out: &mut Out<Self>) {
+        let Some(watcher) = self.watchers.get_mut(&id) else { return };
+        let state = self.replica.machine();
+        let mut revision = reached;
+        match self.mutant {
+            Some(Mutant::LostAtLeaderChange) => {
+                events.retain(|kv| Some(kv.mod_revision) != watcher.lost);
+            }
+            Some(Mutant::CompactedDeletion) => {
+                events.retain(|kv| kv.version > 0 || kv.mod_revision != state.compacted());
+            }
+            Some(Mutant::ProgressBeforeEvents) => revision = state.revision(),
+            Some(Mutant::SplitRevision) if events.len() > 1 => {
+                let events = events.drain(..1).collect();
+                out.indicate(Indication::Events { id, events, revision });
+            }
+            _ => {}
+        }
+        if !events.is_empty() || watcher.told != revision {
+            watcher.told = revision;
+            out.indicate(Indication::Events { id, events, revision });
+        }
+    }
+
+    fn cancel(&mut self, id: u64, out: &mut Out<Self>) {
+        if self.watchers.remove(&id).is_some() {
+            self.dispatch(vec![StreamRequest::Close(id)], out);
+        }
     }
 
     fn watch(&mut self, id: u64, user: &str, keys: Keys, start: i64, out: &mut Out<Self>) {
+        self.cancel(id, out);
         let state = self.replica.machine();
         let checked = match self.mutant {
             Some(Mutant::FirstKeyOnly) => Keys::One(keys.first().clone()),
@@ -211,8 +265,9 @@ impl<O: Order<Command = Command<etcd::Command>>> WatchedStore<O> {
         if self.mutant == Some(Mutant::LateStart) {
             next = next.max(state.revision() + 1);
         }
-        self.watchers.insert(id, Watcher { keys, next, told: next - 1 });
-        self.inform_watchers(out);
+        self.watchers.insert(id, Watcher { keys: keys.clone(), told: next - 1, lost: None });
+        let create = StreamRequest::Create(id, Watch::new(keys, next));
+        self.dispatch(vec![StreamRequest::Open(id, id), create], out);
     }
 
     /// Revokes the lease that this node, which no longer leads, believes to have expired.
@@ -260,7 +315,7 @@ impl<O: Order<Command = Command<etcd::Command>>> Process for WatchedStore<O> {
                 self.with_replica(out, |replica, out| replica.request(request, out));
             }
             Request::Watch { id, user, keys, start } => self.watch(id, &user, keys, start, out),
-            Request::Cancel { id } => _ = self.watchers.remove(&id),
+            Request::Cancel { id } => self.cancel(id, out),
         }
     }
 
@@ -318,7 +373,7 @@ impl<O: Protocol + Order<Command = Command<etcd::Command>>> Protocol for Watched
                     _ => None,
                 });
                 before.watchers.keys().chain(opened).all(|id| is_kept(*id))
-                    && open.values().all(|it| it.next > state.revision() && it.told + 1 == it.next)
+                    && open.values().all(|it| it.told >= state.revision())
             },
         },
     ];
@@ -332,7 +387,7 @@ impl<O: Protocol + Order<Command = Command<etcd::Command>>> Protocol for Watched
             name: "a watcher waits for a revision that this node does not know",
             seen: |_, node| {
                 let current = node.replica.machine().revision();
-                node.watchers.values().any(|watcher| watcher.next > current + 1)
+                node.watchers.values().any(|watcher| watcher.told > current)
             },
         },
         Mark {

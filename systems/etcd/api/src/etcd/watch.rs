@@ -2,52 +2,13 @@
 
 use bytes::Bytes;
 use prost::Message;
-use store::etcd::{KeyValue, Keys};
+use store::etcd::Keys;
+pub use store::services::{Event, NO_WATCHER, Watch};
 
 use super::method::encode_start;
 use super::response::kv_of;
 use super::{Header, etcdserverpb as pb, mvccpb};
 use pb::watch_create_request::FilterType;
-
-/// The id in responses that belong to no single watcher.
-pub const NO_WATCHER: i64 = -1;
-
-/// The keys and events that a client wants to watch.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Watch {
-    /// The id that the client has chosen, if it has.
-    pub id: Option<i64>,
-    /// The keys.
-    pub keys: Keys,
-    /// The first revision, or 0 for the next one.
-    pub start: i64,
-    /// Whether to report writes, and deletions.
-    pub puts: bool,
-    /// Whether to report deletions.
-    pub deletes: bool,
-    /// Whether each event includes the previous key-value pair.
-    pub prev_kv: bool,
-    /// Whether to report the revision now and then, even if nothing happens.
-    pub progress_notify: bool,
-    /// Whether large responses may be split.
-    pub fragment: bool,
-}
-
-impl Watch {
-    /// Returns a watcher of all changes of these keys from a revision on.
-    pub fn new(keys: Keys, start: i64) -> Watch {
-        Watch {
-            id: None,
-            keys,
-            start,
-            puts: true,
-            deletes: true,
-            prev_kv: false,
-            progress_notify: false,
-            fragment: false,
-        }
-    }
-}
 
 impl From<pb::WatchCreateRequest> for Watch {
     fn from(request: pb::WatchCreateRequest) -> Watch {
@@ -66,15 +27,6 @@ impl From<pb::WatchCreateRequest> for Watch {
             fragment: request.fragment,
         }
     }
-}
-
-/// A change of a key.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Event {
-    /// The key-value pair after the change. A deleted key has version 0.
-    pub kv: KeyValue,
-    /// The pair before the change, if it existed and is known.
-    pub previous: Option<KeyValue>,
 }
 
 /// A response as a message of gRPC. Clones share its bytes.

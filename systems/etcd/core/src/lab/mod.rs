@@ -1,15 +1,17 @@
 //! The store in the lab.
 
+mod services;
 mod store;
 mod watches;
 
-use exhibit::{Entry, exhibit};
+use exhibit::{Entry, Exhibit, exhibit};
 use protocols_bft::{HotStuff, Pbft};
 use protocols_order::multi_paxos::MultiPaxos;
 use protocols_order::zab::Zab;
 use protocols_viewstamped::Viewstamped;
 use replica::lab::servers::{Application, Server};
 
+use self::services::ServiceNode;
 pub use self::store::{Compared, Grammar, Reference, ServedStore, Store, served_store};
 use self::store::{Ordered, StoreOver, StoreServers};
 
@@ -25,7 +27,8 @@ pub fn entries() -> &'static [Entry] {
             exhibit::<StoreOver<Viewstamped<Ordered>>>(),
             exhibit::<StoreOver<Pbft<Ordered>>>(),
             exhibit::<StoreOver<HotStuff<Ordered>>>(),
-            exhibit::<watches::Watched>(),
+            exhibit::<watches::Watched>().with_companions(&[ServiceNode::CARD.name]),
+            exhibit::<ServiceNode>(),
         ]
     }
 }

@@ -2,11 +2,11 @@
 //!
 //! Watches are not replicated. Each node has a thread that follows the applied revisions and tells
 //! its clients. It reads the changes from a clone of the state, which takes constant time to make,
-//! so neither many watchers nor slow ones delay the event loop.
+//! so neither many watchers nor slow ones delay the event loop. [`store::services`] decides what
+//! they receive.
 
-mod dispatcher;
-mod interest;
 mod responses;
+mod worker;
 
 use std::io;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -17,9 +17,9 @@ use std::time::{Duration, Instant};
 use api::etcd::Header;
 use api::etcd::watch::Watch;
 use store::etcd::{Etcd, Keys};
-use tokio::sync::{mpsc, oneshot};
+use store::services::StreamId;
+use tokio::sync::oneshot;
 
-use dispatcher::Dispatcher;
 pub use responses::{Backlog, Delivery};
 use responses::{Deliveries, Outbox};
 
@@ -50,32 +50,12 @@ struct Inbox {
 struct Content {
     state: Option<Etcd>,
     requests: Vec<Request>,
+    /// The callers that wait for the watched keys.
+    lists: Vec<oneshot::Sender<Vec<Watched>>>,
     is_stopping: bool,
 }
 
-/// The number of a stream.
-type StreamId = u64;
-
-/// A request of a client.
-#[derive(Debug)]
-enum Request {
-    /// Opens a stream of responses.
-    Open(StreamId, Outbox),
-    /// Creates a watcher.
-    Create(StreamId, Watch),
-    /// Says that a watcher was refused, and why.
-    Refuse(StreamId, String),
-    /// Cancels a watcher.
-    Cancel(StreamId, i64),
-    /// Asks for the revision up to which all watchers of the stream have received all events.
-    Progress(StreamId),
-    /// Continues with watchers that waited for the client to read.
-    Continue(StreamId),
-    /// The client is gone, or has ended the stream.
-    Close(StreamId),
-    /// Asks for the watched keys.
-    List(oneshot::Sender<Vec<Watched>>),
-}
+type Request = store::services::Request<Outbox>;
 
 /// Keys that clients watch.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -100,9 +80,10 @@ impl Watches {
     ) -> io::Result<Watches> {
         let inbox = Arc::new(Inbox::default());
         let deliveries = Arc::<Deliveries>::default();
-        let dispatcher =
-            Dispatcher::new(inbox.clone(), deliveries.clone(), progress_interval, header);
-        let thread = thread::Builder::new().name("watches".into()).spawn(|| dispatcher.run())?;
+        let input = inbox.clone();
+        let output = deliveries.clone();
+        let work = move || worker::run(&input, &output, progress_interval, &header);
+        let thread = thread::Builder::new().name("watches".into()).spawn(work)?;
         let (next_stream, thread) = (AtomicU64::new(1), Mutex::new(Some(thread)));
         Ok(Watches { inbox, deliveries, next_stream, thread })
     }
@@ -133,7 +114,8 @@ impl Watches {
     /// Returns the watched keys, those with the most watchers first.
     pub async fn list(&self) -> Vec<Watched> {
         let (sender, list) = oneshot::channel();
-        self.inbox.send(Request::List(sender));
+        self.inbox.lock().lists.push(sender);
+        self.inbox.has_content.notify_one();
         list.await.unwrap_or_default()
     }
 
@@ -143,20 +125,8 @@ impl Watches {
         (count(&self.inbox.streams), count(&self.inbox.watchers))
     }
 
-    /// Opens a stream whose responses arrive in a channel. The caller must then wake the event
-    /// loop, so that it publishes its state.
-    pub fn open(&self) -> (Stream, mpsc::UnboundedReceiver<Delivery>) {
-        let (sender, responses) = mpsc::unbounded_channel();
-        // The receiver may be gone; ignore the error.
-        (self.open_with(move |delivery| _ = sender.send(delivery)), responses)
-    }
-
-    /// Opens a stream in the same way, but calls `deliver` with each response.
-    pub fn open_with(&self, deliver: impl Fn(Delivery) + Send + Sync + 'static) -> Stream {
-        self.open_within(Arc::default(), deliver)
-    }
-
-    /// Opens a stream whose unread responses count with those of other streams.
+    /// Opens a stream whose unread responses count with those of other streams. The caller must
+    /// then wake the event loop, so that it publishes its state.
     pub fn open_within(
         &self,
         backlog: Arc<Backlog>,
@@ -166,6 +136,7 @@ impl Watches {
         let stream = Stream { id, inbox: self.inbox.clone() };
         let outbox = Outbox::new(&stream, self.deliveries.clone(), backlog, deliver);
         if self.inbox.streams.fetch_add(1, Ordering::AcqRel) == 0 {
+            self.inbox.lock().state = None; // Later states were not published.
             self.inbox.published.0.store(0, Ordering::Release);
         }
         self.inbox.send(Request::Open(id, outbox));
@@ -231,7 +202,11 @@ impl Inbox {
     /// Returns the new content. Waits for some until `deadline`, if there is one.
     fn receive(&self, deadline: Option<Instant>) -> Content {
         let mut content = self.lock();
-        while content.state.is_none() && content.requests.is_empty() && !content.is_stopping {
+        while content.state.is_none()
+            && content.requests.is_empty()
+            && content.lists.is_empty()
+            && !content.is_stopping
+        {
             let Some(deadline) = deadline else {
                 let waited = self.has_content.wait(content);
                 content = waited.unwrap_or_else(PoisonError::into_inner);

@@ -1,4 +1,4 @@
-//! The served store with leases and a model of its watchers. The clients here do less than those of
+//! The served store with leases and watchers. The clients here do less than those of
 //! the plain store, but they watch, resume at other nodes, and keep leases alive.
 
 mod clients;
@@ -75,7 +75,7 @@ impl Exhibit for Watched {
 
     const CARD: Card = Card {
         name: "store-watches",
-        what: "the served store with leases and a model of its watchers",
+        what: "the served store with leases and watchers",
         file: "systems/etcd/core/src/watched.rs",
         source: "etcd v3, API guarantees",
         ..Card::USUAL
@@ -84,6 +84,8 @@ impl Exhibit for Watched {
     const NEEDS: &'static [&'static str] = &["clocks"];
     /// The store has too many states.
     const EXPLORED: bool = false;
+    const AIMS_FAULTS: bool = true;
+    const STEP_SAMPLING: u32 = 16;
     const PINNED: Pinned = Pinned {
         runs: &[
             ("lost-at-leader-change", 100),

@@ -1,7 +1,6 @@
 //! etcd's Lock and Election services.
 
 use std::pin::Pin;
-use std::sync::Arc;
 
 use api::etcd::Error;
 use api::etcd::etcdserverpb::ResponseHeader;
@@ -13,22 +12,17 @@ use api::etcd::v3electionpb::{
 };
 use api::etcd::v3lockpb::lock_server::Lock;
 use api::etcd::v3lockpb::{LockRequest, LockResponse, UnlockRequest, UnlockResponse};
-use api::etcd::watch::Watch;
 use bytes::Bytes;
 use futures_util::Stream;
 use futures_util::stream::try_unfold;
-use store::etcd::{
-    Command, Compare, DeleteRange, KeyValue, Keys, Operand, Operation, Put, Range, Relation, Reply,
-    SortOrder, SortTarget, Txn,
-};
-use tokio::sync::Notify;
+use store::etcd::{Command, DeleteRange, KeyValue, Keys, Reply};
+use store::services::{Observer, find_leader, proclaim, resign};
 use tonic::{Request, Response, Status};
 
-use super::candidacy::{Candidacy, candidates};
+use super::candidacy::Candidacy;
 use crate::clients::auth::{Caller, depends_on_users};
 use crate::clients::shared::EtcdService;
 use crate::clients::transport::response_memory::{Reservation, SMALL_RESPONSE};
-use crate::watches;
 
 #[tonic::async_trait]
 impl Lock for EtcdService {
@@ -73,17 +67,7 @@ impl Election for EtcdService {
         let caller = self.caller(request.metadata().as_ref())?;
         let ProclaimRequest { leader, value } = request.into_inner();
         let LeaderKey { key, rev, lease, .. } = leader.ok_or_else(missing_leader)?;
-        let txn = Txn {
-            compare: vec![created_at(&key, rev)],
-            // A key without a lease would lead forever.
-            success: vec![Operation::Put(Put {
-                lease,
-                ignore_lease: lease == 0,
-                ..Put::new(key, value)
-            })],
-            failure: Vec::new(),
-        };
-        match self.write(&caller, Command::Txn(txn)).await? {
+        match self.write(&caller, proclaim(key, rev, lease, value)).await? {
             Reply::Txn(reply) if reply.succeeded => {
                 let header = Some(self.header().at(reply.revision));
                 Ok(Response::new(ProclaimResponse { header }))
@@ -97,9 +81,10 @@ impl Election for EtcdService {
         request: Request<LeaderRequest>,
     ) -> Result<Response<LeaderResponse>, Status> {
         let caller = self.caller(request.metadata().as_ref())?;
-        let (leader, revision) = self.leader_of(&caller, &request.into_inner().name).await?;
-        let kv = leader.ok_or_else(|| Status::unknown("election: no leader"))?;
-        Ok(Response::new(self.leader_response(kv, revision)))
+        let range = find_leader(&request.into_inner().name);
+        let mut reply = self.read_after(&caller, None, range).await?;
+        let kv = reply.kvs.pop().ok_or_else(|| Status::unknown("election: no leader"))?;
+        Ok(Response::new(self.leader_response(kv, reply.revision)))
     }
 
     type ObserveStream = Pin<Box<dyn Stream<Item = Result<LeaderResponse, Status>> + Send>>;
@@ -109,12 +94,13 @@ impl Election for EtcdService {
         request: Request<LeaderRequest>,
     ) -> Result<Response<Self::ObserveStream>, Status> {
         let caller = self.caller(request.metadata().as_ref())?;
-        let observer = Observer::new(self.clone(), caller, request.into_inner().name);
-        Ok(Response::new(Box::pin(try_unfold(observer, |mut observer| async move {
-            match observer.next().await {
+        let observer = Observer::new(request.into_inner().name);
+        let call = Observation { service: self.clone(), caller, observer, unread: None };
+        Ok(Response::new(Box::pin(try_unfold(call, |mut call| async move {
+            match call.next().await {
                 // As in etcd, the stream of a client that may not read ends without an error.
                 Err(status) if depends_on_users(&status) => Ok(None),
-                leader => Ok(Some((leader?, observer))),
+                leader => Ok(Some((leader?, call))),
             }
         }))))
     }
@@ -125,15 +111,7 @@ impl Election for EtcdService {
     ) -> Result<Response<ResignResponse>, Status> {
         let caller = self.caller(request.metadata().as_ref())?;
         let LeaderKey { key, rev, .. } = request.into_inner().leader.ok_or_else(missing_leader)?;
-        let txn = Txn {
-            compare: vec![created_at(&key, rev)],
-            success: vec![Operation::DeleteRange(DeleteRange {
-                keys: Keys::One(key),
-                prev_kv: false,
-            })],
-            failure: Vec::new(),
-        };
-        match self.write(&caller, Command::Txn(txn)).await? {
+        match self.write(&caller, resign(key, rev)).await? {
             Reply::Txn(reply) => {
                 let header = Some(self.header().at(reply.revision));
                 Ok(Response::new(ResignResponse { header }))
@@ -149,16 +127,6 @@ impl EtcdService {
         LeaderResponse { header: Some(self.header().at(revision)), kv: Some(kv) }
     }
 
-    /// Returns the oldest key below `name`, whose owner leads, and the store's revision.
-    async fn leader_of(
-        &self,
-        caller: &Caller,
-        name: &[u8],
-    ) -> Result<(Option<KeyValue>, i64), Status> {
-        let (order, target) = (SortOrder::Ascend, SortTarget::Create);
-        self.first_of(caller, Range { order, target, ..Range::new(candidates(name)) }).await
-    }
-
     async fn delete(&self, caller: &Caller, key: Bytes) -> Result<Option<ResponseHeader>, Status> {
         let delete = DeleteRange { keys: Keys::One(key), prev_kv: false };
         match self.write(caller, Command::DeleteRange(delete)).await? {
@@ -168,37 +136,23 @@ impl EtcdService {
     }
 }
 
-/// A client that follows the leader of an election. It keeps no changes while it does not read.
-struct Observer {
+/// A call of Observe.
+struct Observation {
     service: EtcdService,
     caller: Caller,
-    name: Bytes,
-    _watcher: watches::Stream,
-    has_changed: Arc<Notify>,
-    /// The revision at which the last reported key was written.
-    last: Option<i64>,
+    observer: Observer,
     unread: Option<Reservation>,
 }
 
-impl Observer {
-    fn new(service: EtcdService, caller: Caller, name: Bytes) -> Observer {
-        let has_changed = Arc::new(Notify::new());
-        let changes = has_changed.clone();
-        let watcher = service.watches.open_with(move |_| changes.notify_one());
-        service.queue.wake();
-        // The first response says that the watcher exists, so no later change is missed.
-        watcher.create(Watch::new(candidates(&name), 0));
-        Observer { service, caller, name, _watcher: watcher, has_changed, last: None, unread: None }
-    }
-
+impl Observation {
     /// Waits for another leader, or another value.
     async fn next(&mut self) -> Result<LeaderResponse, Status> {
         loop {
             self.unread = None;
-            self.has_changed.notified().await;
-            let (leader, revision) = self.service.leader_of(&self.caller, &self.name).await?;
-            let Some(kv) = leader.filter(|kv| self.last != Some(kv.mod_revision)) else { continue };
-            self.last = Some(kv.mod_revision);
+            let Observation { service, caller, observer, .. } = self;
+            let reply = service.read_after(caller, observer.watch(), observer.range()).await?;
+            let revision = reply.revision;
+            let Some(kv) = observer.advance(reply) else { continue };
             // The pair shares its bytes with the store until it is encoded.
             let bytes = kv.key.len() + kv.value.len();
             if bytes > SMALL_RESPONSE {
@@ -206,15 +160,6 @@ impl Observer {
             }
             return Ok(self.service.leader_response(kv, revision));
         }
-    }
-}
-
-/// Returns the condition that a key was created at this revision and still exists.
-fn created_at(key: &Bytes, revision: i64) -> Compare {
-    Compare {
-        keys: Keys::One(key.clone()),
-        relation: Relation::Equal,
-        operand: Operand::Create(revision),
     }
 }
 

@@ -1,37 +1,69 @@
 //! Finds the watchers of a key.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use store::etcd::Keys;
 
-/// The watchers of each key, whose names are of type `W`. Most watchers have a single key or a
-/// prefix, which take one look-up for each length. Others are compared one by one.
-#[derive(Debug)]
-pub struct Interest<W> {
-    keys: HashMap<Bytes, BTreeSet<W>>,
-    /// The watchers of prefixes, by length.
-    prefixes: BTreeMap<usize, HashMap<Bytes, BTreeSet<W>>>,
-    ranges: BTreeMap<W, Keys>,
+use super::watch::WatcherId;
+use crate::etcd::Keys;
+
+/// A map from keys to their watchers. It has no order that could affect a run, so a server can use
+/// a hash table with a random seed.
+pub trait KeyTable: Default {
+    /// Returns the watchers of a key.
+    fn watchers(&self, key: &[u8]) -> Option<&BTreeSet<WatcherId>>;
+    /// Returns the watchers of a key, which it adds if necessary.
+    fn watchers_mut(&mut self, key: &Bytes) -> &mut BTreeSet<WatcherId>;
+    /// Removes a key.
+    fn remove_key(&mut self, key: &[u8]);
+    /// Returns whether it has any key.
+    fn has_keys(&self) -> bool;
 }
 
-impl<W: Copy + Ord> Interest<W> {
-    pub fn new() -> Interest<W> {
-        Interest { keys: HashMap::new(), prefixes: BTreeMap::new(), ranges: BTreeMap::new() }
+/// The table of a process that must be hashed and compared.
+pub type OrderedKeys = BTreeMap<Bytes, BTreeSet<WatcherId>>;
+
+impl KeyTable for OrderedKeys {
+    fn watchers(&self, key: &[u8]) -> Option<&BTreeSet<WatcherId>> {
+        self.get(key)
     }
 
+    fn watchers_mut(&mut self, key: &Bytes) -> &mut BTreeSet<WatcherId> {
+        self.entry(key.clone()).or_default()
+    }
+
+    fn remove_key(&mut self, key: &[u8]) {
+        self.remove(key);
+    }
+
+    fn has_keys(&self) -> bool {
+        !self.is_empty()
+    }
+}
+
+/// The watchers of each key. Most watchers have a single key or a prefix, which take one look-up
+/// for each length. Others are compared one by one.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Interest<K> {
+    keys: K,
+    /// The watchers of prefixes, by length.
+    prefixes: BTreeMap<usize, K>,
+    ranges: BTreeMap<WatcherId, Keys>,
+}
+
+impl<K: KeyTable> Interest<K> {
     /// Returns whether nobody watches anything.
     pub fn is_empty(&self) -> bool {
-        self.keys.is_empty() && self.prefixes.is_empty() && self.ranges.is_empty()
+        !self.keys.has_keys() && self.prefixes.is_empty() && self.ranges.is_empty()
     }
 
     /// Adds a watcher.
-    pub fn insert(&mut self, keys: &Keys, watcher: W) {
+    pub fn insert(&mut self, keys: &Keys, watcher: WatcherId) {
         let watchers = match (keys, prefix(keys)) {
-            (Keys::One(key), _) => self.keys.entry(key.clone()).or_default(),
+            (Keys::One(key), _) => self.keys.watchers_mut(key),
             (_, Some(prefix)) => {
                 let same_length = self.prefixes.entry(prefix.len()).or_default();
-                same_length.entry(prefix.clone()).or_default()
+                same_length.watchers_mut(prefix)
             }
             _ => {
                 self.ranges.insert(watcher, keys.clone());
@@ -42,13 +74,13 @@ impl<W: Copy + Ord> Interest<W> {
     }
 
     /// Removes a watcher.
-    pub fn remove(&mut self, keys: &Keys, watcher: W) {
+    pub fn remove(&mut self, keys: &Keys, watcher: WatcherId) {
         match (keys, prefix(keys)) {
             (Keys::One(key), _) => remove_from(&mut self.keys, key, watcher),
             (_, Some(prefix)) => {
                 let Some(same_length) = self.prefixes.get_mut(&prefix.len()) else { return };
                 remove_from(same_length, prefix, watcher);
-                if same_length.is_empty() {
+                if !same_length.has_keys() {
                     self.prefixes.remove(&prefix.len());
                 }
             }
@@ -57,20 +89,20 @@ impl<W: Copy + Ord> Interest<W> {
     }
 
     /// Returns the watchers of a key.
-    pub fn find<'a>(&'a self, key: &'a [u8]) -> impl Iterator<Item = W> + 'a {
-        let single = self.keys.get(key).into_iter().flatten();
+    pub fn find<'a>(&'a self, key: &'a [u8]) -> impl Iterator<Item = WatcherId> + 'a {
+        let single = self.keys.watchers(key).into_iter().flatten();
         let prefixes = self.prefixes.range(..=key.len());
-        let prefixes = prefixes.filter_map(|(length, watchers)| watchers.get(&key[..*length]));
+        let prefixes = prefixes.filter_map(|(length, table)| table.watchers(&key[..*length]));
         let ranges = self.ranges.iter().filter(|(_, keys)| keys.contains(key));
         single.chain(prefixes.flatten()).copied().chain(ranges.map(|(watcher, _)| *watcher))
     }
 }
 
-fn remove_from<W: Ord>(all: &mut HashMap<Bytes, BTreeSet<W>>, key: &Bytes, watcher: W) {
-    let Some(watchers) = all.get_mut(key) else { return };
+fn remove_from(all: &mut impl KeyTable, key: &Bytes, watcher: WatcherId) {
+    let watchers = all.watchers_mut(key);
     watchers.remove(&watcher);
     if watchers.is_empty() {
-        all.remove(key);
+        all.remove_key(key);
     }
 }
 
@@ -105,15 +137,16 @@ mod tests {
             keys("a", "ab"),
             keys("a", "a"),
         ];
-        let mut interest = Interest::new();
-        all.iter().enumerate().for_each(|(watcher, keys)| interest.insert(keys, watcher));
+        let mut interest = Interest::<OrderedKeys>::default();
+        (0..).zip(&all).for_each(|(watcher, keys)| interest.insert(keys, (0, watcher)));
         for key in ["a", "ab", "abc", "ac", "a\x7f", "b", "bb", "", "c"] {
-            let mut found: Vec<usize> = interest.find(key.as_bytes()).collect();
+            let mut found: Vec<usize> =
+                interest.find(key.as_bytes()).map(|id| id.1 as usize).collect();
             found.sort_unstable();
             let expected = (0..all.len()).filter(|&index| all[index].contains(key.as_bytes()));
             assert_eq!(found, expected.collect::<Vec<_>>(), "{key:?}");
         }
-        all.iter().enumerate().for_each(|(watcher, keys)| interest.remove(keys, watcher));
+        (0..).zip(&all).for_each(|(watcher, keys)| interest.remove(keys, (0, watcher)));
         assert!(interest.is_empty());
     }
 }
