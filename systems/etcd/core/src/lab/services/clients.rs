@@ -10,7 +10,8 @@ use simulator::{Clients, DrawRequest, InterfaceEvent, Plan, Workload, operation_
 
 use super::interface::{Call, CallId, Indication, Outcome, Request, StreamRequest, Tenure};
 use crate::etcd::{
-    Command, Compact, DeleteRange, KeyValue, Keys, LeaseCommand, MIN_TTL, Operation, Put, Txn,
+    Command, Compact, DeleteRange, KeyValue, Keys, LeaseCommand, MAX_TTL, MIN_TTL, Operation, Put,
+    Txn,
 };
 use crate::services::{StreamId, Watch};
 
@@ -35,9 +36,6 @@ const RANGES: [(&str, &str); 10] = [
 
 /// The names of locks. The second is the first key after those of the first.
 const NAMES: [&str; 4] = ["l", "l", "l", "l0"];
-
-/// The time of a lease that outlasts a run, in seconds.
-const LONG_TTL: i64 = 600;
 
 const STREAMS: usize = 3;
 const LEASES: usize = 4;
@@ -156,7 +154,7 @@ impl Run {
         let slot = random.below(LEASES as u64) as usize;
         let Some(lease) = self.leases[slot] else {
             self.leases[slot] = Some(id as i64);
-            let ttl = pick(random, &[MIN_TTL, LONG_TTL, LONG_TTL]);
+            let ttl = pick(random, &[MIN_TTL, MAX_TTL, MAX_TTL]);
             let grant = LeaseCommand::Grant { id: id as i64, ttl };
             return (node, Request::Write(Command::Lease(grant)));
         };

@@ -9,6 +9,7 @@ use super::history::History;
 use super::interface::{Indication, Request, StreamRequest, View};
 use super::locks::LockCheck;
 use super::streams::{Facts, StreamCheck};
+use crate::etcd::Command;
 use crate::services::StreamId;
 
 const EXACT: &str = "Exact watches: a watcher receives what it has asked for, once and in order.";
@@ -45,6 +46,7 @@ impl Monitor<Request, Indication> for ServiceGuarantees {
             Request::Stream(id, request) => streams.entry(*id).or_default().requested(request),
             Request::Call(id, call) => self.locks.begin(*id, call.clone(), self.history.revision()),
             Request::GiveUp(id) => self.locks.give_up(*id),
+            Request::Write(Command::Lease(command)) => self.locks.note_lease(*command),
             Request::Write(_) | Request::Tick => {}
         }
     }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::History;
 use super::interface::{Call, CallId, Outcome, Tenure};
-use crate::etcd::KeyValue;
+use crate::etcd::{KeyValue, LeaseCommand, MAX_TTL};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct LockCheck {
@@ -16,6 +16,10 @@ pub struct LockCheck {
     won: BTreeSet<Tenure>,
     /// The keys that a node has deleted by itself.
     withdrawn: BTreeSet<Tenure>,
+    /// The leases that outlast a run.
+    lasting: BTreeSet<i64>,
+    /// The leases that clients revoke. That request may reach its node before the grant does.
+    revoked: BTreeSet<i64>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -33,6 +37,14 @@ impl LockCheck {
     pub fn begin(&mut self, id: CallId, call: Call, began_at: i64) {
         let record = CallRecord { call, began_at, pair: None, is_given_up: false, is_done: false };
         self.calls.insert(id, record);
+    }
+
+    pub fn note_lease(&mut self, command: LeaseCommand) {
+        match command {
+            LeaseCommand::Grant { id, ttl: MAX_TTL } => _ = self.lasting.insert(id),
+            LeaseCommand::Revoke { id } => _ = self.revoked.insert(id),
+            _ => {}
+        }
     }
 
     pub fn give_up(&mut self, id: CallId) {
@@ -73,7 +85,11 @@ impl LockCheck {
             Call::Resign(resigned) => *resigned == tenure,
             _ => false,
         });
-        if is_released || !leases.contains(&kv.lease) {
+        let has_lease = leases.contains(&kv.lease);
+        if !has_lease && self.lasting.contains(&kv.lease) && !self.revoked.contains(&kv.lease) {
+            return Err(format!("The lease of {tenure} ends, but its client has not revoked it."));
+        }
+        if is_released || !has_lease {
             return Ok(());
         }
         if self.won.contains(&tenure) || !last.is_given_up {

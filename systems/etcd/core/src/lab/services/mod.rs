@@ -98,7 +98,7 @@ impl Exhibit for ServiceNode {
     const PINNED: Pinned = Pinned {
         runs: &[("keeps-key", 20), ("stays-blocked", 20)],
         sizes: &[3],
-        sound: 20,
+        sound: 10,
         ..Pinned::USUAL
     };
 

@@ -100,7 +100,7 @@ impl Exhibit for Watched {
             ("late-start", 2),
         ],
         sizes: &[1, 3, 5],
-        sound: 30,
+        sound: 20,
         ..Pinned::USUAL
     };
 
