@@ -21,6 +21,9 @@ const PROBES_PER_WINDOW: u64 = 8;
 /// so a bulk load does not delay small commands.
 const SMALL_SHARE: u64 = 1024;
 
+/// The version of a roster that has not arrived.
+const NO_ROSTER: (u32, u64) = (0, 0);
+
 /// Another member.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Peer {
@@ -118,6 +121,8 @@ impl<M: Machine> Groups<M> {
             return;
         };
         let has_restarted = core::mem::replace(&mut peer.boot, beat.version.0) < peer.boot;
+        // A peer at a new address is heard before it hears, so it misses the first commit indexes.
+        let begins_to_hear = peer.known == NO_ROSTER && beat.known != NO_ROSTER;
         peer.known = beat.known;
         if beat.version > peer.version {
             let before = core::mem::take(&mut peer.roster);
@@ -131,7 +136,7 @@ impl<M: Machine> Groups<M> {
                 out.send(from, Message::Missing(*id).into());
             }
         }
-        if has_restarted {
+        if has_restarted || begins_to_hear {
             self.review_all();
         }
     }

@@ -17,6 +17,19 @@ fn is_ready(cluster: &Cluster, node: u16) -> bool {
 }
 
 #[test]
+fn a_restarted_node_that_hears_the_others_late_becomes_ready_without_a_write() {
+    let mut cluster = Cluster::with(2, settings(), None, 0);
+    let node = cluster.join();
+    cluster.until("it has its replicas", |it| is_ready(it, node));
+    cluster.crash(node);
+    cluster.hold(&format!(">n{node} "));
+    cluster.start(node);
+    cluster.run_for(1000);
+    cluster.take_held();
+    cluster.until("it is ready again", |it| is_ready(it, node));
+}
+
+#[test]
 fn disks_are_replaced_in_turn_as_soon_as_each_new_node_is_ready() {
     for seed in 0..budget::quick_or_long(2, 40) {
         let nodes = 3 + seed as u16 % 3;
