@@ -48,9 +48,12 @@ impl TrueTime {
     pub fn status(&self, now: Moment) -> Status {
         let is_machine = self.settings.source == Source::Machine;
         let is_suspect = |peer: &Peer| now < peer.clock.suspect_until;
-        if self.interval(now).is_some() {
+        if self.now_if_agreed(now).is_some() {
             Status::Serving
-        } else if now < self.machine.suspect_until || self.peers.values().any(is_suspect) {
+        } else if self.interval(now).is_some()
+            || now < self.machine.suspect_until
+            || self.peers.values().any(is_suspect)
+        {
             Status::OutOfBound
         } else if self.answering(now).any(|peer| peer.has_other_settings) {
             Status::OtherSettings
@@ -156,8 +159,10 @@ impl TrueTime {
                 Change::Expiring(now + self.settings.longest_lease())
             }
             Change::Expiring(until) if until <= now => match self.interval(now) {
-                Some(interval) => Change::Passing(interval.latest),
-                None => return,
+                Some(interval) if self.now_if_agreed(now).is_some() => {
+                    Change::Passing(interval.latest)
+                }
+                _ => return,
             },
             Change::Passing(time) if self.interval(now).is_some_and(|it| time <= it.earliest) => {
                 Change::Settled

@@ -1,5 +1,6 @@
 //! How a node sets its clock, slews it, and raises its ceiling.
 
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use model::{Moment, Out};
@@ -38,7 +39,9 @@ impl TrueTime {
     /// Sets the clock, if the node knows enough. No measurement of its last clock is valid now.
     fn set_clock(&mut self, out: &mut Out<Self>) {
         let now = out.now();
-        let (mut clocks, time_of_day) = (self.clocks(now), self.common_time_of_day(out));
+        let time_of_day = self.common_time_of_day(out);
+        let mut clocks = self.credible_clocks(now, time_of_day);
+        let has_runaway = clocks.len() < self.clocks(now).len();
         let ceiling = match self.mutant {
             Some(Mutant::NoCeiling) => Moment::ZERO,
             _ => self.record.ceiling,
@@ -47,6 +50,12 @@ impl TrueTime {
         // Every `earliest` so far is before the true time. One that has counted this node is also
         // within its ceiling. A node that joins starts after the clocks that it knows.
         let floor = match self.interval(now) {
+            _ if is_first && has_runaway && self.now_if_agreed(now).is_none() => {
+                if !self.is_founder {
+                    return;
+                }
+                ceiling
+            }
             Some(interval) if is_first => interval.latest,
             Some(interval) => interval.latest.min(ceiling),
             None if is_first && !self.is_founder => {
@@ -87,10 +96,10 @@ impl TrueTime {
     fn steer(&mut self, mut clock: SteeredClock, out: &Out<Self>) {
         let now = out.now();
         let own = clock.read(now);
-        let mut clocks = self.clocks(now);
+        let day = self.common_time_of_day(out);
+        let mut clocks = self.credible_clocks(now, day);
         let Some(median) = bounds_of(clocks.len().div_ceil(2), &mut clocks) else { return };
         let (behind, ahead) = (median.earliest - own, own - median.latest);
-        let day = self.common_time_of_day(out);
         let lags_day = |time: Moment| day.is_some_and(|day| day - time > self.settings.lease);
         let far = self.slewed_in(self.settings.lease * LONGEST_SLEW);
         // Only a majority of other clocks allows a clock to go back.
@@ -106,6 +115,26 @@ impl TrueTime {
         let gap = difference(own + behind, own + ahead);
         clock.steer(now, shift(own, (gap / 2).saturating_add(pull)), 0);
         self.clock = Clock::Steered(clock);
+    }
+
+    /// Returns the clocks that this one may follow. A clock has run away if it is more than a lease
+    /// ahead of this node's ceiling, of the common time of day, and of a majority of the clocks.
+    /// Following it would move the true time for good.
+    fn credible_clocks(&self, now: Moment, time_of_day: Option<Moment>) -> Vec<Interval> {
+        let mut clocks = self.clocks(now);
+        let voters = &self.record.voters;
+        let has_all =
+            self.measured(now).count() + usize::from(self.is_voter()) == voters.nodes.len();
+        if has_all && voters.nodes.len().is_multiple_of(2) {
+            // No further voter can break a tie, and no clock goes back without a majority.
+            return clocks;
+        }
+        let reached = reached_by(voters.majority(), clocks.iter().map(|it| it.latest));
+        let own = self.shown(now).map(|it| it.latest);
+        let known =
+            [reached, own, time_of_day].into_iter().flatten().fold(self.record.ceiling, Ord::max);
+        clocks.retain(|clock| clock.earliest <= known + self.settings.lease);
+        clocks
     }
 
     /// Raises the ceiling when the clock has used half of it.

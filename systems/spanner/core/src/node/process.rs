@@ -204,7 +204,7 @@ impl Node {
         self.local.now += 1;
         out.set(Timer::Tick, self.local.settings.groups.tick..self.local.settings.groups.tick);
         self.counts.epsilon_micros =
-            self.time.now(out.now()).map(|it| it.epsilon().as_micros() as u64);
+            self.time.now_if_agreed(out.now()).map(|it| it.epsilon().as_micros() as u64);
         self.with_gateway(out, |gateway, cx| gateway.tick(cx));
         if !self.is_running() {
             return;

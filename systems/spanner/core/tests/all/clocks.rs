@@ -4,7 +4,9 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use exhibit::{Settings, SimOptions, Watch};
+use served::Served;
 use simulator::{Campaign, Options, Violation};
+use spanner::Node;
 use spanner_keys::Response;
 
 use crate::cluster::{commit, put};
@@ -45,4 +47,29 @@ fn a_clock_that_jumps_ahead_gives_no_timestamp() {
     let after = cluster.write(0, vec![put("a", "2")]);
     assert!(Duration::from_micros(after.0 - before.0) < Duration::from_secs(10));
     assert!(matches!(cluster.finish(ticket), Ok(Response::Committed(at)) if at > before));
+}
+
+#[test]
+fn a_jump_while_a_node_is_down_stops_the_service_and_does_not_move_the_time() {
+    for restarted in [None, Some(0), Some(1)] {
+        let mut cluster = two_ranges(None);
+        cluster.run_for(1000);
+        let before = cluster.write(0, vec![put("a", "1")]);
+        cluster.crash(2);
+        cluster.jumps.insert(1, Duration::from_secs(600));
+        cluster.run_for(500);
+        if let Some(node) = restarted {
+            cluster.crash(node);
+            cluster.start(node);
+        }
+        cluster.run_for(4000);
+        for node in [0, 1] {
+            assert_eq!(cluster.node(node).report().problem, Some(Node::NO_TIME));
+        }
+        cluster.start(2);
+        for node in 0..3 {
+            let after = cluster.write(node, vec![put("a", "2")]);
+            assert!(Duration::from_micros(after.0 - before.0) < Duration::from_secs(15));
+        }
+    }
 }
