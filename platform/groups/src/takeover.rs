@@ -1,6 +1,7 @@
 //! How the survivor of a lost majority becomes the only member of its groups. The groups have
 //! recovered, and never start: a checkpoint of them replaces the log.
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use model::Process;
@@ -19,6 +20,11 @@ impl<M: Machine> Groups<M> {
         for record in Vec::from_iter(ends) {
             self.recover(record);
         }
+    }
+
+    /// Returns whether no other node can have entries of a group that this node lacks.
+    pub fn is_sole_member(&self, group: &Group<M>) -> bool {
+        group.raft.log().members().all() == seats(&[self.me])
     }
 
     /// Keeps only these groups, with these states, and with this node as their only member.
@@ -46,9 +52,19 @@ impl<M: Machine> Groups<M> {
 impl<M: Machine> Group<M> {
     /// Returns the commands in the log. After recovery, they are all since the last checkpoint.
     pub fn logged_commands(&self) -> impl Iterator<Item = &M::Command> {
-        let log = self.raft.log();
-        log.entries_after(log.base().index).iter().filter_map(|it| match it.content.command()? {
-            Entry::Machine(command) => Some(&**command),
+        self.commands_up_to(self.raft.last_slot()).map(|command| &**command)
+    }
+
+    /// Returns the applied commands that the log still has, which a checkpoint omits.
+    pub fn applied_commands(&self) -> impl Iterator<Item = &Arc<M::Command>> {
+        self.commands_up_to(self.applied)
+    }
+
+    fn commands_up_to(&self, slot: u64) -> impl Iterator<Item = &Arc<M::Command>> {
+        let base = self.raft.log().base().index;
+        let entries = self.raft.log().entries_after(base).iter().take((slot - base) as usize);
+        entries.filter_map(|it| match it.content.command()? {
+            Entry::Machine(command) => Some(command),
             Entry::Admit(_) => None,
         })
     }

@@ -8,7 +8,7 @@ use protocols_order::raft::{self, Timer};
 
 use crate::Groups;
 use crate::group::seat;
-use crate::interface::{GroupId, Ticks};
+use crate::interface::{GroupId, Record, Ticks};
 use crate::machine::{Machine, Parent};
 
 /// The ticks for which a leader repeats its commit index after the followers have all entries.
@@ -26,6 +26,9 @@ impl<M: Machine> Groups<M> {
             self.heartbeat(id, out);
         }
         self.tick_transfers(out);
+        if self.now.is_multiple_of(self.settings.election) {
+            self.save_applied_slots(out);
+        }
         if self.now.is_multiple_of(self.settings.log_ticks) {
             self.trim();
         }
@@ -92,6 +95,17 @@ impl<M: Machine> Groups<M> {
         group.active_for = if group.is_leader { group.active_for - u64::from(is_quiet) } else { 0 };
         if group.active_for == 0 {
             self.active.remove(&id);
+        }
+    }
+
+    /// Saves how far the groups have come that have fallen idle. The others do so with their next
+    /// entries. A survivor then knows which of its entries are committed.
+    fn save_applied_slots<P: Parent<M>>(&mut self, out: &mut Out<P>) {
+        for (id, group) in &mut self.groups {
+            if group.saved_slot < group.applied && group.applied <= group.raft.log().saved() {
+                group.saved_slot = group.applied;
+                out.save(Record::Applied(*id, group.applied).into());
+            }
         }
     }
 

@@ -89,11 +89,7 @@ impl Machine for Registry {
         const SKIPPED_RANGES: u64 = 1_000_000;
         self.taken_numbers += SKIPPED_RANGES;
         self.draining.clear();
-        Some(
-            "each range has lost the commits that this node had not received, and sequences may \
-             repeat their values. If a range has lagged since before the node's last checkpoint, \
-             a transaction from that time may be incomplete",
-        )
+        Some("sequences may repeat the values of lost rows")
     }
 
     fn query(&self, _: &u64) -> u64 {

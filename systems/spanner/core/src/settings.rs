@@ -15,6 +15,10 @@ pub const MAX_VALUE: usize = 1 << 20;
 /// They may travel in one message.
 pub const MAX_SPAN_BYTES: usize = 1 << 20;
 
+/// The pieces that a commit names one by one. Further ones share a span for each range. With the
+/// longest keys, these spans have 1 MiB.
+pub const MAX_NAMED_PIECES: usize = 32;
+
 /// The settings of a node. All nodes of a cluster should have the same.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Settings {

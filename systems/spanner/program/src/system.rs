@@ -14,7 +14,7 @@ use node::{Config, Handle, Protocol};
 use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
 use spanner::{Node, Registry, Settings};
-use spanner_sql::{Error, Limits, RowFilters};
+use spanner_sql::{Error, Limits, RowFilters, review_recent_rows};
 use tokio::net::TcpStream;
 use truetime::Source;
 
@@ -134,7 +134,9 @@ impl Replication for Sharding {
     }
 
     fn take_over(process: &mut Node, is_repeated: bool) -> Result<TakeoverReport, String> {
-        process.take_over(is_repeated)
+        process.take_over(is_repeated, |data| {
+            review_recent_rows(data.recent_rows(), |span| data.rows(span))
+        })
     }
 
     fn state(&self, node: Handle<Node>, _: &Member, config: &Config) -> Front {

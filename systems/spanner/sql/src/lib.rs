@@ -13,6 +13,7 @@ mod run;
 mod session;
 mod settings;
 mod store;
+mod survivor;
 mod system;
 
 pub use copy::fuzz_copy;
@@ -21,6 +22,7 @@ pub use interface::{Client, Column, Limits, Map, Message, Status, Task};
 pub use session::{Canceller, Session};
 pub use spanner_values::{Error, Report, Result, code};
 pub use store::{MemoryMap, RowFilters};
+pub use survivor::review_recent_rows;
 
 /// The stack that a thread needs to run sessions. The deepest statement takes a few kilobytes for
 /// each of its levels.

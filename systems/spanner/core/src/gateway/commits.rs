@@ -17,6 +17,7 @@ use crate::message::{Answer, Claim, CommitId, Contender, Piece, RangeId, RangeRe
 use crate::mutant::Mutant;
 use crate::range::{Settled, Writes};
 use crate::routes::Route;
+use crate::settings::MAX_NAMED_PIECES;
 use crate::spans::Keys;
 
 /// The pieces of a commit that are in flight at a time, and the number of full ones among them.
@@ -90,9 +91,10 @@ impl Commit {
             },
             (Answer::Prepared(at), Some(piece)) => {
                 self.least = self.least.max(at);
+                let is_full = self.participants.len() >= MAX_NAMED_PIECES;
                 match self.participants.iter_mut().rfind(|(range, _)| *range == flight.range) {
-                    Some((_, span)) => span.widen(&piece.span),
-                    None => self.participants.push((flight.range, piece.span.clone())),
+                    Some((_, span)) if is_full => span.widen(&piece.span),
+                    _ => self.participants.push((flight.range, piece.span.clone())),
                 }
                 None
             }

@@ -12,7 +12,7 @@ use spanner_keys::{Read, Refusal, Request, Span, Write};
 use crate::message::Claim;
 use crate::range::{Change, Writes};
 use crate::settings::{MAX_KEY, MAX_SPAN_BYTES, MAX_VALUE};
-use crate::spans::{Key, Keys, between, clip, widen};
+use crate::spans::{Key, Keys, clip, widen};
 
 /// A [`Request`] that is ready for the event loop. Sorting a million writes there would delay its
 /// heartbeats, so the caller's thread does that.
@@ -84,11 +84,10 @@ impl Portion {
         self.clears.retain_mut(shorten);
         self.fences.retain_mut(shorten);
         self.claims.retain_mut(|claim| shorten(&mut claim.span));
-        let mut hull =
-            changes.first().zip(changes.last()).map(|(one, last)| between(&one.key, &last.key));
-        let spans = clears.iter().chain(&fences).chain(claims.iter().map(|claim| &claim.span));
-        spans.for_each(|span| widen(&mut hull, span));
-        Some((hull?, Writes { changes, clears, fences }, claims))
+        let writes = Writes { changes, clears, fences };
+        let mut hull = writes.hull();
+        claims.iter().for_each(|claim| widen(&mut hull, &claim.span));
+        Some((hull?, writes, claims))
     }
 
     fn spans(&self) -> impl Iterator<Item = &Span> {

@@ -168,7 +168,10 @@ impl Leader {
 
 fn announce(me: RangeId, commit: CommitId, at: Timestamp, spans: &[Span], cx: &mut Context<'_>) {
     let local = cx.local;
-    for route in spans.iter().flat_map(|span| local.routes.overlapping(span)) {
+    let mut routes = Vec::from_iter(spans.iter().flat_map(|span| local.routes.overlapping(span)));
+    routes.sort_unstable_by_key(|route| route.range);
+    routes.dedup_by_key(|route| route.range);
+    for route in routes {
         cx.tell(route.leader, route.range, RangeRequest::Resolve(commit, Some(at), Some(me)));
     }
 }

@@ -15,13 +15,13 @@ use truetime::MachineTime;
 use super::Member;
 use crate::gateway::Operation;
 use crate::message::{RangeId, TransactionId};
-use crate::range::{RangeCommand, RangePart};
+use crate::range::{RangeCommand, RangePart, Trace};
 use crate::registry::RegistryCommand;
 use crate::routes::Route;
 use crate::spans::Key;
 
-/// The version of the format of [`Record`].
-pub const FORMAT: u32 = 1;
+/// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`.
+pub const FORMAT: u32 = 2;
 
 /// An operation of the cluster's own log, which has the members.
 pub type MemberOperation =
@@ -131,6 +131,10 @@ pub enum Record {
     Clock(truetime::Record),
     /// A record of the ranges.
     Ranges(groups::Record<RangeCommand, RangePart>),
+    /// From now on, the times of idle replicas follow the commits of the others.
+    Aligned,
+    /// What a checkpoint keeps of a recent entry of a range.
+    Trace(RangeId, Trace),
 }
 
 impl From<Request> for Call {
@@ -219,6 +223,8 @@ impl Display for Record {
             Record::Member(record) => record.fmt(f),
             Record::Clock(record) => record.fmt(f),
             Record::Ranges(record) => record.fmt(f),
+            Record::Aligned => f.write_str("Aligned"),
+            Record::Trace(range, _) => write!(f, "{range} Trace"),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The process of one node: a member of the cluster with a clock, replicas, leaders and a gateway.
 
+mod closing;
 mod interface;
 mod members;
 mod placement;
@@ -27,6 +28,7 @@ use crate::range::{Range, Scanner};
 use crate::registry::{Registry, RegistryCommand};
 use crate::routes::Routes;
 use crate::settings::{Settings, Ticks};
+use closing::Closing;
 pub use interface::{Advice, Call, FORMAT, MemberOperation, Overview, Record, Reply, Timer, Wait};
 use members::Chores;
 
@@ -50,6 +52,7 @@ pub struct Node {
     /// Whether it has held its share of the replicas at some time since its start.
     has_filled: bool,
     chores: Chores,
+    closing: Closing,
     gateway: Gateway,
     leaders: BTreeMap<RangeId, Leader>,
     upkeep: Upkeep,
@@ -150,6 +153,7 @@ impl Node {
             stage: Stage::Starting,
             has_filled: false,
             chores: Chores::default(),
+            closing: Closing::default(),
             gateway: Gateway::default(),
             leaders: BTreeMap::new(),
             upkeep: Upkeep::default(),

@@ -22,11 +22,13 @@ impl Process for Node {
     fn recover(&mut self, record: Record) {
         match record {
             _ if matches!(self.stage, Stage::Unreadable(_)) => {}
-            Record::Start { format: FORMAT, boot } => self.local.boot = boot,
+            Record::Start { format: 1..=FORMAT, boot } => self.local.boot = boot,
             Record::Start { format, .. } => self.stage = Stage::Unreadable(format),
             Record::Member(record) => self.member.recover(record),
             Record::Clock(record) => self.time.recover(record),
             Record::Ranges(record) => self.groups.recover(record),
+            Record::Aligned => self.closing.is_aligned = true,
+            Record::Trace(range, trace) => self.closing.traces.push((range, trace)),
         }
     }
 
@@ -43,7 +45,7 @@ impl Process for Node {
     fn start(&mut self, out: &mut Out<Node>) {
         if let Stage::Unreadable(format) = self.stage {
             let text = format!(
-                "The log has format {format}, and this version reads only format {FORMAT}. Run \
+                "The log has format {format}, and this version reads formats up to {FORMAT}. Run \
                  the version that has written it."
             );
             out.indicate(Output::Warning { event: "format".into(), text });
@@ -51,6 +53,9 @@ impl Process for Node {
         }
         self.local.boot += 1;
         out.save(Record::Start { format: FORMAT, boot: self.local.boot });
+        if self.groups.count() == 0 {
+            self.note_aligned(out);
+        }
         // Durable, because the names of transactions must differ from those of every later start.
         out.send_durable(self.local.me, Message::Started);
         out.set(Timer::Tick, self.local.settings.groups.tick..self.local.settings.groups.tick);
@@ -149,7 +154,7 @@ impl Node {
     ) -> impl Iterator<Item = Record> + use<I> {
         let start = Record::Start { format: FORMAT, boot: self.local.boot };
         let clock = self.time.records().into_iter().map(Record::Clock);
-        let ranges = self.groups.checkpoint().map(Record::Ranges);
+        let ranges = self.groups.checkpoint().map(Record::Ranges).chain(self.closing_records());
         [start].into_iter().chain(clock).chain(member.map(Record::Member)).chain(ranges)
     }
 

@@ -124,6 +124,10 @@ impl Node {
         let mut turn = Vec::from_iter(turn.take(VISITS_PER_TICK + 1));
         self.upkeep.cursor = (turn.len() > VISITS_PER_TICK).then(|| turn.pop()).flatten();
         self.upkeep.news.extend(turn.iter().filter(|id| self.leaders.contains_key(id)));
+        if first == Some(RangeId(0)) {
+            self.begin_closing(out);
+        }
+        turn.iter().for_each(|id| self.close_if_behind(*id, out));
         let mut due = mem::take(&mut self.upkeep.busy);
         due.extend(turn.into_iter().chain(mem::take(&mut self.upkeep.doubtful)));
         let time = self.time.now(out.now()).map(|it| Timestamp(it.earliest));
@@ -139,6 +143,12 @@ impl Node {
                 self.upkeep.busy.remove(&id);
             }
         }
+    }
+
+    /// Returns the ticks from one visit of an idle replica to the next.
+    pub(super) fn round_ticks(&self) -> u64 {
+        let visits = self.groups.count().div_ceil(VISITS_PER_TICK) as u64;
+        visits.next_multiple_of(2 * self.local.settings.retry.max(1))
     }
 
     fn route(&self, id: RangeId) -> Option<Route> {

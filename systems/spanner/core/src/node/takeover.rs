@@ -12,16 +12,24 @@ use spanner_keys::Timestamp;
 use truetime::Voters;
 
 use super::{Node, Stage};
-use crate::range::Salvage;
+use crate::range::{Rows, Salvage};
 
+const MICROS_PER_MILLI: u64 = 1_000;
 const NANOS_PER_MICRO: u64 = 1_000;
 
 impl Node {
     /// Makes this node the only member, as [`replica::Membership::take_over`] does.
     ///
+    /// `review` knows how commits depend on others that they have not read. It returns the rows to
+    /// set so that the [recent rows](Salvage::recent_rows) can stay, or `None` if they cannot.
+    ///
     /// # Errors
     /// Returns why its replicas do not form a consistent database.
-    pub fn take_over(&mut self, is_repeated: bool) -> Result<TakeoverReport, String> {
+    pub fn take_over(
+        &mut self,
+        is_repeated: bool,
+        review: fn(&Salvage) -> Option<Rows>,
+    ) -> Result<TakeoverReport, String> {
         if let Stage::Unreadable(format) = self.stage {
             return Err(format!(
                 "the log has format {format}. Run the version that has written it"
@@ -31,30 +39,70 @@ impl Node {
         if !matches!(report.decision, Takeover::Commit(_)) {
             return Ok(report);
         }
-        self.groups.apply_whole_logs();
-        let Salvage { ranges, undone_from, unproven_after } = Salvage::of(&self.groups)?;
-        let latest = ranges.iter().map(|(_, range)| range.head.closed).max().unwrap_or_default();
-        if let Some(from) = undone_from {
-            report.losses.push(format!(
-                "a range of this node lacked commits from timestamp {} on. All commits since then \
-                 are undone: its last {} microseconds",
-                from.0,
-                latest.0.saturating_sub(from.0)
-            ));
-        }
-        if let Some((range, end)) = unproven_after {
-            report.losses.push(format!(
-                "consistency is proven only up to timestamp {}, where {range} ends, {} \
-                 microseconds before the last range. If a range was behind and not just idle, \
-                 later transactions may be incomplete, and rows may be ahead of their sequences \
-                 or of the catalog. Check the data, or restore a backup of the running cluster",
-                end.0,
-                latest.0.saturating_sub(end.0)
-            ));
-        }
-        self.groups.take_over(ranges);
-        self.become_only_clock(latest);
+        let (salvage, loss) = self.salvage(review)?;
+        report.losses.extend(loss);
+        self.become_only_clock(salvage.latest());
+        self.groups.take_over(salvage.into_ranges());
+        self.closing.traces.clear();
         Ok(report)
+    }
+
+    /// Returns one consistent state of the recovered replicas, and a sentence about what it lacks.
+    pub(crate) fn salvage(
+        &mut self,
+        review: fn(&Salvage) -> Option<Rows>,
+    ) -> Result<(Salvage, Option<String>), String> {
+        let mut salvage = Salvage::of(&mut self.groups, &self.closing.traces)?;
+        let proven = salvage.proven;
+        let latest = salvage.latest();
+        if proven >= latest {
+            return Ok((salvage, None));
+        }
+        let describe = |time: Timestamp| {
+            let millis = latest.0.saturating_sub(time.0).div_ceil(MICROS_PER_MILLI);
+            format!("timestamp {}, {millis} ms before this node's last one", time.0)
+        };
+        if !self.closing.is_aligned {
+            let mut loss = format!(
+                "an earlier version has written this log, in which a range that lags looks idle. \
+                 Check the commits after {}",
+                describe(proven)
+            );
+            if let Some(torn) = salvage.first_torn() {
+                salvage.undo_after(Timestamp(torn.0 - 1))?;
+                loss += &format!(". All are undone from {}", describe(torn));
+            }
+            salvage.write(review(&salvage).unwrap_or_default());
+            return Ok((salvage, Some(loss)));
+        }
+        if salvage.lag() <= self.longest_idle_lag()
+            && salvage.is_tail_whole()
+            && let Some(rows) = review(&salvage)
+        {
+            salvage.write(rows);
+            let loss = format!(
+                "every commit is kept up to {}. Each later one is lost, or is kept whole with all \
+                 that it has read",
+                describe(proven)
+            );
+            let loss = salvage.has_tail().then_some(loss);
+            return Ok((salvage, loss));
+        }
+        salvage.undo_after(proven)?;
+        let loss = format!(
+            "a range of this node was behind. The data is that of {}, and all later commits are \
+             undone",
+            describe(proven)
+        );
+        Ok((salvage, Some(loss)))
+    }
+
+    /// Returns the microseconds within which an idle replica follows a commit of another range: two
+    /// rounds, an election and the lease after it. That is 5 s with the usual settings.
+    fn longest_idle_lag(&self) -> u64 {
+        let settings = &self.local.settings;
+        let ticks = 2 * (self.round_ticks() + settings.groups.election);
+        (settings.groups.tick * ticks as u32 + settings.lease).as_micros() as u64
     }
 
     /// Makes this node's clock the true time, and lets it start after every stored timestamp.

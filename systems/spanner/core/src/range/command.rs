@@ -10,7 +10,7 @@ use spanner_keys::{Lock, Span, Timestamp};
 
 use super::{Holding, RangePart, Settled, Target, weight_of_locks};
 use crate::message::{CommitId, Contender, RangeId, TransactionId, Verdict};
-use crate::spans::{ITEM_BYTES, Key, Keys};
+use crate::spans::{ITEM_BYTES, Key, Keys, between, widen};
 
 /// Writes in the order of their keys, each key once. They take effect after the clears.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -85,6 +85,14 @@ impl Writes {
     pub fn weight(&self) -> usize {
         let spans = self.clears.iter().chain(&self.fences).map(Keys::weight);
         self.changes.iter().map(Change::weight).chain(spans).sum()
+    }
+
+    /// Returns a span that covers all writes, if there are any.
+    pub fn hull(&self) -> Option<Span> {
+        let ends = self.changes.first().zip(self.changes.last());
+        let mut hull = ends.map(|(first, last)| between(&first.key, &last.key));
+        self.clears.iter().chain(&self.fences).for_each(|span| widen(&mut hull, span));
+        hull
     }
 
     pub fn is_empty(&self) -> bool {

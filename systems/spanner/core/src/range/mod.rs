@@ -2,6 +2,7 @@
 
 mod apply;
 mod command;
+mod evidence;
 mod outcomes;
 mod parts;
 mod reads;
@@ -18,10 +19,11 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
 pub use command::{Change, RangeCommand, Writes};
+pub use evidence::Trace;
 pub use outcomes::{Outcomes, Settled};
 pub use parts::RangePart;
 pub use reads::{Budget, Scanner, Seen};
-pub use salvage::Salvage;
+pub use salvage::{Rows, Salvage};
 use versions::Versions;
 
 use crate::message::{CommitId, Contender, RangeId, Token};

@@ -140,7 +140,7 @@ impl Range {
         has_value(entry) && !is_cleared(entry, &self.head.clears, at)
     }
 
-    fn row(&self, entry: Option<Entry<'_>>, at: Timestamp) -> Option<(Bytes, Bytes)> {
+    pub(super) fn row(&self, entry: Option<Entry<'_>>, at: Timestamp) -> Option<(Bytes, Bytes)> {
         entry.filter(|it| self.is_visible(it, at)).map(|it| (it.share(it.name), it.share(it.value)))
     }
 

@@ -1,17 +1,15 @@
 //! Makes one consistent database from the replicas of a single node.
 //!
-//! Each replica has a prefix of its range's log, but the prefixes end at different times. So a
-//! commit may be *torn*: one replica has it, and another does not. A replica has everything up to
-//! its `closed` time, and the second phase raises that time to the commit's. A replica for which
-//! this does not hold may lack any other commit after its `closed` time too, so all go back to that
-//! time. Timestamps are a serial order, so no earlier transaction depends on a later one.
+//! Each replica has a prefix of its range's log, and so every commit up to its `closed` time.
+//! Timestamps are a serial order. So the earliest of those times, the *proven* time, is that of an
+//! exact snapshot. Idle ranges keep it recent; see `node/closing.rs`.
 //!
-//! The participants of a commit are known while it is in a log, or not finished. A commit from
-//! before the node's last checkpoint is therefore not checked. Without a torn commit, a replica
-//! that lags looks like one of an idle range. So the result is proven only up to the earliest
-//! `closed` time, and the operator is told if later commits remain.
+//! The commits after it are the *tail*. A node that was up to date has acknowledged commits there,
+//! so the tail stays if the logs show every piece of each of them. A commit has a piece in each
+//! range that it has read, so all that it has read is there too. Otherwise the whole tail is
+//! undone.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -20,118 +18,232 @@ use bytes::Bytes;
 use groups::{Groups, Machine};
 use spanner_keys::{Span, Timestamp};
 
-use super::versions::Versions;
+use super::evidence::{Decision, Evidence, Trace};
+use super::versions::Version;
 use super::{Range, RangeCommand};
-use crate::message::{CommitId, RangeId};
-use crate::spans::{Key, Keys, between};
+use crate::message::RangeId;
+use crate::settings::MAX_NAMED_PIECES;
+use crate::spans::{Key, Keys};
 
-/// The bytes of versions that are copied at a time.
-const COPIED_AT_ONCE: usize = 1 << 20;
+const END_OF_TIME: Timestamp = Timestamp(u64::MAX);
 
-/// Ranges that cover all keys once, and have no unfinished commits.
+/// Keys with their values.
+pub type Rows = Vec<(Bytes, Bytes)>;
+
+/// The data of a survivor: ranges that cover all keys once, and have no unfinished commits.
 pub struct Salvage {
     /// The ranges in the order of their keys.
-    pub ranges: Vec<(RangeId, Range)>,
-    /// The time from which all commits are undone, if one was torn.
-    pub undone_from: Option<Timestamp>,
-    /// The range that ends first and its last time, if others keep later commits.
-    pub unproven_after: Option<(RangeId, Timestamp)>,
-}
-
-/// What the replicas show about commits in several ranges.
-#[derive(Default)]
-struct Evidence {
-    committed: BTreeMap<CommitId, Timestamp>,
-    /// Keys of their coordinators and participants.
-    parties: BTreeMap<CommitId, Vec<Span>>,
+    pub(crate) ranges: Vec<(RangeId, Range)>,
+    /// The time up to which they have every commit.
+    pub(crate) proven: Timestamp,
+    /// For each range, the `closed` time of the entries that are known to be committed.
+    committed: BTreeMap<RangeId, Timestamp>,
+    /// The writes after the proven time. The first key of a clear or a fence stands for it.
+    tail: Vec<Version>,
+    evidence: Evidence,
 }
 
 impl Salvage {
-    /// Combines replicas that have applied their whole logs, or says why that is impossible.
-    pub fn of(groups: &Groups<Range>) -> Result<Salvage, String> {
-        let mut salvage =
-            Salvage { ranges: cover(groups)?, undone_from: None, unproven_after: None };
-        let mut evidence = Evidence::default();
-        for (_, group) in groups.from(RangeId(0)) {
-            evidence.add_state(group.machine());
+    /// Returns the latest rows within a span.
+    pub fn rows(&self, span: &Span) -> Rows {
+        let mut rows = Rows::new();
+        for (_, range) in self.overlapping(span) {
+            let keys = range.versions.keys(&span.start, END_OF_TIME);
+            let within = keys.take_while(|(key, _)| span.ends_after(key));
+            rows.extend(within.filter_map(|(_, entry)| range.row(entry, END_OF_TIME)));
         }
-        evidence.add_logs(groups);
-        let doubt = salvage.decide_prepared(&mut evidence);
-        salvage.undone_from = salvage.first_gap(&evidence).into_iter().chain(doubt).min();
-        salvage.unproven_after = salvage.first_unproven(groups);
-        for (id, range) in &mut salvage.ranges {
-            if let Some(from) = salvage.undone_from
-                && from <= range.head.horizon
-            {
-                return Err(format!(
-                    "a range of this node lacks commits from {} on, and {id} has discarded the \
-                     versions before it. Choose another member, or restore a backup",
-                    from.0
-                ));
+        rows
+    }
+
+    /// Returns the rows that are so recent that an earlier commit in another range may be missing.
+    pub fn recent_rows(&self) -> impl Iterator<Item = (&Bytes, &Bytes)> {
+        self.tail.iter().filter_map(|it| Some((&it.key, it.value.as_ref()?)))
+    }
+
+    /// Applies the whole logs of recovered replicas and combines them, or says why it cannot.
+    pub(crate) fn of(
+        groups: &mut Groups<Range>,
+        traces: &[(RangeId, Trace)],
+    ) -> Result<Salvage, String> {
+        let before = groups.clone();
+        groups.apply_whole_logs();
+        let ranges = cover(groups)?;
+        let mut committed = BTreeMap::new();
+        let mut evidence = Evidence::default();
+        for (id, range) in &ranges {
+            let time = committed_time(&before, *id, range.span());
+            committed.insert(*id, time);
+            let kept = traces.iter().filter(|(of, _)| of == id).map(|(_, trace)| trace.clone());
+            let commands = groups.get(*id).into_iter().flat_map(|it| it.logged_commands());
+            for trace in kept.chain(commands.filter_map(|it| Trace::of(it, Timestamp(0)))) {
+                evidence.add(trace, range.span(), time);
             }
-            range.finish_commits(&evidence);
-            if let Some(from) = salvage.undone_from {
-                range.undo_from(from);
-            }
+        }
+        let proven = committed.values().copied().fold(END_OF_TIME, Ord::min);
+        let mut salvage = Salvage { ranges, proven, committed, tail: Vec::new(), evidence };
+        salvage.finish_commits();
+        for (_, range) in &salvage.ranges {
+            salvage.tail.extend(range.writes_after(salvage.proven));
         }
         Ok(salvage)
     }
 
-    /// Looks up the outcomes of prepared commits. Returns the time of the first one whose
-    /// coordinator has forgotten it: others may have applied it.
-    fn decide_prepared(&self, evidence: &mut Evidence) -> Option<Timestamp> {
-        let mut doubts = Vec::new();
-        for (_, range) in &self.ranges {
-            for (&commit, prepared) in &range.prepared {
-                let anchor = between(&prepared.anchor, &prepared.anchor);
-                let coordinator = self.overlapping(&anchor).next().expect("All keys are covered.");
-                let outcomes = &coordinator.head.outcomes;
-                match outcomes.recorded(commit).or(range.head.outcomes.recorded(commit)) {
-                    Some(Some(at)) => _ = evidence.committed.insert(commit, at),
-                    Some(None) => {}
-                    None if evidence.committed.contains_key(&commit) => {}
-                    None if outcomes.get(commit).is_some() => doubts.push(prepared.at),
-                    None => {}
-                }
-                // Only the decision says where this replica may lack further pieces.
-                if !outcomes.decisions.contains_key(&commit) {
-                    evidence.add_parties(commit, &[anchor, range.head.span.clone()]);
-                }
-            }
-        }
-        doubts.into_iter().min()
+    /// Returns the last timestamp of any range.
+    pub(crate) fn latest(&self) -> Timestamp {
+        self.ranges.iter().map(|(_, range)| range.head.closed).max().unwrap_or_default()
     }
 
-    /// Returns the first time of which a replica that lacks a part of a commit knows nothing.
-    fn first_gap(&self, evidence: &Evidence) -> Option<Timestamp> {
-        let mut gaps = Vec::new();
-        for (commit, at) in &evidence.committed {
-            for span in evidence.parties.get(commit).into_iter().flatten() {
-                for range in self.overlapping(span) {
-                    if range.head.closed < *at && !range.has_prepared_all(*commit, span) {
-                        gaps.push(Timestamp(range.head.closed.0 + 1));
-                    }
-                }
-            }
-        }
-        gaps.into_iter().min()
+    pub(crate) fn has_tail(&self) -> bool {
+        !self.tail.is_empty()
     }
 
-    fn first_unproven(&self, groups: &Groups<Range>) -> Option<(RangeId, Timestamp)> {
+    /// Returns the microseconds for which some range has not caught up with a commit of another.
+    pub(crate) fn lag(&self) -> u64 {
+        let ends = self.ranges.iter().map(|(_, range)| range.head.closed);
+        let first = self.first_commit_after(ends.min().unwrap_or_default().max(self.proven));
+        first.map_or(0, |first| self.latest().0.saturating_sub(first.0))
+    }
+
+    /// Returns whether the logs show every piece of every commit in the tail.
+    pub(crate) fn is_tail_whole(&self) -> bool {
+        self.tail.iter().all(|write| self.has_decision(write) && !self.is_torn(write))
+    }
+
+    /// Returns the time of the first commit of which the logs show only a part.
+    pub(crate) fn first_torn(&self) -> Option<Timestamp> {
+        self.tail.iter().filter(|write| self.is_torn(write)).map(|write| write.at).min()
+    }
+
+    /// Returns all ranges to their state at a time.
+    pub(crate) fn undo_after(&mut self, time: Timestamp) -> Result<(), String> {
+        let first = self.first_commit_after(time).unwrap_or(END_OF_TIME);
+        for (id, range) in self.ranges.iter_mut().filter(|(_, it)| it.head.changed > time) {
+            if first <= range.head.horizon {
+                return Err(format!(
+                    "a range of this node lacks the commits after timestamp {}, and {id} has \
+                     discarded the versions of that time. Choose another member, or restore a \
+                     backup",
+                    time.0
+                ));
+            }
+            range.head.clears.retain(|clear| clear.at <= time);
+            range.head.fences.retain(|fence| fence.at <= time);
+            range.versions.undo_after(time);
+        }
+        self.tail.retain(|write| write.at <= time);
+        Ok(())
+    }
+
+    /// Sets keys, after all commits.
+    pub(crate) fn write(&mut self, rows: Rows) {
+        let at = Timestamp(self.latest().0 + 1);
+        for (key, value) in rows {
+            let index = self.index_of(&key);
+            let (_, range) = &mut self.ranges[index];
+            range.versions.import(&[Version { key, at, value: Some(value) }]);
+            range.head.changed = at;
+            range.close(at);
+        }
+    }
+
+    /// Ends all commits, merges and locks. Their gateways and leaders are gone.
+    fn finish_commits(&mut self) {
+        for index in 0..self.ranges.len() {
+            while let Some((&commit, prepared)) = self.ranges[index].1.prepared.first_key_value() {
+                let outcomes = &self.ranges[self.index_of(&prepared.anchor)].1.head.outcomes;
+                let recorded = outcomes.recorded(commit);
+                if recorded.is_none() && outcomes.get(commit).is_some() {
+                    // The coordinator has forgotten the outcome, which others may have applied.
+                    self.proven = self.proven.min(Timestamp(prepared.at.0.saturating_sub(1)));
+                }
+                let at = recorded.flatten();
+                if at.is_none() {
+                    self.evidence.dropped.insert(commit);
+                }
+                let (_, range) = &mut self.ranges[index];
+                let closed = range.head.closed;
+                let outcomes = range.head.outcomes.clone();
+                range.apply(&RangeCommand::Resolve { commit, at, weight: 0 }, &None);
+                // The log has not come this far, so this step is evidence for nothing.
+                range.head.closed = closed;
+                range.head.outcomes = outcomes;
+            }
+        }
+        for (_, range) in &mut self.ranges {
+            range.head.outcomes.decisions.clear();
+            range.head.inherited.clear();
+            range.head.is_frozen = false;
+        }
+    }
+
+    /// Returns the ranges, all closed at the same time.
+    pub(crate) fn into_ranges(mut self) -> Vec<(RangeId, Range)> {
+        let latest = self.latest();
+        self.ranges.iter_mut().for_each(|(_, range)| range.close(latest));
+        self.ranges
+    }
+
+    fn first_commit_after(&self, time: Timestamp) -> Option<Timestamp> {
+        // A removal that was collected leaves no version.
+        let heads = self.ranges.iter().map(|(_, range)| &range.head);
+        let collected = heads.filter(|it| it.changed <= it.horizon).map(|it| it.changed);
+        let times = self.tail.iter().map(|write| write.at).chain(collected);
+        times.filter(|at| *at > time).chain(self.evidence.first_after(time)).min()
+    }
+
+    fn has_decision(&self, write: &Version) -> bool {
+        self.evidence.writers(&write.key, write.at).next().is_some()
+    }
+
+    fn is_torn(&self, write: &Version) -> bool {
+        if !self.has_decision(write) {
+            return self.evidence.resolved.contains(&write.at);
+        }
+        self.evidence.writers(&write.key, write.at).any(|it| !self.has_all_pieces(it))
+    }
+
+    fn has_all_pieces(&self, Decision { commit, at, participants, .. }: &Decision) -> bool {
+        let is_final = !self.evidence.tentative.contains(commit);
+        let names_each_piece = participants.len() < MAX_NAMED_PIECES;
+        let has_pieces = |span: &Span| {
+            if is_final && self.overlapping(span).all(|(id, _)| self.committed[id] >= *at) {
+                return true;
+            }
+            self.evidence.has_piece(*commit, span)
+                && (names_each_piece || self.overlapping(span).all(|(_, it)| it.head.closed >= *at))
+        };
+        !self.evidence.dropped.contains(commit) && participants.iter().all(has_pieces)
+    }
+
+    fn index_of(&self, key: &[u8]) -> usize {
+        self.ranges.partition_point(|(_, range)| !range.head.span.ends_after(key))
+    }
+
+    fn overlapping(&self, span: &Span) -> impl Iterator<Item = &(RangeId, Range)> {
+        let later = self.ranges[self.index_of(&span.start)..].iter();
+        later.take_while(|(_, range)| span.ends_after(&range.head.span.start))
+    }
+}
+
+impl Range {
+    fn writes_after(&self, time: Timestamp) -> impl Iterator<Item = Version> {
+        let marks = self.head.clears.iter().chain(&self.head.fences).filter(move |it| it.at > time);
+        let marks = marks.map(|it| Version { key: it.span.start.clone(), at: it.at, value: None });
+        self.versions.after(time).chain(marks)
+    }
+}
+
+/// Returns the `closed` time of a range among groups that have applied only committed entries.
+fn committed_time(groups: &Groups<Range>, id: RangeId, span: &Span) -> Timestamp {
+    let time = |group: &groups::Group<Range>| {
         // The only replica of a range cannot lag.
-        let may_lag = |id: RangeId| groups.get(id).is_some_and(|it| it.members().len() > 1);
-        let ends = self.ranges.iter().map(|(id, range)| (*id, range.head.closed));
-        let (first, end) = ends.filter(|(id, _)| may_lag(*id)).min_by_key(|(_, end)| *end)?;
-        let has_later = self.ranges.iter().any(|(id, it)| *id != first && it.head.changed > end);
-        let keeps_later = self.undone_from.is_none_or(|from| from.0 > end.0 + 1);
-        (has_later && keeps_later).then_some((first, end))
+        if groups.is_sole_member(group) { END_OF_TIME } else { group.machine().head.closed }
+    };
+    if let Some(group) = groups.get(id) {
+        return time(group);
     }
-
-    fn overlapping<'a>(&'a self, span: &'a Span) -> impl Iterator<Item = &'a Range> {
-        let first = self.ranges.partition_point(|(_, it)| !it.head.span.ends_after(&span.start));
-        let later = self.ranges[first..].iter().map(|(_, range)| range);
-        later.take_while(|range| span.ends_after(&range.head.span.start))
-    }
+    let parents = groups.from(RangeId(0)).filter(|(_, it)| it.machine().span().overlaps(span));
+    parents.map(|(_, group)| time(group)).min().unwrap_or_default()
 }
 
 /// Returns replicas that cover all keys once. A node also keeps outdated ones for a while.
@@ -159,81 +271,4 @@ fn cover(groups: &Groups<Range>) -> Result<Vec<(RangeId, Range)>, String> {
         ranges.push((id, range.clone()));
     }
     Ok(ranges)
-}
-
-impl Evidence {
-    fn add_state(&mut self, range: &Range) {
-        for (commit, (at, participants)) in &range.head.outcomes.decisions {
-            self.committed.insert(*commit, *at);
-            self.add_parties(*commit, participants);
-        }
-    }
-
-    fn add_logs(&mut self, groups: &Groups<Range>) {
-        let mut proposed = BTreeMap::new();
-        let mut finished = BTreeSet::new();
-        for command in groups.from(RangeId(0)).flat_map(|(_, group)| group.logged_commands()) {
-            match command {
-                RangeCommand::Prepare { commit, anchor, .. } => {
-                    self.add_parties(*commit, &[between(anchor, anchor)]);
-                }
-                RangeCommand::Commit { commit, at, participants, .. } => {
-                    proposed.entry(*commit).or_insert(*at);
-                    self.add_parties(*commit, participants);
-                }
-                RangeCommand::Resolve { commit, at: Some(at), .. } => {
-                    self.committed.insert(*commit, *at);
-                }
-                RangeCommand::Forget(commits) => finished.extend(commits.iter().copied()),
-                _ => {}
-            }
-        }
-        // A commit that follows an abort has no effect, and leaves no decision to forget.
-        for (commit, at) in proposed.into_iter().filter(|(commit, _)| finished.contains(commit)) {
-            self.committed.entry(commit).or_insert(at);
-        }
-    }
-
-    fn add_parties(&mut self, commit: CommitId, spans: &[Span]) {
-        self.parties.entry(commit).or_default().extend_from_slice(spans);
-    }
-}
-
-impl Range {
-    /// Returns whether one prepared piece reaches over a whole span, which then has no other.
-    fn has_prepared_all(&self, commit: CommitId, span: &Span) -> bool {
-        let Some(prepared) = self.prepared.get(&commit) else { return false };
-        prepared.pieces.iter().any(|piece| {
-            let ends = piece.changes.first().zip(piece.changes.last());
-            ends.is_some_and(|(first, last)| between(&first.key, &last.key).covers(span))
-        })
-    }
-
-    /// Ends all commits, merges and locks. Their gateways and leaders are gone.
-    fn finish_commits(&mut self, evidence: &Evidence) {
-        while let Some(&commit) = self.prepared.keys().next() {
-            let at = evidence.committed.get(&commit).copied();
-            self.apply(&RangeCommand::Resolve { commit, at, weight: 0 }, &None);
-        }
-        self.head.outcomes.decisions.clear();
-        self.head.inherited.clear();
-        self.head.is_frozen = false;
-    }
-
-    fn undo_from(&mut self, from: Timestamp) {
-        if self.head.closed < from {
-            return;
-        }
-        self.head.clears.retain(|clear| clear.at < from);
-        self.head.fences.retain(|fence| fence.at < from);
-        let mut kept = Versions::default();
-        let mut place = Some((Bytes::new(), Timestamp(u64::MAX)));
-        while let Some((key, at)) = place {
-            let (mut versions, next) = self.versions.export(&key, at, COPIED_AT_ONCE);
-            versions.retain(|version| version.at < from);
-            kept.import(&versions);
-            place = next.map(|version| (version.key, version.at));
-        }
-        self.versions = kept;
-    }
 }

@@ -34,6 +34,11 @@ pub struct Version {
 }
 
 impl Version {
+    fn of(entry: Entry<'_>) -> Version {
+        let value = has_value(&entry).then(|| entry.share(entry.value));
+        Version { key: entry.share(entry.name), at: time_of(&entry), value }
+    }
+
     pub fn weight(&self) -> usize {
         size_of::<Timestamp>() + self.key.len() + self.value.as_ref().map_or(0, Bytes::len)
     }
@@ -112,11 +117,7 @@ impl Versions {
         at: Timestamp,
         limit: usize,
     ) -> (Vec<Version>, Option<Version>) {
-        let mut versions = self.0.from(position(key, at)).map(|entry| Version {
-            key: entry.share(entry.name),
-            at: time_of(&entry),
-            value: has_value(&entry).then(|| entry.share(entry.value)),
-        });
+        let mut versions = self.0.from(position(key, at)).map(Version::of);
         let (mut part, mut bytes) = (Vec::new(), 0);
         while bytes < limit.max(1)
             && let Some(version) = versions.next()
@@ -129,6 +130,18 @@ impl Versions {
 
     pub fn import(&mut self, versions: &[Version]) {
         self.add(versions.iter().map(|it| new_entry(&it.key, it.at, it.value.as_ref())));
+    }
+
+    /// Returns all versions after a time.
+    pub fn after(&self, time: Timestamp) -> impl Iterator<Item = Version> {
+        self.0.from(Position::FIRST).filter(move |entry| time_of(entry) > time).map(Version::of)
+    }
+
+    /// Removes all versions after a time.
+    pub fn undo_after(&mut self, time: Timestamp) {
+        for version in Vec::from_iter(self.after(time)) {
+            self.0.remove(position(&version.key, version.at));
+        }
     }
 
     /// Returns the versions within a span.

@@ -1,9 +1,9 @@
 //! A survivor goes on alone, with all of each transaction or none of it.
 
-use spanner::Settings;
+use spanner::{Record, Settings};
 use spanner_keys::View;
 
-use crate::cluster::{Cluster, commit, put};
+use crate::cluster::{Cluster, commit, put, shared};
 use crate::commits::two_ranges;
 use crate::ranges::{count, rows};
 
@@ -27,15 +27,18 @@ fn a_survivor_keeps_all_rows_and_takes_new_members() {
 
 #[test]
 fn commits_that_one_replica_has_missed_are_undone_in_the_other() {
-    for lagging in 0..2 {
+    for (lagging, has_checkpoint) in [(0, false), (1, false), (0, true), (1, true)] {
         let mut cluster = two_ranges(None);
-        cluster.run_for(100);
+        cluster.run_for(600);
         let range = cluster.routes(0)[lagging].range;
         cluster.hold(&format!(">n2 {range} "));
         for value in ["1", "2"] {
             cluster.write(0, vec![put("a", value), put("z", value)]);
         }
         cluster.run_for(1000);
+        if has_checkpoint {
+            cluster.checkpoint(2);
+        }
         assert!(cluster.take_over(2).unwrap().contains("undone"));
         assert_eq!(both(&mut cluster, 2), ["0", "0"]);
     }
@@ -77,7 +80,7 @@ fn a_node_that_lacks_a_range_refuses() {
 #[test]
 fn all_ranges_go_back_to_the_end_of_one_that_lags() {
     let mut cluster = two_ranges(None);
-    cluster.run_for(100);
+    cluster.run_for(600);
     let range = cluster.routes(0)[1].range;
     cluster.hold(&format!(">n2 {range} "));
     // As with a value of a sequence and its row, no log shows that the second needs the first.
@@ -92,7 +95,7 @@ fn all_ranges_go_back_to_the_end_of_one_that_lags() {
 #[test]
 fn an_acknowledged_commit_survives_without_its_second_phase() {
     let mut cluster = two_ranges(None);
-    cluster.run_for(100);
+    cluster.run_for(600);
     let range = cluster.routes(0)[1].range;
     cluster.hold(&format!("n0>n1 {range} "));
     cluster.write(2, vec![put("a", "1"), put("z", "1")]);
@@ -101,15 +104,78 @@ fn an_acknowledged_commit_survives_without_its_second_phase() {
     assert_eq!(both(&mut cluster, 2), ["1", "1"]);
 }
 
-#[test]
-fn a_survivor_warns_of_commits_that_it_cannot_check() {
+/// Returns a cluster in which n2 has missed a write of `z`, and gets no more of that range.
+fn with_missed_write() -> Cluster {
     let mut cluster = two_ranges(None);
-    cluster.run_for(100);
+    cluster.run_for(600);
     let range = cluster.routes(0)[1].range;
     cluster.hold(&format!(">n2 {range} "));
     cluster.write(0, vec![put("z", "1")]);
+    cluster
+}
+
+#[test]
+fn a_range_that_lags_is_noticed_without_a_commit_in_two_ranges() {
+    let mut cluster = with_missed_write();
+    for _ in 0..3 {
+        cluster.write(0, vec![put("a", "1")]);
+        cluster.run_for(3000);
+    }
+    cluster.checkpoint(2);
+    assert!(cluster.take_over(2).unwrap().contains("undone"));
+    assert_eq!(both(&mut cluster, 2), ["0", "0"]);
+}
+
+#[test]
+fn a_commit_is_undone_with_the_write_that_it_has_read() {
+    let mut cluster = with_missed_write();
+    let transaction = cluster.begin();
+    for key in ["z", "a"] {
+        cluster.get(0, shared(transaction), key);
+    }
+    cluster.call(0, commit(transaction, vec![put("a", "1")])).unwrap();
+    cluster.run_for(200);
+    cluster.checkpoint(2);
+    cluster.take_over(2).unwrap();
+    assert_eq!(both(&mut cluster, 2), ["0", "0"]);
+}
+
+#[test]
+fn a_survivor_of_every_quorum_loses_nothing_although_a_range_is_idle() {
+    for has_checkpoint in [false, true] {
+        let mut cluster = two_ranges(None);
+        cluster.split("zz", 1);
+        cluster.crash(1);
+        for value in ["1", "2", "3"] {
+            cluster.run_for(3300);
+            cluster.write(0, vec![put("a", "alone")]);
+            cluster.write(0, vec![put("a", value), put("z", value)]);
+        }
+        if has_checkpoint {
+            cluster.checkpoint(2);
+        }
+        assert!(!cluster.take_over(2).unwrap().contains("undone"));
+        assert_eq!(both(&mut cluster, 2), ["3", "3"]);
+    }
+}
+
+#[test]
+fn an_idle_range_in_a_log_of_format_1_undoes_nothing() {
+    let mut cluster = with_missed_write();
     cluster.write(0, vec![put("a", "1")]);
-    cluster.run_for(100);
-    let losses = cluster.take_over(2).unwrap();
-    assert!(losses.contains(&format!("where {range} ends")), "{losses}");
+    cluster.run_for(200);
+    cluster.checkpoint(2);
+    let disk = cluster.disks.get_mut(&2).unwrap();
+    disk.retain(|record| !matches!(record, Record::Aligned | Record::Trace(..)));
+    assert!(cluster.take_over(2).unwrap().contains("an earlier version"));
+    assert_eq!(both(&mut cluster, 2), ["1", "0"]);
+}
+
+/// The sample is a checkpoint of n2 right after a commit in two of three ranges.
+#[test]
+fn a_checkpoint_of_format_2_shows_that_its_last_commit_is_whole() {
+    let mut cluster = Cluster::stopped(3, Settings::default(), None, 1);
+    cluster.disks.insert(2, postcard::from_bytes(include_bytes!("../samples/format-2")).unwrap());
+    assert!(cluster.take_over(2).unwrap().contains("kept whole"));
+    assert_eq!(both(&mut cluster, 2), ["1", "1"]);
 }

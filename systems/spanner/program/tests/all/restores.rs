@@ -1,10 +1,12 @@
-//! Restores that are interrupted, or whose steps are repeated.
+//! Restores that are interrupted, or whose steps are repeated, and the data of survivors.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use spanner_keys::Span;
-use spanner_sql::{CATALOG_END, Client, Database, Limits, MemoryMap, Message, Result, Task};
+use spanner_sql::{
+    CATALOG_END, Client, Database, Limits, MemoryMap, Message, Result, Task, review_recent_rows,
+};
 use synod_spanner::{Outcome, Step};
 
 /// A client that ignores all responses.
@@ -34,6 +36,10 @@ impl Node {
         wait(step.run(&*self.0, self.1.begin()))
     }
 
+    fn rows(&self, span: &Span) -> Vec<(Bytes, Bytes)> {
+        self.step(Step::Read(None, span.clone())).unwrap().1.rows
+    }
+
     fn query(&self, text: &str) -> Result<(), &'static str> {
         wait(self.1.connect(&[]).unwrap().query(text, &mut Deaf)).map_err(|error| error.code)
     }
@@ -59,4 +65,25 @@ fn no_table_inherits_the_rows_of_a_restore_and_its_end_can_be_repeated() {
     assert_eq!(new.step(Step::Read(None, Span::default())).unwrap().1.rows, all);
     assert_eq!(new.query("INSERT INTO t VALUES (1)"), Err("23505"));
     new.query("CREATE TABLE u (id int PRIMARY KEY)").unwrap();
+}
+
+#[test]
+fn a_survivor_repeats_the_lost_steps_of_sequences_and_refuses_the_rows_of_a_lost_table() {
+    let [current, lagging] = [Node::new(), Node::new()];
+    for node in [&current, &lagging] {
+        node.query("CREATE TABLE t (id serial PRIMARY KEY, n int, other int)").unwrap();
+        node.query("CREATE SEQUENCE down INCREMENT -5").unwrap();
+    }
+    for _ in 0..3 {
+        current.query("INSERT INTO t (n, other) VALUES (nextval('down'), 1000)").unwrap();
+    }
+    let review = || {
+        let rows = current.rows(&Span::default());
+        review_recent_rows(rows.iter().map(|(key, value)| (key, value)), |span| lagging.rows(span))
+    };
+    let states = review().unwrap();
+    assert_eq!(states.len(), 2);
+    assert!(states.iter().all(|state| current.rows(&Span::default()).contains(state)));
+    current.query("CREATE TABLE u (id int); INSERT INTO u VALUES (1)").unwrap();
+    assert_eq!(review(), None);
 }

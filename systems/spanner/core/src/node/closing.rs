@@ -1,0 +1,88 @@
+//! Lets the `closed` time of idle ranges follow the commits of the others.
+//!
+//! A replica that stays behind that time then lags, and is not merely idle. The survivor of a lost
+//! majority needs that difference. It costs one entry for each idle range and round over the
+//! replicas, and nothing while no range is written.
+
+use alloc::vec::Vec;
+
+use model::Out;
+use spanner_keys::Timestamp;
+
+use super::{Node, Record};
+use crate::message::{CommitId, Message, RangeId, RangeRequest};
+use crate::range::{Head, Trace};
+
+/// The times that the replicas of a node should reach.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Closing {
+    /// The latest commit at the start of this round, and at the start of the one before it.
+    target: Option<Timestamp>,
+    previous: Option<Timestamp>,
+    /// Whether no replica is behind only because it was idle in a log of format 1.
+    pub is_aligned: bool,
+    /// The traces of the last checkpoint, until all replicas have passed them.
+    pub traces: Vec<(RangeId, Trace)>,
+}
+
+impl Node {
+    /// Sets the time that all replicas should reach in the round that begins.
+    pub(super) fn begin_closing(&mut self, out: &mut Out<Node>) {
+        let Some(now) = self.time.now(out.now()) else { return };
+        if self.closing.target.is_some_and(|target| target <= self.earliest_closed()) {
+            self.note_aligned(out);
+            self.closing.traces = Vec::new();
+        }
+        // Commits would have to wait for a time that has not passed.
+        let newest = self.heads().map(|head| head.changed.min(Timestamp(now.earliest))).max();
+        self.closing.previous = core::mem::replace(&mut self.closing.target, newest);
+    }
+
+    pub(super) fn note_aligned(&mut self, out: &mut Out<Node>) {
+        if !self.closing.is_aligned {
+            self.closing.is_aligned = true;
+            out.save(Record::Aligned);
+        }
+    }
+
+    /// Asks the leader of a range that is behind to advance its `closed` time. A follower waits for
+    /// a round, in which a leader that knows the same commits does so by itself.
+    pub(super) fn close_if_behind(&self, id: RangeId, out: &mut Out<Node>) {
+        let Some(head) = self.groups.get(id).map(|group| &group.machine().head) else { return };
+        let (leader, at) = match self.groups.claimant(id) {
+            _ if self.leaders.contains_key(&id) => (self.local.me, self.closing.target),
+            Some((leader, _)) => (leader, self.closing.previous),
+            None => return,
+        };
+        if at.is_some_and(|at| head.closed < at) && !head.is_frozen {
+            // No commit has this name, so its second phase has no other effect.
+            let commit = CommitId { gateway: leader, boot: 0, sequence: 0 };
+            // Harmless to forget: any time that has passed may be closed.
+            out.send(leader, Message::Request(id, None, RangeRequest::Resolve(commit, at, None)));
+        }
+    }
+
+    /// Returns the records that keep a survivor's evidence in a checkpoint.
+    pub(super) fn closing_records(&self) -> impl Iterator<Item = Record> + use<> {
+        // A piece is prepared some time before its commit.
+        let margin = self.local.settings.lease.as_micros() as u64;
+        let since = Timestamp(self.earliest_closed().0.saturating_sub(margin));
+        let mut commands = Vec::new();
+        for (id, group) in self.groups.from(RangeId(0)) {
+            commands.extend(group.applied_commands().map(|command| (id, command.clone())));
+        }
+        let logged =
+            commands.into_iter().filter_map(move |(id, it)| Some((id, Trace::of(&it, since)?)));
+        let traces = self.closing.traces.clone().into_iter().chain(logged);
+        let aligned = self.closing.is_aligned.then_some(Record::Aligned);
+        aligned.into_iter().chain(traces.map(|(id, trace)| Record::Trace(id, trace)))
+    }
+
+    fn earliest_closed(&self) -> Timestamp {
+        self.heads().map(|head| head.closed).min().unwrap_or_default()
+    }
+
+    fn heads(&self) -> impl Iterator<Item = &Head> {
+        self.replicas().map(|(_, _, range)| &range.head)
+    }
+}

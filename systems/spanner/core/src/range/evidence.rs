@@ -1,0 +1,114 @@
+//! What the logs of one node show about recent commits: which pieces each has, and which are there.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+use spanner_keys::{Lock, Span, Timestamp};
+
+use super::{RangeCommand, Target, Writes};
+use crate::message::CommitId;
+use crate::spans::{Keys, widen};
+
+/// An entry of a commit without its values. A checkpoint keeps those of the last moments.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Trace {
+    /// A participant has the piece with these keys.
+    Prepared(CommitId, Span),
+    /// The coordinator has the last piece.
+    Decided(Decision),
+    /// A participant has learned the outcome.
+    Resolved(CommitId, Option<Timestamp>),
+}
+
+/// The last piece of a commit.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Decision {
+    pub commit: CommitId,
+    pub at: Timestamp,
+    /// The keys that it writes itself.
+    own: Option<Span>,
+    /// The spans of the other pieces, with those that only read.
+    pub participants: Vec<Span>,
+}
+
+/// The traces of all ranges.
+#[derive(Default)]
+pub struct Evidence {
+    decisions: BTreeMap<Timestamp, Vec<Decision>>,
+    pieces: BTreeMap<CommitId, Vec<Span>>,
+    /// The commits whose decisions a later leader may have replaced.
+    pub tentative: BTreeSet<CommitId>,
+    /// The commits of which a participant has dropped its pieces.
+    pub dropped: BTreeSet<CommitId>,
+    /// The timestamps at which participants have applied pieces.
+    pub resolved: BTreeSet<Timestamp>,
+}
+
+impl Trace {
+    /// Returns the trace of a command, unless it is no part of a commit after `since`.
+    pub fn of(command: &RangeCommand, since: Timestamp) -> Option<Trace> {
+        match command {
+            RangeCommand::Prepare { commit, at, locks, writes, .. } if *at > since => {
+                Trace::of_piece(*commit, writes, locks)
+            }
+            RangeCommand::Commit { commit, at, participants, writes, .. } if *at > since => {
+                let participants = participants.clone();
+                Some(Trace::Decided(Decision {
+                    commit: *commit,
+                    at: *at,
+                    own: writes.hull(),
+                    participants,
+                }))
+            }
+            RangeCommand::Resolve { commit, at, .. } if at.is_none_or(|at| at > since) => {
+                Some(Trace::Resolved(*commit, *at))
+            }
+            _ => None,
+        }
+    }
+
+    fn of_piece(commit: CommitId, writes: &Writes, locks: &[(Target, Lock)]) -> Option<Trace> {
+        let mut keys = writes.hull();
+        if keys.is_none() {
+            locks.iter().for_each(|(target, _)| widen(&mut keys, &target.to_span()));
+        }
+        Some(Trace::Prepared(commit, keys?))
+    }
+}
+
+impl Evidence {
+    /// Adds a trace of the replica with this span, whose entries up to `proven` are committed.
+    pub fn add(&mut self, trace: Trace, span: &Span, proven: Timestamp) {
+        match trace {
+            Trace::Prepared(commit, keys) => {
+                // A leader keeps the locks of keys that a split has taken away.
+                self.pieces.entry(commit).or_default().extend(keys.intersect(span));
+            }
+            Trace::Decided(decision) => {
+                if decision.at > proven {
+                    self.tentative.insert(decision.commit);
+                }
+                self.decisions.entry(decision.at).or_default().push(decision);
+            }
+            Trace::Resolved(commit, None) => _ = self.dropped.insert(commit),
+            Trace::Resolved(_, Some(at)) => _ = self.resolved.insert(at),
+        }
+    }
+
+    /// Returns the decisions that may have written a key at a time.
+    pub fn writers(&self, key: &[u8], at: Timestamp) -> impl Iterator<Item = &Decision> {
+        let decisions = self.decisions.get(&at).into_iter().flatten();
+        decisions.filter(|it| it.own.iter().chain(&it.participants).any(|span| span.contains(key)))
+    }
+
+    /// Returns whether a piece of a commit was prepared within a span.
+    pub fn has_piece(&self, commit: CommitId, span: &Span) -> bool {
+        self.pieces.get(&commit).into_iter().flatten().any(|keys| keys.overlaps(span))
+    }
+
+    /// Returns the timestamp of the first decision after a time.
+    pub fn first_after(&self, time: Timestamp) -> Option<Timestamp> {
+        self.decisions.keys().copied().find(|at| *at > time)
+    }
+}

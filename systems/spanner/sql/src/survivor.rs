@@ -1,0 +1,80 @@
+//! Reviews the last rows that the survivor of a lost majority has received.
+//!
+//! A row depends on two commits that its transaction has not read: the creation of its table, and
+//! the step of a sequence. The survivor may lack either, if it is in another range.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use spanner_keys::Span;
+use spanner_values::Value;
+use spanner_values::stored::decode_row;
+
+use crate::catalog::{self, Catalog, FIRST_OID, HEADER_KEY, Sequence, index_prefix};
+use crate::store::prefix_span;
+
+/// More steps than a sequence takes in the few seconds that a survivor may lack.
+const MAX_LOST_STEPS: u64 = 1 << 24;
+
+/// The integers in recent rows, by the OID of the table and the place of the column.
+type Integers = BTreeMap<(u32, usize), BTreeSet<i64>>;
+
+/// Returns the keys to set so that no sequence repeats a value of the `recent` rows, or `None` if
+/// the catalog is older than those rows. `read` returns the survivor's rows within a span.
+pub fn review_recent_rows<'a>(
+    recent: impl Iterator<Item = (&'a Bytes, &'a Bytes)>,
+    read: impl Fn(&Span) -> Vec<(Bytes, Bytes)>,
+) -> Option<Vec<(Bytes, Bytes)>> {
+    let catalog = Catalog::decode(&read(&prefix_span(HEADER_KEY))).ok()?;
+    let mut integers = Integers::new();
+    for (key, value) in recent {
+        let oid = u32::from_be_bytes(*key.first_chunk()?);
+        // The last OID has the keys of a restore.
+        if (FIRST_OID + catalog.header.assigned_oids + 1..u32::MAX).contains(&oid) {
+            return None;
+        }
+        if let Ok(table) = catalog.table(oid)
+            && key.starts_with(&index_prefix(oid, 0))
+        {
+            let mut row = vec![Value::Null; table.columns.len()];
+            decode_row(value, |_| true, &mut row).ok()?;
+            for (column, value) in row.iter().enumerate() {
+                if let Value::Int(integer) = value {
+                    integers.entry((oid, column)).or_default().insert(*integer);
+                }
+            }
+        }
+    }
+    let mut states = Vec::new();
+    for sequence in catalog.sequences().filter(|it| !it.cycles) {
+        let (key, state) = read(&prefix_span(&index_prefix(sequence.oid, 0))).pop()?;
+        let (last, _): (i64, bool) = catalog::decode(&state).ok()?;
+        if let Some(value) = furthest_value(sequence, last, &integers, &catalog) {
+            states.push((key, catalog::encode(&(value, true))));
+        }
+    }
+    Some(states)
+}
+
+/// Returns the furthest integer from `last` on that a sequence may have given to a row. Clients may
+/// put the values of a sequence without an owner into any column.
+fn furthest_value(
+    sequence: &Sequence,
+    last: i64,
+    integers: &Integers,
+    catalog: &Catalog,
+) -> Option<i64> {
+    let may_feed = |&(oid, column): &(u32, usize)| {
+        let default = catalog.table(oid).ok().and_then(|it| it.columns[column].default.as_ref());
+        sequence.owner.is_none_or(|owner| owner == (oid, column))
+            || default.is_some_and(|text| text.contains(&sequence.name))
+    };
+    let ahead = if sequence.increment > 0 { last..=sequence.max } else { sequence.min..=last };
+    let step = sequence.increment.unsigned_abs();
+    let is_reached = |value: &i64| {
+        let distance = value.abs_diff(last);
+        ahead.contains(value) && distance.is_multiple_of(step) && distance / step <= MAX_LOST_STEPS
+    };
+    let values = integers.iter().filter(|(column, _)| may_feed(column)).flat_map(|(_, it)| it);
+    values.copied().filter(is_reached).max_by_key(|value| value.abs_diff(last))
+}
