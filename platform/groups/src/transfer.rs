@@ -168,10 +168,19 @@ impl<M: Machine> Groups<M> {
             (incoming.source, incoming.heard) = (source, now);
             return Some(incoming.parts.len());
         }
+        let promised = self.left.get(&id).copied();
         let is_new = !self.groups.contains_key(&id);
         let record = Record::Install(id, part.base, part.origin.clone());
         out.save(record.clone().into());
         self.recover(record);
+        if let Some(old) = promised {
+            let new = self.groups[&id].farewell();
+            assert!(
+                new.term > old.term || (new.term, new.vote) == (old.term, old.vote),
+                "A node that returns keeps its vote."
+            );
+            assert!(new.last.is_up_to_date_with(old.last), "It has all that it has acknowledged.");
+        }
         if is_new {
             self.step(id, self.me, out, Process::start);
         }

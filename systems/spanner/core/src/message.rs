@@ -54,7 +54,7 @@ pub struct Claim {
 }
 
 /// The name of a gateway's request: its start, the call, and a counter within the call.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct RequestId(pub u32, pub u64, pub u32);
 
 /// A message between nodes, or between the roles of one node.

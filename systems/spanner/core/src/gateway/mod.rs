@@ -58,7 +58,7 @@ pub struct Gateway {
     tasks: BTreeMap<u64, Box<Task>>,
     transactions: BTreeMap<TransactionNumber, Open>,
     /// The commits that are not settled, by sequence number, with the tick at which each began.
-    commits: BTreeMap<u64, Ticks>,
+    pub commits: BTreeMap<u64, Ticks>,
     last_sequence: u64,
     /// The calls whose results wait for a time to pass.
     waits: BTreeSet<(Timestamp, u64)>,

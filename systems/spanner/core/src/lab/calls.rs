@@ -5,16 +5,16 @@ use std::time::Duration;
 use model::{NodeId, NodeSet, Out, Process};
 use replica::{MemberChange, MemberError, Operation, ReplicatedCommand, ReplicatedReply, seat};
 use served::Input;
-use spanner_keys::Refusal;
+use spanner_keys::{Refusal, Span};
 use truetime::Source;
 
 use super::checks::check_cover;
 use super::deployment::entry;
-use super::interface::{Action, Members, Request, Response, Timer};
-use super::script::{Id, Mode, Outcome, encode};
+use super::interface::{Action, Members, Remains, Request, Response, Timer};
+use super::script::{Id, Mode, Outcome, decode, encode};
 use super::server::Server;
 use super::session::Session;
-use crate::{Call, Overview, Reply};
+use crate::{Call, Overview, RangeId, Reply};
 
 /// The longest time from a commit to the abort that races with it.
 const CANCEL_DELAY: Duration = Duration::from_millis(20);
@@ -61,6 +61,7 @@ impl Server {
             }
             Action::Advise(key, advice) => (Caller::Nobody, Call::Advise(encode(key), advice)),
             _ if !is_ready => return out.indicate(Response::Answer(id, false)),
+            Action::Salvage => return self.salvage(id, out),
             Action::Split(key) => {
                 (Caller::Request(id), spanner_keys::Request::Split(encode(key)).into())
             }
@@ -143,6 +144,11 @@ impl Server {
         let Some(session) = self.sessions.get_mut(&id) else { return };
         let holds_locks =
             matches!(session.script.mode, Mode::Locked(_)) && !session.is_committing();
+        if let Err(Refusal::Exists(key)) = &result
+            && let Some(key) = decode(key)
+        {
+            out.indicate(Response::Exists(id, key));
+        }
         let outcome = session.answer(result);
         self.known = self.known.max(session.known);
         let Some(outcome) = outcome else {
@@ -157,6 +163,26 @@ impl Server {
         if holds_locks {
             self.abort(id, out);
         }
+    }
+
+    /// Lets a checkpoint of the node go on alone, and reports its rows unless it refuses.
+    fn salvage(&self, id: Id, out: &mut Out<Self>) {
+        let mut copy = Server::new(self.deployment.clone());
+        self.records().into_iter().for_each(|record| copy.recover(record));
+        let Some(mut node) = copy.node else { return };
+        // The claim of an only replica is true only if it really stops.
+        if node.groups.from(RangeId(0)).any(|(_, group)| node.groups.is_sole_member(group)) {
+            return;
+        }
+        let Ok((salvage, _)) = node.salvage(|_| Some(Vec::new())) else { return };
+        let rows = salvage.rows(&Span::default()).into_iter().filter_map(|(key, value)| {
+            let at = salvage.ranges.iter().find_map(|(_, range)| range.written_at(&key))?;
+            Some((decode(&key)?, (decode(&value)?, at)))
+        });
+        out.indicate(Response::Salvaged(
+            id,
+            Remains { proven: salvage.proven, rows: rows.collect() },
+        ));
     }
 
     /// Returns whether the log, the clock and every range have these members, as far as they need.

@@ -7,13 +7,13 @@ use spanner_keys::Span;
 
 use super::interface::{Action, Message, Request};
 use super::server::Server;
+use crate::message::{RangeRequest, Step};
 use crate::{Counts, Member, Mutant, Node, Range, RangeId};
 
 impl Protocol for Server {
     type Mutant = Mutant;
 
-    const INVARIANTS: &'static [Invariant<Self>] =
-        &[Invariant { name: "replicas agree", holds: replicas_agree }];
+    const INVARIANTS: &'static [Invariant<Self>] = super::invariants::ALL;
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark { name: "a range splits", seen: |_, it| has(it, |counts| counts.splits) },
@@ -63,9 +63,49 @@ impl Protocol for Server {
         },
         Mark {
             name: "a split divides a prepared transaction",
-            seen: |_, it| {
+            seen: |event, it| {
                 let mut replicas = it.node.iter().flat_map(Node::replicas);
-                replicas.any(|(_, slot, range)| slot == 1 && !range.prepared.is_empty())
+                matches!(event, Event::Message(_, message) if !Server::is_periodic(message))
+                    && replicas.any(|(_, slot, range)| slot == 1 && !range.prepared.is_empty())
+            },
+        },
+        Mark {
+            name: "a coordinator gets the last of several pieces",
+            seen: |event, it| {
+                gets(event, it, |request, _| match request {
+                    RangeRequest::Piece(piece) => {
+                        matches!(&piece.step, Step::Commit(_, others) if !others.is_empty())
+                    }
+                    _ => false,
+                })
+            },
+        },
+        Mark {
+            name: "a participant learns of a commit",
+            seen: |event, it| {
+                gets(event, it, |request, _| {
+                    matches!(request, RangeRequest::Resolve(_, _, Some(_)))
+                })
+            },
+        },
+        Mark {
+            name: "a coordinator is asked for an outcome",
+            seen: |event, it| {
+                gets(event, it, |request, _| matches!(request, RangeRequest::Inquire(..)))
+            },
+        },
+        Mark {
+            name: "a leader with inherited locks gets a request",
+            seen: |event, it| gets(event, it, |_, range| !range.head.inherited.is_empty()),
+        },
+        Mark {
+            name: "a frozen range gets a request",
+            seen: |event, it| gets(event, it, |_, range| range.head.is_frozen),
+        },
+        Mark {
+            name: "a range is offered its neighbour",
+            seen: |event, it| {
+                gets(event, it, |request, _| matches!(request, RangeRequest::Absorb(..)))
             },
         },
         Mark {
@@ -122,29 +162,25 @@ impl Protocol for Server {
     }
 }
 
+/// Returns whether a count has grown since the last flush.
 fn has(server: &Server, count: fn(&Counts) -> u64) -> bool {
-    server.node.as_ref().is_some_and(|node| count(&node.counts) > 0)
+    server.node.as_ref().is_some_and(|node| count(&node.counts) > count(&server.flushed))
+}
+
+/// Returns whether a leader has just got a request that passes a test.
+fn gets(event: &Event<Server>, server: &Server, test: fn(&RangeRequest, &Range) -> bool) -> bool {
+    let Event::Message(_, Message::Node(.., crate::Message::Request(id, _, request))) = event
+    else {
+        return false;
+    };
+    let node = server.running().filter(|node| node.leaders.contains_key(id));
+    node.and_then(|node| node.groups.get(*id)).is_some_and(|it| test(request, it.machine()))
 }
 
 /// Returns whether a server has just recovered a replica whose slot and state pass a test.
 fn restarts(event: &Event<Server>, server: &Server, test: fn(u64, &Range) -> bool) -> bool {
-    let mut replicas = server.node.iter().flat_map(Node::replicas);
-    matches!(event, Event::Start) && replicas.any(|(_, slot, range)| test(slot, range))
-}
-
-/// Replicas that have applied the same slot have the same state.
-fn replicas_agree(servers: &[&Server]) -> Result<(), String> {
-    let mut seen = BTreeMap::new();
-    for node in servers.iter().filter_map(|server| server.node.as_ref()) {
-        let me = node.member.id();
-        for (id, slot, range) in node.replicas() {
-            let (other, first) = *seen.entry((id, slot)).or_insert((me, range));
-            if other != me && first != range {
-                return Err(format!("{other} and {me} differ in {id} after slot {slot}."));
-            }
-        }
-    }
-    Ok(())
+    matches!(event, Event::Start)
+        && server.node.iter().flat_map(Node::replicas).any(|(_, slot, range)| test(slot, range))
 }
 
 /// Checks that each key is in exactly one of these spans.

@@ -1,6 +1,7 @@
 //! The clients of a random run.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 use model::{Moment, NodeId, NodeSet, Random};
 use simulator::timed::{MILLIS, SECONDS};
@@ -11,7 +12,8 @@ use simulator::{
 use super::history::History;
 use super::interface::{Action, Request, Response};
 use super::operator::Operator;
-use super::script::{Id, Mode, Outcome, Script, Step};
+use super::script::{Id, Key, Mode, Outcome, Script, Step};
+use crate::Advice;
 
 /// The operation for which the exhibit draws an inspection of the founders.
 pub(super) const FOUNDING: u64 = Probes::FIRST;
@@ -24,6 +26,14 @@ pub(super) const BEGINNING: Moment = Moment(100 * SECONDS);
 const RACING: Id = 100_000;
 const FOLLOWING: Id = 200_000;
 
+/// The numbers of the requests that follow an election, a split or a merge.
+const REACTING: Range<Id> = 300_000..300_150;
+
+/// Most plans have few operations, so the n-th stands for this many divided by n. Their numbers are
+/// `COPY_DISTANCE` apart.
+const COPIES: u64 = 60;
+const COPY_DISTANCE: u64 = 1_000;
+
 /// Clients that send their transactions at the planned times, an operator, and the time service of
 /// the machines. Other clients read the keys of some writes while those run, or right after their
 /// end. After the faults, every member must commit a transaction over all keys.
@@ -34,8 +44,9 @@ struct RunClients<'a> {
     draw: DrawRequest<'a, Request>,
     seed: u64,
     operations: VecDeque<Operation>,
-    /// The reads that writes have caused, by time and number, each with the number of a client.
-    reads: BTreeMap<(u64, Id), (u16, Script)>,
+    /// The requests that events have caused, by time and number, each with that of a client.
+    reactions: BTreeMap<(u64, Id), (u16, Action)>,
+    unused: Range<Id>,
     /// The servers that have asked for the time, and when.
     askers: Vec<(NodeId, Moment)>,
     operator: Operator,
@@ -57,8 +68,9 @@ impl Workload<Request, Response> for OperatedClients {
         Box::new(RunClients {
             draw,
             seed: plan.seed,
-            operations: plan.operations.iter().copied().collect(),
-            reads: BTreeMap::new(),
+            operations: with_copies(plan).into(),
+            reactions: BTreeMap::new(),
+            unused: REACTING,
             askers: Vec::new(),
             operator: Operator::new(plan.nodes as u16, founders),
             restless: NodeSet::EMPTY,
@@ -77,7 +89,7 @@ impl Clients<Request, Response> for RunClients<'_> {
     fn next(&self) -> Option<u64> {
         let rest = (!self.restless.is_empty()).then_some(0);
         let operation = self.operations.front().map(|operation| operation.at);
-        let read = self.reads.first_key_value().map(|((at, _), _)| *at);
+        let read = self.reactions.first_key_value().map(|((at, _), _)| *at);
         let time = (!self.askers.is_empty()).then_some(0);
         [operation, read, time, self.operator.next().or(rest)].into_iter().flatten().min()
     }
@@ -110,12 +122,15 @@ impl Clients<Request, Response> for RunClients<'_> {
             InterfaceEvent::Indication(node, Response::AsksTime(asked)) => {
                 self.askers.push((node, asked));
             }
+            InterfaceEvent::Indication(_, Response::Leads(keys)) => self.react(&keys, now),
             _ => {}
         }
     }
 
     fn healed(&mut self, _: u64, core: NodeSet) {
         self.operations.clear();
+        self.unused = Range::default();
+        self.reactions.clear();
         self.restless = core;
         let members = self.operator.members.clone();
         for member in members.clone() {
@@ -144,7 +159,23 @@ impl RunClients<'_> {
         if write < RACING && !keys.is_empty() && random.chance(1, 4) {
             let steps = vec![Step::Get(keys.into_keys().collect())];
             let script = Script::new(Mode::Strong, steps, Vec::new());
-            self.reads.insert((at, id), (random.bits() as u16, script));
+            self.reactions.insert((at, id), (random.bits() as u16, Action::Run(script)));
+        }
+    }
+
+    /// Plans requests for the first moments of a leader: transactions, and the next change.
+    fn react(&mut self, keys: &Range<Key>, now: u64) {
+        for id in self.unused.by_ref().take(3) {
+            let mut random = Random::child(self.seed, &format!("reaction {id}"));
+            let member = self.operator.members.start
+                + random.below(self.operator.members.len() as u64) as u16;
+            let action = match random.below(12) {
+                0..3 => Action::Advise(keys.start, Advice::Merge),
+                3 => Action::Advise(keys.start, Advice::LeadAt(NodeId(member))),
+                _ => Action::Run(Script::draw_within(keys, &mut random)),
+            };
+            let delay = [0, 0, 20, 200][random.below(4) as usize] * MILLIS;
+            self.reactions.insert((now + delay, id), (random.bits() as u16, action));
         }
     }
 
@@ -159,11 +190,11 @@ impl RunClients<'_> {
             let action = Action::Time(asked, Moment(BEGINNING.0 + now));
             return Some((node, Request { id: 0, action }));
         }
-        while let Some(entry) = self.reads.first_entry().filter(|entry| entry.key().0 <= now) {
-            let ((_, id), (client, script)) = entry.remove_entry();
+        while let Some(entry) = self.reactions.first_entry().filter(|entry| entry.key().0 <= now) {
+            let ((_, id), (client, action)) = entry.remove_entry();
             let node = self.server_of(client);
             if up.contains(node) {
-                return Some((node, Request { id, action: Action::Run(script) }));
+                return Some((node, Request { id, action }));
             }
         }
         while let Some(operation) = self.operations.pop_front_if(|next| next.at <= now) {
@@ -184,4 +215,25 @@ impl RunClients<'_> {
         self.restless.remove(node);
         Some((node, Request { id: 0, action: Action::Rest }))
     }
+}
+
+/// Returns the operations of a plan and their copies, by time.
+fn with_copies(plan: &Plan) -> Vec<Operation> {
+    let mut operations = plan.operations.clone();
+    if operations.iter().any(|it| it.count >= COPY_DISTANCE) {
+        return operations;
+    }
+    for &Operation { count, .. } in &plan.operations {
+        let mut random = Random::child(plan.seed, &format!("copies {count}"));
+        for copy in 1..COPIES / (count + 1) {
+            let at = random.below(plan.heal.max(1));
+            operations.push(Operation {
+                at,
+                client: random.bits() as u16,
+                count: count + copy * COPY_DISTANCE,
+            });
+        }
+    }
+    operations.sort_by_key(|operation| operation.at);
+    operations
 }

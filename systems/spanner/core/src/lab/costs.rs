@@ -161,5 +161,10 @@ fn responses(simulation: &mut Simulation<'_>) -> Vec<(NodeId, Response)> {
         InterfaceEvent::Indication(node, response) => Some((node, response.take())),
         _ => None,
     };
-    simulation.client_events().into_iter().filter_map(response).collect()
+    simulation
+        .client_events()
+        .into_iter()
+        .filter_map(response)
+        .filter(|(_, it)| !matches!(it, Response::Leads(_)))
+        .collect()
 }

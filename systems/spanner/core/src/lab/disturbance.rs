@@ -31,6 +31,8 @@ enum Traffic {
     Decisions,
     /// The pieces, and the logs of the ranges. A leader still serves reads, until it is deposed.
     Writes,
+    /// The log of every other range, and the routes. Its replica lags, or leads in vain.
+    SomeLogs,
     Reads,
     Answers,
     /// The messages that end the locks of a transaction.
@@ -54,8 +56,13 @@ pub(super) type Disturbed = (Disturbance, Vec<(NodeId, Message)>);
 
 impl Disturbance {
     pub(super) fn draw(random: &mut Random) -> Disturbance {
-        use Traffic::{Answers, Decisions, Pieces, Reads, Releases, Routes, States, Writes};
-        let kinds = [Pieces, Decisions, Writes, Writes, Reads, Answers, Releases, States, Routes];
+        use Traffic::{
+            Answers, Decisions, Pieces, Reads, Releases, Routes, SomeLogs, States, Writes,
+        };
+        let kinds = [
+            Pieces, Decisions, Writes, Writes, SomeLogs, SomeLogs, Reads, Answers, Releases,
+            States, Routes,
+        ];
         Disturbance {
             traffic: kinds[random.below(kinds.len() as u64) as usize],
             fate: [Fate::Lose, Fate::Delay, Fate::Repeat][random.below(3) as usize],
@@ -69,7 +76,7 @@ impl Traffic {
     fn includes(self, message: &Message) -> bool {
         use crate::Message::{Answer, Ranges, Request, Routes, Wounded};
         use RangeRequest::{Absorb, Ended, Inquire, Piece, Read, Release, Resolve, Resolved};
-        use groups::Message::{Missing, Part, Stored};
+        use groups::Message::{Missing, Part, Raft, Stored};
         let Message::Node(from, to, message) = message else { return false };
         match message {
             Request(.., Piece(_)) => matches!(self, Traffic::Pieces | Traffic::Writes),
@@ -81,8 +88,9 @@ impl Traffic {
                 self == Traffic::States
             }
             // A node tells itself that its entries are durable, and no network carries that.
+            Ranges(Raft(range, _)) if self == Traffic::SomeLogs => range.0 % 2 == 0 && from != to,
             Ranges(_) => self == Traffic::Writes && from != to,
-            Routes(_) => self == Traffic::Routes,
+            Routes(_) => matches!(self, Traffic::Routes | Traffic::SomeLogs),
             _ => false,
         }
     }

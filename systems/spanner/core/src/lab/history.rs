@@ -9,7 +9,7 @@ use histories::transactions::{
 };
 use simulator::{HistoryVerdict, InterfaceEvent};
 
-use super::interface::{Action, Request, Response};
+use super::interface::{Action, Remains, Request, Response};
 use super::replay;
 use super::script::{Id, Key, Mode, Observations, Outcome, REGISTERS, Script};
 
@@ -26,6 +26,9 @@ pub(super) struct History {
     pub(super) transactions: BTreeMap<Id, Transaction>,
     /// What the transactions have read that have failed, or whose outcome is unknown.
     pub(super) uncommitted_reads: BTreeMap<Id, Observations>,
+    /// The inserts that have failed, each with the key that had a value.
+    pub(super) duplicates: BTreeMap<Id, Key>,
+    pub(super) survivors: BTreeMap<Id, Remains>,
     /// The transactions in the order in which they begin and end. Each appears at most twice.
     events: Vec<Id>,
 }
@@ -57,8 +60,24 @@ impl History {
             InterfaceEvent::Indication(_, Response::Saw(id, seen)) => {
                 self.uncommitted_reads.insert(*id, seen.clone());
             }
+            InterfaceEvent::Indication(_, Response::Exists(id, key)) => {
+                self.duplicates.insert(*id, *key);
+            }
+            InterfaceEvent::Indication(_, Response::Salvaged(id, remains)) => {
+                self.survivors.insert(*id, remains.clone());
+            }
             _ => {}
         }
+    }
+
+    /// Returns the latest timestamp of the writes that had ended when a transaction began.
+    pub(super) fn acknowledged_before(&self, transaction: &Transaction) -> u64 {
+        let earlier = self.transactions.values().filter(|it| it.ended < transaction.begun);
+        let times = earlier.filter_map(|it| match it.outcome {
+            Outcome::Done { at, .. } if !it.script.changes.is_empty() => Some(at.0),
+            _ => None,
+        });
+        times.max().unwrap_or_default()
     }
 
     /// Checks that the history is strictly serializable, in the order of its timestamps.

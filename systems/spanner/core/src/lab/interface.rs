@@ -1,10 +1,12 @@
 //! The requests, responses, messages, timers and records of a simulated server.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::ops::Range;
 
 use model::{Moment, NodeId, Process};
 use serde::{Deserialize, Serialize};
+use spanner_keys::Timestamp;
 
 use super::disturbance::Disturbance;
 use super::script::{Id, Key, Observations, Outcome, Script};
@@ -34,6 +36,8 @@ pub enum Action {
     Advise(Key, Advice),
     /// Asks whether the cluster has these members, and could lose one.
     Inspect(Members),
+    /// Asks what the node would keep if all others were lost now. It may have no response.
+    Salvage,
     /// Adds a member to the directory.
     Add(NodeId),
     /// Removes a member from the directory.
@@ -61,6 +65,23 @@ pub enum Response {
     AsksTime(Moment),
     /// A transaction that ends without success has read these values.
     Saw(Id, Observations),
+    /// A commit has failed, because this key had a value.
+    Exists(Id, Key),
+    /// The node has begun to lead these keys, after an election, a split or a merge.
+    Leads(Range<Key>),
+    /// The node has sent a message that its state does not justify, as this sentence says.
+    Misstates(String),
+    /// The answer to [`Action::Salvage`].
+    Salvaged(Id, Remains),
+}
+
+/// The data that a survivor keeps.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Remains {
+    /// The time up to which it claims to have every commit.
+    pub proven: Timestamp,
+    /// The writer and the timestamp of each value.
+    pub rows: BTreeMap<Key, (Id, Timestamp)>,
 }
 
 /// A message between servers.
@@ -111,6 +132,7 @@ impl Display for Request {
             Action::Add(member) => write!(f, "add {member}"),
             Action::Remove(member) => write!(f, "remove {member}"),
             Action::Join(members) => write!(f, "join {members:?}"),
+            Action::Salvage => f.write_str("salvage"),
             Action::Wipe => f.write_str("wipe"),
             Action::Disturb(disturbance) => disturbance.fmt(f),
             Action::Time(_, time) => write!(f, "the true time is {time}"),
@@ -126,6 +148,10 @@ impl Display for Response {
             Response::Answer(id, true) => write!(f, "#{id} yes"),
             Response::Answer(id, false) => write!(f, "#{id} no"),
             Response::Saw(id, seen) => write!(f, "#{id} has read {} keys", seen.len()),
+            Response::Exists(id, key) => write!(f, "#{id} finds key {key}"),
+            Response::Leads(keys) => write!(f, "leads {keys:?}"),
+            Response::Misstates(why) => f.write_str(why),
+            Response::Salvaged(id, it) => write!(f, "#{id} keeps all up to {}", it.proven.0),
             Response::AsksTime(_) => f.write_str("asks for the time"),
         }
     }

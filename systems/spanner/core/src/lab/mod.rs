@@ -12,9 +12,13 @@
 //! | every read returns the versions of its timestamp | `replay.rs` |
 //! | a transaction that does not commit has read one state | `opacity.rs` |
 //! | the values alone show no anomaly | `history.rs` |
-//! | replicas agree; at rest, no lock and no stray replica is left | `checks.rs` |
+//! | a survivor of the others' loss has whole transactions | `survivors.rs` |
+//! | the state of a node justifies each of its messages | `audit.rs` |
+//! | replicas and outcomes agree, locks exclude, and promises outlast leaders | `invariants.rs` |
+//! | at rest, no lock and no stray replica is left | `checks.rs` |
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |
 
+mod audit;
 mod calls;
 mod checks;
 mod clients;
@@ -23,6 +27,7 @@ mod deployment;
 mod disturbance;
 mod history;
 mod interface;
+mod invariants;
 mod monitor;
 mod opacity;
 mod operator;
@@ -30,6 +35,7 @@ mod replay;
 mod script;
 mod server;
 mod session;
+mod survivors;
 
 use std::time::Duration;
 
@@ -92,6 +98,7 @@ impl Family<Server> for Databases {
             5..9 => Action::Advise(key, Advice::Merge),
             9..13 => Action::Advise(key, Advice::MoveTo(member)),
             13..17 => Action::Advise(key, Advice::LeadAt(member)),
+            17..21 => Action::Salvage,
             share if share + lab.own.disturbances >= 100 => {
                 Action::Disturb(Disturbance::draw(random))
             }
@@ -126,7 +133,15 @@ parameters! {
         /// The size above which a range splits, in bytes.
         split_bytes: u64 = 600 => [100_000],
         /// The size of a page, of a piece of a commit, and of a part of a snapshot, in bytes.
-        part_bytes: usize = 128 => [100_000],
+        part_bytes: usize = 128 => [24, 100_000],
+/// The size up to which a range may merge, in bytes.
+merge_bytes: u64 = 2_000 => [200, 2_000],
+/// The bytes of a transaction's locks above which they become spans.
+lock_bytes: usize = 256 => [16, 100_000],
+/// The bytes that may be in flight to one peer.
+window_bytes: u64 = 5 << 20 => [2_000, 5 << 20],
+/// The ticks without an answer after which a call fails.
+patience: u64 = 100 => [12, 25],
         /// The length of a leader's lease.
         lease: Duration = Duration::from_secs(1) => [Duration::from_millis(400)],
         /// The time for which an old version stays readable.
@@ -149,6 +164,9 @@ impl Exhibit for Server {
     };
     /// A node has too many states. `synod check spanner-commit` explores its transactions.
     const EXPLORED: bool = false;
+    const AIMS_FAULTS: bool = true;
+    /// No single step is checked.
+    const STEP_SAMPLING: u32 = u32::MAX;
     const PINNED: Pinned = Pinned {
         runs: &[
             ("no-commit-wait", 10),
@@ -180,7 +198,12 @@ impl Exhibit for Server {
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
         let Tuning { founders, split_bytes, part_bytes, lease, retention, .. } = lab.own;
         let shortest = Duration::from_millis(400);
-        let counts = [("founders", founders.into()), ("split_bytes", split_bytes)];
+        let counts = [
+            ("founders", founders.into()),
+            ("split_bytes", split_bytes),
+            ("window_bytes", lab.own.window_bytes),
+            ("patience", lab.own.patience),
+        ];
         let mut counts = counts.into_iter().chain([("part_bytes", part_bytes as u64)]);
         if let Some((name, _)) = counts.find(|(_, count)| *count == 0) {
             return Err(format!("{name} takes a number above 0"));
@@ -211,7 +234,7 @@ impl Exhibit for Server {
     }
 
     fn scale() -> Scale {
-        Scale { faults: 8 * SECONDS, settle: 10 * SECONDS, operations: 600, max_faults: 40 }
+        Scale { faults: 8 * SECONDS, settle: 6 * SECONDS, operations: 300, max_faults: 40 }
     }
 
     const THEORY_SIZES: &'static [usize] = &[3, 6, 12, 30];
@@ -237,6 +260,18 @@ fn settings(tuning: &Tuning) -> Settings {
         lease: Duration::from_millis(500),
         ..tiny.clock
     };
-    let groups = groups::Settings { part_bytes, ..tiny.groups };
-    Settings { clock, groups, split_bytes, lease, retention, ..tiny }
+    let Tuning { merge_bytes, lock_bytes, window_bytes, patience, .. } = *tuning;
+    let groups = groups::Settings { part_bytes, window_bytes, ..tiny.groups };
+    Settings {
+        clock,
+        groups,
+        split_bytes,
+        lease,
+        retention,
+        merge_bytes,
+        lock_bytes,
+        patience,
+        long_poll: patience.div_ceil(2),
+        ..tiny
+    }
 }

@@ -36,6 +36,9 @@ impl Monitor<Request, Response> for ExternalConsistency {
     }
 
     fn indicated(&mut self, _: NodeId, response: &Response) -> Result<(), String> {
+        if let Response::Misstates(why) = response {
+            return Err(why.clone());
+        }
         let Response::Ended(id, outcome) = response else { return Ok(()) };
         let Some(Running { writes, after, .. }) = self.running.remove(id) else {
             return Err(format!("#{id} ends twice."));

@@ -1,10 +1,10 @@
-//! Opacity: a transaction that does not commit has read one state too.
+//! Opacity: a transaction that does not commit has read one state too, and no stale one.
 //!
 //! It has no timestamp, so the check looks for a time at which all its reads were right. A commit
 //! with an unknown outcome has no timestamp either, and explains a read at any time.
 
 use super::history::{History, Versions};
-use super::script::{Id, Key, Outcome};
+use super::script::{Id, Key, Mode, Outcome};
 
 /// Checks the reads of the transactions that are not known to have committed.
 pub(super) fn check(history: &History, versions: &Versions) -> Result<(), String> {
@@ -13,10 +13,24 @@ pub(super) fn check(history: &History, versions: &Versions) -> Result<(), String
     for (id, seen) in &history.uncommitted_reads {
         let reads = Vec::from_iter(seen.iter().filter(|read| !doubtful.contains(read)));
         let changes = reads.iter().filter_map(|(key, _)| versions.get(key));
-        let mut times = changes.flat_map(|it| it.keys().copied()).chain([0]);
+        let transaction = &history.transactions[id];
+        let is_past = matches!(transaction.script.mode, Mode::Past(_));
+        let first = if is_past { 0 } else { history.acknowledged_before(transaction) };
+        let mut times = changes.flat_map(|it| it.range(first..).map(|(at, _)| *at)).chain([first]);
         let fits = |time| reads.iter().all(|(key, value)| value_at(versions, *key, time) == *value);
         if !times.any(fits) {
-            return Err(format!("#{id} reads {seen:?}, which the keys never had at one time."));
+            return Err(format!("#{id} reads {seen:?}, which is no state from {first} on."));
+        }
+    }
+    for (id, key) in &history.duplicates {
+        let first = history.acknowledged_before(&history.transactions[id]);
+        let later = versions.get(key).into_iter().flat_map(|it| it.range(first..));
+        let unknown = doubtful.iter().filter(|(other, _)| other == key).map(|(_, value)| value);
+        let mut values = later.map(|(_, (_, value))| value).chain(unknown);
+        if value_at(versions, *key, first).is_none() && values.all(Option::is_none) {
+            return Err(format!(
+                "#{id} finds a value in key {key}, which has none from {first} on."
+            ));
         }
     }
     Ok(())

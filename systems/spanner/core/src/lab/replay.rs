@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use super::history::{History, Transaction, Versions};
-use super::opacity;
 use super::script::{Change, Id, Key, Mode, Outcome};
+use super::{opacity, survivors};
 
 /// A commit with an unknown outcome.
 struct Doubtful {
@@ -54,6 +54,7 @@ pub(super) fn check(history: &History) -> Result<(), String> {
         check_fences(history, id, transaction)?;
     }
     doubtful.iter_mut().try_for_each(|(id, it)| it.check(*id))?;
+    survivors::check(history, &versions)?;
     opacity::check(history, &versions)
 }
 
@@ -130,15 +131,9 @@ fn versions(history: &History) -> Result<Versions, String> {
 }
 
 fn doubtful(history: &History) -> BTreeMap<Id, Doubtful> {
-    let all = || history.transactions.iter();
-    let committed_at = |it: &Transaction| match it.outcome {
-        Outcome::Done { at, .. } if !it.script.changes.is_empty() => Some(at.0),
-        _ => None,
-    };
-    let unknown = all().filter(|(_, it)| it.outcome == Outcome::Unknown);
+    let unknown = history.transactions.iter().filter(|(_, it)| it.outcome == Outcome::Unknown);
     let describe = |(&id, it): (&Id, &Transaction)| {
-        let earlier = all().filter(|(_, other)| other.ended < it.begun);
-        let first = earlier.filter_map(|(_, other)| committed_at(other)).max().unwrap_or_default();
+        let first = history.acknowledged_before(it);
         let (writes, times) = (it.script.writes(id), first + 1..=u64::MAX);
         (id, Doubtful { writes, times, witness: None, missed: Vec::new() })
     };

@@ -52,6 +52,8 @@ pub enum Mode {
 pub enum Step {
     /// Reads these keys at the same time.
     Get(Vec<Key>),
+    /// Ends the transaction without a commit.
+    RollBack,
     /// Reads the first rows of a span, page by page.
     Scan {
         /// The span.
@@ -134,7 +136,8 @@ impl Script {
             _ => Mode::Past(1 << random.below(13)),
         };
         let is_locked = matches!(mode, Mode::Locked(_));
-        let steps = random.below(3) + u64::from(!is_locked);
+        let most = if random.chance(1, 4) { 6 } else { 3 };
+        let steps = random.below(most) + u64::from(!is_locked);
         let steps = Vec::from_iter((0..steps).map(|_| draw_step(random)));
         let count = match random.below(8) {
             _ if !is_locked => 0,
@@ -150,9 +153,30 @@ impl Script {
             };
             script.changes.push(change);
         }
+        if is_locked && random.chance(1, 12) {
+            script.steps.push(Step::RollBack);
+        }
         script.pause = [0, 0, 5, 50, 500][random.below(5) as usize];
         script.is_cancelled = is_locked && random.chance(1, 16);
         script
+    }
+
+    /// Draws a small transaction that begins within some keys, and may return to them.
+    pub fn draw_within(keys: &Range<Key>, random: &mut Random) -> Script {
+        let [one, other] = [(); 2].map(|()| keys.start + random.below(keys.len() as u64) as Key);
+        let far = random.below(KEYS.into()) as Key;
+        let gets = |keys: &[Key]| keys.iter().map(|key| Step::Get(vec![*key])).collect();
+        let locked = Mode::Locked(Lock::Shared);
+        match random.below(5) {
+            0 => Script::new(Mode::Strong, gets(&[one]), Vec::new()),
+            1 => Script::new(locked, Vec::new(), vec![Change::Put(one), Change::Put(far)]),
+            2 => Script::new(locked, Vec::new(), vec![Change::Insert(one), Change::Put(far)]),
+            3 => Script::new(locked, gets(&[one]), vec![Change::Put(other)]),
+            _ => Script {
+                pause: 700,
+                ..Script::new(locked, gets(&[one, other, far, one]), Vec::new())
+            },
+        }
     }
 
     /// Returns the value that each written key has after the transaction with this number.
@@ -193,6 +217,13 @@ pub fn span(keys: &Range<Key>) -> Span {
     Span { start: encode(keys.start), end: Some(encode(keys.end)) }
 }
 
+/// Returns the keys of a random run that are about those of a span. There is at least one.
+pub fn keys_of(span: &Span) -> Range<Key> {
+    let first = |bound: &Bytes| (0..KEYS).find(|key| encode(*key) >= bound).unwrap_or(KEYS);
+    let start = first(&span.start).min(KEYS - 1);
+    start..span.end.as_ref().map_or(KEYS, first).max(start + 1)
+}
+
 /// Returns the number in a key or a value.
 pub fn decode<T: std::str::FromStr>(bytes: &[u8]) -> Option<T> {
     str::from_utf8(bytes).ok()?.trim_end().parse().ok()
@@ -218,7 +249,9 @@ fn draw_keys(first: Key, random: &mut Random) -> Range<Key> {
 
 fn draw_step(random: &mut Random) -> Step {
     if random.chance(2, 3) {
-        return Step::Get((0..=random.below(3)).map(|_| draw_key(random)).collect());
+        // A call without keys confirms the locks, and one with many exceeds an answer.
+        let count = [0, 1, 1, 1, 2, 2, 3, 10][random.below(8) as usize];
+        return Step::Get((0..count).map(|_| draw_key(random)).collect());
     }
     Step::Scan {
         keys: if random.chance(1, 3) { 0..KEYS } else { draw_keys(0, random) },
@@ -249,6 +282,7 @@ impl Display for Script {
         }
         for step in &self.steps {
             match step {
+                Step::RollBack => f.write_str(" roll back")?,
                 Step::Get(keys) => write!(f, " get {keys:?}")?,
                 Step::Scan { keys, limit, is_reversed, is_filtered } => {
                     let back = if *is_reversed { " back" } else { "" };

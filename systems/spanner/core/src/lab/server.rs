@@ -7,13 +7,14 @@ use model::{Choices, Effect, NodeId, Out, Process, Random};
 use served::{Connection, Input, Output, Peers};
 use spanner_keys::Timestamp;
 
+use super::audit::{Audit, Reign};
 use super::calls::Caller;
 use super::deployment::Deployment;
 use super::disturbance::Disturbed;
 use super::interface::{Members, Message, Record, Request, Response, Timer};
-use super::script::{Id, Outcome};
+use super::script::{Id, Outcome, keys_of};
 use super::session::Session;
-use crate::Node;
+use crate::{Counts, Node, RangeId};
 
 /// A simulated computer, which runs at most one member at a time.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -38,6 +39,11 @@ pub struct Server {
     /// Whether it drops the ceilings of TrueTime. A node saves them as long as it runs, and they
     /// would hide any other record that it saves at rest.
     pub(super) is_resting: bool,
+    pub(super) audit: Audit,
+    /// The counts of its node before the last flush.
+    pub(super) flushed: Counts,
+    /// The leaderships of which it has told the clients.
+    reigns: BTreeMap<RangeId, Reign>,
 }
 
 impl Server {
@@ -55,6 +61,9 @@ impl Server {
             known: Timestamp::default(),
             disturbed: None,
             is_resting: false,
+            audit: Audit::default(),
+            flushed: Counts::default(),
+            reigns: BTreeMap::new(),
         }
     }
 
@@ -99,6 +108,9 @@ impl Server {
     ) -> Vec<<Node as Process>::Indication> {
         let effects = Vec::from_iter(child.drain());
         for effect in &effects {
+            if let Effect::Send(to, message) = effect {
+                self.observe_sent(*to, message, out);
+            }
             if let Effect::Indicate(Output::Peers(peers)) = effect {
                 self.peers = peers.clone();
                 self.callers.clear();
@@ -126,6 +138,24 @@ impl Server {
             }
         }
         outputs
+    }
+
+    /// Checks a message of the node, and tells the clients of each new leader, split and merge.
+    fn observe_sent(&mut self, to: NodeId, message: &crate::Message, out: &mut Out<Self>) {
+        let node = self.node.as_ref().expect("A node has sent it.");
+        if let Err(why) = self.audit.check_sent(node, &self.sessions, to, message) {
+            out.indicate(Response::Misstates(format!(
+                "{} sends `{message}`, but {why}.",
+                node.local.me
+            )));
+        }
+        if let crate::Message::Routes(routes) = message {
+            for route in routes {
+                if self.reigns.insert(route.range, route.version()) != Some(route.version()) {
+                    out.indicate(Response::Leads(keys_of(&route.span)));
+                }
+            }
+        }
     }
 
     fn report(&mut self, connection: Connection, out: &mut Out<Self>) {
@@ -211,6 +241,7 @@ impl Process for Server {
             }
             Message::Node(from, to, it) if self.runs(to) => {
                 self.callers.insert(from);
+                self.audit.note_received(self.node.as_ref().expect("It runs."), from, &it);
                 self.with_node(out, |node, out| node.message(from, it, out));
             }
             Message::Refused(by, to) if self.runs(to) => {
@@ -235,6 +266,7 @@ impl Process for Server {
     }
 
     fn flush(&mut self, out: &mut Out<Self>) {
+        self.flushed = self.node.as_ref().map(Node::counts).unwrap_or_default();
         self.with_node(out, Node::flush);
     }
 }

@@ -45,6 +45,7 @@ impl Session {
                 let writes = self.script.changes.iter().map(|it| it.write(self.id)).collect();
                 return Request::Commit { transaction, known, writes };
             }
+            (Some(Step::RollBack), _) => return Request::Abort(self.id),
             (None, _) => Vec::new(),
             (Some(Step::Get(keys)), _) => keys.iter().map(|key| Read::Get(encode(*key))).collect(),
             (Some(Step::Scan { keys, limit, is_reversed, is_filtered }), _) => {
@@ -79,6 +80,9 @@ impl Session {
                 self.read(at, &pages).unwrap_or_else(|why| Some(Outcome::Malformed(why)))
             }
             Ok(Response::Committed(at)) if is_committing => Some(self.done(at)),
+            Ok(Response::Done) if self.script.steps.get(self.step) == Some(&Step::RollBack) => {
+                Some(Outcome::Failed("rolled back".into()))
+            }
             Ok(other) => Some(Outcome::Malformed(format!("{other:?} answers another call"))),
             Err(Refusal::Fenced(at)) if at <= self.known => {
                 Some(Outcome::Malformed(format!("the fence at {} was known", at.0)))

@@ -141,6 +141,7 @@ impl Leader {
         targets.into_iter().for_each(|it| self.locks.grant(piece.owner.id, it, Lock::Exclusive));
         let least = if let Step::Commit(least, _) = piece.step { least } else { piece.now };
         self.floor = least.max(Timestamp(self.floor.0.saturating_add(1)));
+        assert!(self.floor > cx.range.head.closed, "No piece gets a time that is closed.");
         let (at, commit, settled) = (self.floor, piece.commit, piece.settled.clone());
         let (owner, writes) = (self.locks.enter(piece.owner, probe_at), piece.writes.clone());
         let promise = owner.promise.get_or_insert(Promise { commit, at, anchor: None });

@@ -50,9 +50,9 @@ pub struct Context<'a> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Leader {
     id: RangeId,
-    floor: Timestamp,
+    pub floor: Timestamp,
     phase: Phase,
-    locks: Locks,
+    pub locks: Locks,
     parked: Vec<Parked>,
     /// Whether a parked request may be able to continue.
     is_stirred: bool,
@@ -210,6 +210,7 @@ impl Leader {
         cx: &mut Context<'_>,
     ) {
         self.applied += 1;
+        assert!(self.applied <= self.proposed, "A leader is told only of its own commands.");
         self.is_stirred = true;
         match command {
             RangeCommand::Lease { .. } => self.is_renewing = false,

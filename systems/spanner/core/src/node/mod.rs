@@ -47,14 +47,14 @@ pub struct Node {
     pub(crate) time: TrueTime,
     pub(crate) groups: Groups<Range>,
     pub(crate) counts: Counts,
-    local: Local,
+    pub(crate) local: Local,
     stage: Stage,
     /// Whether it has held its share of the replicas at some time since its start.
     has_filled: bool,
     chores: Chores,
     closing: Closing,
-    gateway: Gateway,
-    leaders: BTreeMap<RangeId, Leader>,
+    pub(crate) gateway: Gateway,
+    pub(crate) leaders: BTreeMap<RangeId, Leader>,
     upkeep: Upkeep,
     /// The last status of each node, this one included.
     statuses: BTreeMap<NodeId, Status>,

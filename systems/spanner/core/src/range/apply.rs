@@ -147,6 +147,9 @@ impl Range {
     }
 
     fn write(&mut self, writes: &Writes, at: Timestamp) {
+        let mut ends = writes.changes.first().into_iter().chain(writes.changes.last());
+        assert!(ends.all(|it| self.head.span.contains(&it.key)), "A range writes only its keys.");
+        assert!(!self.head.is_frozen, "A write after the freeze would miss the merge.");
         self.versions.write(&writes.changes, at);
         let head = &mut self.head;
         writes.clears.iter().for_each(|span| mark(&mut head.clears, span, at));

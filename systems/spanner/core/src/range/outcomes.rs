@@ -31,7 +31,7 @@ pub struct Settled {
 pub struct Outcomes {
     settled: BTreeMap<NodeId, Settled>,
     /// The outcomes of commits that are not settled.
-    recent: BTreeMap<CommitId, Option<Timestamp>>,
+    pub recent: BTreeMap<CommitId, Option<Timestamp>>,
     /// The decisions that participants in these spans may not have applied.
     pub decisions: BTreeMap<CommitId, (Timestamp, Vec<Span>)>,
 }

@@ -28,6 +28,8 @@ impl Range {
 
     /// Keeps the keys before `key`, and returns the range with the others.
     pub(super) fn split_off(&mut self, key: &Bytes, id: RangeId, closed: Timestamp) -> Range {
+        let span = &self.head.span;
+        assert!(span.contains(key) && *key != span.start, "Both halves of a split have keys.");
         self.close(closed);
         self.head.generation += 1;
         let Span { start, end } = self.head.span.clone();
@@ -47,6 +49,8 @@ impl Range {
                 continue;
             };
             let (head, other) = (&mut self.head, Head::clone(other));
+            assert!(other.is_frozen, "Only a range that has ended is absorbed.");
+            assert!(head.span.end == Some(other.span.start), "Only neighbours merge.");
             (head.span.end, head.next) = (other.span.end, other.next);
             head.generation = head.generation.max(other.generation) + 1;
             head.closed = head.closed.max(other.closed);

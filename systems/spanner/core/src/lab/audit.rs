@@ -1,0 +1,207 @@
+//! Checks what a node tells others against what it knows, at the moment of the message.
+//!
+//! A false statement harms a client only if further rare events follow. So each statement is
+//! checked by itself, and those that bind later leaders are kept for `invariants.rs`.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use bytes::Bytes;
+use model::NodeId;
+use spanner_keys::{Lock, Page, Read, Refusal, Span, Timestamp};
+
+use super::script::{Id, encode};
+use super::session::Session;
+use crate::message::{Answer, CommitId, Piece, RangeRequest, Reads, RequestId, Step, Token};
+use crate::spans::Keys;
+use crate::{Message, Node, Range, RangeId, TransactionId};
+
+/// The locked reads that a node remembers. They cover those of its open transactions.
+const KEPT_READS: usize = 64;
+
+/// The generation of a range and the term of its leader. They order the leaders of a key.
+pub(super) type Reign = (u64, u64);
+
+/// What a node has been asked, and has stated, since its start.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Audit {
+    /// The requests that its leaders have not answered.
+    requests: BTreeMap<(NodeId, RequestId), (RangeId, RangeRequest)>,
+    /// The timestamps that coordinators have told it.
+    decisions: BTreeMap<CommitId, Timestamp>,
+    /// The transactions whose fate is with a coordinator, each with the number of its call.
+    undecided: BTreeMap<TransactionId, u64>,
+    /// The commit of each transaction of its gateway.
+    commits: BTreeMap<TransactionId, CommitId>,
+    /// The commits that its gateway has declared aborted.
+    pub(super) aborted: BTreeSet<CommitId>,
+    /// The latest time at which each of its leaders has served a read.
+    pub(super) served: BTreeMap<(Reign, Span), Timestamp>,
+    pub(super) locked: VecDeque<LockedRead>,
+}
+
+/// States that a key stays locked and unchanged for as long as a token is valid.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct LockedRead {
+    pub(super) reign: Reign,
+    pub(super) owner: TransactionId,
+    pub(super) token: Token,
+    pub(super) mode: Lock,
+    pub(super) key: Bytes,
+    pub(super) written_at: Option<Timestamp>,
+}
+
+impl Audit {
+    pub(super) fn note_received(&mut self, node: &Node, from: NodeId, message: &Message) {
+        match message {
+            Message::Request(range, Some(id), request) if node.leaders.contains_key(range) => {
+                self.requests.insert((from, *id), (*range, request.clone()));
+            }
+            Message::Request(_, _, RangeRequest::Resolve(commit, Some(at), _)) => {
+                self.decisions.insert(*commit, *at);
+            }
+            Message::Answer(id, Answer::Outcome(None) | Answer::Refused(..)) => {
+                self.undecided.retain(|_, call| *call != id.1);
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns what is wrong with a message that the node has just sent.
+    pub(super) fn check_sent(
+        &mut self,
+        node: &Node,
+        sessions: &BTreeMap<Id, Session>,
+        to: NodeId,
+        message: &Message,
+    ) -> Result<(), &'static str> {
+        match message {
+            Message::Answer(id, answer) if *answer != Answer::Waiting => {
+                let Some((range, request)) = self.requests.remove(&(to, *id)) else {
+                    return Ok(());
+                };
+                let Some(group) = node.groups.get(range) else { return Ok(()) };
+                if !node.leaders.contains_key(&range) {
+                    return Ok(());
+                }
+                self.check_answer(group.machine(), group.last().0, &request, answer)
+            }
+            Message::Request(_, Some(id), RangeRequest::Piece(piece)) => {
+                self.commits.insert(piece.owner.id, piece.commit);
+                let Step::Commit(_, participants) = &piece.step else { return Ok(()) };
+                self.undecided.insert(piece.owner.id, id.1);
+                let session = sessions.get(&piece.owner.id.number);
+                let is_whole = session.is_none_or(|it| names_all_keys(piece, participants, it));
+                require(is_whole, "the transaction has used further keys")
+            }
+            Message::Request(_, _, RangeRequest::Release(owner)) => {
+                self.aborted.extend(self.commits.get(owner));
+                require(!self.undecided.contains_key(owner), "its coordinator may still commit")
+            }
+            Message::Request(_, _, RangeRequest::Resolved(commit, span)) => {
+                let has_applied = |range: &Range| {
+                    range.span().covers(span)
+                        && !range.prepared.contains_key(commit)
+                        && self.decisions.get(commit).is_some_and(|at| *at <= range.head.closed)
+                };
+                require(node.replicas().any(|(_, _, it)| has_applied(it)), "a piece may be left")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_answer(
+        &mut self,
+        range: &Range,
+        term: u64,
+        request: &RangeRequest,
+        answer: &Answer,
+    ) -> Result<(), &'static str> {
+        let reign = (range.head.generation, term);
+        let outcomes = &range.head.outcomes;
+        match (request, answer) {
+            (RangeRequest::Read(reads), Answer::Read(pages, _, claim)) => {
+                if let Some(claim) = claim {
+                    self.note_locks(range, reign, claim.token, reads, pages);
+                }
+                self.note_read(range, reign, reads.at)
+            }
+            (RangeRequest::Piece(piece), Answer::Prepared(at)) if piece.step == Step::Validate => {
+                self.note_read(range, reign, *at)
+            }
+            (RangeRequest::Piece(piece), Answer::Prepared(at)) => {
+                let is_logged = *at <= range.head.closed && *at >= piece.now;
+                require(is_logged, "its log has no such piece")
+            }
+            (RangeRequest::Piece(piece), Answer::Refused(refusal, _)) => match piece.step {
+                Step::Commit(..) => require(outcomes.get(piece.commit) == Some(None), UNLOGGED),
+                _ if matches!(refusal, Refusal::Aborted(_)) => Ok(()),
+                _ => check_lease(range, piece.now),
+            },
+            (RangeRequest::Piece(piece), Answer::Outcome(at)) => {
+                require(outcomes.get(piece.commit) == Some(*at), UNLOGGED)
+            }
+            (RangeRequest::Inquire(commit, anchor, _), Answer::Outcome(at)) => {
+                require(range.span().contains(anchor), "it is not the coordinator")?;
+                require(outcomes.get(*commit) == Some(*at), UNLOGGED)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn note_read(
+        &mut self,
+        range: &Range,
+        reign: Reign,
+        at: Timestamp,
+    ) -> Result<(), &'static str> {
+        let latest = self.served.entry((reign, range.span().clone())).or_default();
+        *latest = at.max(*latest);
+        require(!range.head.is_frozen, "another range may have its keys")?;
+        check_lease(range, at)
+    }
+
+    fn note_locks(
+        &mut self,
+        range: &Range,
+        reign: Reign,
+        token: Token,
+        reads: &Reads,
+        pages: &[Page],
+    ) {
+        let Some((owner, mode)) = reads.locker else { return };
+        for (read, page) in reads.reads.iter().zip(pages) {
+            let key = match (read, page.rows.last()) {
+                (Read::Get(key), _) | (_, Some((key, _))) => key.clone(),
+                _ => continue,
+            };
+            if self.locked.len() == KEPT_READS {
+                self.locked.pop_front();
+            }
+            let written_at = range.written_at(&key);
+            self.locked.push_back(LockedRead {
+                reign,
+                owner: owner.id,
+                token,
+                mode,
+                key,
+                written_at,
+            });
+        }
+    }
+}
+
+const UNLOGGED: &str = "its log does not have that outcome";
+
+fn check_lease(range: &Range, at: Timestamp) -> Result<(), &'static str> {
+    require(at <= range.head.lease.max(range.head.closed), "another leader may write by then")
+}
+
+fn names_all_keys(last: &Piece, participants: &[Span], session: &Session) -> bool {
+    let read = session.seen.iter().map(|(key, _)| *key);
+    let mut keys = session.script.writes(0).into_keys().chain(read).map(encode);
+    keys.all(|key| participants.iter().chain([&last.span]).any(|span| span.contains(&key)))
+}
+
+fn require(holds: bool, otherwise: &'static str) -> Result<(), &'static str> {
+    if holds { Ok(()) } else { Err(otherwise) }
+}

@@ -1,0 +1,198 @@
+//! The invariants that hold across all nodes.
+
+use std::collections::BTreeMap;
+
+use model::Invariant;
+use spanner_keys::{Lock, Timestamp};
+
+use super::audit::{LockedRead, Reign};
+use super::server::Server;
+use crate::leader::Leader;
+use crate::message::CommitId;
+use crate::range::Target;
+use crate::spans::{Key, Keys};
+use crate::{Node, Range, RangeId};
+
+/// A broken state lasts for many steps, so one tick in this many is enough to find it.
+const SAMPLING: u64 = 5;
+
+type Check = fn(&[&Server]) -> Result<(), String>;
+
+pub(super) const ALL: &[Invariant<Server>] = &[
+    Invariant { name: "replicas agree", holds: |it| sampled(it, replicas_agree) },
+    Invariant { name: "ranges forget nothing", holds: |it| sampled(it, ranges_forget_nothing) },
+    Invariant { name: "outcomes agree", holds: |it| sampled(it, outcomes_agree) },
+    Invariant { name: "locks exclude", holds: |it| sampled(it, locks_exclude) },
+    Invariant { name: "leaders keep promises", holds: leaders_keep_promises },
+];
+
+fn sampled(servers: &[&Server], check: Check) -> Result<(), String> {
+    let ticks: u64 = nodes(servers).map(|node| node.local.now).sum();
+    if ticks.is_multiple_of(SAMPLING) { check(servers) } else { Ok(()) }
+}
+
+/// Replicas that have applied the same slot have the same state.
+fn replicas_agree(servers: &[&Server]) -> Result<(), String> {
+    let mut seen = BTreeMap::new();
+    for node in nodes(servers) {
+        let me = node.member.id();
+        for (id, slot, range) in node.replicas() {
+            let (other, first) = *seen.entry((id, slot)).or_insert((me, range));
+            if other != me && first != range {
+                return Err(format!("{other} and {me} differ in {id} after slot {slot}."));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A later state of some keys has all that an earlier one has promised, across splits and merges.
+fn ranges_forget_nothing(servers: &[&Server]) -> Result<(), String> {
+    let replicas = nodes(servers).flat_map(Node::replicas);
+    let states =
+        BTreeMap::from_iter(replicas.map(|(id, slot, it)| ((it.head.generation, id, slot), it)));
+    for (place @ (_, id, slot), old) in &states {
+        for ((_, heir, _), new) in states.range(place..).skip(1) {
+            if old.span().overlaps(new.span())
+                && let Some(what) = forgotten(old, new)
+            {
+                return Err(format!("{heir} has lost {what} that {id} had after slot {slot}."));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn forgotten(old: &Range, new: &Range) -> Option<&'static str> {
+    let shared = old.span().intersect(new.span())?;
+    let fence =
+        |it: &Range| it.fence(Timestamp(0), Timestamp(u64::MAX), |span| span.overlaps(&shared));
+    let is_open = |commit: &CommitId| new.head.outcomes.get(*commit).is_none();
+    let mut prepared = old
+        .prepared
+        .iter()
+        .filter(|(_, it)| it.locks.iter().any(|(target, _)| target.overlaps(&shared)));
+    if new.head.closed < old.head.closed {
+        Some("the safe time")
+    } else if new.head.horizon < old.head.horizon {
+        Some("the horizon")
+    } else if fence(new) < fence(old) {
+        Some("a fence")
+    } else if old.head.outcomes.recent.keys().any(is_open) {
+        Some("an outcome")
+    } else if prepared.any(|(commit, _)| is_open(commit) && !new.prepared.contains_key(commit)) {
+        Some("a prepared transaction")
+    } else {
+        None
+    }
+}
+
+/// A commit has one outcome everywhere, which no range drops while the gateway may ask for it.
+fn outcomes_agree(servers: &[&Server]) -> Result<(), String> {
+    let mut open = Vec::new();
+    for Node { local, gateway, .. } in nodes(servers) {
+        let name = |&sequence| CommitId { gateway: local.me, boot: local.boot, sequence };
+        open.extend(gateway.commits.keys().map(name));
+    }
+    let mut seen = BTreeMap::new();
+    for (id, _, range) in nodes(servers).flat_map(Node::replicas) {
+        let outcomes = &range.head.outcomes;
+        for (commit, at) in &outcomes.recent {
+            let is_aborted = || servers.iter().any(|it| it.audit.aborted.contains(commit));
+            if *seen.entry(commit).or_insert(at) != at || (at.is_some() && is_aborted()) {
+                return Err(format!("{id} has another outcome of {commit} than others have."));
+            }
+        }
+        if let Some(commit) = open.iter().find(|it| outcomes.get(**it) != outcomes.recorded(**it)) {
+            return Err(format!("{id} takes {commit} for settled, but its gateway still runs it."));
+        }
+    }
+    Ok(())
+}
+
+/// No two locks conflict, and every prepared write has one that only the log can end.
+fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
+    for (id, _, leader, range) in leaders(servers) {
+        let mut held = Vec::new();
+        for (name, owner) in &leader.locks.owners {
+            for (target, mode) in &owner.locks {
+                held.extend(target.to_span().intersect(range.span()).map(|it| (name, it, *mode)));
+            }
+        }
+        for (writer, span, _) in held.iter().filter(|(.., mode)| *mode == Lock::Exclusive) {
+            if let Some((other, ..)) =
+                held.iter().find(|(name, it, _)| name != writer && it.overlaps(span))
+            {
+                return Err(format!("The locks of {writer} and {other} conflict in {id}."));
+            }
+        }
+        for (commit, prepared) in &range.prepared {
+            let is_safe = leader.locks.owners.get(&prepared.owner.id).is_some_and(|owner| {
+                let mut changes = prepared.pieces.iter().flat_map(|piece| &piece.changes);
+                owner.promise.as_ref().is_some_and(|promise| promise.at <= prepared.at)
+                    && changes.all(|it| has_lock(&owner.locks, &it.key, Lock::Exclusive))
+            });
+            if !is_safe {
+                return Err(format!("The leader of {id} does not protect the prepared {commit}."));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A leader writes after all reads of its predecessors, and honours the tokens that it accepts.
+fn leaders_keep_promises(servers: &[&Server]) -> Result<(), String> {
+    for (id, reign, leader, range) in leaders(servers) {
+        for audit in servers.iter().map(|server| &server.audit) {
+            for ((earlier, span), at) in &audit.served {
+                if leader.floor < *at && *earlier <= reign && span.overlaps(range.span()) {
+                    return Err(format!("{id} may still write at {}, which was read.", at.0));
+                }
+            }
+            if leader.locks.owners.is_empty() {
+                continue;
+            }
+            let mut reads = audit.locked.iter().filter(|read| read.reign <= reign);
+            if let Some(LockedRead { owner, key, .. }) =
+                reads.find(|it| is_broken(it, leader, range))
+            {
+                return Err(format!(
+                    "{id} vouches for a lock that {owner} has lost on {}.",
+                    Key(key)
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn is_broken(read: &LockedRead, leader: &Leader, range: &Range) -> bool {
+    let Some(owner) = leader.locks.owners.get(&read.owner) else { return false };
+    if owner.token != read.token || !range.span().contains(&read.key) {
+        return false;
+    }
+    let has_changed = owner.promise.is_none() && range.written_at(&read.key) != read.written_at;
+    has_changed || !has_lock(&owner.locks, &read.key, read.mode)
+}
+
+fn has_lock(locks: &[(Target, Lock)], key: &[u8], mode: Lock) -> bool {
+    locks.iter().filter(|(_, held)| *held >= mode).any(|(target, _)| match target {
+        Target::Key(own) => own == key,
+        Target::Span(span) => span.contains(key),
+    })
+}
+
+fn nodes<'a>(servers: &[&'a Server]) -> impl Iterator<Item = &'a Node> {
+    servers.iter().filter_map(|server| server.node.as_ref())
+}
+
+fn leaders<'a>(
+    servers: &[&'a Server],
+) -> impl Iterator<Item = (RangeId, Reign, &'a Leader, &'a Range)> {
+    nodes(servers).flat_map(|node| {
+        node.leaders.iter().map(|(id, leader)| {
+            let group = node.groups.get(*id).expect("A leader has a replica.");
+            (*id, (group.machine().head.generation, group.last().0), leader, group.machine())
+        })
+    })
+}
