@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use groups::Machine;
 use model::Invariant;
 use spanner_keys::{Lock, Timestamp};
 
@@ -21,6 +22,7 @@ type Check = fn(&[&Server]) -> Result<(), String>;
 pub(super) const ALL: &[Invariant<Server>] = &[
     Invariant { name: "replicas agree", holds: |it| sampled(it, replicas_agree) },
     Invariant { name: "ranges forget nothing", holds: |it| sampled(it, ranges_forget_nothing) },
+    Invariant { name: "parts rebuild a state", holds: |it| sampled(it, parts_rebuild_states) },
     Invariant { name: "outcomes agree", holds: |it| sampled(it, outcomes_agree) },
     Invariant { name: "locks exclude", holds: |it| sampled(it, locks_exclude) },
     Invariant { name: "leaders keep promises", holds: leaders_keep_promises },
@@ -41,6 +43,19 @@ fn replicas_agree(servers: &[&Server]) -> Result<(), String> {
             if other != me && first != range {
                 return Err(format!("{other} and {me} differ in {id} after slot {slot}."));
             }
+        }
+    }
+    Ok(())
+}
+
+/// A checkpoint or a transfer loses nothing. Those of a run rarely meet a commit in progress.
+fn parts_rebuild_states(servers: &[&Server]) -> Result<(), String> {
+    for (id, _, _, range) in leaders(servers).filter(|(.., it)| !it.prepared.is_empty()) {
+        let mut copy = Range::default();
+        let limit = servers[0].deployment.settings.groups.part_bytes;
+        range.parts(limit).iter().for_each(|part| copy.add_part(part));
+        if copy != *range {
+            return Err(format!("The parts of {id} make another state."));
         }
     }
     Ok(())
@@ -172,7 +187,10 @@ fn is_broken(read: &LockedRead, leader: &Leader, range: &Range) -> bool {
         return false;
     }
     let has_changed = owner.promise.is_none() && range.written_at(&read.key) != read.written_at;
-    has_changed || !has_lock(&owner.locks, &read.key, read.mode)
+    // The next leader would accept the token too.
+    let inherited = range.head.inherited.iter().filter(|it| it.token == read.token);
+    let mut tables = inherited.map(|it| &it.locks).chain([&owner.locks]);
+    has_changed || tables.any(|locks| !has_lock(locks, &read.key, read.mode))
 }
 
 fn has_lock(locks: &[(Target, Lock)], key: &[u8], mode: Lock) -> bool {

@@ -174,7 +174,7 @@ impl Exhibit for Server {
             ("overlapping-lease", 150),
             ("ignores-prepared", 20),
             ("ignores-safe-time", 20),
-            ("late-commit", 40),
+            ("late-commit", 150),
             ("forgets-decision", 60),
             ("split-forgets-locks", 40),
             ("ignores-lost-locks", 60),
