@@ -85,10 +85,14 @@ pub fn build(
 
 /// Returns the name of the package that a source file belongs to.
 fn package_of(root: &Path, file: &str) -> Result<String, String> {
-    let manifest = format!("{}Cargo.toml", file.split("src/").next().unwrap_or_default());
+    let manifest = manifest_of(file);
     let text = read_file(root, &manifest)?;
     let name = text.lines().find_map(|line| line.strip_prefix("name = "));
     Ok(name.ok_or(format!("{manifest} names no package"))?.trim_matches('"').to_string())
+}
+
+fn manifest_of(file: &str) -> String {
+    format!("{}Cargo.toml", file.split("src/").next().unwrap_or_default())
 }
 
 struct Build<'a> {
@@ -119,6 +123,13 @@ impl Build<'_> {
         }
         let mut changed: BTreeMap<String, String> =
             switched.iter().map(|(file, switched)| (file.clone(), switched.text.clone())).collect();
+        for manifest in switched.keys().map(|file| manifest_of(file)) {
+            let text = read_file(self.root, &manifest)?;
+            let dependencies = text.split("[dev-dependencies]").next().unwrap_or_default();
+            if !dependencies.contains("\nmodel.") {
+                changed.insert(manifest, text + "\n[dependencies.model]\nworkspace = true\n");
+            }
+        }
         let model = "model/src/lib.rs";
         changed.insert(model.into(), read_file(self.root, model)? + switches::FUNCTION);
         mirror(self.root, self.copy, "", &changed).map_err(|error| {

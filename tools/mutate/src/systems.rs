@@ -29,6 +29,11 @@ pub const CORES: &[Core] = &[
     whole("rpc", &["systems/rpc/core"]),
     Core { name: "sidecar", system: "mesh", crates: &["systems/mesh/policy"] },
     whole("spanner", &["systems/spanner/core", "platform/groups"]),
+    Core {
+        name: "spanner-sql",
+        system: "spanner",
+        crates: &["systems/spanner/sql", "systems/spanner/bridge"],
+    },
     whole("tracing", &["systems/tracing/core"]),
     Core { name: "truetime", system: "spanner", crates: &["systems/spanner/time"] },
     whole("zookeeper", &["systems/zookeeper/core"]),
