@@ -42,22 +42,14 @@ siblings, the backup has the one that GET returns.
 
   synod backup monday.backup
   synod-dynamo restore monday.backup --endpoints 10.0.0.1:6379")]
+#[command(mut_arg("endpoints", |it| it.visible_alias("from")))]
 pub struct Backup {
     #[command(flatten)]
     flags: BackupFlags,
     #[command(flatten)]
     directory: DataFlag,
-    /// The client addresses of some nodes. If one fails, the next takes over
-    #[arg(
-        long,
-        visible_alias = "from",
-        value_name = "ADDRESSES",
-        value_delimiter = ',',
-        default_value = "127.0.0.1:6379"
-    )]
-    endpoints: Vec<Address>,
     #[command(flatten)]
-    login: Login,
+    cluster: Cluster,
 }
 
 /// The arguments of `restore`.
@@ -65,17 +57,18 @@ pub struct Backup {
 #[command(after_help = "\
 The whole file is checked first. Each of its keys then replaces the key with that name, and other
 keys stay. A restore that was interrupted can be repeated.")]
+#[command(mut_arg("endpoints", |it| it.visible_alias("into")))]
 pub struct Restore {
     #[command(flatten)]
     flags: RestoreFlags,
+    #[command(flatten)]
+    cluster: Cluster,
+}
+
+#[derive(clap::Args)]
+struct Cluster {
     /// The client addresses of some nodes. If one fails, the next takes over
-    #[arg(
-        long,
-        visible_alias = "into",
-        value_name = "ADDRESSES",
-        value_delimiter = ',',
-        default_value = "127.0.0.1:6379"
-    )]
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', default_value = "127.0.0.1:6379")]
     endpoints: Vec<Address>,
     #[command(flatten)]
     login: Login,
@@ -91,14 +84,14 @@ impl Backup {
                 Ok(describe(&keys).warn(warnings).saved_in(file))
             });
         }
-        self.flags.save_from(&self.endpoints, &FORMAT, |endpoint, output| {
+        self.flags.save_from(&self.cluster.endpoints, &FORMAT, |endpoint, output| {
             let keys = runtime()?.block_on(self.save(endpoint, output))?;
             Ok(describe(&keys).saved_in(file))
         })
     }
 
     async fn save(&self, endpoint: &Address, output: &mut Output) -> io::Result<u64> {
-        let mut links = connect(&self.login, endpoint).await?;
+        let mut links = connect(&self.cluster.login, endpoint).await?;
         let output = RefCell::new(output);
         let count = Cell::new(0);
         for database in 0..DATABASES {
@@ -127,7 +120,7 @@ impl Backup {
 impl Restore {
     pub fn run(self) -> Result<(), Failure> {
         self.flags.restore(&FORMAT, count_keys, describe, |input, keys| {
-            let skipped = fail_over(&self.endpoints, |endpoint| {
+            let skipped = fail_over(&self.cluster.endpoints, |endpoint| {
                 input.rewind()?;
                 runtime()?.block_on(self.load(endpoint, input))
             })?;
@@ -167,7 +160,7 @@ impl Restore {
             }
             io::Result::Ok(())
         };
-        let links = connect(&self.login, endpoint).await?;
+        let links = connect(&self.cluster.login, endpoint).await?;
         try_join_all(links.into_iter().map(copy)).await?;
         Ok(skipped.into_inner())
     }
