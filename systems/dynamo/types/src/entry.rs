@@ -67,8 +67,8 @@ pub enum Content {
     Value(Bytes),
     /// The first increment of a missing value. Concurrent ones add up.
     Counter(i64),
-    /// All that one actor has added to the version with this dot. It ends with that version, so a
-    /// counter that was deleted never returns through a concurrent increment.
+    /// All that one actor has added to the version with this dot. It shows only with that version,
+    /// so a deleted value never returns through a concurrent increment.
     Increments(Dot, i64),
 }
 

@@ -16,6 +16,7 @@ extern crate alloc;
 
 mod causality;
 pub mod commands;
+mod counters;
 mod edit;
 mod entry;
 mod fences;

@@ -20,6 +20,7 @@ use core::hash::Hasher;
 use bytes::Bytes;
 use model::Fingerprint;
 
+use crate::causality::Actor;
 use crate::entry::{Content, Field, Kind, Version};
 
 /// The first byte of a fence's name. Tags are below 2^63, so fences follow all other fields.
@@ -53,6 +54,8 @@ pub(crate) enum Outage {
     Receipt = 7,
     /// It has removed an element of a list, which an abandoned write may have replaced.
     Pop = 8,
+    /// It has removed the sum of another actor's increments, which that may still add to.
+    SeenSum = 9,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
@@ -106,6 +109,16 @@ pub(crate) fn detail(marker: &Field) -> &[u8] {
 
 pub(crate) fn total(counter: &Field) -> Field {
     outage(Outage::Total, &subject_of_field(counter).unwrap_or_default())
+}
+
+pub(crate) fn seen_sum(counter: &Field, actor: Actor) -> Field {
+    let subject = subject_of_field(counter).unwrap_or_default();
+    outage(Outage::SeenSum, &[subject, actor.0.to_be_bytes()].concat())
+}
+
+/// Returns whether an outage marker describes the reset of a counter.
+pub(crate) fn is_of_reset(marker: &Field) -> bool {
+    [Outage::Reset, Outage::SeenSum].iter().any(|it| marker.name.get(1) == Some(&(*it as u8)))
 }
 
 pub(crate) fn receipt(tag: u64) -> Field {

@@ -367,7 +367,7 @@ fn yields_to(version: &Version, other: &Version) -> bool {
     !other.stamp.has(Flag::IfAbsent) && !is_ordered && !adds_up
 }
 
-fn bases(versions: &[Version]) -> impl Iterator<Item = &Version> {
+pub(crate) fn bases(versions: &[Version]) -> impl Iterator<Item = &Version> {
     versions.iter().filter(|it| !matches!(it.content, Content::Increments(..)))
 }
 

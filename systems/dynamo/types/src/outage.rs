@@ -11,34 +11,12 @@
 
 use alloc::vec::Vec;
 
-use bytes::Bytes;
-
 use crate::causality::Dot;
 use crate::entry::{Content, Field, Kind, Version};
-use crate::fences::{has_receipt, is_fenced_before};
+use crate::fences::is_fenced_before;
 use crate::flags::Flag;
 use crate::markers::{self, Outage};
 use crate::object::Object;
-
-/// A counter after an increment.
-pub(crate) struct Total {
-    pub value: Bytes,
-    /// The expiry of its key.
-    pub expiry: Option<u64>,
-}
-
-impl Total {
-    pub fn encode(&self) -> Bytes {
-        [&self.expiry.unwrap_or(0).to_be_bytes(), &self.value[..]].concat().into()
-    }
-
-    fn decode(marker: &Version) -> Option<Total> {
-        let Content::Value(bytes) = &marker.content else { return None };
-        let (expiry, value) = bytes.split_first_chunk()?;
-        let expiry = u64::from_be_bytes(*expiry);
-        Some(Total { value: bytes.slice_ref(value), expiry: (expiry > 0).then_some(expiry) })
-    }
-}
 
 /// Returns whether a later write would have removed a version, had it seen it.
 pub(crate) fn is_removed(object: &Object, field: &Field, version: &Version) -> bool {
@@ -65,51 +43,14 @@ pub(crate) fn of_other_types(object: &Object) -> Vec<(Field, Dot)> {
     found
 }
 
-/// Returns the counters whose base a write has removed without seeing their increments. Each has
-/// its total if that write was abandoned before.
-pub(crate) fn lost_totals(object: &Object) -> Vec<(Field, Option<Total>)> {
-    let lost = |(field, sum): (&Field, &Version)| {
-        let Content::Increments(base, _) = sum.content else { return None };
-        let marker = object.versions(&markers::total(field)).iter().find(|it| it.dot == sum.dot)?;
-        if object.versions(field).iter().any(|it| it.dot == base) {
-            return None;
-        }
-        let is_earlier =
-            |it: &Version| precedes(it, marker) || is_fenced_before(object, it, marker.dot);
-        let is_superseded = |other: &Version| match other.content {
-            Content::Increments(of, _) if of == base => true,
-            _ => is_earlier(other),
-        };
-        // A reset without a majority has a marker of its own.
-        let mut removals = removals(object, field, sum).filter(|it| it.stamp.has(Flag::Majority));
-        let is_restored = object.versions(field).iter().all(is_superseded)
-            && removals.all(is_earlier)
-            && !may_be_reset(object, marker)
-            && !object.is_void(marker.stamp.request());
-        Some((field.clone(), if is_restored { Total::decode(marker) } else { None }))
-    };
-    object.iter().filter_map(lost).collect()
-}
-
 /// Returns whether a marker is later than a version. The stamp of an abandoned one proves nothing.
 pub(crate) fn applies(object: &Object, marker: &Version, version: &Version) -> bool {
     (precedes(version, marker) && !object.is_void(marker.stamp.request()))
         || is_fenced_before(object, version, marker.dot)
 }
 
-/// Returns whether another coordinator may have acknowledged a reset that an increment has missed.
-fn may_be_reset(object: &Object, total: &Version) -> bool {
-    object.versions(&markers::outage(Outage::Reset, &[])).iter().any(|reset| {
-        let deadline = reset.bytes().try_into().map_or(u64::MAX, u64::from_be_bytes);
-        reset.dot.actor != total.dot.actor
-            && total.stamp.time <= deadline
-            && !has_receipt(object, reset.stamp.request(), total.dot)
-            && !object.is_void(reset.stamp.request())
-    })
-}
-
 /// Iterates over the markers of the writes that have removed a version's subject, or the whole key.
-fn removals<'a>(
+pub(crate) fn removals<'a>(
     object: &'a Object,
     field: &Field,
     version: &Version,
@@ -119,7 +60,7 @@ fn removals<'a>(
     object.versions(&markers::deletion()).iter().chain(of_subject.unwrap_or_default())
 }
 
-fn precedes(earlier: &Version, later: &Version) -> bool {
+pub(crate) fn precedes(earlier: &Version, later: &Version) -> bool {
     earlier.stamp.has(Flag::Majority)
         && later.stamp.has(Flag::Majority)
         && earlier.stamp.time < later.stamp.time

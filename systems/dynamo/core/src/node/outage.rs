@@ -1,6 +1,6 @@
 //! Decides which outage markers a write leaves.
 //!
-//! An increment outlasts an abandoned reset of its counter, but ends with an acknowledged one. An
+//! An increment undoes an abandoned reset of its counter, but adds to an acknowledged one. An
 //! acknowledged reset is missed only while the key has two coordinators, so it then says so.
 
 use dynamo_types::{Edit, Field, Kind, commands};

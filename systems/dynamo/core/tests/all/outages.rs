@@ -101,9 +101,9 @@ fn race(first: &str, one: &str, other: &str) -> Cluster {
 #[test]
 fn a_concurrent_increment_does_not_undo_an_acknowledged_reset() {
     for (first, reset, increment, read, expected) in [
-        ("set k 10", "del k", "incr k", "get k", "nil"),
-        ("set k 10", "set k 0", "incr k", "get k", "0"),
-        ("hset k a 10", "hset k a 0", "hincrby k a 1", "hget k a", "0"),
+        ("set k 10", "del k", "incr k", "get k", "1"),
+        ("set k 10", "set k 0", "incr k", "get k", "1"),
+        ("hset k a 10", "hset k a 0", "hincrby k a 1", "hget k a", "1"),
     ] {
         assert_eq!(race(first, reset, increment).ask(NodeId(0), USUAL, read), expected, "{reset}");
     }
@@ -124,7 +124,31 @@ fn a_counter_that_is_deleted_at_the_start_of_a_partition_does_not_return() {
     cluster.run(CALM);
     assert_eq!(cluster.ask(homes[1], USUAL, "incr k"), "11");
     cluster.heal();
-    assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "nil");
+    assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "1");
+}
+
+#[test]
+fn a_reset_that_is_abandoned_during_an_outage_erases_only_earlier_increments() {
+    let (mut start, homes) = three_nodes();
+    start.broken_link = Some([homes[0], homes[1]]);
+    start.run(CALM);
+    for (reset, increment, read, expected) in [
+        ("del k", "incrby k", "get k", "3"),
+        ("set k 50", "incrby k", "get k", "53"),
+        ("set k text", "incrby k", "get k", "203"),
+        ("hdel k a", "hincrby k a", "hget k a", "3"),
+        ("del k & hset k a 50", "hincrby k a", "hget k a", "53"),
+    ] {
+        let mut cluster = start.clone();
+        cluster.ask(homes[0], USUAL, &format!("{increment} 100"));
+        cluster.ask(homes[1], USUAL, &format!("{increment} 100"));
+        assert_eq!(cluster.ask(homes[0], USUAL, read), "200");
+        strand(&mut cluster, reset);
+        assert_eq!(cluster.ask(homes[1], USUAL, &format!("{increment} 1")), "201");
+        assert_eq!(cluster.ask(homes[2], USUAL, &format!("{increment} 2")), "203");
+        cluster.heal();
+        assert_eq!(cluster.ask(homes[0], USUAL, read), expected, "{reset}");
+    }
 }
 
 #[test]

@@ -163,14 +163,14 @@ fn a_set_at_the_start_of_a_partition_is_acknowledged_and_kept() {
 }
 
 #[test]
-fn an_acknowledged_deletion_ends_the_increments_of_the_other_side() {
+fn an_acknowledged_deletion_leaves_only_the_later_increments_of_the_other_side() {
     let (mut cluster, nodes) = five_nodes();
     assert_eq!(cluster.ask(nodes[0], (2, 3), "set k 10"), "OK");
     cluster.split(&nodes[2..4]);
     assert_eq!(cluster.ask(nodes[2], USUAL, "del k"), "1");
     assert_eq!(cluster.ask(nodes[0], USUAL, "incr k"), "11");
     cluster.heal();
-    assert_eq!(cluster.ask(nodes[0], USUAL, "get k"), "nil");
+    assert_eq!(cluster.ask(nodes[0], USUAL, "get k"), "1");
 }
 
 #[test]

@@ -7,12 +7,13 @@ use bytes::Bytes;
 
 use super::Edit;
 use crate::causality::Dot;
+use crate::counters::{self, Conflict, Sum, Total};
 use crate::entry::{Content, Field, Kind, Version};
 use crate::fences;
 use crate::flags::Flag;
 use crate::markers::{self, Outage};
 use crate::object::latest;
-use crate::outage::{self, Total};
+use crate::outage;
 use crate::ranges::{self, Span, Trim};
 
 /// The markers that one write leaves.
@@ -29,6 +30,8 @@ pub(super) struct Marking {
     reset_deadline: Option<u64>,
     /// The counters that it has deleted or replaced.
     resets: Vec<Field>,
+    /// The sums of other actors that it has removed.
+    seen_sums: Vec<(Field, Sum)>,
 }
 
 impl Edit<'_> {
@@ -60,7 +63,7 @@ impl Edit<'_> {
         self.is_majority() && !self.marking.resets.is_empty()
     }
 
-    /// Lets it end the increments that other coordinators make within so many microseconds.
+    /// Keeps the increments of other coordinators from undoing it, for so many microseconds.
     pub fn enable_reset_marker(&mut self, micros: u64) {
         self.marking.reset_deadline = Some(self.author.stamp.time.saturating_add(micros));
     }
@@ -72,7 +75,8 @@ impl Edit<'_> {
         self.remove_each(outage::of_other_types(self.object));
         self.remove_each(ranges::in_spans(self.object));
         self.remove_each(ranges::beyond_trims(self.object));
-        for (field, total) in outage::lost_totals(self.object) {
+        for Conflict { field, sums, total } in counters::conflicts(self.object) {
+            sums.into_iter().for_each(|dot| self.remove_version(&field, dot));
             self.remove_versions(&markers::total(&field));
             let Some(Total { value, expiry }) = total else { continue };
             self.set(field, value);
@@ -122,9 +126,8 @@ impl Edit<'_> {
     /// Marks a deletion, which makes the markers of earlier removals needless.
     pub(super) fn mark_deletion(&mut self) {
         if self.removes_unseen() {
-            let reset = markers::outage(Outage::Reset, &[]);
             self.remove_each(self.find(|field, it| {
-                markers::is_of_outage(field) && *field != reset && self.may_replace(it)
+                markers::is_of_outage(field) && !markers::is_of_reset(field) && self.may_replace(it)
             }));
             self.insert(markers::deletion(), Content::Value(Bytes::new()));
         }
@@ -175,8 +178,12 @@ impl Edit<'_> {
         }
     }
 
-    /// Notes a version that is about to be removed, if it is the base of a counter.
+    /// Notes a version that is about to be removed, if it is a part of a counter.
     pub(super) fn note_removal(&mut self, field: &Field, dot: Dot) {
+        if dot.actor != self.author.dot.actor && matches!(field.kind, Kind::String | Kind::Hash) {
+            let version = self.object.versions(field).iter().find(|it| it.dot == dot);
+            self.marking.seen_sums.extend(version.and_then(Sum::of).map(|it| (field.clone(), it)));
+        }
         if (self.marking.reset_deadline.is_some() || self.is_majority())
             && self.object.is_counter(field)
             && latest(self.object.versions(field)).is_some_and(|base| base.dot == dot)
@@ -186,10 +193,13 @@ impl Edit<'_> {
     }
 
     pub(super) fn mark_reset(&mut self) {
+        if self.flagged.is_some() {
+            for (field, sum) in take(&mut self.marking.seen_sums) {
+                self.set(markers::seen_sum(&field, sum.dot.actor), sum.encode());
+            }
+        }
         let Some(deadline) = self.marking.reset_deadline else { return };
-        // No total replaces a number without the flag, so that needs no marker.
-        let is_majority = self.is_majority();
-        if self.marking.resets.iter().any(|field| is_majority || !self.object.is_counter(field)) {
+        if !self.marking.resets.is_empty() {
             let deadline = Bytes::copy_from_slice(&deadline.to_be_bytes());
             self.set(markers::outage(Outage::Reset, &[]), deadline);
         }

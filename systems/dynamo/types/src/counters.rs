@@ -1,0 +1,186 @@
+//! Increments whose counter a concurrent write has deleted or replaced: a *reset*.
+//!
+//! Increments that are older than the reset end. Later ones restore their total if the reset cannot
+//! have been acknowledged. Otherwise no node may know which of the two writes has a reply, so both
+//! count: the increments that the reset has not seen add to its result.
+
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+
+use crate::causality::Dot;
+use crate::commands::integer;
+use crate::entry::{Content, Field, Version};
+use crate::fences::{has_receipt, is_fenced_before};
+use crate::flags::Flag;
+use crate::markers::{self, Outage};
+use crate::object::{Object, bases};
+use crate::outage::{precedes, removals};
+
+/// A counter after an increment.
+pub(crate) struct Total {
+    pub value: Bytes,
+    /// The expiry of its key.
+    pub expiry: Option<u64>,
+}
+
+/// All that one actor has added to a counter, up to one of its writes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Sum {
+    pub dot: Dot,
+    base: Dot,
+    amount: i64,
+}
+
+/// A counter with sums whose base is gone.
+pub(crate) struct Conflict {
+    pub field: Field,
+    pub sums: Vec<Dot>,
+    /// The new value, unless these sums end.
+    pub total: Option<Total>,
+}
+
+/// A sum whose base is gone.
+struct Orphan<'a> {
+    object: &'a Object,
+    field: &'a Field,
+    version: &'a Version,
+    sum: Sum,
+    /// The marker with its total.
+    marker: Option<&'a Version>,
+}
+
+/// Returns the counters that a write has reset without seeing all their increments.
+pub(crate) fn conflicts(object: &Object) -> Vec<Conflict> {
+    let found = object.iter().filter_map(|(field, it)| Orphan::new(object, field, it));
+    let orphans = Vec::from_iter(found);
+    let conflicts = orphans.chunk_by(|one, other| one.field == other.field).map(|all| Conflict {
+        field: all[0].field.clone(),
+        sums: all.iter().map(|orphan| orphan.sum.dot).collect(),
+        total: resolve(all),
+    });
+    conflicts.collect()
+}
+
+impl Total {
+    pub fn encode(&self) -> Bytes {
+        [&self.expiry.unwrap_or(0).to_be_bytes(), &self.value[..]].concat().into()
+    }
+
+    fn decode(marker: &Version) -> Option<Total> {
+        let Content::Value(bytes) = &marker.content else { return None };
+        let (expiry, value) = bytes.split_first_chunk()?;
+        let expiry = u64::from_be_bytes(*expiry);
+        Some(Total { value: bytes.slice_ref(value), expiry: (expiry > 0).then_some(expiry) })
+    }
+}
+
+impl Sum {
+    pub fn of(version: &Version) -> Option<Sum> {
+        let Content::Increments(base, amount) = version.content else { return None };
+        Some(Sum { dot: version.dot, base, amount })
+    }
+
+    /// Returns the value of the marker which says that a reset has seen this sum.
+    pub fn encode(self) -> Bytes {
+        let Sum { dot, base, amount } = self;
+        let words = [base.actor.0, base.count, dot.count, amount.cast_unsigned()];
+        words.into_iter().flat_map(u64::to_be_bytes).collect()
+    }
+
+    /// Returns the earlier state of this sum that a marker holds, unless that has another base.
+    fn earlier(self, marker: &Version) -> Option<Sum> {
+        let words: [[u8; 8]; 4] = marker.bytes().as_chunks().0.try_into().ok()?;
+        let [base_actor, base_count, count, amount] = words.map(u64::from_be_bytes);
+        if base_actor != self.base.actor.0 || base_count != self.base.count {
+            return None;
+        }
+        Some(Sum { dot: Dot { count, ..self.dot }, amount: amount.cast_signed(), ..self })
+    }
+}
+
+/// Returns the new value of a counter, given all its orphans.
+fn resolve(orphans: &[Orphan<'_>]) -> Option<Total> {
+    let later = orphans.iter().filter(|it| it.has_latest_total() || it.follows_reset());
+    let last = later.clone().max_by_key(|it| it.version.stamp.time)?;
+    let Orphan { object, field, .. } = *last;
+    let total = last.marker.and_then(Total::decode);
+    let shown = object.value(field);
+    let has_other_type = object.kind(0).is_some_and(|kind| kind != field.kind);
+    let start = shown.as_ref().map_or(Some(0), |value| integer(value).ok());
+    // Nothing adds to a value that is no number, so the later write wins, as among strings.
+    if last.has_latest_total() && (start.is_none() || !last.may_miss_acknowledged_reset()) {
+        return total;
+    }
+    if has_other_type {
+        return None;
+    }
+    let value = later.map(Orphan::unseen_amount).fold(start?, i64::wrapping_add);
+    // The client has seen an old counter, so it gives the new key no expiry of its own.
+    let expiry = if object.kind(0).is_none() { total.and_then(|it| it.expiry) } else { None };
+    Some(Total { value: value.to_string().into(), expiry })
+}
+
+fn resets(object: &Object) -> &[Version] {
+    object.versions(&markers::outage(Outage::Reset, &[]))
+}
+
+impl<'a> Orphan<'a> {
+    fn new(object: &'a Object, field: &'a Field, version: &'a Version) -> Option<Orphan<'a>> {
+        let sum = Sum::of(version)?;
+        if object.versions(field).iter().any(|it| it.dot == sum.base) {
+            return None;
+        }
+        let marker = object.versions(&markers::total(field)).iter().find(|it| it.dot == sum.dot);
+        Some(Orphan { object, field, version, sum, marker })
+    }
+
+    /// Returns whether it has a total that quorums or fences order after the field's other writes.
+    fn has_latest_total(&self) -> bool {
+        let Orphan { object, field, version, sum, .. } = *self;
+        let Some(marker) = self.marker else { return false };
+        let is_earlier =
+            |it: &Version| precedes(it, marker) || is_fenced_before(object, it, marker.dot);
+        let is_superseded = |other: &Version| {
+            Sum::of(other).is_some_and(|it| it.base == sum.base) || is_earlier(other)
+        };
+        // A reset without a majority has a marker of its own.
+        let removals = removals(object, field, version);
+        object.versions(field).iter().all(is_superseded)
+            && removals.filter(|it| it.stamp.has(Flag::Majority)).all(is_earlier)
+            && !object.is_void(marker.stamp.request())
+    }
+
+    /// Returns whether its last increment is later than the reset, by fences or else by stamps.
+    fn follows_reset(&self) -> bool {
+        let Orphan { object, field, version, .. } = *self;
+        let is_earlier = |it: &Version| {
+            it.stamp.time < version.stamp.time && !is_fenced_before(object, version, it.dot)
+        };
+        // A new counter is no reset, and the marker of a majority may be about another field.
+        let values = bases(object.versions(field));
+        let values = values.filter(|it| matches!(it.content, Content::Value(_)));
+        let minorities = resets(object).iter().filter(|it| !it.stamp.has(Flag::Majority));
+        (self.marker.is_some() || !resets(object).is_empty())
+            && !object.has(&markers::void(version.stamp.request()))
+            && values.chain(minorities).chain(removals(object, field, version)).all(is_earlier)
+    }
+
+    fn may_miss_acknowledged_reset(&self) -> bool {
+        let Orphan { object, version, .. } = *self;
+        resets(object).iter().any(|reset| {
+            let deadline = reset.bytes().try_into().map_or(u64::MAX, u64::from_be_bytes);
+            reset.dot.actor != version.dot.actor
+                && version.stamp.time <= deadline
+                && !has_receipt(object, reset.stamp.request(), version.dot)
+                && !object.is_void(reset.stamp.request())
+        })
+    }
+
+    fn unseen_amount(&self) -> i64 {
+        let markers = self.object.versions(&markers::seen_sum(self.field, self.sum.dot.actor));
+        let seen = markers.iter().filter_map(|marker| self.sum.earlier(marker)).max();
+        self.sum.amount.wrapping_sub(seen.map_or(0, |it| it.amount))
+    }
+}
