@@ -7,11 +7,13 @@ use std::collections::{BTreeMap, VecDeque};
 use dynamo_types::VersionVector;
 use model::{NodeId, NodeSet, Random};
 use served::Output;
+use simulator::timed::SECONDS;
 use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, Operation, Plan, Workload,
     operation_random,
 };
 
+use super::applications::Applications;
 use super::leases::Leases;
 use super::machine::reported_clock;
 use super::operation::{Event, FINAL, SESSIONS};
@@ -34,6 +36,9 @@ const KEYS: [&str; 10] = [
     "siblings-strict",
     "siblings-sloppy",
 ];
+
+/// The requests for each planned operation.
+const BURST: u64 = 6;
 
 /// Clients of all types and all kinds of consistency.
 #[derive(Clone, Copy, Debug, Default)]
@@ -62,7 +67,8 @@ impl Workload<Order, Output<Reply>> for MixedClients {
         Box::new(Run {
             keys: keys.collect(),
             plan: plan.clone(),
-            operations: plan.operations.iter().copied().collect(),
+            operations: bursts(plan),
+            applications: Applications::new(plan.seed),
             sessions: (0..SESSIONS).map(session).collect(),
             ready: NodeSet::EMPTY,
             losses: 0,
@@ -88,6 +94,7 @@ struct Run {
     plan: Plan,
     keys: Vec<&'static str>,
     operations: VecDeque<Operation>,
+    applications: Applications,
     sessions: Vec<Session>,
     ready: NodeSet,
     losses: u32,
@@ -137,9 +144,12 @@ impl Run {
         };
         self.losses += u32::from(matches!(order, Order::Wipe | Order::Call(_, Call::Remove(_))));
         match order {
-            Order::Wipe => _ = self.ready.remove(node),
+            Order::Wipe => {
+                self.ready.remove(node);
+                self.applications.port.disconnect(node);
+            }
             Order::Call(_, Call::Remove(other)) => _ = self.removed.insert(other),
-            Order::Call(..) => {}
+            Order::Call(..) | Order::Ignore(_) => {}
         }
         Some((node, order))
     }
@@ -183,6 +193,7 @@ impl Run {
 
     fn next_order(&mut self, now: u64, nodes: NodeSet) -> Option<(NodeId, Order)> {
         while let Some(operation) = self.operations.pop_front_if(|next| next.at <= now) {
+            self.applications.activate(now);
             if let Some(order) = self.draw(operation.count, nodes) {
                 return Some(order);
             }
@@ -200,6 +211,20 @@ impl Run {
         });
         reads.chain(self.leases.scan())
     }
+}
+
+/// Returns the planned operations, each with others that follow within microseconds to seconds.
+fn bursts(plan: &Plan) -> VecDeque<Operation> {
+    let mut all = Vec::new();
+    for first in &plan.operations {
+        for count in first.count * BURST..(first.count + 1) * BURST {
+            let random = &mut operation_random(!plan.seed, count);
+            let longest = (4 * SECONDS) >> random.below(12);
+            all.push(Operation { at: first.at + random.below(longest), count, ..*first });
+        }
+    }
+    all.sort_by_key(|operation| operation.at);
+    all.into()
 }
 
 /// Returns the request that removes what a write has added to the strict set.
@@ -227,12 +252,21 @@ fn read(name: &str) -> Action {
 impl Clients<Order, Output<Reply>> for Run {
     fn next(&self) -> Option<u64> {
         let last = self.last_reads.as_ref().filter(|(_, reads)| !reads.is_empty());
-        self.operations.front().map(|operation| operation.at).or(last.map(|(at, _)| *at))
+        let own = self.operations.front().map(|it| it.at).or(last.map(|(at, _)| *at));
+        own.into_iter().chain(self.applications.port.due.get()).min()
     }
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Order)> {
         let nodes = self.ready.iter().filter(|node| up.contains(*node)).collect();
-        let (node, order) = self.next_order(now, nodes)?;
+        let Some((node, order)) = self.next_order(now, nodes) else {
+            let was_right = self.applications.violation.is_none();
+            let order = self.applications.act(now);
+            if was_right && self.losses >= Consistency::default().write.into() {
+                // The operator may have destroyed all copies of a write.
+                self.applications.violation = None;
+            }
+            return order;
+        };
         self.events.push((now, InterfaceEvent::Request(node, order.clone())));
         Some((node, order))
     }
@@ -242,6 +276,7 @@ impl Clients<Order, Output<Reply>> for Run {
     }
 
     fn observe(&mut self, now: u64, event: Event) {
+        self.applications.port.observe(now, &event);
         match &event {
             InterfaceEvent::Indication(node, Output::Ready) => _ = self.ready.insert(*node),
             InterfaceEvent::Indication(node, Output::Exit(_)) | InterfaceEvent::Crash(node) => {
@@ -277,6 +312,8 @@ impl Clients<Order, Output<Reply>> for Run {
 
     fn healed(&mut self, now: u64, _: NodeSet) {
         self.operations.clear();
+        self.applications.port.calm_at.set(Some(now + self.plan.settle / 2));
+        self.applications.activate(now);
         self.last_reads = Some((now + self.plan.settle * 3 / 4, self.final_reads().collect()));
     }
 
@@ -294,6 +331,7 @@ impl Clients<Order, Output<Reply>> for Run {
     }
 
     fn check_history(&self) -> HistoryVerdict {
-        history::check(&self.events)
+        let violation = self.applications.violation.clone();
+        violation.map_or_else(|| history::check(&self.events), HistoryVerdict::Violated)
     }
 }

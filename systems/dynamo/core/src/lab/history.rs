@@ -42,7 +42,7 @@ pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
             }
             InterfaceEvent::Request(_, order) => {
                 match order {
-                    Order::Call(_, Call::Invite(..)) => {}
+                    Order::Call(_, Call::Invite(..)) | Order::Ignore(_) => {}
                     Order::Call(id, _) => _ = losses.insert(*id),
                     Order::Wipe => _ = losses.insert(FINAL + at as u64),
                 }

@@ -2,15 +2,20 @@
 
 use std::convert::identity;
 use std::fmt::{self, Display};
+use std::sync::Arc;
+use std::time::Duration;
 
-use model::{Event, Mark, NodeId, Out, Process, Protocol};
+use model::{Event, Mark, Moment, NodeId, Out, Process, Protocol};
 use serde::{Deserialize, Serialize};
 use served::{Input, Output};
 
+use super::witness::{ExecutedWrite, Witness};
 use crate::Node;
+use crate::key::Layout;
 use crate::node::{Call, Message, Mutant, Reply, Timer};
+use crate::request::Request;
 use crate::roster::Stage;
-use crate::store::Record;
+use crate::store::{Record, Store};
 
 /// The unit in which a machine reports its clock.
 pub(super) const CLOCK_UNIT_MS: u64 = 100;
@@ -18,10 +23,15 @@ pub(super) const CLOCK_UNIT_MS: u64 = 100;
 /// A machine with its node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Machine {
-    node: Node,
+    pub(super) node: Node,
+    pub(super) witness: Witness,
+    /// The number of times that it has lost its disk.
+    pub(super) wipes: usize,
     /// The node before its first start.
-    fresh: Node,
+    fresh: Arc<Node>,
     is_off: bool,
+    /// The node whose messages it loses, and the time at which that ends.
+    ignored: Option<(NodeId, Moment)>,
     /// Its clock and its last report of that, if it reports. A history then shows when a key may
     /// have expired.
     clock: Option<(u64, u64)>,
@@ -34,6 +44,8 @@ pub enum Order {
     Call(u64, #[serde(deserialize_with = "super::story::call")] Call),
     /// Empties the disk, and starts the node again.
     Wipe,
+    /// Loses the messages from a node for a second, or until the next such order.
+    Ignore(NodeId),
 }
 
 /// What happens to the disk of a machine.
@@ -47,7 +59,24 @@ pub enum Write {
 
 impl Machine {
     pub(super) fn new(node: Node, reports_clock: bool) -> Machine {
-        Machine { fresh: node.clone(), node, is_off: false, clock: reports_clock.then_some((0, 0)) }
+        Machine {
+            fresh: node.clone().into(),
+            node,
+            witness: Witness::default(),
+            wipes: 0,
+            is_off: false,
+            ignored: None,
+            clock: reports_clock.then_some((0, 0)),
+        }
+    }
+
+    /// Reports a write at a node that is alone. That leaves no operation for the witness to see.
+    fn report_lone_write(&self, request: &Request, out: &mut Out<Self>) {
+        if self.node.ring().replicas() < 2
+            && let Some(report) = ExecutedWrite::report(&self.node, request)
+        {
+            out.indicate(report);
+        }
     }
 
     fn run(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut Node, &mut Out<Node>)) {
@@ -55,8 +84,10 @@ impl Machine {
             return;
         }
         let bytes = self.node.store().bytes();
-        let outputs =
+        let mut outputs =
             out.run_child((identity, identity, Write::Record), |it| run(&mut self.node, it));
+        self.witness.note_step(&self.node, &mut outputs);
+        self.node.assert_that_only_homes_vote();
         if let Some((clock, reported)) = &mut self.clock {
             *clock = out.time_of_day().0 / 1_000_000 / CLOCK_UNIT_MS;
             // A node at rest must have no outputs, and its clock decides nothing.
@@ -82,6 +113,20 @@ pub(super) fn reported_clock(output: &Output<Reply>) -> Option<u64> {
     }
 }
 
+/// Checks that a checkpoint has all that a store knows.
+fn assert_recovers(store: &Store, checkpoint: &[Record]) {
+    let mut copy = Store::new(Layout::SMALL, Default::default());
+    checkpoint.iter().for_each(|record| copy.apply(record));
+    assert!(copy.roster() == store.roster(), "A checkpoint changes the roster.");
+    for (partition, replica) in store.replicas() {
+        let header = copy.replicas().get(partition).map(|it| it.header());
+        assert!(header == Some(replica.header()), "A checkpoint changes a header.");
+        for key in replica.slots(Layout::SMALL.start(*partition)).map(|slot| &slot.key) {
+            assert!(copy.state(key) == store.state(key), "A checkpoint changes {key}.");
+        }
+    }
+}
+
 impl Process for Machine {
     type Request = Order;
     type Indication = Output<Reply>;
@@ -92,12 +137,19 @@ impl Process for Machine {
     fn recover(&mut self, write: Write) {
         match write {
             Write::Record(record) => self.node.recover(record),
-            Write::Wipe => self.node = self.fresh.clone(),
+            Write::Wipe => {
+                self.node = Node::clone(&self.fresh);
+                self.witness = Witness::default();
+                self.wipes += 1;
+            }
         }
     }
 
     fn records(&self) -> Vec<Write> {
-        self.node.records().into_iter().map(Write::Record).collect()
+        let records = self.node.records();
+        assert_recovers(self.node.store(), &records);
+        let wipes = std::iter::repeat_n(Write::Wipe, self.wipes);
+        wipes.chain(records.into_iter().map(Write::Record)).collect()
     }
 
     fn start(&mut self, out: &mut Out<Self>) {
@@ -107,8 +159,13 @@ impl Process for Machine {
     fn request(&mut self, order: Order, out: &mut Out<Self>) {
         match order {
             Order::Call(id, call) => {
+                if let Call::Execute(request) = &call {
+                    self.witness.note_call(id, request);
+                    self.report_lone_write(request, out);
+                }
                 self.run(out, |it, out| it.request(Input::Call { id, call }, out))
             }
+            Order::Ignore(node) => self.ignored = Some((node, out.now() + Duration::from_secs(1))),
             Order::Wipe => {
                 self.recover(Write::Wipe);
                 out.save(Write::Wipe);
@@ -118,11 +175,20 @@ impl Process for Machine {
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        if self.ignored.is_some_and(|(node, end)| node == from && out.now() < end) {
+            return;
+        }
+        if let Message::Forward(forward) = &message {
+            self.report_lone_write(&forward.request, out);
+        }
         self.run(out, |node, out| node.message(from, message, out));
     }
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
         self.run(out, |node, out| node.timer(timer, out));
+        if timer == Timer::Tick {
+            self.witness.note_tick(&self.node);
+        }
     }
 }
 
@@ -130,12 +196,48 @@ impl Protocol for Machine {
     type Mutant = Mutant;
 
     const MARKS: &'static [Mark<Self>] = &[
-        Mark { name: "a request repairs a key", seen: |_, it| it.node.repairs().by_requests > 0 },
+        Mark {
+            name: "a request repairs a key",
+            seen: |event, _| matches!(event, Event::Message(_, Message::Repair(_))),
+        },
         Mark {
             name: "anti-entropy repairs a key",
-            seen: |_, it| it.node.repairs().by_anti_entropy > 0,
+            seen: |event, it| {
+                matches!(event, Event::Message(_, Message::Page { .. }))
+                    && it.node.repairs().by_anti_entropy > 0
+            },
         },
-        Mark { name: "a replica is handed over", seen: |_, it| it.node.repairs().handed_over > 0 },
+        Mark {
+            name: "a replica is handed over",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Survey { receipts, .. }) => !receipts.is_empty(),
+                _ => false,
+            },
+        },
+        Mark {
+            name: "a page is full",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Page { page: Some(page), .. }) => page.next.is_some(),
+                _ => false,
+            },
+        },
+        Mark {
+            name: "a roster arrives during a quorum",
+            seen: |event, it| {
+                matches!(event, Event::Message(_, Message::Members(_))) && it.node.is_coordinating()
+            },
+        },
+        Mark {
+            name: "a request arrives while a fence is not stored",
+            seen: |event, it| matches!(event, Event::Request(_)) && it.node.has_pending_fence(),
+        },
+        Mark {
+            name: "a counter is reset during an outage",
+            seen: |event, it| {
+                matches!(event, Event::Message(_, Message::Checked { .. }))
+                    && it.node.is_resetting_in_outage()
+            },
+        },
         Mark {
             name: "a SET is repeated elsewhere",
             seen: |event, _| match event {
@@ -145,7 +247,12 @@ impl Protocol for Machine {
         },
         Mark {
             name: "a member leaves",
-            seen: |_, it| it.node.store().roster().members().any(|it| it.1.stage == Stage::Leaving),
+            seen: |event, _| match event {
+                Event::Message(_, Message::Members(roster)) => {
+                    roster.members().any(|(_, it)| it.stage == Stage::Leaving)
+                }
+                _ => false,
+            },
         },
         Mark {
             name: "a disk is lost",
@@ -176,6 +283,7 @@ impl Display for Order {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Order::Call(id, call) => write!(f, "#{id} {call}"),
+            Order::Ignore(node) => write!(f, "ignore {node}"),
             Order::Wipe => f.write_str("wipe"),
         }
     }

@@ -1,19 +1,23 @@
 //! Dynamo in the lab: the served node on a machine that can lose its disk, with simulated clients.
 
+mod applications;
 mod clients;
 mod history;
+mod invariants;
 mod leases;
 mod linearizable;
 mod machine;
 mod operation;
+mod reference;
 mod story;
+mod witness;
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use exhibit::linearizability::NoMonitor;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
-use model::{Moment, NodeId, Random};
+use model::{Invariant, Moment, NodeId, Random};
 use simulator::timed::SECONDS;
 use simulator::{Scale, SystemModel};
 
@@ -60,6 +64,12 @@ pub fn entries() -> &'static [Entry] {
     const { &[exhibit::<Machine>()] }
 }
 
+/// Iterates over the names of the commands whose replies are compared with a model of Redis.
+pub fn modelled_commands() -> impl Iterator<Item = &'static str> {
+    let forms = reference::TYPES.into_iter().flatten().chain(reference::GENERIC);
+    forms.flat_map(|(lines, _)| lines.split('|')).filter_map(|line| line.split(' ').next())
+}
+
 /// The family of stores without a leader.
 pub struct Leaderless;
 
@@ -104,7 +114,7 @@ impl Family<Machine> for Leaderless {
     fn request(lab: &Lab<Machine>, node: NodeId, count: u64, _: &mut Random) -> Option<Order> {
         match Self::requests(lab, node).swap_remove(count as usize % 15) {
             Order::Call(_, call) => Some(Order::Call(count + 1, call)),
-            Order::Wipe => None,
+            Order::Wipe | Order::Ignore(_) => None,
         }
     }
 }
@@ -143,7 +153,9 @@ parameters! {
         page_bytes: usize = 300 => [1, 100_000],
         /// Whether clients also set keys that expire, and list keys. The clocks then begin close to
         /// each other, and the nodes report them. The mutants that need such keys imply it.
-        expiry: bool = false,
+        expiry: bool = false => [true],
+        /// The most fences of one request, and the most keys that a tick cleans up.
+        batch: usize = 1_024 => [1, 2],
     }
 }
 
@@ -162,12 +174,14 @@ impl Exhibit for Machine {
     };
     /// A node has too many states. `synod check quorums` explores its central protocol.
     const EXPLORED: bool = false;
-    const LARGE_SIZES: &'static [usize] = &[9, 20];
+    const LARGE_SIZES: &'static [usize] = &[7];
+    const AIMS_FAULTS: bool = true;
+    const STEP_SAMPLING: u32 = 64;
     const PINNED: Pinned =
-        Pinned { runs: MUTANT_RUNS, sizes: &[1, 3, 5], sound: 30, marks_from: 5, ..Pinned::USUAL };
+        Pinned { runs: MUTANT_RUNS, sizes: &[1, 3, 5], sound: 12, marks_from: 5, ..Pinned::USUAL };
 
     fn process(lab: &Lab<Self>, me: NodeId) -> Self {
-        let Tuning { founders, racks, page_bytes, .. } = lab.own;
+        let Tuning { founders, racks, page_bytes, batch, .. } = lab.own;
         let founders = if founders == 0 { (lab.nodes * 2).div_ceil(3).max(3) } else { founders };
         let describe = |node: NodeId| Description {
             peers: format!("http://{node}"),
@@ -185,12 +199,20 @@ impl Exhibit for Machine {
             layout: Layout::SMALL,
             jitter,
             page_bytes,
+            batch,
             ..Settings::default()
         };
         Machine::new(Node::new(me, Roster(roster.collect()), settings, lab.mutant), has_expiry(lab))
     }
 
+    fn invariants() -> Vec<Invariant<Self>> {
+        invariants::ALL.into()
+    }
+
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.batch == 0 {
+            return Err("batch takes a number above 0".into());
+        }
         (lab.own.page_bytes > 0).then_some(()).ok_or("page_bytes takes a number above 0".into())
     }
 
@@ -207,6 +229,6 @@ impl Exhibit for Machine {
 
     /// A node surveys the others in turns, so more nodes take longer to agree.
     fn scale_of(lab: &Lab<Self>) -> Scale {
-        Scale { settle: (4 + lab.nodes as u64) * SECONDS, operations: 400, ..Scale::default() }
+        Scale { settle: (4 + lab.nodes as u64) * SECONDS, operations: 100, ..Scale::default() }
     }
 }

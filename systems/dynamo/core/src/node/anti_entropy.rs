@@ -404,6 +404,8 @@ impl Node {
         let foreign =
             self.store.replicas().iter().filter(|(at, _)| !self.ring.is_home(self.me, **at));
         for partition in Vec::from_iter(foreign.filter(is_done).map(|(partition, _)| *partition)) {
+            let header = self.store.replicas()[&partition].header();
+            assert!(!header.is_complete, "A replica that counts for quorums is never dropped.");
             self.repairs.handed_over += 1;
             self.save(Record::Drop(partition), out);
         }

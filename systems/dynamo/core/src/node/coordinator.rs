@@ -349,6 +349,7 @@ impl Node {
 
     /// Ends the phase of an operation.
     fn proceed(&mut self, mut operation: Box<Operation>, is_blind: bool, out: &mut Out<Self>) {
+        assert!(operation.has_distinct_nodes(self.me), "A quorum consists of distinct nodes.");
         if let Phase::Writing { answer, after, .. } =
             core::mem::replace(&mut operation.phase, Phase::Waiting)
         {

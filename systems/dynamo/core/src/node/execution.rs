@@ -14,9 +14,6 @@ use crate::key::Key;
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
 use crate::store::{Record, Update};
 
-/// The number of expired keys that a node deletes at once: 10,000 a second.
-const MAX_DELETIONS: usize = 1_000;
-
 /// The most keys that one listing examines, so that it takes a millisecond.
 const MAX_LISTED: usize = 10_000;
 
@@ -121,6 +118,7 @@ impl Node {
     ) -> Result<(Answer, u64, Arc<Update>), Failure> {
         let Operation { origin, request, earlier, is_majority, .. } = &*operation;
         let Request { key, action, .. } = &**request;
+        assert!(self.is_ready, "A node writes only once it knows that its dots are new.");
         let tag = origin.map_or(0, |it| it.tag);
         let knows_key = self.has_evidence(operation, Evidence::ReadQuorum);
         self.open_replica(self.partition(key.place()), out);
@@ -191,9 +189,11 @@ impl Node {
         };
         let own = self.store.replicas().iter().filter(|(at, _)| is_first(**at));
         let expired = own.clone().flat_map(|(_, replica)| replica.expired(now));
-        let mut keys = Vec::from_iter(expired.take(MAX_DELETIONS).cloned());
+        let mut keys = Vec::from_iter(expired.take(self.settings.batch).cloned());
         if self.is_drained() {
-            keys.extend(own.flat_map(|(_, replica)| replica.marked()).take(MAX_DELETIONS).cloned());
+            keys.extend(
+                own.flat_map(|(_, replica)| replica.marked()).take(self.settings.batch).cloned(),
+            );
         }
         let consistency = Consistency { read: majority as u8, write: 1, quorum: Quorum::Strict };
         for key in keys {

@@ -10,15 +10,13 @@ use dynamo_types::{Kind, Object};
 use crate::key::Key;
 use crate::request::{Action, Consistency, Quorum, Request};
 
-/// The most fences of one request. Each has about 8 KiB at most, so they fit into a message.
-const MAX_BATCH: usize = 1_024;
-
 /// The fences of an origin, by their keys and the tags of their writes.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct PendingFences {
     unstored: BTreeMap<(Key, u64), Fence>,
     /// Those that a write quorum has. The next sloppy quorum may consist of other nodes.
     stored: BTreeMap<(Key, u64), Fence>,
+    max_batch: usize,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -37,6 +35,10 @@ pub(super) struct Batch {
 }
 
 impl PendingFences {
+    pub fn new(max_batch: usize) -> PendingFences {
+        PendingFences { unstored: BTreeMap::new(), stored: BTreeMap::new(), max_batch }
+    }
+
     pub fn are_stored(&self) -> bool {
         self.unstored.is_empty()
     }
@@ -83,8 +85,10 @@ impl PendingFences {
         if self.are_stored() {
             return None;
         }
-        let fences =
-            self.unstored.range((key.clone(), first)..=(key.clone(), u64::MAX)).take(MAX_BATCH);
+        let fences = self
+            .unstored
+            .range((key.clone(), first)..=(key.clone(), u64::MAX))
+            .take(self.max_batch);
         let (tags, commands): (Vec<_>, _) =
             fences.map(|((_, tag), fence)| (*tag, fence.command.clone())).unzip();
         if consistency.quorum == Quorum::Linearizable {

@@ -30,6 +30,8 @@ mod coordinator;
 mod execution;
 mod fences;
 mod freshness;
+#[cfg(feature = "lab")]
+mod inspection;
 mod interface;
 mod knowledge;
 mod members;
@@ -84,6 +86,9 @@ pub struct Settings {
     /// The size at which a page of anti-entropy is full. A step that has saved as much leaves
     /// further writes to the next one, because its records must fit into one frame of the log.
     pub page_bytes: usize,
+    /// The most fences of one request, and the most keys that a tick cleans up. A fence has about
+    /// 8 KiB at most, so 1,024 fit into a message.
+    pub batch: usize,
 }
 
 impl Default for Settings {
@@ -98,6 +103,7 @@ impl Default for Settings {
             jitter: Duration::from_millis(150),
             max_bytes: 8 << 30,
             page_bytes: 256 << 10,
+            batch: 1_024,
         }
     }
 }
@@ -163,6 +169,7 @@ impl Node {
             mutant,
             store: Store::new(settings.layout, roster.clone()),
             given: roster,
+            fences: fences::PendingFences::new(settings.batch),
             settings,
             ring: Ring::default(),
             boot: 0,
@@ -178,7 +185,6 @@ impl Node {
             accrual,
             swim,
             attempts: BTreeMap::new(),
-            fences: fences::PendingFences::default(),
             accepted: BTreeMap::new(),
             operations: BTreeMap::new(),
             waiting: BTreeSet::new(),

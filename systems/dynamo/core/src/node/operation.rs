@@ -72,6 +72,13 @@ pub(super) enum Step {
 }
 
 impl Operation {
+    /// Returns whether each node counts at most once, the coordinator included.
+    pub fn has_distinct_nodes(&self, coordinator: NodeId) -> bool {
+        self.asked.iter().enumerate().all(|(index, (node, _))| {
+            *node != coordinator && self.asked[..index].iter().all(|(other, _)| other != node)
+        })
+    }
+
     pub fn has_asked(&self, node: NodeId) -> bool {
         self.asked.iter().any(|(known, _)| *known == node)
     }

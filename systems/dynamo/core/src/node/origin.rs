@@ -138,7 +138,8 @@ impl Node {
             self.fences.forget_stored();
         }
         if !self.fences.are_stored() && self.attempts.values().all(|it| it.call.is_some()) {
-            for batch in Vec::from_iter(self.fences.batches().take(MAX_RETRIED_KEYS)) {
+            let keys = MAX_RETRIED_KEYS.min(self.settings.batch);
+            for batch in Vec::from_iter(self.fences.batches().take(keys)) {
                 self.store_fences(self.attempt(None), batch, out);
             }
         }

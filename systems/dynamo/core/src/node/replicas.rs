@@ -12,8 +12,8 @@ use model::{NodeId, Out};
 
 use super::message::Message;
 use super::{Mutant, Node};
-use crate::key::Key;
-use crate::store::{State, Update};
+use crate::key::{Key, Partition};
+use crate::store::{Replica, State, Update};
 
 /// The ticks for which a node does not send the same repair again: a small one, and a large one
 /// whose arrival is not confirmed.
@@ -174,9 +174,13 @@ impl Node {
         if self.is_drained() {
             self.swept.clear();
         }
-        let hints =
-            self.store.replicas().iter().filter(|(at, _)| !self.ring.is_home(self.me, **at));
-        self.hint_bytes = hints.map(|(_, replica)| replica.counts().2).sum();
+        self.hint_bytes = self.hints().map(|(_, replica)| replica.counts().2).sum();
+    }
+
+    /// Iterates over the replicas whose home this node is not.
+    pub(crate) fn hints(&self) -> impl Iterator<Item = (Partition, &Replica)> {
+        let all = self.store.replicas().iter().map(|(partition, replica)| (*partition, replica));
+        all.filter(|(partition, _)| !self.ring.is_home(self.me, *partition))
     }
 
     /// Applies and saves what another node has written. `source` is the node of a page.

@@ -9,6 +9,7 @@ mod mutants;
 mod outages;
 mod oversized;
 mod partitions;
+mod reference;
 mod ring;
 
 pinned::tests!(dynamo::lab::entries());

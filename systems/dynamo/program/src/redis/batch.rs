@@ -4,9 +4,7 @@
 //! ran in order, and keeps its session guarantees, which hold for each key. Other clients can see
 //! them take effect in any order, which Redis never shows: that is why a client must ask for it.
 
-use std::collections::BTreeSet;
-
-use bytes::Bytes;
+use dynamo::connection::Overlap;
 use dynamo_types::Reply;
 use dynamo_types::commands::Command;
 use futures_util::{Stream, StreamExt, stream};
@@ -23,7 +21,7 @@ const MAX_BYTES: usize = 1 << 20;
 #[derive(Default)]
 pub struct Batch {
     commands: Vec<(&'static Command, Words)>,
-    keys: BTreeSet<Bytes>,
+    keys: Overlap,
     bytes: usize,
 }
 
@@ -34,8 +32,7 @@ impl Batch {
             return false;
         }
         let Ok(Known::Keys(command)) = look_up(words) else { return false };
-        let key = command.only_key(words).filter(|_| command.timeout.is_none());
-        if !key.is_some_and(|key| self.keys.insert(key.clone())) {
+        if !self.keys.admit(command, words) {
             return false;
         }
         self.bytes += size(words);

@@ -5,13 +5,15 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
+use dynamo::connection::blocking::{Next, after_retry, sources};
+use dynamo::connection::errors::too_large;
 use dynamo::request::Action;
 use dynamo_types::Reply;
-use dynamo_types::commands::{Command, type_error};
+use dynamo_types::commands::Command;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::caller::{Caller, too_large};
+use super::caller::Caller;
 use super::decoder::Words;
 use super::waiting::Ticket;
 
@@ -37,8 +39,7 @@ impl Blocked {
         interrupt: impl Future<Output = Option<Reply>>,
     ) -> Option<Reply> {
         let Blocked { command, words, deadline } = self;
-        let is_move = matches!(command.name, "blmove" | "brpoplpush");
-        let keys = command.keys_of(&words).take(if is_move { 1 } else { usize::MAX });
+        let keys = sources(command, &words);
         let queues =
             Vec::from_iter(keys.map(|it| (caller.key(it), command.name.starts_with("bz"))));
         if queues.len() > MAX_KEYS {
@@ -63,10 +64,10 @@ impl Blocked {
                 has_failed = woken => has_failed,
             };
             let seen = ticket.waiter.pushes.borrow().len();
-            is_paused = match caller.run(command, words.clone()).await {
-                Reply::Null | Reply::NullArray => has_failed,
-                reply if reply == type_error() && !is_move => true,
-                reply => return Some(reply),
+            is_paused = match after_retry(command, caller.run(command, words.clone()).await) {
+                Next::Wait => has_failed,
+                Next::Pause => true,
+                Next::Reply(reply) => return Some(reply),
             };
             ticket.waiter.pushes.borrow_mut().drain(..seen);
         }

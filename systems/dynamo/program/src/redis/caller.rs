@@ -4,12 +4,14 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
 use bytes::Bytes;
+use dynamo::connection::Execution;
+use dynamo::connection::errors::{explain, too_large};
 use dynamo::key::{Key, Layout};
 use dynamo::node::{self as interface, Overview};
-use dynamo::request::{Action, Answer, Consistency, Failure, Quorum};
+use dynamo::request::{Action, Answer, Consistency, Quorum};
 use dynamo::session::Session;
 use dynamo_types::Reply;
-use dynamo_types::commands::{Call, Command, MAX_KEY_BYTES, Plan, Step, error, grows};
+use dynamo_types::commands::{Call, Command, Plan, Step, error, grows};
 use futures_util::{StreamExt, stream};
 use node::health::NoRoom;
 use node::request_queue::RequestError;
@@ -21,9 +23,6 @@ use super::waiting::Waiter;
 
 /// The longest name of a key in bytes. Every message about the key carries it.
 pub const MAX_NAME_BYTES: usize = 64 << 10;
-
-/// The most that one command or transaction collects from several keys: eight of the largest ones.
-pub const MAX_REPLY_BYTES: usize = 256 << 20;
 
 /// The requests that one command has in flight. A node queues 16,384, so 512 such commands fit.
 pub const CONCURRENCY: usize = 32;
@@ -148,33 +147,22 @@ impl<'a> Caller<'a> {
         }
     }
 
-    async fn follow(&self, mut plan: Plan<'_>) -> Reply {
-        let (mut step, mut bytes, mut has_written) = (plan.start(), 0, false);
+    async fn follow(&self, plan: Plan<'_>) -> Reply {
+        let mut execution = Execution::new(plan);
         loop {
-            let calls = match step {
+            let calls = match execution.step() {
                 Step::Ask(calls) => calls,
-                Step::Done(reply) if has_written => return after_writes(reply),
                 Step::Done(reply) => return reply,
             };
-            let answers = calls.into_iter().map(|Call { database, key, commands }| async move {
-                let count = commands.len();
-                let writes = commands.iter().any(|it| dynamo_types::commands::writes(it));
-                match self.execute(Key::new(database, key), commands).await {
-                    Ok(replies) => (writes, replies),
-                    Err(error) => (writes && !is_refusal(&error), vec![error; count]),
-                }
+            let results = calls.into_iter().map(|Call { database, key, commands }| {
+                self.execute(Key::new(database, key), commands)
             });
-            let (mut answers, mut replies) =
-                (stream::iter(answers).buffered(CONCURRENCY), Vec::new());
-            while let Some((wrote, answer)) = answers.next().await {
-                has_written |= wrote;
-                bytes += answer.iter().map(Reply::bytes).sum::<usize>();
-                if bytes > MAX_REPLY_BYTES {
-                    return reply_too_large();
+            let mut results = stream::iter(results).buffered(CONCURRENCY);
+            while let Some(result) = results.next().await {
+                if let Err(reply) = execution.record(result) {
+                    return reply;
                 }
-                replies.extend(answer);
             }
-            step = plan.resume(replies);
         }
     }
 }
@@ -182,30 +170,6 @@ impl<'a> Caller<'a> {
 /// Returns the error for an answer of the wrong kind, which only a faulty peer sends.
 pub fn unexpected() -> Reply {
     error("A node has sent an answer that does not fit the request.")
-}
-
-/// Returns the error for a command that collects more than [`MAX_REPLY_BYTES`].
-pub fn reply_too_large() -> Reply {
-    too_large(format!("A command reads at most {} MiB. Ask for less.", MAX_REPLY_BYTES >> 20))
-}
-
-pub fn too_large(why: String) -> Reply {
-    Reply::Error(format!("TOOLARGE {why}"))
-}
-
-/// Returns the reply of a command whose earlier steps have written. An error must not promise that
-/// nothing has changed.
-pub fn after_writes(reply: Reply) -> Reply {
-    match is_refusal(&reply) {
-        true => Reply::Error(format!("UNKNOWN Keys may have changed before this step: {reply}")),
-        false => reply,
-    }
-}
-
-/// Returns whether a reply is an error of the cluster that has had no effect.
-fn is_refusal(reply: &Reply) -> bool {
-    let codes = ["NOREPLICAS", "TRYAGAIN", "OOM", "NOTLINEARIZABLE"];
-    matches!(reply, Reply::Error(text) if codes.iter().any(|code| text.starts_with(code)))
 }
 
 fn adds_data(action: &Action) -> bool {
@@ -217,38 +181,6 @@ fn adds_data(action: &Action) -> bool {
 
 pub fn no_room(why: NoRoom) -> Reply {
     Reply::Error(format!("OOM Nothing has changed, because {why}."))
-}
-
-fn explain(failure: Failure) -> Reply {
-    let text = match failure {
-        Failure::Unavailable => {
-            "NOREPLICAS Too few nodes answer, or too few that can know this key. Nothing has \
-             changed. Try again, use another node, or lower R and W with DYNAMO.CONSISTENCY."
-        }
-        Failure::Behind => {
-            "TRYAGAIN No reachable node has all that this session or context has seen. Try again \
-             later, or switch the guarantees off with DYNAMO.SESSION."
-        }
-        Failure::Unknown => {
-            "UNKNOWN Too few nodes have acknowledged the write, which may still take effect. Read \
-             the key before you retry it."
-        }
-        Failure::Full => {
-            "OOM A node holds as much as --max-data-bytes allows. Delete keys, or add a node."
-        }
-        Failure::TooLarge => {
-            return too_large(format!("A key holds at most {} MiB.", MAX_KEY_BYTES >> 20));
-        }
-        Failure::NotLinearizable => {
-            "NOTLINEARIZABLE Only reads and SET without options can be linearizable. Send \
-             DYNAMO.CONSISTENCY STRICT first."
-        }
-        Failure::WrongType => return dynamo_types::commands::type_error(),
-        Failure::Incomplete => {
-            "TRYAGAIN No reachable node has all keys of a partition yet. Try again later."
-        }
-    };
-    Reply::Error(text.into())
 }
 
 fn explain_refusal(why: RequestError, writes: bool) -> Reply {

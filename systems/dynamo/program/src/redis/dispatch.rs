@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use dynamo::connection::errors::{MAX_REPLY_BYTES, reply_too_large, too_large};
+use dynamo::connection::{blocking, common_key};
 use dynamo_types::Reply;
 use dynamo_types::commands::{DATABASES, arity_error, database, error, grows, is};
 use tokio::time::Instant;
 
 use super::blocking::Blocked;
-use super::caller::{MAX_REPLY_BYTES, no_room, reply_too_large, too_large};
+use super::caller::no_room;
 use super::client::{Client, Transaction};
 use super::decoder::{MAX_COMMAND_BYTES, Words, size};
 use super::table::{Known, look_up};
@@ -46,7 +48,7 @@ pub async fn dispatch(client: &mut Client<'_>, words: Words) -> Next {
             let deadline = Instant::now().checked_add(Duration::from_millis(time));
             let deadline = deadline.filter(|_| time > 0);
             match client.caller.run(command, words.clone()).await {
-                Reply::Null | Reply::NullArray => {
+                reply if blocking::is_empty(&reply) => {
                     return Next::Block(Blocked { command, words, deadline });
                 }
                 reply => reply,
@@ -89,11 +91,11 @@ async fn commit(client: &mut Client<'_>, transaction: Transaction) -> Reply {
     if transaction.has_failed {
         return Reply::Error("EXECABORT Transaction discarded because of previous errors.".into());
     }
-    let mut keys = transaction.commands.iter().map(|(known, words)| match known {
+    let keys = transaction.commands.iter().map(|(known, words)| match known {
         Known::Keys(command) => command.only_key(words),
         Known::Own(_) => None,
     });
-    if let Some(name) = keys.next().flatten().filter(|first| keys.all(|it| it == Some(first))) {
+    if let Some(name) = common_key(keys) {
         let key = client.caller.key(name);
         let commands = transaction.commands.into_iter().map(|(_, words)| words).collect();
         return client.caller.execute(key, commands).await.map_or_else(|error| error, Reply::Array);

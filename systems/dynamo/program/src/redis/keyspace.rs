@@ -6,6 +6,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::ops::Range;
 
 use bytes::Bytes;
+use dynamo::connection::errors::{MAX_REPLY_BYTES, after_writes, reply_too_large};
 use dynamo::key::{Key, Layout};
 use dynamo::request::{Action, Answer};
 use dynamo_types::commands::{CURSOR_SHIFT, Scan, is, matches, syntax_error, type_name};
@@ -13,9 +14,7 @@ use dynamo_types::{Kind, Reply};
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
-use super::caller::{
-    CONCURRENCY, Caller, MAX_REPLY_BYTES, after_writes, reply_too_large, unexpected,
-};
+use super::caller::{CONCURRENCY, Caller, unexpected};
 
 const LAYOUT: Layout = Layout::SERVED;
 

@@ -1,5 +1,5 @@
 //! The mutants whose runs are too rare for the simulator. Each script leads to a wrong reply with
-//! its mutant, and to none without. The runs with expiry are here too, because they need a flag.
+//! its mutant, and to none without.
 
 use crate::run;
 
@@ -42,12 +42,4 @@ fn an_acknowledged_value_survives_a_later_set_that_stays_blind() {
     let script = "fire n1 n0 suspected; request n1 #118 set; settle; request n0 #18 set; settle; \
         request n0 #19 siblings; settle";
     assert_is_caught("stays-blind", script, &["outputs #18 OK", "outputs #19 n1"]);
-}
-
-#[test]
-fn runs_with_expiry_and_listings_find_no_violation() {
-    let folder = tempfile::tempdir().unwrap();
-    let failure = format!("--save={}", folder.path().join("failure.json").display());
-    let (code, text) = run(&["sim", "dynamo", "--set=expiry=true", "--runs=20", &failure]);
-    assert!(code == 0 && text.contains("no violation"), "{text}");
 }

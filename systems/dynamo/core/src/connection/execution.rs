@@ -1,0 +1,70 @@
+//! A command on several keys, whose requests may fail.
+
+use alloc::collections::VecDeque;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::mem::take;
+
+use dynamo_types::Reply;
+use dynamo_types::commands::{self, Plan, Step};
+
+use super::errors::{MAX_REPLY_BYTES, after_writes, is_refusal, reply_too_large};
+
+/// A plan in progress. Its error promises that nothing has changed only if no request has written.
+pub struct Execution<'a> {
+    plan: Plan<'a>,
+    awaited: VecDeque<AwaitedCall>,
+    /// The replies of the current step, once there is one.
+    replies: Option<Vec<Reply>>,
+    bytes: usize,
+    has_written: bool,
+}
+
+struct AwaitedCall {
+    commands: usize,
+    writes: bool,
+}
+
+impl<'a> Execution<'a> {
+    /// Begins a plan.
+    pub fn new(plan: Plan<'a>) -> Execution<'a> {
+        Execution { plan, awaited: VecDeque::new(), replies: None, bytes: 0, has_written: false }
+    }
+
+    /// Returns the next step.
+    pub fn step(&mut self) -> Step {
+        assert!(self.awaited.is_empty(), "A step begins after all calls of the last one.");
+        let step = match take(&mut self.replies) {
+            Some(replies) => self.plan.resume(replies),
+            None => self.plan.start(),
+        };
+        match step {
+            Step::Done(reply) if self.has_written => Step::Done(after_writes(reply)),
+            Step::Done(reply) => Step::Done(reply),
+            Step::Ask(calls) => {
+                self.replies = Some(Vec::new());
+                self.awaited.extend(calls.iter().map(|call| AwaitedCall {
+                    commands: call.commands.len(),
+                    writes: call.commands.iter().any(|words| commands::writes(words)),
+                }));
+                Step::Ask(calls)
+            }
+        }
+    }
+
+    /// Takes the result of the next call of this step.
+    ///
+    /// # Errors
+    /// The command has read too much, and ends with this reply.
+    pub fn record(&mut self, result: Result<Vec<Reply>, Reply>) -> Result<(), Reply> {
+        let call = self.awaited.pop_front().expect("Each result belongs to a call.");
+        self.has_written |= call.writes && !result.as_ref().is_err_and(is_refusal);
+        let replies = result.unwrap_or_else(|error| vec![error; call.commands]);
+        self.bytes += replies.iter().map(Reply::bytes).sum::<usize>();
+        if self.bytes > MAX_REPLY_BYTES {
+            return Err(reply_too_large());
+        }
+        self.replies.get_or_insert_default().extend(replies);
+        Ok(())
+    }
+}

@@ -1,0 +1,10 @@
+//! How a connection turns commands into requests, and their outcomes into replies. The program and
+//! the simulated applications both follow these decisions.
+
+pub mod blocking;
+pub mod errors;
+mod execution;
+mod grouping;
+
+pub use execution::Execution;
+pub use grouping::{Overlap, common_key};

@@ -1,0 +1,72 @@
+//! Clients that wait for their replies, and check them as they come. Each has keys of its own.
+
+mod link;
+mod owner;
+mod port;
+mod tally;
+mod tasks;
+mod workers;
+
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context, Poll, Waker};
+
+use model::{NodeId, Random};
+use simulator::timed::SECONDS;
+
+use super::machine::Order;
+use super::witness::WATCHED_PREFIX;
+use port::Port;
+
+/// The applications of a run.
+const COUNT: usize = 3;
+
+type Task = Pin<Box<dyn Future<Output = Result<(), String>>>>;
+
+/// The driver of the applications.
+pub struct Applications {
+    pub port: Rc<Port>,
+    /// The first wrong reply.
+    pub violation: Option<String>,
+    tasks: Vec<Task>,
+}
+
+impl Applications {
+    pub fn new(seed: u64) -> Applications {
+        let port = Rc::<Port>::default();
+        let start = |number| -> Task {
+            let port = port.clone();
+            Box::pin(async move {
+                let name = format!("{WATCHED_PREFIX}{number}");
+                let random = &mut Random::child(seed, &name);
+                match random.below(6) {
+                    0 => workers::run(&port, &name, random).await,
+                    1 | 2 => tally::run(&port, &name, random).await,
+                    _ => owner::run(&port, &name, random).await,
+                }
+            })
+        };
+        Applications { tasks: (0..COUNT).map(start).collect(), port, violation: None }
+    }
+
+    /// Lets them work for a while after a planned operation, so that a shorter plan does less.
+    pub fn activate(&self, now: u64) {
+        self.port.busy_until.set(now + 2 * SECONDS);
+        self.port.wake_at(now);
+    }
+
+    /// Returns their next request.
+    pub fn act(&mut self, now: u64) -> Option<(NodeId, Order)> {
+        if self.port.due.get().is_some_and(|due| due <= now) {
+            self.port.due.set(None);
+            self.port.now.set(now);
+            let context = &mut Context::from_waker(Waker::noop());
+            self.tasks.retain_mut(|task| {
+                let Poll::Ready(result) = task.as_mut().poll(context) else { return true };
+                self.violation = self.violation.take().or(result.err());
+                false
+            });
+        }
+        self.port.outbox.borrow_mut().pop_front()
+    }
+}

@@ -1,0 +1,107 @@
+//! What holds across the nodes at every moment. A crashed node counts with its disk.
+
+use std::collections::BTreeSet;
+
+use dynamo_types::{Dot, VersionVector};
+use model::{Invariant, NodeId};
+
+use super::machine::Machine;
+use crate::key::Layout;
+use crate::roster::Stage;
+use crate::store::Replica;
+
+pub const ALL: &[Invariant<Machine>] = &[
+    Invariant { name: "contexts describe versions", holds: replicas_agree },
+    Invariant { name: "quorums intersect", holds: quorums_intersect },
+    Invariant { name: "handovers are complete", holds: handovers_are_complete },
+];
+
+fn replicas_agree(machines: &[&Machine]) -> Result<(), String> {
+    for partition in Layout::SMALL.partitions() {
+        let replicas = NodeId::first(machines.len()).filter_map(|node| {
+            Some((node, machines[node.index()].node.store().replicas().get(&partition)?))
+        });
+        for (node, one) in replicas.clone() {
+            for (peer, other) in replicas.clone().filter(|(peer, _)| *peer != node) {
+                compare(one, other, Layout::SMALL.start(partition))
+                    .map_err(|problem| format!("{node} {problem} {peer}."))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Checks that no dot can be used twice, and that a context which includes another one reflects its
+/// additions and removals.
+fn compare(one: &Replica, other: &Replica, start: u64) -> Result<(), String> {
+    let actor = other.header().actor;
+    let dot = Dot { actor, count: one.top().count(actor) };
+    if !other.header().seen.contains(dot) {
+        return Err(format!("knows {dot}, which is beyond the last write of"));
+    }
+    if one.root() == other.root() {
+        return Ok(());
+    }
+    for slot in one.slots(start) {
+        let twin = other.slot(&slot.key);
+        if twin.is_some_and(|it| it.object.digest() == slot.object.digest()) {
+            continue;
+        }
+        let context = other.context(twin);
+        if !one.context(Some(slot)).covers(&context) {
+            continue;
+        }
+        for (field, version) in slot.object.iter().filter(|(_, it)| context.contains(it.dot)) {
+            if !twin.is_some_and(|it| it.object.versions(field).contains(version)) {
+                let (key, dot) = (&slot.key, version.dot);
+                return Err(format!("has {dot} of {key}, but claims to know its removal at"));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Checks that no view has a strict read quorum which lacks an acknowledged write.
+fn quorums_intersect(machines: &[&Machine]) -> Result<(), String> {
+    for (key, context) in machines.iter().filter_map(|it| it.witness.acknowledged.as_ref()) {
+        let stores = machines.iter().map(|machine| machine.node.store());
+        let mut stale = stores.enumerate().filter(|(_, store)| {
+            let replica = store.replica(key.place()).filter(|it| it.header().is_complete);
+            replica.is_some_and(|it| {
+                !it.header().seen.covers(context) && !it.context(it.slot(key)).covers(context)
+            })
+        });
+        while let Some((node, one)) = stale.next() {
+            if let Some((peer, _)) = stale.clone().find(|(_, it)| it.roster() == one.roster())
+                && lost_disks(machines) < 2
+            {
+                return Err(format!("n{node} and n{peer} are a quorum without {key} {context}."));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn handovers_are_complete(machines: &[&Machine]) -> Result<(), String> {
+    for giver in machines {
+        let Some((partition, writes, view)) = &giver.witness.dropped else { continue };
+        for home in giver.node.ring().homes(*partition) {
+            let Machine { node, wipes, .. } = machines[home.index()];
+            let known = node.store().replicas().get(partition).map(Replica::top);
+            if [giver.node.ring().view(), node.ring().view()] == [*view; 2]
+                && *wipes == 0
+                && !known.unwrap_or(&VersionVector::default()).covers(writes)
+            {
+                return Err(format!("{home} lacks {writes}, whose hint is dropped."));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns a bound for the number of disks that were wiped, or removed without a handover.
+fn lost_disks(machines: &[&Machine]) -> usize {
+    let members = machines.iter().flat_map(|machine| &machine.node.store().roster().0);
+    let removed = members.filter(|(_, it)| it.stage == Stage::Removed).map(|(node, _)| node);
+    BTreeSet::from_iter(removed).len() + machines.iter().map(|it| it.wipes).sum::<usize>()
+}
