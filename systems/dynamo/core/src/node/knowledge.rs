@@ -160,6 +160,10 @@ impl Node {
         if silent.any(|node| self.can_reach(*node)) || !self.reaches_every_majority() {
             return false;
         }
+        // A sole founder has the only copy until a member that has joined is complete.
+        if self.settings.has_joined && !operation.has_met_complete && self.votes(operation) == 0 {
+            return false;
+        }
         // Some of them may have lost their disks, so it takes N answers.
         answers >= self.ring.replicas()
     }

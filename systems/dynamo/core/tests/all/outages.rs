@@ -192,3 +192,16 @@ fn a_reset_that_increments_have_superseded_is_not_acknowledged() {
     assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "11");
     assert_eq!(cluster.reply(reset), "Err(Unknown)");
 }
+
+#[test]
+fn empty_members_that_have_joined_do_not_take_a_key_for_absent() {
+    let mut cluster = Cluster::new(4, Settings { has_joined: true, ..Settings::default() }, None);
+    let nodes = cluster.preference("k");
+    assert_eq!(cluster.ask(nodes[0], USUAL, "set k a"), "OK");
+    cluster.run(10);
+    nodes[1..].iter().for_each(|node| cluster.wipe(*node));
+    cluster.split(&nodes[..1]);
+    assert_eq!(cluster.ask(nodes[1], USUAL, "get k"), "Err(Unavailable)");
+    cluster.heal();
+    assert_eq!(cluster.ask(nodes[1], USUAL, "get k"), "a");
+}
