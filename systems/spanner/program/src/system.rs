@@ -138,7 +138,7 @@ impl Replication for Sharding {
     }
 
     fn take_over(process: &mut Node, is_repeated: bool) -> Result<TakeoverReport, String> {
-        process.take_over(is_repeated, |data| {
+        process.take_over_reviewed(is_repeated, |data| {
             review_recent_rows(data.recent_rows(), |span| data.rows(span))
         })
     }

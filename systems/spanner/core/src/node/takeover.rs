@@ -20,12 +20,20 @@ const NANOS_PER_MICRO: u64 = 1_000;
 impl Node {
     /// Makes this node the only member, as [`replica::Membership::take_over`] does.
     ///
+    /// # Errors
+    /// Returns why its replicas do not form a consistent database.
+    pub fn take_over(&mut self, is_repeated: bool) -> Result<TakeoverReport, String> {
+        self.take_over_reviewed(is_repeated, |_| Some(Rows::new()))
+    }
+
+    /// Does the same as [`Node::take_over`] for the data of a layer above.
+    ///
     /// `review` knows how commits depend on others that they have not read. It returns the rows to
     /// set so that the [recent rows](Salvage::recent_rows) can stay, or `None` if they cannot.
     ///
     /// # Errors
     /// Returns why its replicas do not form a consistent database.
-    pub fn take_over(
+    pub fn take_over_reviewed(
         &mut self,
         is_repeated: bool,
         review: fn(&Salvage) -> Option<Rows>,

@@ -207,7 +207,7 @@ impl Cluster {
         self.world.packets.clear();
         self.world.ready.clear();
         let mut survivor = self.recovered(node);
-        let report = survivor.take_over(false, |_| Some(Vec::new()))?;
+        let report = survivor.take_over(false)?;
         self.disks.insert(node, survivor.records());
         self.founders = 0;
         self.start(node);
