@@ -38,19 +38,17 @@ impl Retries {
 }
 
 /// Executes a request about a table. Returns `None` if an attempt without a response has already
-/// created or deleted it.
+/// created it.
 pub async fn execute(client: &Client, request: Request) -> Result<Option<Response>, Error> {
-    let code_of_repeat = match request {
-        Request::CreateTable { .. } => Some(Code::AlreadyExists),
-        Request::DeleteTable { .. } => Some(Code::NotFound),
-        _ => None,
-    };
+    let deletes = matches!(request, Request::DeleteTable { .. });
     let mut retries = Retries::new();
     let mut may_be_done = false;
     loop {
         match client.execute(request.clone()).await {
             Ok(response) => return Ok(Some(response)),
-            Err(error) if may_be_done && Some(error.code) == code_of_repeat => return Ok(None),
+            Err(error) if may_be_done && error.code == Code::AlreadyExists => return Ok(None),
+            // It could still be executed after a retry, and would then delete the restored table.
+            Err(error) if deletes && error.is_unknown_outcome() => return Err(error),
             Err(error) => {
                 may_be_done |= error.is_unknown_outcome();
                 retries.pause(error).await?;

@@ -108,7 +108,7 @@ impl Store for SlowStore {
 }
 
 #[test]
-fn a_restore_retries_every_change_whose_outcome_is_unknown() {
+fn a_restore_retries_every_change_whose_outcome_is_unknown_but_a_deletion() {
     let runtime = commands::program::runtime().unwrap();
     let store = SlowStore::default();
     let schema = Schema::with_families(&["old"]).unwrap();
@@ -118,7 +118,9 @@ fn a_restore_retries_every_change_whose_outcome_is_unknown() {
     let address = listener.local_addr().unwrap().to_string();
     let server = Server::new(store, Options::default());
     std::thread::spawn(move || runtime.block_on(server.listen(listener)));
-    run(&["restore", SAMPLE, "--replace", "--endpoints", &address]).unwrap();
+    let restore = ["restore", SAMPLE, "--replace", "--endpoints", &address];
+    assert!(run(&restore).unwrap_err().contains("too slow"));
+    run(&restore).unwrap();
     expect_sample(&Caller::new(&address));
 }
 
