@@ -13,6 +13,9 @@ use crate::error::{Error, Result};
 use crate::sql::connection::{self, key, own, write_ids};
 use crate::sql::operation::Operation;
 
+/// The version of the log. Since format 5, it keeps the digests of truncated commits.
+pub const FORMAT: u32 = 5;
+
 const SCHEMA: &str = "\
 CREATE TABLE replica (id INTEGER PRIMARY KEY, content BLOB);
 CREATE TABLE log (stamp INTEGER, replica TEXT, number INTEGER, write BLOB);
@@ -35,7 +38,7 @@ pub struct Log {
 
 impl Log {
     pub fn open(file: &Path) -> Result<Log> {
-        Ok(Log { connection: connection::open(file, SCHEMA, "FULL")? })
+        Ok(Log { connection: connection::open(file, SCHEMA, FORMAT, "FULL")? })
     }
 
     pub fn load(&self) -> Result<(Identity, State)> {

@@ -79,7 +79,9 @@ impl Service for Command {
     fn version() -> String {
         // The format and the version of SQLite decide which replicas can meet.
         let (release, format) = (describe_without_log(&[]), crate::sql::connection::FORMAT);
-        format!("{release}\nreplica format: {format}\nSQLite: {}", rusqlite::version())
+        let log = crate::log::FORMAT;
+        let sqlite = rusqlite::version();
+        format!("{release}\nreplica format: {format}\nwrite log format: {log}\nSQLite: {sqlite}")
     }
 
     fn run(self, _: &ArgMatches) -> Result<(), Failure> {

@@ -9,14 +9,14 @@ use rusqlite::{CachedStatement, Connection, OpenFlags};
 
 use crate::error::{Error, Result};
 
-/// The version of the log and of a replica's tables in both databases.
+/// The version of a replica's tables in both databases. Snapshots carry it to other replicas.
 pub const FORMAT: u32 = 4;
 
 /// Marks the files of a replica: "BAYU".
 const APPLICATION_ID: u32 = 0x4241_5955;
 
 /// Opens a private file in WAL mode. A new one gets this schema.
-pub fn open(file: &Path, schema: &str, synchronous: &str) -> Result<Connection> {
+pub fn open(file: &Path, schema: &str, format: u32, synchronous: &str) -> Result<Connection> {
     // Closing any descriptor of a file drops SQLite's locks on it, so only a new file is opened.
     if !file.exists() {
         node::private::create(file)?;
@@ -24,17 +24,20 @@ pub fn open(file: &Path, schema: &str, synchronous: &str) -> Result<Connection> 
     let connection = open_existing(file, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
     let marks = "SELECT *, EXISTS (SELECT 1 FROM sqlite_schema)
         FROM pragma_application_id, pragma_user_version";
-    let setup = match connection.query_row(marks, [], |row| row.try_into())? {
-        (APPLICATION_ID, FORMAT, _) => String::new(),
-        // The content stays. The number keeps out programs that lack some kinds of premises.
-        (APPLICATION_ID, 1..FORMAT, _) => format!("PRAGMA user_version = {FORMAT}"),
+    let marks: (u32, u32, bool) = connection.query_row(marks, [], |row| row.try_into())?;
+    let setup = match marks {
+        (APPLICATION_ID, found, _) if found == format => String::new(),
+        // The content stays. The number keeps out programs that lack some premises or the digests.
+        (APPLICATION_ID, found, _) if (1..format).contains(&found) => {
+            format!("PRAGMA user_version = {format}")
+        }
         (0, 0, false) => format!(
             "BEGIN; {schema}; PRAGMA application_id = {APPLICATION_ID};
-             PRAGMA user_version = {FORMAT}; COMMIT"
+             PRAGMA user_version = {format}; COMMIT"
         ),
         (APPLICATION_ID, other, _) => {
             return Err(Error::Failed(format!(
-                "{} has the format {other}, and this program reads {FORMAT}: use a newer program",
+                "{} has the format {other}, and this program reads {format}: use a newer program",
                 file.display()
             )));
         }

@@ -68,7 +68,7 @@ type Part<T> = std::result::Result<T, Stop>;
 impl Database {
     pub fn open(file: &Path, max_steps: u32) -> Result<Database> {
         // The log is synced at every write, and restores what a power cut takes from here.
-        let mut connection = connection::open(file, SCHEMA, "NORMAL")?;
+        let mut connection = connection::open(file, SCHEMA, connection::FORMAT, "NORMAL")?;
         let sandbox = Sandbox::new(&mut connection, max_steps)?;
         let tracker = Tracker::new(&connection)?;
         Ok(Database {

@@ -1,4 +1,4 @@
-//! Files of formats 1 to 4, which every later release must open.
+//! Files of formats 1 to 5, which every later release must open.
 //!
 //! The replica `r0.2` has a truncated log and one tentative write. The transfer is its backup, and
 //! the session has made that write.
@@ -69,6 +69,18 @@ fn a_backup_of_format_4_is_read() {
     let status = it.ok("p", &["restore", &source("program/tests/samples/v4.transfer")]);
     assert!(status.contains("failed     1:"), "{status}");
     assert_eq!(it.rows("p", &["SELECT * FROM ranks"]), "2:b 3:c");
+}
+
+#[test]
+fn a_log_of_format_5_and_its_backup_keep_the_digests_of_truncated_commits() {
+    let it = Workspace::empty();
+    it.copy(source("program/tests/samples/v5"), "old");
+    it.ok("new", &["restore", &source("program/tests/samples/v4-digests.transfer")]);
+    it.ok("empty", &["create"]);
+    for replica in ["old", "new"] {
+        assert_eq!(it.rows(replica, &["SELECT * FROM notes"]), "kept");
+        assert!(it.ok(replica, &["stranded", "empty"]).contains("left the log: 2"));
+    }
 }
 
 #[test]
