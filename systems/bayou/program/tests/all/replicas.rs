@@ -147,6 +147,24 @@ fn an_older_primary_that_has_run_ahead_replaces_no_commit() {
 }
 
 #[test]
+fn the_true_primary_resumes_after_a_replica_of_its_copy_has_stopped_it() {
+    let it = Workspace::new(&["a"]);
+    it.copy("p", "old");
+    it.reserve("old", "Design");
+    it.carry("old", "a");
+    it.reserve("p", "Board");
+    it.reserve("p", "Budget");
+    it.ok("a", &["export", "summary", "--summary"]);
+    it.refuses("p", &["import", "summary"], "delete the file `superseded`");
+    assert!(it.ok("a", &["stranded", "p"]).contains("Design"));
+
+    fs::remove_file(it.path("p/superseded")).unwrap();
+    it.reserve("p", "Design");
+    assert_eq!(it.rows("p", &[MEETINGS, "--committed"]), "10:Board 11:Budget");
+    assert_eq!(it.rows("p", &["SELECT * FROM unscheduled"]), "Design");
+}
+
+#[test]
 fn a_backup_founds_a_new_database() {
     let it = Workspace::new(&["a"]);
     it.reserve("a", "Budget");
