@@ -35,7 +35,8 @@ use crate::path;
 use crate::response::{Content, Zxid};
 
 /// The version of what logs and checkpoints store: the commands, and the entries of the tree.
-pub const FORMAT: u64 = 1;
+/// Format 2 adds the intent of a `reconfig`, which programs of format 1 ignore.
+pub const FORMAT: u64 = 2;
 
 /// The maximum size of a block of the tree in bytes. A write may copy one, and each takes about 80
 /// bytes in addition to its content.

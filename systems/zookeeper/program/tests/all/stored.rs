@@ -11,8 +11,21 @@ use crate::{PROGRAM, cluster, run};
 /// The sample has a checkpoint, and a log with a transaction and a new ACL after it.
 #[test]
 fn the_sample_of_format_1_is_served() {
+    serve_sample("v1", assert_has_the_sample);
+}
+
+/// The sample has a log with a `reconfig` that removes an observer, and a write after it.
+#[test]
+fn the_sample_of_format_2_is_served() {
+    serve_sample("v2", |client| {
+        let (data, stat) = client.get("/after", false).unwrap();
+        assert_eq!((&data[..], stat.mzxid), (&b"kept"[..], 0x1_0000_0006));
+    });
+}
+
+fn serve_sample(name: &str, check: fn(&mut Client)) {
     let (copy, port) = (tempfile::tempdir().unwrap(), free_ports(1));
-    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples/v1");
+    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples").join(name);
     for file in fs::read_dir(sample).unwrap().map(Result::unwrap) {
         fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
     }
@@ -23,7 +36,7 @@ fn the_sample_of_format_1_is_served() {
     let mut client = Client::new(&format!("127.0.0.1:{port}"));
     let mut config = || client.get("/zookeeper/config", false).ok();
     wait_for("no loopback address for clients", || config().filter(|it| !it.0.contains(&b';')));
-    assert_has_the_sample(&mut client);
+    check(&mut client);
 }
 
 fn assert_has_the_sample(client: &mut Client) {
