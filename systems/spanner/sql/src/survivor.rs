@@ -14,7 +14,11 @@ use crate::catalog::{self, Catalog, FIRST_OID, HEADER_KEY, Sequence, index_prefi
 use crate::store::prefix_span;
 
 /// More steps than a sequence takes in the few seconds that a survivor may lack.
-const MAX_LOST_STEPS: u64 = 1 << 24;
+const MAX_LOST_STEPS: i128 = 1 << 24;
+
+/// A column that may be unrelated to a sequence must not exhaust it. It takes at most one in so
+/// many of the remaining values, or one for each of its own.
+const GUESSED_SHARE: i128 = 100;
 
 /// The integers in recent rows, by the OID of the table and the place of the column.
 type Integers = BTreeMap<(u32, usize), BTreeSet<i64>>;
@@ -64,17 +68,26 @@ fn furthest_value(
     integers: &Integers,
     catalog: &Catalog,
 ) -> Option<i64> {
-    let may_feed = |&(oid, column): &(u32, usize)| {
+    let step = i128::from(sequence.increment);
+    let limit = if step > 0 { sequence.max } else { sequence.min };
+    let distance = |value: i64| (i128::from(value) - i128::from(last)) * step.signum();
+    let remaining = distance(limit) / step.abs();
+    let mut furthest: Option<i128> = None;
+    for (&(oid, column), values) in integers {
         let default = catalog.table(oid).ok().and_then(|it| it.columns[column].default.as_ref());
-        sequence.owner.is_none_or(|owner| owner == (oid, column))
-            || default.is_some_and(|text| text.contains(&sequence.name))
-    };
-    let ahead = if sequence.increment > 0 { last..=sequence.max } else { sequence.min..=last };
-    let step = sequence.increment.unsigned_abs();
-    let is_reached = |value: &i64| {
-        let distance = value.abs_diff(last);
-        ahead.contains(value) && distance.is_multiple_of(step) && distance / step <= MAX_LOST_STEPS
-    };
-    let values = integers.iter().filter(|(column, _)| may_feed(column)).flat_map(|(_, it)| it);
-    values.copied().filter(is_reached).max_by_key(|value| value.abs_diff(last))
+        let is_fed = sequence.owner == Some((oid, column))
+            || default.is_some_and(|text| text.contains(&sequence.name));
+        let plausible = if is_fed {
+            remaining
+        } else if sequence.owner.is_none() {
+            (remaining / GUESSED_SHARE).max(values.len() as i128)
+        } else {
+            continue;
+        };
+        let most = plausible.min(remaining).min(MAX_LOST_STEPS);
+        let ahead = values.iter().map(|value| distance(*value)).filter(|it| *it >= 0);
+        let steps = ahead.filter(|it| it % step == 0).map(|it| it / step.abs());
+        furthest = furthest.max(steps.filter(|it| *it <= most).max());
+    }
+    i64::try_from(i128::from(last) + furthest? * step).ok()
 }

@@ -87,3 +87,24 @@ fn a_survivor_repeats_the_lost_steps_of_sequences_and_refuses_the_rows_of_a_lost
     current.query("CREATE TABLE u (id int); INSERT INTO u VALUES (1)").unwrap();
     assert_eq!(review(), None);
 }
+
+/// Checks that a survivor with the schema and the later rows gets the true state of a sequence.
+fn assert_that_sequence_is_repaired(schema: &str, later: &str) {
+    let [current, lagging] = [Node::new(), Node::new()];
+    current.query(schema).unwrap();
+    lagging.query(schema).unwrap();
+    current.query(later).unwrap();
+    let rows = current.rows(&Span::default());
+    let recent = rows.iter().map(|(key, value)| (key, value));
+    let states = review_recent_rows(recent, |span| lagging.rows(span)).unwrap();
+    assert_eq!(states.len(), 1);
+    assert!(rows.contains(&states[0]));
+}
+
+#[test]
+fn an_unrelated_integer_does_not_exhaust_the_sequence_of_a_survivor() {
+    assert_that_sequence_is_repaired(
+        "CREATE TABLE t (id int PRIMARY KEY, balance int); CREATE SEQUENCE s MAXVALUE 9999",
+        "INSERT INTO t VALUES (nextval('s'), 9999)",
+    );
+}
