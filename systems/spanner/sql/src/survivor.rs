@@ -86,7 +86,8 @@ fn furthest_value(
         };
         let most = plausible.min(remaining).min(MAX_LOST_STEPS);
         let ahead = values.iter().map(|value| distance(*value)).filter(|it| *it >= 0);
-        let steps = ahead.filter(|it| it % step == 0).map(|it| it / step.abs());
+        // This rounds up, because clients such as Hibernate use the integers between two values.
+        let steps = ahead.map(|it| (it + step.abs() - 1) / step.abs());
         furthest = furthest.max(steps.filter(|it| *it <= most).max());
     }
     i64::try_from(i128::from(last) + furthest? * step).ok()

@@ -108,3 +108,11 @@ fn an_unrelated_integer_does_not_exhaust_the_sequence_of_a_survivor() {
         "INSERT INTO t VALUES (nextval('s'), 9999)",
     );
 }
+
+#[test]
+fn a_survivor_skips_the_block_of_a_sequence_from_which_a_client_has_taken_keys() {
+    assert_that_sequence_is_repaired(
+        "CREATE TABLE t (id int PRIMARY KEY); CREATE SEQUENCE s INCREMENT 50",
+        "SELECT setval('s', 101); INSERT INTO t VALUES (52), (53)",
+    );
+}
