@@ -42,4 +42,7 @@ pub trait Contents: Lengths {
 
     /// Changes the number of replicas of a file's chunks.
     fn set_replication(&mut self, file: FileId, replication: u8);
+
+    /// Gives the chunks of a file at least this number of replicas.
+    fn raise_replication(&mut self, _file: FileId, _least: u8) {}
 }

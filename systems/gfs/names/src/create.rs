@@ -129,6 +129,9 @@ impl Namespace {
         }
         for (name, file) in &files {
             contents.share(file.id, target.id);
+            if let Some(layout) = target.layout() {
+                contents.raise_replication(file.id, layout.replication);
+            }
             let detached = self.detach(name, file, now);
             self.save(&detached);
             self.free(&detached, contents);

@@ -411,6 +411,9 @@ impl Agent {
         let command = match (watermark, writing.target) {
             (None, _) => Command::Commit(commit),
             (Some(watermark), Target::Stream(..)) => Command::Synced(slot.chunk, watermark, None),
+            (Some(watermark), Target::Record) if cx.metadata.table.has_format_5() => {
+                Command::Appended(at, watermark, commit)
+            }
             (Some(watermark), _) => Command::Synced(slot.chunk, watermark, Some(commit)),
         };
         let number = self.enter(clock, writing, Step::Committing(slot, at, watermark), cx);

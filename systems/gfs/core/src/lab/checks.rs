@@ -162,7 +162,7 @@ fn chunks_survive(servers: &[&Server]) -> Result<(), String> {
     let Some(master) = latest.filter(is_master) else { return Ok(()) };
     let metadata = master.node.metadata();
     if master.node.now.is_multiple_of(TABLE_CHECK_INTERVAL) {
-        metadata.check(master.gateway.replication)?;
+        metadata.check()?;
     }
     let reliable = Vec::from_iter(servers.iter().filter(|it| !it.can_rot && it.is_member(master)));
     for (id, chunk) in metadata.table.chunks(0).filter(|(_, it)| it.version > Version::NONE) {

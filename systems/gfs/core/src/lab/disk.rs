@@ -6,6 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use files::{Image, MemoryFiles};
+use model::Random;
 
 use super::glitch::{Glitch, GlitchingFiles, JobKind};
 use crate::chunk::ChunkId;
@@ -89,6 +90,21 @@ impl Disk {
     /// Replaces all files.
     pub fn restore(&mut self, image: &Image) {
         self.files = MemoryFiles::new(SECTOR, image);
+    }
+
+    /// Flips a bit anywhere, or one after the header of each file. A single bit mostly lies in a
+    /// header or in a replica that nobody reads.
+    pub fn rot(&mut self, random: &mut Random) {
+        if random.chance(1, 2) {
+            self.files.rot(random);
+            return;
+        }
+        let mut image = self.files.durable();
+        for bytes in image.values_mut().filter(|bytes| bytes.len() > SECTOR) {
+            let blocks = &mut bytes[SECTOR..];
+            blocks[random.below(blocks.len() as u64) as usize] ^= 4;
+        }
+        self.restore(&image);
     }
 
     fn take_job(&mut self, seed: u64) -> Option<(JobId, Job)> {

@@ -25,7 +25,7 @@ const IDLE: u16 = 500;
 /// The requests without a response.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Gateway {
-    pub replication: u8,
+    replication: u8,
     piece: usize,
     /// The step that waits for each call or task.
     waiting: BTreeMap<u64, (Request, Step)>,
@@ -42,6 +42,8 @@ pub struct Gateway {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Step {
     Finding(u64),
+    /// The upgrade that precedes the creation of a first file.
+    Upgrading(u64),
     Creating(u64),
     /// The creation of the source of a concat.
     CreatingSource,
@@ -109,9 +111,12 @@ impl Gateway {
                 self.begin(request, status.file);
             }
             (Step::Finding(name), _) if name < FIRST_FILES => {
+                self.log(request, Step::Upgrading(name), Command::UpgradeTo5)
+            }
+            (Step::Upgrading(name), Applied::Done) => {
                 self.create(request, &path(name), Step::Creating(name))
             }
-            (Step::Creating(name), _) => self.find(request, name),
+            (Step::Upgrading(name) | Step::Creating(name), _) => self.find(request, name),
             (Step::CreatingSource, Applied::Names(gfs_names::Reply::Created(file), _)) => {
                 self.begin(request, file)
             }

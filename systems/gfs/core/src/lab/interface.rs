@@ -50,7 +50,7 @@ pub enum Action {
         server: NodeId,
         drains: bool,
     },
-    /// A bit of a file flips.
+    /// A bit flips in one file, or in the blocks of each.
     Rot,
     /// The disk is full for a while.
     Fill,

@@ -172,7 +172,7 @@ impl Exhibit for Server {
             ("trusts-old-places", 0),
             ("no-journal", 0),
             ("no-sync", 20),
-            ("no-checksums", 0),
+            ("no-checksums", 60),
             ("keeps-orphans", 20),
             ("ignores-lengths", 0),
             ("trusts-restarts", 0),

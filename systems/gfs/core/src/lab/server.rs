@@ -230,7 +230,7 @@ impl Process for Server {
         match action {
             Action::Rot | Action::Wipe | Action::Rollback { .. } if !self.can_rot => {}
             Action::Rot => {
-                self.disk.files.rot(&mut Random::new(id));
+                self.disk.rot(&mut Random::new(id));
                 self.save_files(out);
             }
             Action::Wipe => {

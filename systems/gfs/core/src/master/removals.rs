@@ -1,11 +1,14 @@
 //! Whether a member can be removed without the loss of a chunk.
 
+use alloc::collections::BTreeSet;
+
 use model::NodeId;
 
 use super::Master;
 use crate::chunk::{ChunkId, Version};
-use crate::effects::Context;
+use crate::effects::{Asker, Context, Effect};
 use crate::message::Removal;
+use crate::metadata::Command;
 
 /// The pages of chunks that one check examines. The event loop waits for it.
 const PAGES_PER_CHECK: usize = 16;
@@ -16,7 +19,7 @@ impl Master {
         &self,
         node: NodeId,
         first: ChunkId,
-        cx: &Context<'_>,
+        cx: &mut Context<'_>,
     ) -> Option<Removal> {
         let members = cx.members?;
         let has_started = members.get(node).is_some_and(|member| !member.name.is_empty());
@@ -40,15 +43,23 @@ impl Master {
         }
         let table = &cx.metadata.table;
         let mut chunks = table.chunks(first);
+        let mut empty = BTreeSet::new();
         for (id, chunk) in chunks.by_ref().take(PAGES_PER_CHECK * cx.settings.page) {
             let may_hold = server.chunks.contains(&id) || !server.is_reported();
-            if may_hold
-                && chunk.version > Version::NONE
-                && self.holders(id, cx).sound.is_empty()
-                && table.written(id) > 0
-            {
-                return Some(Removal::Loses(id));
+            if may_hold && chunk.version > Version::NONE && self.holders(id, cx).sound.is_empty() {
+                if table.written(id) > 0 {
+                    return Some(Removal::Loses(id));
+                }
+                empty.insert(id);
             }
+        }
+        if let Some(parent) = table.needed_parents(&empty).next() {
+            return Some(Removal::Loses(parent));
+        }
+        // They would take no more mutations, and a late commit would acknowledge lost bytes.
+        if !empty.is_empty() && table.has_format_5() {
+            cx.emit(Effect::Propose(Asker::Nobody, Command::ReplaceEmpty(empty)));
+            return None;
         }
         match chunks.next() {
             Some((id, _)) => Some(Removal::SafeBefore(id)),

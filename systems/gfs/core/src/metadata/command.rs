@@ -1,6 +1,7 @@
 //! The commands and queries of the master's state, and their replies. Commands are stored in logs.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
@@ -46,10 +47,15 @@ pub enum Command {
     Restarted(NodeId),
     /// Begins the use of watermarks, and notes the versions whose mutations may have none.
     UpgradeTo4,
-    /// Notes that all members understand `Purge`.
+    /// Notes that all members understand the commands below. From now on, holes are noted and a
+    /// concat raises the replication of its sources.
     UpgradeTo5,
     /// Frees exactly these deletions.
     Purge(Vec<u64>),
+    /// Raises a watermark, and commits the record at this offset of its chunk, unless in a hole.
+    Appended(u64, Watermark, Commit),
+    /// Replaces those of some lost chunks that have no logged bytes.
+    ReplaceEmpty(BTreeSet<ChunkId>),
 }
 
 /// A mutation that all replicas have.
@@ -138,7 +144,9 @@ impl Display for Command {
             Command::Upgrade | Command::UpgradeTo4 | Command::UpgradeTo5 => f.write_str("upgrade"),
             Command::Purge(ids) => write!(f, "purge {} deletions", ids.len()),
             Command::Synced(chunk, _, None) => write!(f, "watermark of c{chunk}"),
+            Command::ReplaceEmpty(ids) => write!(f, "replace {} empty chunks", ids.len()),
             Command::Commit(Commit { chunk, end, .. })
+            | Command::Appended(_, _, Commit { chunk, end, .. })
             | Command::Synced(chunk, _, Some(Commit { end, .. })) => {
                 write!(f, "commit c{chunk} to {end}")
             }

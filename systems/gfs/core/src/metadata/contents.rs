@@ -60,16 +60,26 @@ impl Contents for Editor<'_> {
     fn extend(&mut self, file: FileId, layout: Layout, length: u64) -> bool {
         let table = &mut *self.table;
         table.stream(file).into_iter().for_each(|idle| table.cut(file, idle.length));
+        let before = table.last_extent(file);
         let is_reached = table.reach(file, layout, length - 1, Growth::Mutations, MAX_EXTENSION);
         let Some((start, last)) = is_reached.ok().and(table.last_extent(file)) else {
             return false;
         };
         table.set_extent(file, start, Some(Extent { length: length - start, ..last }));
+        table.note_hole(file, before);
         true
     }
 
     fn remove(&mut self, file: FileId) {
         self.table.cut(file, 0);
+    }
+
+    fn raise_replication(&mut self, file: FileId, least: u8) {
+        if self.shared <= MAX_SHARED {
+            for (_, extent) in Vec::from_iter(self.table.extents(file, 0)) {
+                self.table.raise_replication(extent.chunk, least);
+            }
+        }
     }
 
     fn set_replication(&mut self, file: FileId, wanted: u8) {
@@ -79,6 +89,7 @@ impl Contents for Editor<'_> {
                 // Another file may count on the replicas of a shared chunk.
                 let least = if chunk.references > 1 { chunk.replication } else { 1 };
                 self.table.set_chunk(id, Some(Chunk { replication: wanted.max(least), ..chunk }));
+                chunk.parent.into_iter().for_each(|it| self.table.raise_replication(it, wanted));
             }
             next = start.checked_sub(1).and_then(|before| self.table.extent(file, before));
         }
@@ -140,6 +151,7 @@ impl Table {
         }
         self.set_chunk(id, None);
         self.set_watermark(id, None);
+        self.set_hole_end(id, None);
         self.set_revoked(id, false);
         self.totals.chunks -= 1;
         // A parent has replicas, so it has no parent.
@@ -159,6 +171,16 @@ impl Table {
         self.set_revoked(id, false);
         chunk.parent.into_iter().for_each(|parent| self.release(parent));
         true
+    }
+
+    /// Gives a chunk and its parent at least this replication. Nodes before format 5 do not.
+    fn raise_replication(&mut self, id: ChunkId, least: u8) {
+        if self.has_format_5()
+            && let Some(chunk) = self.chunk(id)
+        {
+            self.set_chunk(id, Some(Chunk { replication: chunk.replication.max(least), ..chunk }));
+            chunk.parent.into_iter().for_each(|parent| self.raise_replication(parent, least));
+        }
     }
 
     fn acquire(&mut self, id: ChunkId) -> Option<Chunk> {

@@ -17,8 +17,8 @@ struct Demand {
 }
 
 impl Metadata {
-    /// Checks that extents and chunks agree. Concats add chunks with `usual` replicas to any file.
-    pub(crate) fn check(&self, usual: u8) -> Result<(), String> {
+    /// Checks that extents and chunks agree.
+    pub(crate) fn check(&self) -> Result<(), String> {
         let table = &self.table;
         let mut demands = BTreeMap::new();
         for file in table.files() {
@@ -36,7 +36,7 @@ impl Metadata {
                 (table.written(id) != demand.written, "has another length than its extents"),
                 (demand.written > 0 && !has_bytes, "has written bytes, but no replicas"),
                 (chunk.references > 1 && is_exposed, "is shared, and can be overwritten"),
-                (chunk.replication < demand.replication.min(usual), "has too low a replication"),
+                (chunk.replication < demand.replication, "has too low a replication"),
             ];
             if let Some((_, why)) = faults.iter().find(|(is_present, _)| *is_present) {
                 return Err(format!("c{id} {why}."));

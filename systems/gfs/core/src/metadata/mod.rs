@@ -2,6 +2,7 @@
 
 mod command;
 mod contents;
+mod empty_chunks;
 #[cfg(feature = "lab")]
 mod invariants;
 mod lengths;
@@ -142,7 +143,7 @@ impl Machine for Metadata {
                 Ok(Applied::Done)
             }
             Command::UpgradeTo5 => {
-                self.table.allow_purges();
+                self.table.begin_format_5();
                 Ok(Applied::Done)
             }
             Command::Purge(ids) => {
@@ -153,10 +154,13 @@ impl Machine for Metadata {
                 self.table.count_restart(server);
                 Ok(Applied::Done)
             }
+            Command::ReplaceEmpty(ids) => {
+                self.table.replace_empty(ids);
+                Ok(Applied::Done)
+            }
+            Command::Appended(at, watermark, commit) => self.commit_record(at, watermark, commit),
             Command::Synced(chunk, watermark, commit) => {
-                if self.table.chunk(chunk).is_some() && self.table.watermark(chunk) < watermark {
-                    self.table.set_watermark(chunk, Some(watermark));
-                }
+                self.table.raise_watermark(chunk, watermark);
                 commit.map_or(Ok(Applied::Done), |commit| self.commit(commit))
             }
             Command::Extend { file, stream, length, closes, time_of_day } => {
@@ -208,7 +212,7 @@ impl Machine for Metadata {
                 let places = self.table.places(file, start).take_while(|it| it.start < end);
                 Applied::Places(places.take(PLACES_AT_ONCE).collect())
             }
-            Query::CanPurge => Applied::CanPurge(self.table.can_purge()),
+            Query::CanPurge => Applied::CanPurge(self.table.has_format_5()),
             Query::Draining => Applied::Draining(self.table.draining().collect()),
             Query::Inodes(ref query) => {
                 Applied::Inodes(Box::new(self.names.read_inode(query, &self.table)))
@@ -235,7 +239,11 @@ impl Machine for Metadata {
     }
 
     fn is_long(&self, command: &Command) -> bool {
-        matches!(command, Command::Names(command) if self.names.is_long(command))
+        match command {
+            Command::Names(command) => self.names.is_long(command),
+            Command::ReplaceEmpty(_) => true,
+            _ => false,
+        }
     }
 
     fn is_long_read(&self, query: &Query) -> bool {
@@ -255,6 +263,7 @@ impl Machine for Metadata {
             Command::Names(command) => Namespace::weight(command),
             Command::Inodes(command) => command.weight(),
             Command::Purge(ids) => COMMAND_WEIGHT + size_of_val(&ids[..]),
+            Command::ReplaceEmpty(ids) => COMMAND_WEIGHT + ids.len() * size_of::<u64>(),
             _ => COMMAND_WEIGHT,
         }
     }

@@ -7,7 +7,7 @@ use gfs_names::{FileId, Layout, Lengths};
 use super::Metadata;
 use super::command::{Applied, Commit, Slot};
 use super::table::{Extent, Growth, Stream, Table};
-use crate::chunk::ChunkId;
+use crate::chunk::{ChunkId, Watermark};
 use crate::message::Owner;
 use crate::task::{Failure, StreamId, Target};
 
@@ -66,7 +66,9 @@ impl Metadata {
             }
             Target::At(offset) => {
                 let layout = self.take(file)?;
+                let before = self.table.last_extent(file);
                 self.table.reach(file, layout, offset, Growth::Mutations, MAX_NEW_CHUNKS)?;
+                self.table.note_hole(file, before);
                 self.unshare(file, layout, offset);
             }
             Target::Record => {
@@ -96,6 +98,21 @@ impl Metadata {
         let Some((_, extent)) = found else { return Ok(Applied::Changed) };
         self.grow(file, start, extent, end);
         Ok(self.touch(file, time_of_day))
+    }
+
+    /// Commits a record that begins at an offset of its chunk. A node that lags may have missed a
+    /// hole, and no primary knows of one.
+    pub(super) fn commit_record(
+        &mut self,
+        at: u64,
+        watermark: Watermark,
+        commit: Commit,
+    ) -> Result<Applied, Failure> {
+        self.table.raise_watermark(commit.chunk, watermark);
+        if at < self.table.hole_end(commit.chunk) {
+            return Ok(Applied::Changed);
+        }
+        self.commit(commit)
     }
 
     pub(super) fn extend(
@@ -169,6 +186,24 @@ impl Metadata {
 }
 
 impl Table {
+    pub(super) fn raise_watermark(&mut self, id: ChunkId, watermark: Watermark) {
+        if self.chunk(id).is_some() && self.watermark(id) < watermark {
+            self.set_watermark(id, Some(watermark));
+        }
+    }
+
+    /// Keeps records out of the zeros that a command has added to the extent that was last before.
+    /// The padding of a full chunk is no hole, because the records in flight belong there.
+    pub(super) fn note_hole(&mut self, file: FileId, before: Option<(u64, Extent)>) {
+        if let Some((start, old)) = before
+            && let Some((_, new)) = self.extent(file, start)
+            && new.length > old.length
+            && self.has_format_5()
+        {
+            self.set_hole_end(new.chunk, Some(new.length));
+        }
+    }
+
     /// Pads the last chunk of a file and adds chunks, until one has room for this offset.
     pub(super) fn reach(
         &mut self,

@@ -5,9 +5,10 @@
 //! | `c`, a chunk | [`Chunk`] |
 //! | `d`, a chunkserver that is being drained | |
 //! | `e`, a file, with the offset as the revision | [`Extent`] |
+//! | `h`, a chunk, since format 5 | the end of the hole that a resize or a later write has left |
 //! | `n`, a chunkserver | the number of its restarts |
 //! | `o`, since format 4 | the last [`Version`] from before the upgrade |
-//! | `p`, since format 5, which purges single deletions | |
+//! | `p`, once the cluster has format 5 | |
 //! | `r`, a shared chunk whose lease allows overwriting | |
 //! | `s`, a file | its [`Stream`] |
 //! | `u`, once the cluster uses watermarks | |
@@ -32,9 +33,10 @@ use crate::task::{Place, StreamId};
 const CHUNK: u8 = b'c';
 const DRAINING: u8 = b'd';
 const EXTENT: u8 = b'e';
+const HOLE: u8 = b'h';
 const RESTARTS: u8 = b'n';
 const OLD_VERSION: u8 = b'o';
-const PURGES: u8 = b'p';
+const FORMAT_5: u8 = b'p';
 const REVOKED: u8 = b'r';
 const STREAM: u8 = b's';
 const UPGRADED: u8 = b'u';
@@ -239,6 +241,15 @@ impl Table {
         (entry.name == name).then_some((entry.revision as u64, decode(entry.value)?))
     }
 
+    /// Returns the extents of all files.
+    pub(super) fn all_extents(&self) -> impl Iterator<Item = (Owner, Extent)> {
+        let entries = self.tree.from(Position { name: &key(EXTENT, 0), revision: i64::MAX });
+        entries.map_while(|entry| {
+            let file = u64::from_be_bytes(entry.name.strip_prefix(&[EXTENT])?.try_into().ok()?);
+            Some((Owner { file, start: entry.revision as u64 }, decode(entry.value)?))
+        })
+    }
+
     /// Returns the files that have extents.
     pub(super) fn files(&self) -> Vec<FileId> {
         let mut files = Vec::from_iter(self.range(EXTENT, 0).map(|(file, _)| file));
@@ -286,6 +297,15 @@ impl Table {
         self.set(WATERMARK, id, 0, watermark);
     }
 
+    /// Returns the offset in a chunk before which no record may begin.
+    pub(super) fn hole_end(&self, id: ChunkId) -> u64 {
+        self.get(HOLE, id).unwrap_or_default()
+    }
+
+    pub(super) fn set_hole_end(&mut self, id: ChunkId, end: Option<u64>) {
+        self.set(HOLE, id, 0, end);
+    }
+
     pub(super) fn count_restart(&mut self, server: NodeId) {
         self.set(RESTARTS, server.0.into(), 0, Some(self.restarts(server) + 1));
     }
@@ -294,12 +314,12 @@ impl Table {
         self.set(UPGRADED, 0, 0, Some(()));
     }
 
-    pub(super) fn can_purge(&self) -> bool {
-        self.get::<()>(PURGES, 0).is_some()
+    pub fn has_format_5(&self) -> bool {
+        self.get::<()>(FORMAT_5, 0).is_some()
     }
 
-    pub(super) fn allow_purges(&mut self) {
-        self.set(PURGES, 0, 0, Some(()));
+    pub(super) fn begin_format_5(&mut self) {
+        self.set(FORMAT_5, 0, 0, Some(()));
     }
 
     pub(super) fn note_old_versions(&mut self) {

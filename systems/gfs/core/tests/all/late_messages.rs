@@ -164,3 +164,22 @@ fn a_copy_on_write_behind_a_failed_rename_does_not_blame_its_parent() {
     assert_eq!(network.finish(copy), Answer::Written(0));
     assert_eq!(network.gauge(1, "damaged_replicas"), 0);
 }
+
+#[test]
+fn a_node_that_lags_puts_no_record_into_a_hole() {
+    let record = |letter| Action::Change { file: 0, change: Change::Append, letter, length: 2 };
+    let resize = |length| Action::Resize { file: 0, length };
+    let far = Action::Change { file: 0, change: Change::Write(40), letter: b'c', length: 2 };
+    for (growth, end) in [(resize(3), 3), (resize(20), 20), (resize(40), 40), (far, 42)] {
+        let mut network = Network::new(None);
+        network.call(2, record(b'A'));
+        network.holds = |packet| packet.starts_with("n0>n2 Append");
+        network.call(0, growth);
+        let late = network.begin(2, record(b'B'));
+        network.run_for(20);
+        network.release();
+        assert_eq!(network.finish(late), Answer::Written(end));
+        let Answer::Read(bytes) = network.call(0, read(0, 0)) else { panic!("The read fails.") };
+        assert_eq!(bytes[..3], *b"AA\0");
+    }
+}

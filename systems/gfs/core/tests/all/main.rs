@@ -5,6 +5,7 @@ mod disks;
 mod late_messages;
 mod metadata;
 mod network;
+mod removals;
 mod replicas;
 
 pinned::tests!(gfs::lab::entries());

@@ -222,3 +222,39 @@ fn a_survivor_uses_no_chunk_inode_or_epoch_of_lost_commands() {
     let new = go_on(&mut master, 3);
     assert!(new.iter().zip(&lost).all(|(new, lost)| new > lost), "{new:?} after {lost:?}");
 }
+
+#[test]
+fn a_concat_raises_the_replication_of_its_sources_since_format_5() {
+    for (upgrade, expected) in [(Command::UpgradeTo4, 1), (Command::UpgradeTo5, 3)] {
+        let (mut master, file) = Master::new();
+        master.apply(upgrade);
+        let layout = Layout { replication: 1, chunk_size: 10 };
+        let source = master.names(gfs_names::Command::create("/b", layout)).0.unwrap();
+        for offset in [0, 10] {
+            let slot = master.lease(source, Target::At(offset));
+            master.commit(source, slot, 10);
+        }
+        // The bytes of the first chunk stay in its parent.
+        master.names(gfs_names::Command::clone_to("/b", "/c"));
+        master.apply(Command::Prepare { file: source, target: Target::At(0), full: None });
+        master.names(gfs_names::Command::new("/a", gfs_names::Change::Concat(vec!["/b".into()])));
+        let reply = master.state.query(&Query::Places { file, start: 0, end: u64::MAX });
+        let Applied::Places(places) = reply else { panic!("{reply}") };
+        assert_eq!(Vec::from_iter(places.iter().map(|it| it.replication)), [expected; 2]);
+    }
+}
+
+#[test]
+fn nothing_is_acknowledged_in_a_replaced_chunk_and_only_empty_ones_are_replaced() {
+    let (mut master, file) = Master::new();
+    let slot = master.lease(file, Target::Record);
+    master.apply(Command::ReplaceEmpty([1].into()));
+    assert_eq!(master.commit(file, slot, 4), Applied::Changed);
+    let slot = master.lease(file, Target::Record);
+    master.commit(file, slot, 4);
+    let stream = master.open(file);
+    master.lease(file, Target::Stream(stream, 4));
+    master.apply(Command::ReplaceEmpty([1, 2, 3].into()));
+    assert_eq!(master.extend(file, stream, 6, true), Applied::Failed(Failure::WriterExpired));
+    assert_eq!((master.extents(file), master.chunks()), (vec![(2, 4, 4)], 1));
+}

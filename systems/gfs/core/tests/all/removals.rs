@@ -1,0 +1,51 @@
+//! The removal of a dead member that has the only replica of a chunk without logged bytes.
+
+use gfs::lab::{Action, Answer, Change};
+use model::NodeId;
+
+use crate::network::Network;
+
+const READ: Action = Action::Read { file: 0, offset: 0, only: None };
+const REMOVE: Action = Action::Remove { server: NodeId(2) };
+
+fn change(change: Change, letter: u8) -> Action {
+    Action::Change { file: 0, change, letter, length: 2 }
+}
+
+fn with_one_replica() -> Network {
+    let mut network = Network::new(None);
+    network.call(0, READ);
+    assert_eq!(network.call(0, Action::Replicate { file: 0, replicas: 1 }), Answer::Done);
+    network
+}
+
+fn lose_n2(network: &mut Network) {
+    assert_eq!(network.files(2).len(), 1);
+    network.holds = |packet| packet.starts_with("n2>");
+    network.run_for(500);
+}
+
+#[test]
+fn a_file_takes_records_after_the_loss_of_its_empty_chunk() {
+    let mut network = with_one_replica();
+    network.holds = |packet| packet.starts_with("n0>n2 Granted");
+    network.begin(2, change(Change::Append, b'A'));
+    network.run_for(50);
+    lose_n2(&mut network);
+    assert_eq!(network.call(0, REMOVE), Answer::Done);
+    assert_eq!(network.call(0, change(Change::Append, b'B')), Answer::Written(0));
+    assert_eq!(network.call(1, READ), Answer::Read(b"BB".into()));
+}
+
+#[test]
+fn a_member_stays_if_it_has_the_bytes_of_an_unfinished_copy_on_write() {
+    let mut network = with_one_replica();
+    network.call(2, change(Change::Write(0), b'a'));
+    network.call(0, Action::Snapshot { from: 0, to: 2 });
+    lose_n2(&mut network);
+    network.begin(0, change(Change::Write(2), b'b'));
+    network.run_for(50);
+    network.call(0, Action::Delete { file: 2 });
+    network.run_for(1500);
+    assert_eq!(network.call(0, REMOVE), Answer::Refused("Loses(1)".into()));
+}
