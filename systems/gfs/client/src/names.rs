@@ -84,6 +84,12 @@ impl Client {
                 Ok(batch) => all.extend(batch),
                 // The last entry was purged or restored meanwhile. Go on from the one before it.
                 Err(error) if error.is_not_found() && !all.is_empty() => _ = all.pop(),
+                // A node before log format 5 says so only in words.
+                Err(Error::Refused { message, .. })
+                    if message.contains("is not kept") && !all.is_empty() =>
+                {
+                    all.pop();
+                }
                 Err(error) => return Err(error),
             }
         }
