@@ -2,22 +2,28 @@
 //!
 //! A node surveys the others in turns. Each offers its replicas of that node's partitions. Usually
 //! the version vector of an offer shows that nothing is missing. Otherwise the node compares the
-//! Merkle trees, and pulls the leaves that differ. It then has everything of the offer, so it
-//! adopts that vector, which ends the tombstones that the vector includes.
+//! Merkle trees, and pulls the leaves that differ. It then has everything of the other, so it
+//! adopts its vector, which ends the tombstones that the vector includes.
+//!
+//! A vector describes the keys of one moment: with an earlier one, a key that was removed since
+//! would lack versions for no known write. So all pages of a pull come from one snapshot, and the
+//! node adopts the vector of that.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use dynamo_types::VersionVector;
+use dynamo_types::{Dot, VersionVector};
 use model::{NodeId, Out};
 use served::Output;
 
+use super::members::FORMAT_4_BOOT;
 use super::message::{Message, Offer, Page};
 use super::unsendable::{is_unsendable, warning};
 use super::{Mutant, Node};
 use crate::key::Partition;
 use crate::request::Consistency;
-use crate::store::{Record, Replica, State, Update};
+use crate::store::{Record, Replica, Snapshot, State, Update};
 
 /// The ticks after which a question without an answer is repeated. The next pauses are longer,
 /// because a large page may still be in flight.
@@ -30,7 +36,11 @@ pub(super) struct Exchange {
     question: Option<(u64, u64)>,
     /// The places of the versions that have arrived from elsewhere since that pull, and that the
     /// other may have removed. This node must not claim to have seen such a removal.
-    late: BTreeSet<u64>,
+    late: BTreeSet<(u64, Dot)>,
+    /// The version vector of the first page of the current offer.
+    pulled: Option<VersionVector>,
+    /// What the other pulls from this node. It is never older than this node's last offer.
+    snapshot: Option<(Partition, Arc<Snapshot>)>,
     /// The offers that are left, the current one last, and the place up to which that is pulled.
     offers: Vec<Offer>,
     place: Option<u64>,
@@ -49,10 +59,24 @@ pub(super) struct Exchange {
 }
 
 impl Exchange {
-    fn end_offer(&mut self) -> Option<Offer> {
+    fn forget_pull(&mut self) {
         self.place = None;
+        self.pulled = None;
         self.after_gap = None;
         self.late.clear();
+    }
+
+    /// Drops what would grow while the other cannot be reached.
+    fn suspend(&mut self) {
+        self.snapshot = None;
+        if self.place.is_some() {
+            self.question = None;
+            self.forget_pull();
+        }
+    }
+
+    fn end_offer(&mut self) -> Option<Offer> {
+        self.forget_pull();
         self.offers.pop()
     }
 
@@ -108,6 +132,7 @@ impl Node {
         let turn = self.ticks / 2 % self.exchanges.len().max(1) as u64;
         for (index, node) in (0..).zip(Vec::from_iter(self.exchanges.keys().copied())) {
             let Some(exchange) = self.exchanges.get(&node).filter(|_| self.can_reach(node)) else {
+                self.exchanges.entry(node).and_modify(Exchange::suspend);
                 continue;
             };
             let has_turn = (index == turn && self.ticks.is_multiple_of(2)) || !exchange.is_drained;
@@ -136,7 +161,10 @@ impl Node {
         out: &mut Out<Self>,
     ) {
         self.meet(to, out);
-        self.exchanges.entry(to).and_modify(|it| it.receipts = receipts.into_iter().collect());
+        if let Some(exchange) = self.exchanges.get_mut(&to) {
+            exchange.receipts = receipts.into_iter().collect();
+            exchange.snapshot = None;
+        }
         let wanted = self.store.replicas().iter().filter(|(at, _)| self.ring.is_home(to, **at));
         let offers = wanted.map(|(partition, replica)| offer(*partition, replica)).collect();
         out.send_durable(to, Message::Offers { round, view: self.ring.view(), offers });
@@ -156,8 +184,9 @@ impl Node {
         }
         offers.retain(|offer| self.ring.is_home(self.me, offer.partition));
         exchange.fetched.retain(|at, _| offers.binary_search_by_key(at, |it| it.partition).is_ok());
-        (exchange.offers, exchange.place, exchange.is_whole) =
-            (offers, None, view == self.ring.view());
+        exchange.forget_pull();
+        exchange.offers = offers;
+        exchange.is_whole = view == self.ring.view();
         exchange.has_offered = true;
         self.peers.entry(from).and_modify(|peer| peer.is_fresh = true);
         let is_drained = exchange.is_drained;
@@ -183,18 +212,35 @@ impl Node {
         }
     }
 
+    /// Returns the snapshot from which a node pulls a partition.
+    fn snapshot_for(&mut self, node: NodeId, partition: Partition) -> Option<Arc<Snapshot>> {
+        let replica = self.store.replicas().get(&partition)?;
+        let Some(Exchange { snapshot, .. }) = self.exchanges.get_mut(&node) else {
+            return Some(replica.snapshot().into());
+        };
+        snapshot.take_if(|(at, it)| *at != partition || it.header.actor != replica.header().actor);
+        Some(snapshot.get_or_insert_with(|| (partition, replica.snapshot().into())).1.clone())
+    }
+
     /// Returns the keys from a place on, in the leaves whose digests differ from the given ones.
     /// A page ends before a key that cannot be sent, and no page begins with one.
-    pub(super) fn page(&mut self, from: u64, digests: &[u64], out: &mut Out<Self>) -> Option<Page> {
-        let (replica, layout) = (self.store.replica(from)?, self.settings.layout);
-        let (actor, seen) = (replica.header().actor, replica.header().seen.clone());
+    pub(super) fn page(
+        &mut self,
+        to: NodeId,
+        from: u64,
+        digests: &[u64],
+        out: &mut Out<Self>,
+    ) -> Option<Page> {
+        let layout = self.settings.layout;
+        let snapshot = self.snapshot_for(to, layout.partition(from))?;
+        let (actor, seen) = (snapshot.header.actor, snapshot.header.seen.clone());
         let mut page =
             Page { actor, seen, ranges: Vec::new(), states: Vec::new(), next: Some(from) };
         let mut bytes = 0;
         while let Some(first) = page.next.filter(|_| bytes < self.settings.page_bytes) {
             let (leaf, mut last) = (layout.leaf(first), layout.leaf_end(first));
-            if digests.get(leaf) != replica.digests().get(leaf) {
-                for slot in replica.slots(first) {
+            if digests.get(leaf) != snapshot.digests.get(leaf) {
+                for slot in snapshot.leaves[leaf].iter().skip_while(|it| it.key.place() < first) {
                     if slot.key.place() > last {
                         break;
                     }
@@ -250,15 +296,24 @@ impl Node {
             return self.fetch(from, out);
         };
         let Page { seen, ranges, states, next, .. } = page;
+        let pulled = exchange.pulled.get_or_insert_with(|| seen.clone()).clone();
+        let boot = self.peers.get(&from).and_then(|peer| peer.boot);
+        if pulled != seen && boot.is_none_or(|boot| boot & FORMAT_4_BOOT != 0) {
+            // The other has lost its snapshot. With an earlier program, a pull might never end.
+            exchange.forget_pull();
+            return self.fetch(from, out);
+        }
         let is_covered =
             |place: &u64| ranges.iter().any(|(first, last)| (first..=last).contains(&place));
-        let missed = core::mem::take(&mut exchange.late).into_iter().find(|it| !is_covered(it));
+        let late = core::mem::take(&mut exchange.late).into_iter();
+        let mut known = late.filter(|(_, dot)| pulled.contains(*dot)).map(|(place, _)| place);
+        let missed = known.find(|place| !is_covered(place));
         let has_gap = exchange.after_gap.is_some();
         let stopped = self.merge_page(from, &seen, &ranges, states, out);
         match [next, missed, stopped].into_iter().flatten().min() {
             Some(place) => _ = self.exchanges.entry(from).and_modify(|it| it.place = Some(place)),
             None if has_gap => _ = self.exchanges.entry(from).and_modify(Exchange::fall_behind),
-            None => self.adopt(from, out),
+            None => self.adopt(from, &pulled, out),
         }
         self.fetch(from, out);
     }
@@ -270,9 +325,11 @@ impl Node {
             if let Some(offer) = exchange.offers.last().filter(|_| exchange.place.is_some())
                 && offer.partition == partition
                 && source != Some(*node)
-                && update.change.added.iter().any(|it| offer.seen.contains(it.version.dot))
             {
-                exchange.late.insert(place);
+                let dots = update.change.added.iter().map(|entry| entry.version.dot);
+                let known =
+                    dots.filter(|dot| exchange.pulled.as_ref().is_none_or(|it| it.contains(*dot)));
+                exchange.late.extend(known.map(|dot| (place, dot)));
             }
         }
     }
@@ -344,7 +401,7 @@ impl Node {
                 || exchange.fetched.get(&offer.partition) == Some(&offer.fingerprint())
                 || replica.root() == offer.root
             {
-                self.adopt(node, out);
+                self.adopt(node, &offer.seen.clone(), out);
                 continue;
             }
             // After the pull from another node, this one may need none.
@@ -365,12 +422,12 @@ impl Node {
         self.complete_replicas(out);
     }
 
-    /// Ends the current offer of a node, of which this one has everything.
-    fn adopt(&mut self, node: NodeId, out: &mut Out<Self>) {
+    /// Ends the current offer of a node, of which this one has everything up to a vector.
+    fn adopt(&mut self, node: NodeId, seen: &VersionVector, out: &mut Out<Self>) {
         let Some(exchange) = self.exchanges.get_mut(&node) else { return };
         let Some(offer) = exchange.end_offer() else { return };
         exchange.fetched.insert(offer.partition, offer.fingerprint());
-        self.change_header(offer.partition, out, |header| header.seen.join(&offer.seen));
+        self.change_header(offer.partition, out, |header| header.seen.join(seen));
         self.store.settle(offer.partition);
     }
 

@@ -160,16 +160,22 @@ impl Node {
         let (answer, before, has_reset) = result;
         operation.reset_at = has_reset.then(|| out.now());
         let update = Arc::new(update);
-        if update.dot.is_some() {
-            self.has_been_active = true;
-            self.saved_bytes += update.bytes();
-            out.save(Record::of(update.clone(), oversized.as_deref()));
-        }
+        self.save_write(&update, oversized.as_deref(), out);
         let mut answer = answer?;
         if let Answer::Replies(_, context) | Answer::Siblings(_, context) = &mut answer {
             context.clone_from(&update.context);
         }
         Ok((answer, before, update))
+    }
+
+    /// Saves a write of this node, given the versions before it if the key was oversized.
+    fn save_write(&mut self, update: &Arc<Update>, before: Option<&Object>, out: &mut Out<Self>) {
+        if update.dot.is_some() {
+            self.has_been_active = true;
+            self.saved_bytes += update.bytes();
+            self.note_late_versions(update, None);
+            out.save(Record::of(update.clone(), before));
+        }
     }
 
     /// Deletes the expired keys that this node coordinates. Reads have ignored them already. It

@@ -28,6 +28,9 @@ pub(super) const START_TICKS: u64 = 10;
 /// The bit in the number of a start by which a node announces format 3. No earlier one sets it.
 pub(super) const FORMAT_3_BOOT: u64 = 1 << 62;
 
+/// The same for format 4, whose programs also take all pages of a pull from one snapshot.
+pub(super) const FORMAT_4_BOOT: u64 = 1 << 63;
+
 /// What a node has heard from another member.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Peer {

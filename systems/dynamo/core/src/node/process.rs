@@ -10,7 +10,7 @@ use served::{Connection, Exit, Input, Output};
 
 use super::clock::ClockReading;
 use super::interface::{Call, Reply};
-use super::members::FORMAT_3_BOOT;
+use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT};
 use super::message::{Message, Timer};
 use super::{Node, random};
 use crate::store::Record;
@@ -33,8 +33,8 @@ impl Process for Node {
     fn start(&mut self, out: &mut Out<Self>) {
         // With 59 bits at first, a tag leaves room for the flags of a version.
         self.last_number = random(out) >> 3;
-        self.boot = self.last_number | FORMAT_3_BOOT;
-        self.save(Record::Format3, out);
+        self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT;
+        self.save(Record::Format4, out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.start_member(out);
     }
@@ -97,7 +97,7 @@ impl Process for Node {
                 self.take_offers(from, round, view, offers, out)
             }
             Message::Pull { pull, from: place, digests } => {
-                let page = self.page(place, &digests, out).map(Box::new);
+                let page = self.page(from, place, &digests, out).map(Box::new);
                 out.send_durable(from, Message::Page { pull, page });
             }
             Message::Page { pull, page } => self.take_page(from, pull, page.map(|it| *it), out),

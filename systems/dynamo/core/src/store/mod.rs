@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::key::{Key, Layout, Partition};
 use crate::roster::Roster;
+pub(crate) use replica::Snapshot;
 pub use replica::{Header, Replica, Slot};
 
 /// A record of the log. A new variant goes at the end.
@@ -42,6 +43,8 @@ pub enum Record {
     Met(NodeId),
     /// Notes the microseconds by which the clocks of other members are ahead of this node's.
     Lead(u64),
+    /// Makes a program of format 3 refuse the log, some of whose increments it would drop.
+    Format4,
 }
 
 /// A change of one key, which leads to a state that reflects a context.
@@ -218,7 +221,7 @@ impl Store {
     pub fn apply(&mut self, record: &Record) {
         let partition = match record {
             Record::Members(roster) => return self.roster.clone_from(roster),
-            Record::Format3 => return,
+            Record::Format3 | Record::Format4 => return,
             Record::Lead(micros) => {
                 self.lead = *micros;
                 return;
@@ -288,7 +291,7 @@ impl Store {
                 [Record::Replica(partition, header)].into_iter().chain(keys)
             });
         let met = self.met.clone().into_iter().map(Record::Met);
-        [Record::Format3, Record::Members(self.roster.clone())]
+        [Record::Format4, Record::Members(self.roster.clone())]
             .into_iter()
             .chain(met)
             .chain((self.lead > 0).then_some(Record::Lead(self.lead)))
@@ -334,6 +337,7 @@ impl Display for Record {
                 )
             }
             Record::Format3 => f.write_str("format 3"),
+            Record::Format4 => f.write_str("format 4"),
             Record::Met(node) => write!(f, "met {node}"),
             Record::Lead(micros) => write!(f, "lead {} ms", micros / 1_000),
             Record::Drop(partition) => write!(f, "drop p{partition}"),

@@ -63,6 +63,14 @@ pub struct Slot {
     pub extra: VersionVector,
 }
 
+/// The keys of a replica at one moment. It shares the leaves until they change.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Snapshot {
+    pub header: Header,
+    pub leaves: Vec<Arc<Vec<Slot>>>,
+    pub digests: Vec<u64>,
+}
+
 impl Replica {
     pub(super) fn new(layout: Layout, header: Header) -> Replica {
         Replica {
@@ -93,6 +101,14 @@ impl Replica {
     /// Returns the digests of the leaves of its Merkle tree.
     pub fn digests(&self) -> &[u64] {
         &self.digests
+    }
+
+    pub(crate) fn snapshot(&self) -> Snapshot {
+        Snapshot {
+            header: self.header.clone(),
+            leaves: self.leaves.clone(),
+            digests: self.digests.clone(),
+        }
     }
 
     /// Returns the root of that tree.

@@ -9,6 +9,7 @@ mod mutants;
 mod outages;
 mod oversized;
 mod partitions;
+mod pulls;
 mod reference;
 mod ring;
 
