@@ -174,7 +174,8 @@ impl Exhibit for Machine {
     };
     /// A node has too many states. `synod check quorums` explores its central protocol.
     const EXPLORED: bool = false;
-    const LARGE_SIZES: &'static [usize] = &[7];
+    /// Only nine members can have more rumors than a message of SWIM holds.
+    const LARGE_SIZES: &'static [usize] = &[9];
     const AIMS_FAULTS: bool = true;
     const STEP_SAMPLING: u32 = 64;
     const PINNED: Pinned =
