@@ -205,3 +205,4 @@ n1 sends n2 Repaired cart
 n1 saves cart +1 -0 [n0.00:1]
 n1 waits to send n1 Result [milk] at [n0.00:2]
 n1 outputs #115 [milk] at [n0.00:2]
+violation: contexts describe versions: n1 has n0.00:1 of cart, but claims to know its removal at n0.
