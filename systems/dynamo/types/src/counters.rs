@@ -3,6 +3,9 @@
 //! Increments that are older than the reset end. Later ones restore their total if the reset cannot
 //! have been acknowledged. Otherwise no node may know which of the two writes has a reply, so both
 //! count: the increments that the reset has not seen add to its result.
+//!
+//! A write of its own stores that, a *resolution*. Concurrent resolutions are one counter: the
+//! one with the highest rank counts, with the increments of all.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -15,7 +18,7 @@ use crate::entry::{Content, Field, Version};
 use crate::fences::{has_receipt, is_fenced_before};
 use crate::flags::Flag;
 use crate::markers::{self, Outage};
-use crate::object::{Object, bases};
+use crate::object::{Object, bases, best_resolution, is_shared, latest};
 use crate::outage::{precedes, removals};
 
 /// A counter after an increment.
@@ -23,6 +26,8 @@ pub(crate) struct Total {
     pub value: Bytes,
     /// The expiry of its key.
     pub expiry: Option<u64>,
+    /// The increments that it adds to the result of a reset, unless it undoes that.
+    pub unseen: Option<i64>,
 }
 
 /// All that one actor has added to a counter, up to one of its writes.
@@ -39,6 +44,8 @@ pub(crate) struct Conflict {
     pub sums: Vec<Dot>,
     /// The new value, unless these sums end.
     pub total: Option<Total>,
+    /// The time of the last of these increments.
+    pub time: u64,
 }
 
 /// A sum whose base is gone.
@@ -59,8 +66,34 @@ pub(crate) fn conflicts(object: &Object) -> Vec<Conflict> {
         field: all[0].field.clone(),
         sums: all.iter().map(|orphan| orphan.sum.dot).collect(),
         total: resolve(all),
+        time: all.iter().map(|orphan| orphan.version.stamp.time).fold(0, u64::max),
     });
     conflicts.collect()
+}
+
+/// Returns whether applying the outage markers gives a counter a new value.
+pub fn has_unresolved_reset(object: &Object) -> bool {
+    conflicts(object).iter().any(|conflict| conflict.total.is_some())
+}
+
+/// Returns the rank of a resolution, given the time of the last increment that it includes.
+pub(crate) fn rank(versions: &[Version], time: u64) -> u64 {
+    let earlier = versions.iter().filter(|it| it.stamp.is_resolution());
+    earlier.map(|it| it.stamp.request() + 1).fold(time, u64::max)
+}
+
+/// Returns the amount of a resolution that adds to the versions of a field, unless it must replace
+/// them. Other coordinators can go on incrementing those that stay.
+pub(crate) fn addend(versions: &[Version], unseen: i64) -> Option<i64> {
+    let hides_counter = bases(versions).any(is_shared) && !latest(versions).is_some_and(is_shared);
+    if hides_counter {
+        return None;
+    }
+    match best_resolution(versions).map(|it| &it.content) {
+        None => Some(unseen),
+        Some(Content::Counter(earlier)) => Some(earlier.wrapping_add(unseen)),
+        Some(_) => None,
+    }
 }
 
 impl Total {
@@ -72,7 +105,11 @@ impl Total {
         let Content::Value(bytes) = &marker.content else { return None };
         let (expiry, value) = bytes.split_first_chunk()?;
         let expiry = u64::from_be_bytes(*expiry);
-        Some(Total { value: bytes.slice_ref(value), expiry: (expiry > 0).then_some(expiry) })
+        Some(Total {
+            value: bytes.slice_ref(value),
+            expiry: (expiry > 0).then_some(expiry),
+            unseen: None,
+        })
     }
 }
 
@@ -116,10 +153,17 @@ fn resolve(orphans: &[Orphan<'_>]) -> Option<Total> {
     if has_other_type {
         return None;
     }
-    let value = later.map(Orphan::unseen_amount).fold(start?, i64::wrapping_add);
+    let unseen = later.filter_map(Orphan::unseen_amount).reduce(i64::wrapping_add)?;
+    let value = start?.wrapping_add(unseen);
     // The client has seen an old counter, so it gives the new key no expiry of its own.
     let expiry = if object.kind(0).is_none() { total.and_then(|it| it.expiry) } else { None };
-    Some(Total { value: value.to_string().into(), expiry })
+    Some(Total { value: value.to_string().into(), expiry, unseen: Some(unseen) })
+}
+
+/// Returns whether each reset with a marker has also marked the sums that it has seen.
+pub(crate) fn resets_mark_sums(object: &Object) -> bool {
+    let proofs = object.versions(&markers::outage(Outage::SeenSum, &[]));
+    resets(object).iter().all(|reset| proofs.iter().any(|it| it.dot == reset.dot))
 }
 
 fn resets(object: &Object) -> &[Version] {
@@ -159,7 +203,7 @@ impl<'a> Orphan<'a> {
             it.stamp.time < version.stamp.time && !is_fenced_before(object, version, it.dot)
         };
         // A new counter is no reset, and the marker of a majority may be about another field.
-        let values = bases(object.versions(field));
+        let values = bases(object.versions(field)).filter(|it| !it.stamp.is_resolution());
         let values = values.filter(|it| matches!(it.content, Content::Value(_)));
         let minorities = resets(object).iter().filter(|it| !it.stamp.has(Flag::Majority));
         (self.marker.is_some() || !resets(object).is_empty())
@@ -178,9 +222,20 @@ impl<'a> Orphan<'a> {
         })
     }
 
-    fn unseen_amount(&self) -> i64 {
+    /// Returns the part that no reset has seen, unless a reset of format 3 leaves that open.
+    fn unseen_amount(&self) -> Option<i64> {
         let markers = self.object.versions(&markers::seen_sum(self.field, self.sum.dot.actor));
         let seen = markers.iter().filter_map(|marker| self.sum.earlier(marker)).max();
-        self.sum.amount.wrapping_sub(seen.map_or(0, |it| it.amount))
+        if let Some(seen) = seen {
+            return Some(self.sum.amount.wrapping_sub(seen.amount));
+        }
+        // In that format, a number that is set without a majority has no marker.
+        let is_unmarked = resets(self.object).is_empty()
+            && self.object.versions(self.field).iter().any(|it| {
+                matches!(it.content, Content::Value(_))
+                    && !it.stamp.has(Flag::Majority)
+                    && !it.stamp.is_resolution()
+            });
+        (resets_mark_sums(self.object) && !is_unmarked).then_some(self.sum.amount)
     }
 }

@@ -22,6 +22,16 @@ pub(crate) enum Flag {
 }
 
 impl Stamp {
+    /// Returns the stamp of a value that merges a counter with its reset. No request has written
+    /// it, so its tag holds its rank among concurrent resolutions, and none of the flags.
+    pub(crate) fn of_resolution(time: u64, rank: u64) -> Stamp {
+        Stamp { time, tag: HAS_FLAGS | (rank & REQUEST_BITS) }
+    }
+
+    pub(crate) fn is_resolution(self) -> bool {
+        self.tag & !REQUEST_BITS == HAS_FLAGS
+    }
+
     /// Returns its tag without flags.
     pub(crate) fn request(self) -> u64 {
         if self.tag & HAS_FLAGS == 0 { self.tag } else { self.tag & REQUEST_BITS }

@@ -29,6 +29,7 @@ mod reply;
 mod sorted_list;
 
 pub use causality::{Actor, Dot, VersionVector};
+pub use counters::has_unresolved_reset;
 pub use edit::{Author, Edit};
 pub use entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
 pub use object::Object;

@@ -54,7 +54,8 @@ pub(crate) enum Outage {
     Receipt = 7,
     /// It has removed an element of a list, which an abandoned write may have replaced.
     Pop = 8,
-    /// It has removed the sum of another actor's increments, which that may still add to.
+    /// It has removed the sum of another actor's increments, which that may still add to. Without a
+    /// detail: its reset and the earlier ones have marked all such sums, which format 3 does not.
     SeenSum = 9,
 }
 

@@ -158,8 +158,7 @@ impl Object {
         let mut bases = Vec::from_iter(bases(versions));
         bases.sort_unstable_by_key(|it| core::cmp::Reverse(priority(it, versions)));
         let mut has_counter = false;
-        let is_counter = |it: &Version| matches!(it.content, Content::Counter(_));
-        bases.retain(|it| !is_counter(it) || !core::mem::replace(&mut has_counter, true));
+        bases.retain(|it| !is_shared(it) || !core::mem::replace(&mut has_counter, true));
         bases.into_iter().map(|base| value_of(base, versions)).collect()
     }
 
@@ -375,6 +374,11 @@ fn resolve(versions: &[Version]) -> Option<Bytes> {
     latest(versions).map(|base| value_of(base, versions))
 }
 
+/// Returns whether a base is one value with all concurrent ones of which that is true.
+pub(crate) fn is_shared(base: &Version) -> bool {
+    matches!(base.content, Content::Counter(_)) || base.stamp.is_resolution()
+}
+
 /// Returns a value with its increments. All counters that began concurrently are one value.
 fn value_of(base: &Version, versions: &[Version]) -> Bytes {
     let increments = |base: Dot| {
@@ -383,22 +387,25 @@ fn value_of(base: &Version, versions: &[Version]) -> Bytes {
             _ => None,
         })
     };
-    let sum =
-        match &base.content {
-            Content::Value(value) if increments(base.dot).next().is_none() => return value.clone(),
-            Content::Value(value) => {
-                let start = str::from_utf8(value).ok().and_then(|it| it.parse().ok()).unwrap_or(0);
-                increments(base.dot).fold(start, i64::wrapping_add)
-            }
-            _ => versions.iter().fold(concurrent_number(versions).unwrap_or(0), |sum: i64, it| {
-                match it.content {
-                    Content::Counter(first) => {
-                        increments(it.dot).fold(sum.wrapping_add(first), i64::wrapping_add)
-                    }
-                    _ => sum,
-                }
-            }),
-        };
+    if let Content::Value(value) = &base.content
+        && !is_shared(base)
+    {
+        if increments(base.dot).next().is_none() {
+            return value.clone();
+        }
+        let sum = increments(base.dot).fold(number(value).unwrap_or(0), i64::wrapping_add);
+        return sum.to_string().into();
+    }
+    let mut sum = concurrent_number(versions).unwrap_or(0);
+    let best = best_resolution(versions);
+    for shared in bases(versions).filter(|it| is_shared(it)) {
+        if let Content::Counter(first) = shared.content
+            && (!shared.stamp.is_resolution() || Some(shared) == best)
+        {
+            sum = sum.wrapping_add(first);
+        }
+        sum = increments(shared.dot).fold(sum, i64::wrapping_add);
+    }
     sum.to_string().into()
 }
 
@@ -406,7 +413,20 @@ fn value_of(base: &Version, versions: &[Version]) -> Bytes {
 fn concurrent_number(versions: &[Version]) -> Option<i64> {
     let values = versions.iter().filter(|it| matches!(it.content, Content::Value(_)));
     let last = values.max_by_key(|it| priority(it, versions))?;
-    str::from_utf8(&value_of(last, versions)).ok()?.parse().ok()
+    if !last.stamp.is_resolution() {
+        return number(&value_of(last, versions));
+    }
+    number(best_resolution(versions)?.bytes())
+}
+
+/// Returns the resolution that counts. A whole value includes what the others would add.
+pub(crate) fn best_resolution(versions: &[Version]) -> Option<&Version> {
+    let resolutions = versions.iter().filter(|it| it.stamp.is_resolution());
+    resolutions.max_by_key(|it| (matches!(it.content, Content::Value(_)), it.stamp.tag))
+}
+
+fn number(value: &[u8]) -> Option<i64> {
+    str::from_utf8(value).ok()?.parse().ok()
 }
 
 /// Returns the hash and the size of a version. Its field and its dot decide its content.

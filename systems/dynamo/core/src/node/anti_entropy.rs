@@ -17,7 +17,6 @@ use dynamo_types::{Dot, VersionVector};
 use model::{NodeId, Out};
 use served::Output;
 
-use super::members::FORMAT_4_BOOT;
 use super::message::{Message, Offer, Page};
 use super::unsendable::{is_unsendable, warning};
 use super::{Mutant, Node};
@@ -297,8 +296,7 @@ impl Node {
         };
         let Page { seen, ranges, states, next, .. } = page;
         let pulled = exchange.pulled.get_or_insert_with(|| seen.clone()).clone();
-        let boot = self.peers.get(&from).and_then(|peer| peer.boot);
-        if pulled != seen && boot.is_none_or(|boot| boot & FORMAT_4_BOOT != 0) {
+        if pulled != seen && !self.peers.get(&from).is_some_and(|peer| peer.lacks_format_4) {
             // The other has lost its snapshot. With an earlier program, a pull might never end.
             exchange.forget_pull();
             return self.fetch(from, out);

@@ -132,6 +132,7 @@ impl Node {
         }
         let stamp = Stamp { time: self.stamp_time(*is_majority, outage.is_possible, out), tag };
         let now = micros(out) / 1_000;
+        self.resolve_resets(key, stamp.time, out);
         let oversized = self.store.oversized(key);
         let (result, update) = self.store.write_stamped(key, stamp, now, |edit| {
             let before = edit.object().digest();
@@ -166,6 +167,26 @@ impl Node {
             context.clone_from(&update.context);
         }
         Ok((answer, before, update))
+    }
+
+    /// Merges the counters of a key with their resets. Another coordinator may do the same, so it
+    /// is a write of its own: the result must stay apart from the increments that follow it.
+    /// An earlier program would show another value, so all members need format 4.
+    fn resolve_resets(&mut self, key: &Key, time: u64, out: &mut Out<Self>) {
+        let is_marked = self.store.replica(key.place()).is_some_and(|it| it.marked().contains(key));
+        if !is_marked
+            || self.swept.contains(key)
+            || self.peers.values().any(|peer| peer.lacks_format_4)
+            || !self.store.get(key).0.is_some_and(|it| dynamo_types::has_unresolved_reset(it))
+        {
+            return;
+        }
+        let oversized = self.store.oversized(key);
+        let stamp = Stamp { time, tag: 0 };
+        let ((), update) = self.store.write_stamped(key, stamp, micros(out) / 1_000, |edit| {
+            edit.resolve_resets();
+        });
+        self.save_write(&update.into(), oversized.as_deref(), out);
     }
 
     /// Saves a write of this node, given the versions before it if the key was oversized.

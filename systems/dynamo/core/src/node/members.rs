@@ -42,6 +42,8 @@ pub(super) struct Peer {
     pub is_fresh: bool,
     /// Whether its last heartbeat came from a program of format 1 or 2.
     pub is_outdated: bool,
+    /// Whether it came from a program of format 1, 2 or 3.
+    pub lacks_format_4: bool,
 }
 
 /// Returns the failure detectors of a node.
@@ -124,6 +126,7 @@ impl Node {
         let has_returned = !peer.is_reachable || peer.boot != Some(boot);
         peer.boot = Some(boot);
         peer.is_outdated = boot & FORMAT_3_BOOT == 0;
+        peer.lacks_format_4 = boot & FORMAT_4_BOOT == 0;
         self.with_accrual(out, |accrual, out| match has_returned {
             true => accrual.watch(from, out),
             false => accrual.message(from, beat, out),

@@ -1,6 +1,9 @@
 //! Writes during an outage, with wrong clocks, in large numbers, and beside a second coordinator.
 
+use std::sync::Arc;
+
 use dynamo::node::{Message, Settings};
+use dynamo::store::Record;
 use model::NodeId;
 
 use crate::cluster::{CALM, Cluster, USUAL};
@@ -204,4 +207,65 @@ fn empty_members_that_have_joined_do_not_take_a_key_for_absent() {
     assert_eq!(cluster.ask(nodes[1], USUAL, "get k"), "Err(Unavailable)");
     cluster.heal();
     assert_eq!(cluster.ask(nodes[1], USUAL, "get k"), "a");
+}
+
+#[test]
+fn two_coordinators_that_resolve_one_reset_keep_the_increments_of_both() {
+    let (mut start, homes) = three_nodes();
+    start.ask(homes[0], (2, 3), "set k 10");
+    start.broken_link = Some([homes[0], homes[1]]);
+    start.run(CALM);
+    start.delay = |it| Some(if matches!(it, Message::Update { .. }) { 10 } else { 1 });
+    let mut values = Vec::new();
+    // A plain `SET` would run again when it meets the increments, and so follow them.
+    for reset in ["getset k 0", "del k"] {
+        for (gap, pause) in [(0, 30), (1, 30), (1, 0), (5, 0), (0, 3), (2, 7), (0, 11)] {
+            let mut cluster = start.clone();
+            let mut calls = vec![cluster.send(homes[0], USUAL, reset)];
+            cluster.run(1);
+            calls.push(cluster.send(homes[1], USUAL, "incr k"));
+            for digit in 1..9 {
+                cluster.run(if digit % 2 == 1 { pause } else { gap });
+                let line = format!("incrby k {}", 10u64.pow(digit));
+                calls.push(cluster.send(homes[1 - digit as usize % 2], USUAL, &line));
+            }
+            for call in calls {
+                assert!(!cluster.reply(call).starts_with("Err"));
+            }
+            cluster.heal();
+            values.push(cluster.ask(homes[0], USUAL, "get k"));
+        }
+    }
+    assert!(values.iter().all(|value| value == "111111111"), "{values:?}");
+}
+
+#[test]
+fn the_increments_that_a_reset_of_format_3_has_seen_do_not_return() {
+    const RESET: [u8; 2] = [0xfe, 6];
+    const SEEN_SUM: [u8; 2] = [0xfe, 9];
+    let (mut start, homes) = three_nodes();
+    start.ask(homes[0], (2, 3), "set k 10");
+    start.broken_link = Some([homes[0], homes[1]]);
+    start.run(CALM);
+    start.ask(homes[1], USUAL, "incrby k 1000");
+    assert_eq!(start.ask(homes[0], USUAL, "get k"), "1010");
+    start.split(&homes[..1]);
+    for (reset, lacking, expected) in [
+        ("del k", &[][..], "1"),
+        ("del k", &[SEEN_SUM], "nil"),
+        ("set k 0", &[SEEN_SUM, RESET], "0"),
+    ] {
+        let mut cluster = start.clone();
+        cluster.ask(homes[0], (1, 1), reset);
+        for record in cluster.frames.iter_mut().flat_map(|(_, records)| records) {
+            if let Record::Update(update) = record {
+                let added = &mut Arc::make_mut(update).change.added;
+                added.retain(|it| !lacking.iter().any(|name| it.field.name.starts_with(name)));
+            }
+        }
+        cluster.restart(homes[0]);
+        assert_eq!(cluster.ask(homes[1], USUAL, "incr k"), "1011");
+        cluster.heal();
+        assert_eq!(cluster.ask(homes[0], USUAL, "get k"), expected, "{reset}");
+    }
 }

@@ -76,7 +76,7 @@ fn the_markers_in_the_sample_of_format_2_take_effect_and_do_not_show() {
     ]);
 }
 
-/// The log has flags, every outage marker, a claim, and the members that its node has met.
+/// The log has flags, outage markers, a claim, and the members that its node has met.
 #[test]
 fn the_sample_of_format_3_is_served() {
     let copy = copy_of("tests/samples/v3");
@@ -90,6 +90,15 @@ fn the_sample_of_format_3_is_served() {
         ("lrange list 0 -1", "[b]"),
         ("lrange moved 0 -1", "[a]"),
     ]);
+}
+
+/// Both counters were reset while another node incremented them: the log has the markers of the
+/// sums that the resets have seen, and resolutions.
+#[test]
+fn the_sample_of_format_4_is_served() {
+    let copy = copy_of("tests/samples/v4");
+    let node = Single::start(copy.path(), &[]);
+    node.connect().expect(&[("dbsize", "2"), ("get counter", "53"), ("hget hash field", "2")]);
 }
 
 #[test]

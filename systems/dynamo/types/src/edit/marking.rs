@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::Edit;
 use crate::causality::Dot;
 use crate::counters::{self, Conflict, Sum, Total};
-use crate::entry::{Content, Field, Kind, Version};
+use crate::entry::{Content, Field, Kind, Stamp, Version};
 use crate::fences;
 use crate::flags::Flag;
 use crate::markers::{self, Outage};
@@ -21,6 +21,8 @@ use crate::ranges::{self, Span, Trim};
 pub(super) struct Marking {
     is_enabled: bool,
     keeps_totals: bool,
+    /// Whether it only applies the markers.
+    is_resolution: bool,
     /// Whether it cannot know the type of its key, and so must not remove another one.
     spares_types: bool,
     /// Whether it has returned elements. It then removes no others, as a pop does not.
@@ -75,15 +77,36 @@ impl Edit<'_> {
         self.remove_each(outage::of_other_types(self.object));
         self.remove_each(ranges::in_spans(self.object));
         self.remove_each(ranges::beyond_trims(self.object));
-        for Conflict { field, sums, total } in counters::conflicts(self.object) {
+        for Conflict { field, sums, total, time } in counters::conflicts(self.object) {
             sums.into_iter().for_each(|dot| self.remove_version(&field, dot));
             self.remove_versions(&markers::total(&field));
-            let Some(Total { value, expiry }) = total else { continue };
-            self.set(field, value);
+            let Some(Total { value, expiry, unseen }) = total else { continue };
+            if self.marking.is_resolution {
+                self.insert_resolution(field, value, unseen, time);
+            } else {
+                self.set(field, value);
+            }
             if expiry.is_some() && !self.object.has(&Field::first(Kind::Expiry)) {
                 self.set_expiry(expiry);
             }
         }
+    }
+
+    /// Applies the outage markers as a write that runs no command. The counters that it merges with
+    /// their resets lose no later increment if another replica does the same.
+    pub fn resolve_resets(&mut self) {
+        self.marking.is_resolution = true;
+        self.apply_outage_markers();
+    }
+
+    fn insert_resolution(&mut self, field: Field, value: Bytes, unseen: Option<i64>, time: u64) {
+        let versions = self.object.versions(&field);
+        let stamp = Stamp::of_resolution(self.author.stamp.time, counters::rank(versions, time));
+        if let Some(amount) = unseen.and_then(|unseen| counters::addend(versions, unseen)) {
+            return self.insert_stamped(field, Content::Counter(amount), stamp);
+        }
+        self.remove_and_void(&field);
+        self.insert_stamped(field, Content::Value(value), stamp);
     }
 
     /// Removes the outage markers.
@@ -164,7 +187,7 @@ impl Edit<'_> {
         if (self.marking.keeps_totals || is_at_risk)
             && let Some(value) = self.object.value(field)
         {
-            let total = Total { value, expiry: self.object.expiry() };
+            let total = Total { value, expiry: self.object.expiry(), unseen: None };
             self.set(markers::total(field), total.encode());
             // The resets that this write has seen have not ended its counter.
             let own = self.author.dot;
@@ -193,13 +216,16 @@ impl Edit<'_> {
     }
 
     pub(super) fn mark_reset(&mut self) {
-        if self.flagged.is_some() {
+        if self.flagged.is_some() || self.marking.is_resolution {
             for (field, sum) in take(&mut self.marking.seen_sums) {
                 self.set(markers::seen_sum(&field, sum.dot.actor), sum.encode());
             }
         }
         let Some(deadline) = self.marking.reset_deadline else { return };
         if !self.marking.resets.is_empty() {
+            if counters::resets_mark_sums(self.object) {
+                self.set(markers::outage(Outage::SeenSum, &[]), Bytes::new());
+            }
             let deadline = Bytes::copy_from_slice(&deadline.to_be_bytes());
             self.set(markers::outage(Outage::Reset, &[]), deadline);
         }

@@ -320,6 +320,10 @@ impl<'a> Edit<'a> {
         if is_if_absent && self.flagged.is_some() {
             stamp.set(Flag::IfAbsent);
         }
+        self.insert_stamped(field, content, stamp);
+    }
+
+    fn insert_stamped(&mut self, field: Field, content: Content, stamp: Stamp) {
         let version = Version { dot: self.author.dot, stamp, content };
         self.added.insert(field.clone(), version.clone());
         Arc::make_mut(self.object).insert(Entry { field, version });
