@@ -28,6 +28,9 @@ pub(super) const START_TICKS: u64 = 10;
 /// The bit in the number of a start by which a node announces format 3. No earlier one sets it.
 pub(super) const FORMAT_3_BOOT: u64 = 1 << 62;
 
+/// The same for format 4, whose programs also take all pages of a pull from one snapshot.
+pub(super) const FORMAT_4_BOOT: u64 = 1 << 63;
+
 /// What a node has heard from another member.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Peer {
@@ -39,6 +42,8 @@ pub(super) struct Peer {
     pub is_fresh: bool,
     /// Whether its last heartbeat came from a program of format 1 or 2.
     pub is_outdated: bool,
+    /// Whether it came from a program of format 1, 2 or 3.
+    pub lacks_format_4: bool,
 }
 
 /// Returns the failure detectors of a node.
@@ -121,6 +126,7 @@ impl Node {
         let has_returned = !peer.is_reachable || peer.boot != Some(boot);
         peer.boot = Some(boot);
         peer.is_outdated = boot & FORMAT_3_BOOT == 0;
+        peer.lacks_format_4 = boot & FORMAT_4_BOOT == 0;
         self.with_accrual(out, |accrual, out| match has_returned {
             true => accrual.watch(from, out),
             false => accrual.message(from, beat, out),
