@@ -89,7 +89,7 @@ impl Token {
     }
 }
 
-/// Returns the keys of a file: its text, its bytes, and each of two tokens in it.
+/// Returns the keys of a file: each of two tokens in it, its text, and its bytes.
 fn parse(bytes: &[u8]) -> Result<Vec<Key>, String> {
     let raw = bytes.trim_ascii();
     if raw.len() < MIN_LENGTH {
@@ -105,7 +105,8 @@ fn parse(bytes: &[u8]) -> Result<Vec<Key>, String> {
     let is_token = |it: &&[u8]| it.len() >= MIN_DIGITS && it.iter().all(u8::is_ascii_hexdigit);
     let lines = Vec::from_iter(text.lines().map(|line| line.trim_ascii().as_bytes()));
     if lines.len() == 2 && lines.iter().all(is_token) {
-        secrets.extend(lines);
+        // The first line signs, because a signature must outlast a change of the other line.
+        secrets = [lines, secrets].concat();
     }
     secrets.retain(|secret| secret.len() >= MIN_LENGTH);
     secrets.dedup();

@@ -71,6 +71,9 @@ fn a_token_is_replaced_without_a_restart_or_an_outage() {
         log_in(plain(other), plain(&server)).unwrap();
         log_in(plain(&server), plain(other)).unwrap();
     }
+    let swapped = read(format!("{new}\n{old}\n").as_bytes());
+    assert!(swapped.has_signed(7, b"plan", &server.sign(7, b"plan")));
+    assert!(new_client.has_signed(7, b"plan", &swapped.sign(7, b"plan")));
     fs::write(&file, &new).unwrap();
     let began = Instant::now();
     while server.has_signed(7, b"plan", &old_client.sign(7, b"plan")) {
