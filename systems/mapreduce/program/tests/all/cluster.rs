@@ -43,7 +43,9 @@ impl Site {
     fn start(nodes: u16, timeout: &str, prepare: impl FnOnce(&std::path::Path)) -> Site {
         let folder = Folder::new();
         folder.write("token", "the secret of this test");
-        let token = format!("--token-file={}", folder.path("token").display());
+        // The nodes read their file again when it changes, so they have one of their own.
+        folder.write("tmp/token", "the secret of this test");
+        let token = format!("--token-file={}", folder.path("tmp/token").display());
         let password = format!("--console-password-file={}", folder.path("password").display());
         folder.write("password", PASSWORD);
         let flags = [&token, &password, "--no-gfs", "--slots=1", timeout];
