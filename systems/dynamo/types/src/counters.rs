@@ -5,7 +5,8 @@
 //! count: the increments that the reset has not seen add to its result.
 //!
 //! A write of its own stores that, a *resolution*. Concurrent resolutions are one counter: the
-//! one with the highest rank counts, with the increments of all.
+//! one with the highest rank counts, with the increments of all, and with what their [`Ledger`]s
+//! have beyond its own.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -17,6 +18,7 @@ use crate::commands::integer;
 use crate::entry::{Content, Field, Version};
 use crate::fences::{has_receipt, is_fenced_before};
 use crate::flags::Flag;
+use crate::ledger::{Ledger, Sum};
 use crate::markers::{self, Outage};
 use crate::object::{Object, bases, best_resolution, is_shared, latest};
 use crate::outage::{precedes, removals};
@@ -26,16 +28,10 @@ pub(crate) struct Total {
     pub value: Bytes,
     /// The expiry of its key.
     pub expiry: Option<u64>,
-    /// The increments that it adds to the result of a reset, unless it undoes that.
-    pub unseen: Option<i64>,
-}
-
-/// All that one actor has added to a counter, up to one of its writes.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Sum {
-    pub dot: Dot,
-    base: Dot,
-    amount: i64,
+    /// The amount of its resolution, unless that replaces the versions of the field.
+    pub addend: Option<i64>,
+    /// The sums that its resolution includes, if they are known.
+    pub ledger: Option<Ledger>,
 }
 
 /// A counter with sums whose base is gone.
@@ -84,7 +80,7 @@ pub(crate) fn rank(versions: &[Version], time: u64) -> u64 {
 
 /// Returns the amount of a resolution that adds to the versions of a field, unless it must replace
 /// them. Other coordinators can go on incrementing those that stay.
-pub(crate) fn addend(versions: &[Version], unseen: i64) -> Option<i64> {
+fn addend(versions: &[Version], unseen: i64) -> Option<i64> {
     let hides_counter = bases(versions).any(is_shared) && !latest(versions).is_some_and(is_shared);
     if hides_counter {
         return None;
@@ -108,17 +104,13 @@ impl Total {
         Some(Total {
             value: bytes.slice_ref(value),
             expiry: (expiry > 0).then_some(expiry),
-            unseen: None,
+            addend: None,
+            ledger: None,
         })
     }
 }
 
 impl Sum {
-    pub fn of(version: &Version) -> Option<Sum> {
-        let Content::Increments(base, amount) = version.content else { return None };
-        Some(Sum { dot: version.dot, base, amount })
-    }
-
     /// Returns the value of the marker which says that a reset has seen this sum.
     pub fn encode(self) -> Bytes {
         let Sum { dot, base, amount } = self;
@@ -148,16 +140,58 @@ fn resolve(orphans: &[Orphan<'_>]) -> Option<Total> {
     let start = shown.as_ref().map_or(Some(0), |value| integer(value).ok());
     // Nothing adds to a value that is no number, so the later write wins, as among strings.
     if last.has_latest_total() && (start.is_none() || !last.may_miss_acknowledged_reset()) {
-        return total;
+        return total.map(|total| restore(total, last, orphans));
     }
     if has_other_type {
         return None;
     }
-    let unseen = later.filter_map(Orphan::unseen_amount).reduce(i64::wrapping_add)?;
+    let parts = Vec::from_iter(later.filter_map(|it| Some((it.sum, it.unseen_amount()?))));
+    let unseen = parts.iter().map(|(_, amount)| *amount).reduce(i64::wrapping_add)?;
     let value = start?.wrapping_add(unseen);
     // The client has seen an old counter, so it gives the new key no expiry of its own.
     let expiry = if object.kind(0).is_none() { total.and_then(|it| it.expiry) } else { None };
-    Some(Total { value: value.to_string().into(), expiry, unseen: Some(unseen) })
+    let versions = object.versions(field);
+    let (joined, missed) = object.joined_ledger(field, versions).unzip();
+    let addend = addend(versions, unseen.wrapping_add(missed.unwrap_or(0)));
+    let mut ledger = if addend.is_some() { joined } else { ledger_of_value(object, field) };
+    if let Some(ledger) = &mut ledger {
+        parts.into_iter().for_each(|(sum, amount)| ledger.add(sum, amount));
+    }
+    Some(Total { value: value.to_string().into(), expiry, addend, ledger })
+}
+
+/// Returns the total of the last increment, with the concurrent ones that it has not seen.
+fn restore(total: Total, last: &Orphan<'_>, orphans: &[Orphan<'_>]) -> Total {
+    let markers = last.object.versions(&markers::total_ledger(last.field));
+    let Some(mut ledger) = Ledger::of_write(markers, last.sum.dot) else { return total };
+    let Ok(mut value) = integer(&total.value) else { return total };
+    for orphan in orphans {
+        let sum = orphan.sum;
+        let unseen = if sum.base == last.sum.base {
+            Some(sum.amount)
+        } else if orphan.follows_reset() {
+            orphan.unseen_amount()
+        } else {
+            None
+        };
+        if let Some(amount) = ledger.gain(sum).or(unseen) {
+            ledger.add(sum, amount);
+            value = value.wrapping_add(amount);
+        }
+    }
+    Total { value: value.to_string().into(), ledger: Some(ledger), ..total }
+}
+
+/// Returns the sums that the value of a field includes, or has superseded in its resolutions.
+pub(crate) fn ledger_of_value(object: &Object, field: &Field) -> Option<Ledger> {
+    let versions = object.versions(field);
+    let (mut ledger, _) = object.joined_ledger(field, versions)?;
+    let shown = latest(versions)?;
+    for base in bases(versions).filter(|it| is_shared(shown) || it.dot == shown.dot) {
+        let sums = versions.iter().filter_map(Sum::of).filter(|sum| sum.base == base.dot);
+        sums.for_each(|sum| ledger.add(sum, sum.amount));
+    }
+    Some(ledger)
 }
 
 /// Returns whether each reset with a marker has also marked the sums that it has seen.
@@ -226,6 +260,14 @@ impl<'a> Orphan<'a> {
     fn unseen_amount(&self) -> Option<i64> {
         let markers = self.object.versions(&markers::seen_sum(self.field, self.sum.dot.actor));
         let seen = markers.iter().filter_map(|marker| self.sum.earlier(marker)).max();
+        // A marker holds one sum of an actor, but a resolution can include several.
+        let joined = self.object.joined_ledger(self.field, self.object.versions(self.field));
+        if let Some((ledger, _)) = joined
+            && seen.is_none_or(|seen| ledger.gain(seen) == Some(0))
+            && let Some(gain) = ledger.gain(self.sum)
+        {
+            return Some(gain);
+        }
         if let Some(seen) = seen {
             return Some(self.sum.amount.wrapping_sub(seen.amount));
         }

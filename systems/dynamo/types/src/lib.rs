@@ -21,6 +21,7 @@ mod edit;
 mod entry;
 mod fences;
 mod flags;
+mod ledger;
 mod markers;
 mod object;
 mod outage;

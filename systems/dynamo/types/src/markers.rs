@@ -11,6 +11,7 @@
 //! | void subject | `Void` | tag, subject | its versions with that subject do not count |
 //! | fence | `Void` | [`FENCES`], tag | it must not be executed; the value lists its subjects |
 //! | fragment | `Expiry` | type | nodes that could not know the key have begun that type |
+//! | ledger | `Expiry` | [`LEDGER`], subject | the sums that the resolution with its dot includes |
 //! | hold | `Expiry` | [`HOLD`] | a rename copies the key, so writes wait |
 //! | claim | `Expiry` | [`CLAIM`], position | a move copies that element, so pops skip it |
 //! | outage | `Void` | [`OUTAGE`], ... | see [`Outage`] |
@@ -28,6 +29,9 @@ const FENCES: u8 = 0xff;
 
 /// The first byte of an outage marker's name. These directly precede the fences.
 const OUTAGE: u8 = 0xfe;
+
+/// The first byte of a ledger's name.
+const LEDGER: u8 = 0xfd;
 
 /// The first bytes of the markers of moves. They follow all types.
 const HOLD: u8 = 0xfe;
@@ -57,6 +61,8 @@ pub(crate) enum Outage {
     /// It has removed the sum of another actor's increments, which that may still add to. Without a
     /// detail: its reset and the earlier ones have marked all such sums, which format 3 does not.
     SeenSum = 9,
+    /// Its total includes the sums in a ledger.
+    TotalLedger = 10,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
@@ -110,6 +116,15 @@ pub(crate) fn detail(marker: &Field) -> &[u8] {
 
 pub(crate) fn total(counter: &Field) -> Field {
     outage(Outage::Total, &subject_of_field(counter).unwrap_or_default())
+}
+
+pub(crate) fn total_ledger(counter: &Field) -> Field {
+    outage(Outage::TotalLedger, &subject_of_field(counter).unwrap_or_default())
+}
+
+pub(crate) fn ledger(counter: &Field) -> Field {
+    let subject = subject_of_field(counter).unwrap_or_default();
+    Field { kind: Kind::Expiry, name: [&[LEDGER][..], &subject].concat().into() }
 }
 
 pub(crate) fn seen_sum(counter: &Field, actor: Actor) -> Field {

@@ -12,6 +12,7 @@ use model::Fingerprint;
 use crate::causality::{Dot, VersionVector};
 use crate::entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
 use crate::flags::Flag;
+use crate::ledger::Ledger;
 use crate::markers;
 use crate::sorted_list::{Place, SortedList};
 
@@ -149,7 +150,35 @@ impl Object {
 
     /// Returns the value that a field shows.
     pub fn value(&self, field: &Field) -> Option<Bytes> {
-        resolve(self.versions(field))
+        let versions = self.versions(field);
+        Some(self.joined_value(field, latest(versions)?, versions))
+    }
+
+    /// Returns the value of a base, with the increments that only outranked resolutions include.
+    fn joined_value(&self, field: &Field, base: &Version, versions: &[Version]) -> Bytes {
+        let value = value_of(base, versions);
+        if is_shared(base)
+            && let Some((_, missed)) = self.joined_ledger(field, versions)
+            && missed != 0
+        {
+            return number(&value).unwrap_or(0).wrapping_add(missed).to_string().into();
+        }
+        value
+    }
+
+    /// Returns the ledger of all resolutions of a field, and the amount that the best one lacks.
+    /// Both are unknown if that stems from a total of format 3.
+    pub(crate) fn joined_ledger(
+        &self,
+        field: &Field,
+        versions: &[Version],
+    ) -> Option<(Ledger, i64)> {
+        let Some(best) = best_resolution(versions) else { return Some(Default::default()) };
+        let markers = self.versions(&markers::ledger(field));
+        let mut ledger = Ledger::of_write(markers, best.dot)?;
+        let all = versions.iter().filter_map(|it| Ledger::of_write(markers, it.dot));
+        let missed = all.map(|other| ledger.join(&other)).fold(0, i64::wrapping_add);
+        Some((ledger, missed))
     }
 
     /// Returns the values of all concurrent writes of a field, the latest first.
@@ -159,7 +188,7 @@ impl Object {
         bases.sort_unstable_by_key(|it| core::cmp::Reverse(priority(it, versions)));
         let mut has_counter = false;
         bases.retain(|it| !is_shared(it) || !core::mem::replace(&mut has_counter, true));
-        bases.into_iter().map(|base| value_of(base, versions)).collect()
+        bases.into_iter().map(|base| self.joined_value(field, base, versions)).collect()
     }
 
     /// Returns the number of fields of a kind whose names precede this one.
@@ -178,7 +207,9 @@ impl Object {
         let is_open = first.saturating_add(ranks.end) >= self.fields.rank(end);
         let fields =
             self.fields.range(place(ranks.start)..if is_open { end } else { place(ranks.end) });
-        fields.filter_map(|(field, versions)| Some((&field.name, resolve(versions)?)))
+        fields.filter_map(|(field, versions)| {
+            Some((&field.name, self.joined_value(field, latest(versions)?, versions)))
+        })
     }
 
     /// Returns the number of members of the sorted set whose score and member are before a point.
@@ -419,7 +450,7 @@ fn concurrent_number(versions: &[Version]) -> Option<i64> {
     number(best_resolution(versions)?.bytes())
 }
 
-/// Returns the resolution that counts. A whole value includes what the others would add.
+/// Returns the resolution to which the others add what it lacks. A whole value goes first.
 pub(crate) fn best_resolution(versions: &[Version]) -> Option<&Version> {
     let resolutions = versions.iter().filter(|it| it.stamp.is_resolution());
     resolutions.max_by_key(|it| (matches!(it.content, Content::Value(_)), it.stamp.tag))

@@ -7,10 +7,11 @@ use bytes::Bytes;
 
 use super::Edit;
 use crate::causality::Dot;
-use crate::counters::{self, Conflict, Sum, Total};
+use crate::counters::{self, Conflict, Total};
 use crate::entry::{Content, Field, Kind, Stamp, Version};
 use crate::fences;
 use crate::flags::Flag;
+use crate::ledger::Sum;
 use crate::markers::{self, Outage};
 use crate::object::latest;
 use crate::outage;
@@ -34,6 +35,8 @@ pub(super) struct Marking {
     resets: Vec<Field>,
     /// The sums of other actors that it has removed.
     seen_sums: Vec<(Field, Sum)>,
+    /// The ledgers of the resolutions that it has removed.
+    ledgers: Vec<(Field, Dot)>,
 }
 
 impl Edit<'_> {
@@ -80,11 +83,13 @@ impl Edit<'_> {
         for Conflict { field, sums, total, time } in counters::conflicts(self.object) {
             sums.into_iter().for_each(|dot| self.remove_version(&field, dot));
             self.remove_versions(&markers::total(&field));
-            let Some(Total { value, expiry, unseen }) = total else { continue };
+            self.remove_versions(&markers::total_ledger(&field));
+            let Some(total) = total else { continue };
+            let expiry = total.expiry;
             if self.marking.is_resolution {
-                self.insert_resolution(field, value, unseen, time);
+                self.insert_resolution(field, total, time);
             } else {
-                self.set(field, value);
+                self.set(field, total.value);
             }
             if expiry.is_some() && !self.object.has(&Field::first(Kind::Expiry)) {
                 self.set_expiry(expiry);
@@ -99,14 +104,17 @@ impl Edit<'_> {
         self.apply_outage_markers();
     }
 
-    fn insert_resolution(&mut self, field: Field, value: Bytes, unseen: Option<i64>, time: u64) {
+    fn insert_resolution(&mut self, field: Field, total: Total, time: u64) {
         let versions = self.object.versions(&field);
         let stamp = Stamp::of_resolution(self.author.stamp.time, counters::rank(versions, time));
-        if let Some(amount) = unseen.and_then(|unseen| counters::addend(versions, unseen)) {
+        if let Some(ledger) = total.ledger {
+            self.insert_stamped(markers::ledger(&field), Content::Value(ledger.encode()), stamp);
+        }
+        if let Some(amount) = total.addend {
             return self.insert_stamped(field, Content::Counter(amount), stamp);
         }
         self.remove_and_void(&field);
-        self.insert_stamped(field, Content::Value(value), stamp);
+        self.insert_stamped(field, Content::Value(total.value), stamp);
     }
 
     /// Removes the outage markers.
@@ -187,8 +195,11 @@ impl Edit<'_> {
         if (self.marking.keeps_totals || is_at_risk)
             && let Some(value) = self.object.value(field)
         {
-            let total = Total { value, expiry: self.object.expiry(), unseen: None };
+            let total = Total { value, expiry: self.object.expiry(), addend: None, ledger: None };
             self.set(markers::total(field), total.encode());
+            if let Some(ledger) = counters::ledger_of_value(self.object, field) {
+                self.set(markers::total_ledger(field), ledger.encode());
+            }
             // The resets that this write has seen have not ended its counter.
             let own = self.author.dot;
             let resets = self.object.versions(&markers::outage(Outage::Reset, &[]));
@@ -203,15 +214,29 @@ impl Edit<'_> {
 
     /// Notes a version that is about to be removed, if it is a part of a counter.
     pub(super) fn note_removal(&mut self, field: &Field, dot: Dot) {
-        if dot.actor != self.author.dot.actor && matches!(field.kind, Kind::String | Kind::Hash) {
+        if matches!(field.kind, Kind::String | Kind::Hash) {
             let version = self.object.versions(field).iter().find(|it| it.dot == dot);
-            self.marking.seen_sums.extend(version.and_then(Sum::of).map(|it| (field.clone(), it)));
+            if version.is_some_and(|it| it.stamp.is_resolution()) {
+                self.marking.ledgers.push((markers::ledger(field), dot));
+            } else if dot.actor != self.author.dot.actor {
+                self.marking
+                    .seen_sums
+                    .extend(version.and_then(Sum::of).map(|it| (field.clone(), it)));
+            }
         }
         if (self.marking.reset_deadline.is_some() || self.is_majority())
             && self.object.is_counter(field)
             && latest(self.object.versions(field)).is_some_and(|base| base.dot == dot)
         {
             self.marking.resets.push(field.clone());
+        }
+    }
+
+    pub(super) fn remove_unused_ledgers(&mut self) {
+        for (marker, dot) in take(&mut self.marking.ledgers) {
+            if self.object.versions(&marker).iter().any(|it| it.dot == dot) {
+                self.remove_version(&marker, dot);
+            }
         }
     }
 

@@ -283,6 +283,7 @@ impl<'a> Edit<'a> {
 
     /// Ends the write, and returns what it has changed.
     pub fn finish(mut self) -> Change {
+        self.remove_unused_ledgers();
         self.mark_reset();
         let added = self.added.into_iter().map(|(field, version)| Entry { field, version });
         Change { removed: self.removed, added: added.collect() }

@@ -3,4 +3,5 @@
 mod merges;
 mod plans;
 mod replica;
+mod resolutions;
 mod values;

@@ -27,14 +27,18 @@ impl Replica {
     }
 
     pub fn execute(&mut self, words: &[Bytes]) -> Reply {
+        self.edit(|edit| execute(words, edit))
+    }
+
+    pub fn edit<T>(&mut self, write: impl FnOnce(&mut Edit<'_>) -> T) -> T {
         self.time += 1;
         let dot = Dot { actor: self.actor, count: self.context.count(self.actor) + 1 };
         let stamp = Stamp { time: self.time, tag: self.actor.0 };
         let mut edit = Edit::new(&mut self.object, Author { dot, stamp, now: self.time / 1000 });
-        let reply = execute(words, &mut edit);
+        let result = write(&mut edit);
         self.change = edit.finish();
         self.context.add(dot);
-        reply
+        result
     }
 
     /// Executes commands that are separated by semicolons, and returns the last reply as text.
