@@ -8,6 +8,7 @@
 //! one with the highest rank counts, with the increments of all, and with what their [`Ledger`]s
 //! have beyond its own.
 
+use alloc::collections::BTreeSet;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
@@ -15,13 +16,14 @@ use bytes::Bytes;
 
 use crate::causality::Dot;
 use crate::commands::integer;
+use crate::ended;
 use crate::entry::{Content, Field, Version};
 use crate::fences::{has_receipt, is_fenced_before};
 use crate::flags::Flag;
 use crate::ledger::{Ledger, Sum};
 use crate::markers::{self, Outage};
 use crate::object::{Object, bases, best_resolution, is_shared, latest};
-use crate::outage::{precedes, removals};
+use crate::outage::{is_removed, precedes, removals};
 
 /// A counter after an increment.
 pub(crate) struct Total {
@@ -34,7 +36,7 @@ pub(crate) struct Total {
     pub ledger: Option<Ledger>,
 }
 
-/// A counter with sums whose base is gone.
+/// A counter with sums whose base is gone, or with resolutions that a reset has missed.
 pub(crate) struct Conflict {
     pub field: Field,
     pub sums: Vec<Dot>,
@@ -61,15 +63,42 @@ pub(crate) fn conflicts(object: &Object) -> Vec<Conflict> {
     let conflicts = orphans.chunk_by(|one, other| one.field == other.field).map(|all| Conflict {
         field: all[0].field.clone(),
         sums: all.iter().map(|orphan| orphan.sum.dot).collect(),
-        total: resolve(all),
+        total: resolve(all).or_else(|| correct(object, all[0].field)),
         time: all.iter().map(|orphan| orphan.version.stamp.time).fold(0, u64::max),
     });
-    conflicts.collect()
+    let mut conflicts = Vec::from_iter(conflicts);
+    for field in BTreeSet::from_iter(ended::all_resolutions(object).map(|(field, _)| field)) {
+        if orphans.binary_search_by_key(&field, |orphan| orphan.field).is_err()
+            && let total @ Some(_) = correct(object, field)
+        {
+            conflicts.push(Conflict { field: field.clone(), sums: Vec::new(), total, time: 0 });
+        }
+    }
+    conflicts
 }
 
-/// Returns whether applying the outage markers gives a counter a new value.
+/// Returns the new value of a counter whose resolutions include increments that have ended.
+fn correct(object: &Object, field: &Field) -> Option<Total> {
+    let versions = object.versions(field);
+    let (mut ledger, missed) = object.joined_ledger(field, versions)?;
+    let change = ledger.exclude(&ended::sums(object, field));
+    if change == 0 {
+        return None;
+    }
+    let addend = Some(addend(versions, missed.wrapping_add(change))?);
+    let value = integer(&object.value(field)?).ok()?.wrapping_add(change);
+    Some(Total { value: value.to_string().into(), expiry: None, addend, ledger: Some(ledger) })
+}
+
+/// Returns whether applying the outage markers may give a counter a new value.
 pub fn has_unresolved_reset(object: &Object) -> bool {
-    conflicts(object).iter().any(|conflict| conflict.total.is_some())
+    let loses_base = |(field, version): (&Field, &Version)| {
+        let Some(sum) = Sum::of(version) else { return false };
+        object.versions(field).iter().any(|it| it.dot == sum.base && is_removed(object, field, it))
+    };
+    object.iter().any(loses_base)
+        || !ended::resolutions(object).is_empty()
+        || conflicts(object).iter().any(|conflict| conflict.total.is_some())
 }
 
 /// Returns the rank of a resolution, given the time of the last increment that it includes.
@@ -147,15 +176,20 @@ fn resolve(orphans: &[Orphan<'_>]) -> Option<Total> {
     }
     let parts = Vec::from_iter(later.filter_map(|it| Some((it.sum, it.unseen_amount()?))));
     let unseen = parts.iter().map(|(_, amount)| *amount).reduce(i64::wrapping_add)?;
-    let value = start?.wrapping_add(unseen);
+    let mut value = start?.wrapping_add(unseen);
     // The client has seen an old counter, so it gives the new key no expiry of its own.
     let expiry = if object.kind(0).is_none() { total.and_then(|it| it.expiry) } else { None };
     let versions = object.versions(field);
     let (joined, missed) = object.joined_ledger(field, versions).unzip();
-    let addend = addend(versions, unseen.wrapping_add(missed.unwrap_or(0)));
+    let mut addend = addend(versions, unseen.wrapping_add(missed.unwrap_or(0)));
     let mut ledger = if addend.is_some() { joined } else { ledger_of_value(object, field) };
     if let Some(ledger) = &mut ledger {
         parts.into_iter().for_each(|(sum, amount)| ledger.add(sum, amount));
+        if let Some(addend) = &mut addend {
+            let change = ledger.exclude(&ended::sums(object, field));
+            *addend = addend.wrapping_add(change);
+            value = value.wrapping_add(change);
+        }
     }
     Some(Total { value: value.to_string().into(), expiry, addend, ledger })
 }
@@ -248,9 +282,8 @@ impl<'a> Orphan<'a> {
     fn may_miss_acknowledged_reset(&self) -> bool {
         let Orphan { object, version, .. } = *self;
         resets(object).iter().any(|reset| {
-            let deadline = reset.bytes().try_into().map_or(u64::MAX, u64::from_be_bytes);
             reset.dot.actor != version.dot.actor
-                && version.stamp.time <= deadline
+                && version.stamp.time <= ended::deadline(reset)
                 && !has_receipt(object, reset.stamp.request(), version.dot)
                 && !object.is_void(reset.stamp.request())
         })

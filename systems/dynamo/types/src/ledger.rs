@@ -1,11 +1,15 @@
 //! The increments that a value includes, by actor. Concurrent resolutions merge by their ledgers.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 
 use crate::causality::{Actor, Dot};
 use crate::entry::{Content, Version};
+
+/// The sums of one actor that a reset keeps. It adds to an older base only if all later ones end.
+const RECENT_SUMS: usize = 4;
 
 /// All that one actor has added to a counter, up to one of its writes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,6 +57,48 @@ impl Ledger {
             total = total.wrapping_add(amount);
         }
         total
+    }
+
+    /// Returns whether it has that write of the actor, or a later one.
+    fn has_seen(&self, dot: Dot) -> bool {
+        self.0.values().any(|(sum, _)| sum.dot.actor == dot.actor && sum.dot >= dot)
+    }
+
+    /// Returns whether another ledger has sums, and this one has seen them all.
+    pub fn covers(&self, other: &Ledger) -> bool {
+        !other.0.is_empty() && other.0.values().all(|(sum, _)| self.has_seen(sum.dot))
+    }
+
+    /// Stops counting what resets have seen. Returns what that adds to the value.
+    pub fn exclude(&mut self, ended: &Ledger) -> i64 {
+        let mut total = 0i64;
+        for (sum, counted) in self.0.values_mut() {
+            let rest =
+                if ended.has_seen(sum.dot) { 0 } else { ended.gain(*sum).unwrap_or(*counted) };
+            total = total.wrapping_add(rest.wrapping_sub(*counted));
+            *counted = rest;
+        }
+        total
+    }
+
+    /// Keeps the latest sums of each actor, so that repeated resets do not make it grow.
+    pub fn keep_recent(&mut self) {
+        let mut sums = Vec::from_iter(self.0.values().map(|(sum, _)| *sum));
+        sums.sort_unstable_by_key(|sum| (sum.dot.actor, sum.dot.count));
+        for of_actor in sums.chunk_by(|one, other| one.dot.actor == other.dot.actor) {
+            for sum in of_actor.iter().rev().skip(RECENT_SUMS) {
+                self.0.remove(&sum.key());
+            }
+        }
+    }
+
+    /// Returns the join of all versions of a marker.
+    pub fn of_all(markers: &[Version]) -> Ledger {
+        let mut all = Ledger::default();
+        for ledger in markers.iter().filter_map(|it| Ledger::of_write(markers, it.dot)) {
+            all.join(&ledger);
+        }
+        all
     }
 
     pub fn encode(&self) -> Bytes {

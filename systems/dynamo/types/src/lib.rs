@@ -18,6 +18,7 @@ mod causality;
 pub mod commands;
 mod counters;
 mod edit;
+mod ended;
 mod entry;
 mod fences;
 mod flags;

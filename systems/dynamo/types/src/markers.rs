@@ -63,6 +63,8 @@ pub(crate) enum Outage {
     SeenSum = 9,
     /// Its total includes the sums in a ledger.
     TotalLedger = 10,
+    /// Its reset, or an earlier one, has seen the sums in a ledger.
+    EndedSums = 11,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
@@ -122,6 +124,10 @@ pub(crate) fn total_ledger(counter: &Field) -> Field {
     outage(Outage::TotalLedger, &subject_of_field(counter).unwrap_or_default())
 }
 
+pub(crate) fn ended_sums(counter: &Field) -> Field {
+    outage(Outage::EndedSums, &subject_of_field(counter).unwrap_or_default())
+}
+
 pub(crate) fn ledger(counter: &Field) -> Field {
     let subject = subject_of_field(counter).unwrap_or_default();
     Field { kind: Kind::Expiry, name: [&[LEDGER][..], &subject].concat().into() }
@@ -134,7 +140,9 @@ pub(crate) fn seen_sum(counter: &Field, actor: Actor) -> Field {
 
 /// Returns whether an outage marker describes the reset of a counter.
 pub(crate) fn is_of_reset(marker: &Field) -> bool {
-    [Outage::Reset, Outage::SeenSum].iter().any(|it| marker.name.get(1) == Some(&(*it as u8)))
+    [Outage::Reset, Outage::SeenSum, Outage::EndedSums]
+        .iter()
+        .any(|it| marker.name.get(1) == Some(&(*it as u8)))
 }
 
 pub(crate) fn receipt(tag: u64) -> Field {

@@ -1,5 +1,6 @@
 //! Writes and applies the outage markers of a key.
 
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::mem::take;
 
@@ -8,10 +9,11 @@ use bytes::Bytes;
 use super::Edit;
 use crate::causality::Dot;
 use crate::counters::{self, Conflict, Total};
+use crate::ended;
 use crate::entry::{Content, Field, Kind, Stamp, Version};
 use crate::fences;
 use crate::flags::Flag;
-use crate::ledger::Sum;
+use crate::ledger::{Ledger, Sum};
 use crate::markers::{self, Outage};
 use crate::object::latest;
 use crate::outage;
@@ -32,11 +34,13 @@ pub(super) struct Marking {
     trims: Vec<Field>,
     reset_deadline: Option<u64>,
     /// The counters that it has deleted or replaced.
-    resets: Vec<Field>,
+    resets: BTreeSet<Field>,
     /// The sums of other actors that it has removed.
     seen_sums: Vec<(Field, Sum)>,
     /// The ledgers of the resolutions that it has removed.
     ledgers: Vec<(Field, Dot)>,
+    /// The sums that it has removed, also within resolutions.
+    ended: BTreeMap<Field, Ledger>,
 }
 
 impl Edit<'_> {
@@ -80,6 +84,7 @@ impl Edit<'_> {
         self.remove_each(outage::of_other_types(self.object));
         self.remove_each(ranges::in_spans(self.object));
         self.remove_each(ranges::beyond_trims(self.object));
+        self.remove_each(ended::resolutions(self.object));
         for Conflict { field, sums, total, time } in counters::conflicts(self.object) {
             sums.into_iter().for_each(|dot| self.remove_version(&field, dot));
             self.remove_versions(&markers::total(&field));
@@ -216,7 +221,18 @@ impl Edit<'_> {
     pub(super) fn note_removal(&mut self, field: &Field, dot: Dot) {
         if matches!(field.kind, Kind::String | Kind::Hash) {
             let version = self.object.versions(field).iter().find(|it| it.dot == dot);
+            if let Some(sum) = version.and_then(Sum::of)
+                && (dot.actor != self.author.dot.actor
+                    || self.marking.reset_deadline.is_some()
+                    || self.object.has_outage_markers())
+            {
+                self.marking.ended.entry(field.clone()).or_default().add(sum, 0);
+            }
             if version.is_some_and(|it| it.stamp.is_resolution()) {
+                let ledgers = self.object.versions(&markers::ledger(field));
+                if let Some(ledger) = Ledger::of_write(ledgers, dot) {
+                    self.marking.ended.entry(field.clone()).or_default().join(&ledger);
+                }
                 self.marking.ledgers.push((markers::ledger(field), dot));
             } else if dot.actor != self.author.dot.actor {
                 self.marking
@@ -228,7 +244,7 @@ impl Edit<'_> {
             && self.object.is_counter(field)
             && latest(self.object.versions(field)).is_some_and(|base| base.dot == dot)
         {
-            self.marking.resets.push(field.clone());
+            self.marking.resets.insert(field.clone());
         }
     }
 
@@ -240,7 +256,21 @@ impl Edit<'_> {
         }
     }
 
+    fn mark_ended_sums(&mut self) {
+        for (field, mut ledger) in take(&mut self.marking.ended) {
+            if self.has_cleared || self.marking.resets.contains(&field) {
+                let marker = markers::ended_sums(&field);
+                ledger.join(&Ledger::of_all(self.object.versions(&marker)));
+                ledger.keep_recent();
+                self.set(marker, ledger.encode());
+            }
+        }
+    }
+
     pub(super) fn mark_reset(&mut self) {
+        if self.flagged.is_some() {
+            self.mark_ended_sums();
+        }
         if self.flagged.is_some() || self.marking.is_resolution {
             for (field, sum) in take(&mut self.marking.seen_sums) {
                 self.set(markers::seen_sum(&field, sum.dot.actor), sum.encode());

@@ -3,5 +3,6 @@
 mod merges;
 mod plans;
 mod replica;
+mod resets;
 mod resolutions;
 mod values;

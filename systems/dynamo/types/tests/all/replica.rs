@@ -33,7 +33,7 @@ impl Replica {
     pub fn edit<T>(&mut self, write: impl FnOnce(&mut Edit<'_>) -> T) -> T {
         self.time += 1;
         let dot = Dot { actor: self.actor, count: self.context.count(self.actor) + 1 };
-        let stamp = Stamp { time: self.time, tag: self.actor.0 };
+        let stamp = Stamp { time: self.time, tag: self.actor.0 << 32 | dot.count };
         let mut edit = Edit::new(&mut self.object, Author { dot, stamp, now: self.time / 1000 });
         let result = write(&mut edit);
         self.change = edit.finish();

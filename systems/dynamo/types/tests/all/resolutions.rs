@@ -102,3 +102,25 @@ fn a_restored_total_keeps_the_increments_of_a_counter_that_began_concurrently() 
     all.edit(|edit| edit.resolve_resets());
     assert_eq!(all.run("get k"), "1100");
 }
+
+#[test]
+fn a_second_reset_ends_a_concurrent_resolution_unless_it_is_abandoned() {
+    for (add, reset, read) in
+        [("incrby k", "del k", "get k"), ("hincrby k a", "hdel k a", "hget k a")]
+    {
+        for (is_majority, time, expected) in
+            [(false, 205, "1"), (true, 205, "1"), (true, 300, "18")]
+        {
+            let ([_, mut second, _], mut first) = beside_reset(add, reset, is_majority);
+            write(&mut second, &format!("{add} 10"), is_majority);
+            first.merge(&second);
+            second.time = 200;
+            write(&mut second, reset, is_majority);
+            first.time = time;
+            write(&mut first, &format!("{add} 1"), is_majority);
+            first.merge(&second);
+            first.edit(|edit| edit.resolve_resets());
+            assert_eq!(first.run(read), expected, "{reset}, {is_majority}, {time}");
+        }
+    }
+}
