@@ -98,6 +98,7 @@ pub fn has_unresolved_reset(object: &Object) -> bool {
     };
     object.iter().any(loses_base)
         || !ended::resolutions(object).is_empty()
+        || !ended::outdated_totals(object).is_empty()
         || conflicts(object).iter().any(|conflict| conflict.total.is_some())
 }
 
@@ -273,15 +274,19 @@ impl<'a> Orphan<'a> {
         // A new counter is no reset, and the marker of a majority may be about another field.
         let values = bases(object.versions(field)).filter(|it| !it.stamp.is_resolution());
         let values = values.filter(|it| matches!(it.content, Content::Value(_)));
-        let minorities = resets(object).iter().filter(|it| !it.stamp.has(Flag::Majority));
+        // A value outlasts concurrent deletions, so the increments that follow it must too.
+        let has_survivor =
+            bases(object.versions(field)).any(|it| !it.stamp.is_resolution() && is_earlier(it));
+        let deletions = if has_survivor { &[] } else { resets(object) };
+        let minorities = deletions.iter().filter(|it| !it.stamp.has(Flag::Majority));
         (self.marker.is_some() || !resets(object).is_empty())
             && !object.has(&markers::void(version.stamp.request()))
             && values.chain(minorities).chain(removals(object, field, version)).all(is_earlier)
     }
 
     fn may_miss_acknowledged_reset(&self) -> bool {
-        let Orphan { object, version, .. } = *self;
-        resets(object).iter().any(|reset| {
+        let Orphan { object, field, version, .. } = *self;
+        resets(object).iter().chain(ended::overwrites(object, field)).any(|reset| {
             reset.dot.actor != version.dot.actor
                 && version.stamp.time <= ended::deadline(reset)
                 && !has_receipt(object, reset.stamp.request(), version.dot)

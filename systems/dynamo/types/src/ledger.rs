@@ -81,6 +81,11 @@ impl Ledger {
         total
     }
 
+    /// Returns what its sums add to the value.
+    pub fn amount(&self) -> i64 {
+        self.0.values().map(|(_, counted)| *counted).fold(0, i64::wrapping_add)
+    }
+
     /// Keeps the latest sums of each actor, so that repeated resets do not make it grow.
     pub fn keep_recent(&mut self) {
         let mut sums = Vec::from_iter(self.0.values().map(|(sum, _)| *sum));

@@ -65,6 +65,8 @@ pub(crate) enum Outage {
     TotalLedger = 10,
     /// Its reset, or an earlier one, has seen the sums in a ledger.
     EndedSums = 11,
+    /// It may have reset a counter that it has not seen, and may be acknowledged until a deadline.
+    Overwrite = 12,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.

@@ -456,7 +456,7 @@ pub(crate) fn best_resolution(versions: &[Version]) -> Option<&Version> {
     resolutions.max_by_key(|it| (matches!(it.content, Content::Value(_)), it.stamp.tag))
 }
 
-fn number(value: &[u8]) -> Option<i64> {
+pub(crate) fn number(value: &[u8]) -> Option<i64> {
     str::from_utf8(value).ok()?.parse().ok()
 }
 

@@ -9,13 +9,13 @@ use bytes::Bytes;
 use super::Edit;
 use crate::causality::Dot;
 use crate::counters::{self, Conflict, Total};
-use crate::ended;
+use crate::ended::{self, Outdated};
 use crate::entry::{Content, Field, Kind, Stamp, Version};
 use crate::fences;
 use crate::flags::Flag;
 use crate::ledger::{Ledger, Sum};
 use crate::markers::{self, Outage};
-use crate::object::latest;
+use crate::object::{latest, number};
 use crate::outage;
 use crate::ranges::{self, Span, Trim};
 
@@ -35,6 +35,8 @@ pub(super) struct Marking {
     reset_deadline: Option<u64>,
     /// The counters that it has deleted or replaced.
     resets: BTreeSet<Field>,
+    /// Whether it has deleted or replaced a field that may be a counter elsewhere.
+    has_overwritten: bool,
     /// The sums of other actors that it has removed.
     seen_sums: Vec<(Field, Sum)>,
     /// The ledgers of the resolutions that it has removed.
@@ -85,7 +87,12 @@ impl Edit<'_> {
         self.remove_each(ranges::in_spans(self.object));
         self.remove_each(ranges::beyond_trims(self.object));
         self.remove_each(ended::resolutions(self.object));
+        let outdated = ended::outdated_totals(self.object);
+        outdated.iter().for_each(|it| self.reduce_to_increments(it));
         for Conflict { field, sums, total, time } in counters::conflicts(self.object) {
+            if total.is_none() {
+                self.mark_dropped_sums(&field, &sums);
+            }
             sums.into_iter().for_each(|dot| self.remove_version(&field, dot));
             self.remove_versions(&markers::total(&field));
             self.remove_versions(&markers::total_ledger(&field));
@@ -100,6 +107,46 @@ impl Edit<'_> {
                 self.set_expiry(expiry);
             }
         }
+        for Outdated { field, .. } in outdated {
+            // A command may follow, which cannot share its dot with a resolution.
+            if !self.marking.is_resolution
+                && let Some(value) = self.object.value(&field)
+            {
+                self.set(field, value);
+            }
+        }
+    }
+
+    /// Marks the sums that a later removal ends, because the next reset will not see them.
+    fn mark_dropped_sums(&mut self, field: &Field, dots: &[Dot]) {
+        let mut ledger = None::<Ledger>;
+        for version in self.object.versions(field).iter().filter(|it| dots.contains(&it.dot)) {
+            if let Some(sum) = Sum::of(version)
+                && outage::removals(self.object, field, version)
+                    .any(|it| outage::applies(self.object, it, version))
+            {
+                ledger.get_or_insert_default().add(sum, 0);
+            }
+        }
+        let marker = markers::ended_sums(field);
+        if let Some(ledger) = ledger
+            && !self.added.contains_key(&marker)
+        {
+            self.insert(marker, Content::Value(ledger.encode()));
+        }
+    }
+
+    /// Replaces restored totals by those of their increments that no reset has seen.
+    fn reduce_to_increments(&mut self, Outdated { field, versions, ledger }: &Outdated) {
+        let rank = counters::rank(self.object.versions(field), 0);
+        versions.iter().for_each(|dot| self.remove_version(field, *dot));
+        if self.object.kind(0).is_none_or(|kind| kind == field.kind)
+            && self.object.value(field).is_none_or(|value| number(&value).is_some())
+        {
+            let stamp = Stamp::of_resolution(self.author.stamp.time, rank);
+            self.insert_stamped(markers::ledger(field), Content::Value(ledger.encode()), stamp);
+            self.insert_stamped(field.clone(), Content::Counter(ledger.amount()), stamp);
+        }
     }
 
     /// Applies the outage markers as a write that runs no command. The counters that it merges with
@@ -112,6 +159,11 @@ impl Edit<'_> {
     fn insert_resolution(&mut self, field: Field, total: Total, time: u64) {
         let versions = self.object.versions(&field);
         let stamp = Stamp::of_resolution(self.author.stamp.time, counters::rank(versions, time));
+        // A write has one version in a field, and the new one includes the earlier.
+        if self.added.contains_key(&field) {
+            self.remove_version(&field, self.author.dot);
+            self.remove_unused_ledgers();
+        }
         if let Some(ledger) = total.ledger {
             self.insert_stamped(markers::ledger(&field), Content::Value(ledger.encode()), stamp);
         }
@@ -119,7 +171,17 @@ impl Edit<'_> {
             return self.insert_stamped(field, Content::Counter(amount), stamp);
         }
         self.remove_and_void(&field);
-        self.insert_stamped(field, Content::Value(total.value), stamp);
+        self.insert_stamped(field.clone(), Content::Value(total.value), stamp);
+        let resets = ended::traces(self.object, &field, &self.added[&field]);
+        self.leave_receipts(resets.map(|it| it.stamp.request()).collect());
+    }
+
+    fn leave_receipts(&mut self, tags: Vec<u64>) {
+        for tag in tags {
+            if !fences::has_receipt(self.object, tag, self.author.dot) {
+                self.insert(markers::receipt(tag), Content::Value(Bytes::new()));
+            }
+        }
     }
 
     /// Removes the outage markers.
@@ -208,13 +270,16 @@ impl Edit<'_> {
             // The resets that this write has seen have not ended its counter.
             let own = self.author.dot;
             let resets = self.object.versions(&markers::outage(Outage::Reset, &[]));
-            let foreign = resets.iter().filter(|it| it.dot.actor != own.actor);
-            for tag in Vec::from_iter(foreign.map(|it| it.stamp.request())) {
-                if !fences::has_receipt(self.object, tag, own) {
-                    self.insert(markers::receipt(tag), Content::Value(Bytes::new()));
-                }
-            }
+            let foreign = resets
+                .iter()
+                .chain(ended::overwrites(self.object, field))
+                .filter(|it| it.dot.actor != own.actor);
+            self.leave_receipts(foreign.map(|it| it.stamp.request()).collect());
         }
+    }
+
+    pub(super) fn note_overwrite(&mut self, field: &Field) {
+        self.marking.has_overwritten |= matches!(field.kind, Kind::String | Kind::Hash);
     }
 
     /// Notes a version that is about to be removed, if it is a part of a counter.
@@ -283,6 +348,13 @@ impl Edit<'_> {
             }
             let deadline = Bytes::copy_from_slice(&deadline.to_be_bytes());
             self.set(markers::outage(Outage::Reset, &[]), deadline);
+        } else if self.is_majority() && (self.has_cleared || self.marking.has_overwritten) {
+            // Nodes of format 3 ignore this marker. That of a reset makes them drop increments.
+            let marker = markers::outage(Outage::Overwrite, &[]);
+            let versions = self.object.versions(&marker).iter();
+            let own = versions.filter(|it| it.dot.actor == self.author.dot.actor);
+            self.remove_each(own.map(|it| (marker.clone(), it.dot)).collect());
+            self.insert(marker, Content::Value(Bytes::copy_from_slice(&deadline.to_be_bytes())));
         }
     }
 

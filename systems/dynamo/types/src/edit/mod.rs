@@ -171,6 +171,7 @@ impl<'a> Edit<'a> {
     }
 
     fn remove_and_void(&mut self, field: &Field) -> bool {
+        self.note_overwrite(field);
         if let Some(subject) = markers::subject_of_field(field) {
             self.void_subject(subject);
         }

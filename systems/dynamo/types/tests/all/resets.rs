@@ -16,13 +16,22 @@ enum Step {
     MergeFrom(usize),
 }
 
+#[derive(Clone, Copy)]
+struct Write {
+    step: Step,
+    bit: i64,
+    /// The bits of the writes that it has seen.
+    seen: i64,
+}
+
 #[derive(Clone, Default)]
 struct History {
     is_majority: bool,
     steps: Vec<(usize, Step)>,
     replicas: Vec<Replica>,
-    /// For each replica, the increments that it has heard of.
+    /// For each replica, the writes that it has heard of.
     seen: Vec<i64>,
+    writes: Vec<Write>,
     /// The increments that no reset has seen.
     allowed: i64,
     /// The increments that are later than all resets.
@@ -33,6 +42,20 @@ fn resolve(replica: &mut Replica) {
     if has_unresolved_reset(&replica.object) {
         replica.edit(|edit| edit.resolve_resets());
     }
+}
+
+/// Executes a command as a coordinator does during an outage. Each reset may be acknowledged.
+fn write(replica: &mut Replica, line: &str, is_majority: bool) {
+    resolve(replica);
+    replica.edit(|edit| {
+        edit.apply_outage_markers();
+        edit.enable_flags(is_majority);
+        if is_majority {
+            edit.enable_outage_markers(true);
+        }
+        edit.enable_reset_marker(1_000);
+        execute(&words(line), edit);
+    });
 }
 
 /// Returns what a read shows.
@@ -72,6 +95,10 @@ impl History {
         // Every other bit stays clear, unless an increment counts twice.
         let bit = 1 << (2 * self.steps.len());
         self.steps.push((at, step));
+        if !matches!(step, Step::MergeFrom(_)) {
+            self.writes.push(Write { step, bit, seen: self.seen[at] });
+            self.seen[at] |= bit;
+        }
         match step {
             Step::MergeFrom(from) => {
                 let other = self.replicas[from].clone();
@@ -80,7 +107,6 @@ impl History {
             }
             Step::Increment => {
                 self.write(at, &format!("incrby k {bit}"));
-                self.seen[at] |= bit;
                 self.allowed |= bit;
                 self.required |= bit;
             }
@@ -95,20 +121,21 @@ impl History {
         self.required = 0;
     }
 
-    /// Executes a command as a coordinator does during an outage. Each reset may be acknowledged.
     fn write(&mut self, at: usize, line: &str) {
         let replica = &mut self.replicas[at];
         replica.time = 10 * self.steps.len() as u64;
-        resolve(replica);
-        replica.edit(|edit| {
-            edit.apply_outage_markers();
-            edit.enable_flags(self.is_majority);
-            if self.is_majority {
-                edit.enable_outage_markers(true);
-            }
-            edit.enable_reset_marker(1_000);
-            execute(&words(line), edit);
-        });
+        write(replica, line, self.is_majority);
+    }
+
+    /// Returns whether some order of the writes gives a value. Each follows all that it has seen.
+    fn is_serial(&self, value: i64) -> bool {
+        let (after, before): (Vec<Write>, Vec<Write>) =
+            self.writes.iter().partition(|it| value & it.bit != 0);
+        let seen = before.iter().fold(0, |all, it| all | it.seen);
+        let reset = if value & NUMBER == 0 { Step::Delete } else { Step::Set };
+        let has_start = before.iter().any(|it| it.step == reset && seen & it.bit == 0)
+            || (before.is_empty() && reset == Step::Delete);
+        has_start && after.iter().all(|it| it.step == Step::Increment && seen & it.bit == 0)
     }
 
     /// Ends the outage, and returns the rule that the result breaks.
@@ -121,6 +148,10 @@ impl History {
         if value & !self.allowed != 0 {
             return Some("an increment has returned, or counts twice");
         }
+        if !self.is_serial(shown.parse().unwrap_or(0)) {
+            return Some("no serial order gives the value");
+        }
+        // That order may put a value and its increments before a concurrent `SET`.
         if value & self.required != self.required && !has_hidden_sum(&first, self.is_majority) {
             return Some("an increment is lost");
         }
@@ -150,12 +181,6 @@ impl History {
             // The check merges all, so the last step is a write.
             let sources = (0..count).filter(|from| depth > 1 && self.has_news(*from, at));
             for step in writes.iter().copied().chain(sources.map(Step::MergeFrom)) {
-                // A majority that finds no counter marks no reset, so later totals undo its write.
-                let is_reset = matches!(step, Step::Delete | Step::Set);
-                if is_reset && self.is_majority && read(&self.replicas[at]).parse::<i64>().is_err()
-                {
-                    continue;
-                }
                 let mut next = self.clone();
                 next.take(at, step);
                 next.explore(writes, depth - 1);
@@ -185,4 +210,61 @@ fn a_second_reset_ends_the_increments_of_a_base_that_a_marker_removes() {
     history.take(1, Step::Delete);
     history.take(0, Step::Increment);
     history.explore(&[Step::Increment, Step::Delete, Step::Set], 4);
+}
+
+#[test]
+fn a_reset_that_finds_only_an_abandoned_one_outlasts_concurrent_increments() {
+    for (add, abandoned, reset, get, expected) in [
+        ("incrby k", "del k", "del k", "get k", "1"),
+        ("incrby k", "del k", "set k 50", "get k", "51"),
+        ("hincrby k a", "hdel k a", "hdel k a", "hget k a", "1"),
+        ("hincrby k a", "hdel k a", "hset k a 50", "hget k a", "51"),
+        ("hincrby k a", "hdel k a", "hset k b 50", "hget k a", "8"),
+    ] {
+        let [mut first, mut second] = [1, 2].map(Replica::new);
+        first.run(&format!("{add} 7"));
+        second.merge(&first);
+        first.run(abandoned);
+        write(&mut first, reset, true);
+        second.time = 100;
+        write(&mut second, &format!("{add} 1"), true);
+        first.merge(&second);
+        resolve(&mut first);
+        assert_eq!(first.run(get), expected, "{reset}");
+    }
+}
+
+#[test]
+fn a_second_reset_ends_what_it_has_seen_of_a_restored_total() {
+    for is_shared in [false, true] {
+        let mut history = History::new(2, true);
+        history.take(1, Step::Increment);
+        history.take(0, Step::MergeFrom(1));
+        let mut abandoned = Replica::new(3);
+        abandoned.merge(&history.replicas[0]);
+        abandoned.edit(|edit| {
+            edit.enable_flags(true);
+            execute(&words("del k"), edit);
+        });
+        history.take(0, Step::Increment);
+        if is_shared {
+            history.take(1, Step::MergeFrom(0));
+        }
+        history.replicas[0].merge(&abandoned);
+        resolve(&mut history.replicas[0]);
+        history.explore(&[Step::Increment, Step::Delete, Step::Set], 4);
+    }
+}
+
+#[test]
+fn resolutions_agree_with_a_later_deletion() {
+    use Step::{Delete, Increment, MergeFrom, Set};
+    for (is_majority, steps) in [
+        (false, [(0, Delete), (0, Increment), (1, Increment), (0, MergeFrom(1)), (0, Increment)]),
+        (true, [(0, Set), (1, Delete), (0, Increment), (0, MergeFrom(1)), (1, Delete)]),
+    ] {
+        let mut history = History::new(2, is_majority);
+        steps.into_iter().for_each(|(at, step)| history.take(at, step));
+        history.explore(&[Increment, Delete, Set], 3);
+    }
 }
