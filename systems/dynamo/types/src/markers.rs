@@ -11,6 +11,7 @@
 //! | void subject | `Void` | tag, subject | its versions with that subject do not count |
 //! | fence | `Void` | [`FENCES`], tag | it must not be executed; the value lists its subjects |
 //! | fragment | `Expiry` | type | nodes that could not know the key have begun that type |
+//! | ledger | `Expiry` | [`LEDGER`], subject | the sums that the resolution with its dot includes |
 //! | hold | `Expiry` | [`HOLD`] | a rename copies the key, so writes wait |
 //! | claim | `Expiry` | [`CLAIM`], position | a move copies that element, so pops skip it |
 //! | outage | `Void` | [`OUTAGE`], ... | see [`Outage`] |
@@ -28,6 +29,9 @@ const FENCES: u8 = 0xff;
 
 /// The first byte of an outage marker's name. These directly precede the fences.
 const OUTAGE: u8 = 0xfe;
+
+/// The first byte of a ledger's name.
+const LEDGER: u8 = 0xfd;
 
 /// The first bytes of the markers of moves. They follow all types.
 const HOLD: u8 = 0xfe;
@@ -57,6 +61,12 @@ pub(crate) enum Outage {
     /// It has removed the sum of another actor's increments, which that may still add to. Without a
     /// detail: its reset and the earlier ones have marked all such sums, which format 3 does not.
     SeenSum = 9,
+    /// Its total includes the sums in a ledger.
+    TotalLedger = 10,
+    /// Its reset, or an earlier one, has seen the sums in a ledger.
+    EndedSums = 11,
+    /// It may have reset a counter that it has not seen, and may be acknowledged until a deadline.
+    Overwrite = 12,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
@@ -112,6 +122,19 @@ pub(crate) fn total(counter: &Field) -> Field {
     outage(Outage::Total, &subject_of_field(counter).unwrap_or_default())
 }
 
+pub(crate) fn total_ledger(counter: &Field) -> Field {
+    outage(Outage::TotalLedger, &subject_of_field(counter).unwrap_or_default())
+}
+
+pub(crate) fn ended_sums(counter: &Field) -> Field {
+    outage(Outage::EndedSums, &subject_of_field(counter).unwrap_or_default())
+}
+
+pub(crate) fn ledger(counter: &Field) -> Field {
+    let subject = subject_of_field(counter).unwrap_or_default();
+    Field { kind: Kind::Expiry, name: [&[LEDGER][..], &subject].concat().into() }
+}
+
 pub(crate) fn seen_sum(counter: &Field, actor: Actor) -> Field {
     let subject = subject_of_field(counter).unwrap_or_default();
     outage(Outage::SeenSum, &[subject, actor.0.to_be_bytes()].concat())
@@ -119,7 +142,9 @@ pub(crate) fn seen_sum(counter: &Field, actor: Actor) -> Field {
 
 /// Returns whether an outage marker describes the reset of a counter.
 pub(crate) fn is_of_reset(marker: &Field) -> bool {
-    [Outage::Reset, Outage::SeenSum].iter().any(|it| marker.name.get(1) == Some(&(*it as u8)))
+    [Outage::Reset, Outage::SeenSum, Outage::EndedSums]
+        .iter()
+        .any(|it| marker.name.get(1) == Some(&(*it as u8)))
 }
 
 pub(crate) fn receipt(tag: u64) -> Field {

@@ -171,6 +171,7 @@ impl<'a> Edit<'a> {
     }
 
     fn remove_and_void(&mut self, field: &Field) -> bool {
+        self.note_overwrite(field);
         if let Some(subject) = markers::subject_of_field(field) {
             self.void_subject(subject);
         }
@@ -283,6 +284,7 @@ impl<'a> Edit<'a> {
 
     /// Ends the write, and returns what it has changed.
     pub fn finish(mut self) -> Change {
+        self.remove_unused_ledgers();
         self.mark_reset();
         let added = self.added.into_iter().map(|(field, version)| Entry { field, version });
         Change { removed: self.removed, added: added.collect() }
