@@ -7,7 +7,7 @@ use checker::{Bounds, Flushing};
 use model::{Invariant, Moment, NodeId, NodeSet, Protocol, Random};
 use monitors::Monitor;
 use simulator::rename::Symmetry;
-use simulator::{Layout, OpenLoop, Scale, Sketch, SystemModel, ThreadSafe, Workload};
+use simulator::{AnySubject, Layout, OpenLoop, Scale, Sketch, SystemModel, ThreadSafe, Workload};
 
 use crate::card::Card;
 use crate::checked_invariants::{self, CheckedInvariants};
@@ -116,6 +116,11 @@ pub trait Exhibit: Protocol + ThreadSafe {
         random: &mut Random,
     ) -> Option<Self::Request> {
         Self::Family::request(lab, node, count, random)
+    }
+
+    /// Returns the variant with the clients of its random runs: by default, those of its family.
+    fn with_clients(lab: Lab<Self>) -> AnySubject {
+        AnySubject::new(lab, <Self::Family as Family<Self>>::Workload::default())
     }
 
     /// Returns the Byzantine nodes of a story or an exploration. A random run draws its own.

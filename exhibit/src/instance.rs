@@ -78,7 +78,7 @@ pub(crate) fn make<P: Exhibit>(settings: &Settings, is_quick: bool) -> Result<In
             let lab = resized.unwrap_or_else(|| original.clone());
             changed_parameters(lab.parameters(), &Lab::<P>::new(lab.nodes).parameters())
         }),
-        subject: AnySubject::new(lab, <P::Family as Family<P>>::Workload::default())
+        subject: P::with_clients(lab)
             .with_equipment(Equipment::default().with(&settings.parameters)?),
     })
 }

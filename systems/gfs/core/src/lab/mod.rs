@@ -26,7 +26,7 @@ use protocols_order::raft::{self, Leases, Raft};
 use replica::{KEPT_WEIGHT, Limits, Machine, Member, Membership, Replica, Replicated, Setup};
 use served::Peer;
 use simulator::timed::SECONDS;
-use simulator::{Scale, SystemModel};
+use simulator::{AnySubject, OpenLoop, Scale, SystemModel};
 
 use crate::node::Ordered;
 use crate::{Metadata, Node, Settings};
@@ -80,7 +80,7 @@ impl Family<Server> for FileSystems {
 
     type Parameters = ();
     type Monitor = Regions;
-    type Workload = clients::Sessions;
+    type Workload = OpenLoop;
 
     fn monitor(_: &Lab<Server>) -> Regions {
         Regions::default()
@@ -242,6 +242,10 @@ impl Exhibit for Server {
 
     /// Returns the model of consensus. All nodes recover in the end, because any two of them may
     /// have the only replicas of a chunk.
+    fn with_clients(lab: Lab<Self>) -> AnySubject {
+        AnySubject::new(lab, clients::Sessions)
+    }
+
     fn model(lab: &Lab<Self>) -> SystemModel {
         SystemModel { core: lab.nodes, ..SystemModel::consensus(lab.nodes) }
     }
