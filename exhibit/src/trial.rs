@@ -2,9 +2,9 @@
 
 use std::sync::atomic::AtomicBool;
 
-use simulator::{AnySubject, Campaign, Options, Subject, campaign};
+use simulator::{Campaign, Options, Subject, campaign};
 
-use crate::exhibit::{Exhibit, Family, Lab};
+use crate::exhibit::{Exhibit, Lab};
 
 /// Simulates this many runs in the protocol's system model, or without one of its assumptions.
 ///
@@ -15,6 +15,6 @@ pub fn simulated<P: Exhibit>(lab: &Lab<P>, runs: u64, without: Option<&str>) -> 
     let model = without.map(weaker);
     let options = Options { scale: P::scale(), model, shrink_runs: 0, ..Options::default() };
     let runs = Campaign { runs, options, ..Campaign::default() };
-    let subject = AnySubject::new(lab.clone(), <P::Family as Family<P>>::Workload::default());
+    let subject = P::with_clients(lab.clone());
     campaign(&subject, &runs, &AtomicBool::new(false), &mut |_| {})
 }
