@@ -1,7 +1,7 @@
 //! Refuses the copy of a data directory while its original runs. Both would vote under one number.
 //!
 //! A directory remembers the peer address of its last start. Only a start at another address looks
-//! for the original, so a usual restart asks nobody.
+//! for the original, so a normal restart contacts no peer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::{fs, thread};

@@ -11,7 +11,7 @@ use super::verdict::{self, Peer, Vitals};
 /// The time for which a peer's reading of its clock counts: several rounds of gossip.
 const READING_LIFETIME: Duration = Duration::from_secs(5);
 
-/// What one node knows about the disks and clocks of its cluster.
+/// One node's view of the disks and clocks of its cluster.
 #[derive(Debug, Default)]
 pub struct Guard {
     own: Vitals,
@@ -23,7 +23,7 @@ pub struct Guard {
     pub ignores_disk: bool,
 }
 
-/// What a node has measured at one moment.
+/// One sample of a node's disk, clock and connections.
 pub struct Measurement {
     pub me: NodeId,
     pub space: Option<Space>,

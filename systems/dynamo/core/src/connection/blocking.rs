@@ -4,7 +4,7 @@ use bytes::Bytes;
 use dynamo_types::Reply;
 use dynamo_types::commands::{Command, type_error};
 
-/// What a blocked command does after it has run again.
+/// The next step of a blocked command after a retry.
 pub enum Next {
     /// It ends with this reply.
     Reply(Reply),

@@ -1,4 +1,4 @@
-//! What the lab sees of the requests in a node.
+//! The lab's view of the requests in a node.
 
 use super::Node;
 use super::operation::Phase;

@@ -116,7 +116,7 @@ impl<O, K: KeyTable> Dispatcher<O, K> {
         }
     }
 
-    /// Drops the state, which nobody keeps up to date any more. Requests then wait for a new one.
+    /// Drops the state, which is no longer updated. Requests then wait for a new one.
     ///
     /// # Panics
     /// A watcher is open.

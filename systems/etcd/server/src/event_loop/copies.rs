@@ -9,7 +9,7 @@ use crate::config::Config;
 use crate::error::Error;
 use crate::roster;
 
-/// Checks that nobody answers as this member at its last address. The peer port must not be open.
+/// Checks that no node answers as this member at its last address. The peer port must not be open.
 pub fn check_is_no_copy(config: &Config) -> Result<(), Error> {
     let saved = AddressBook::new(&config.data).load().unwrap_or_default();
     let Some(own) = saved.get(config.me) else { return Ok(()) };

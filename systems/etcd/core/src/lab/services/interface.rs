@@ -13,7 +13,7 @@ pub type CallId = u64;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Request {
-    /// Executes a command whose reply nobody needs.
+    /// Executes a command, and discards its reply.
     Write(Command),
     /// The first request on a stream opens it.
     Stream(StreamId, StreamRequest),
