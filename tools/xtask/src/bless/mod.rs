@@ -1,6 +1,8 @@
 //! `cargo xtask bless`: updates whatever is generated or pinned.
 
+mod chart;
 mod pinned;
+mod ratios;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -34,6 +36,7 @@ const PARTS: &[Part] = &[
     ("seeds", "the runs that are known to catch mutants, in tests/seeds", |_| seeds()),
     ("stories", "the effects in the stories that tests replay", |_| stories()),
     ("pages", "CANON.md, the flags, the list of lessons and the diagrams of runs", pages),
+    ("chart", "docs/ratios.svg, from the summary in docs/performance.md", |_| chart::update()),
 ];
 
 /// Each generated page, with the command of `synod` that prints it.
