@@ -75,8 +75,8 @@ impl Load {
 }
 
 impl Leader {
-    /// Does what is due. No client reads before `horizon`.
-    pub fn tick(&mut self, horizon: Timestamp, cx: &mut Context<'_>) {
+    /// Does what is due. No client reads before `horizon`, and no collection may pass `limit`.
+    pub fn tick(&mut self, horizon: Timestamp, limit: Timestamp, cx: &mut Context<'_>) {
         let now = cx.local.now;
         self.review_parked(cx);
         match self.phase {
@@ -90,7 +90,7 @@ impl Leader {
         self.renew_lease(cx);
         self.probe_owners(cx);
         self.review_decisions(cx);
-        self.collect(horizon, cx);
+        self.collect(horizon, limit, cx);
         let is_large = cx.range.bytes() > cx.local.settings.split_bytes && now >= self.pause_until;
         let key = self.load.review(now, &cx.local.settings).or_else(|| {
             // Finding the middle passes half of the range, and may fail again.
@@ -206,12 +206,13 @@ impl Leader {
         }
     }
 
-    fn collect(&mut self, horizon: Timestamp, cx: &Context<'_>) {
+    fn collect(&mut self, horizon: Timestamp, limit: Timestamp, cx: &Context<'_>) {
         let (head, settings) = (&cx.range.head, &cx.local.settings);
         let pause = settings.retention.as_micros() as u64 / 2;
         let is_due =
             head.changed > head.horizon && horizon.0 >= head.horizon.0.saturating_add(pause);
-        if (is_due || head.sweep.is_some()) && !self.is_collecting {
+        let horizon = horizon.min(limit);
+        if ((is_due && horizon > head.horizon) || head.sweep.is_some()) && !self.is_collecting {
             (self.is_collecting, self.floor) = (true, self.floor.max(horizon));
             self.propose(RangeCommand::Collect(horizon, settings.scan_versions));
         }

@@ -3,6 +3,10 @@
 //! A replica that stays behind that time then lags, and is not merely idle. The survivor of a lost
 //! majority needs that difference. It costs one entry for each idle range and round over the
 //! replicas, and nothing while no range is written.
+//!
+//! A collection erases the evidence of commits, above all of removals. So its horizon never passes
+//! the last commit that all ranges have had time to follow. A replica whose `closed` time is before
+//! the horizon of another one then lags too.
 
 use alloc::vec::Vec;
 
@@ -12,6 +16,7 @@ use spanner_keys::Timestamp;
 use super::{Node, Record};
 use crate::message::{CommitId, Message, RangeId, RangeRequest};
 use crate::range::{Head, Trace};
+use crate::settings::Ticks;
 
 /// The times that the replicas of a node should reach.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -19,6 +24,10 @@ pub(super) struct Closing {
     /// The latest commit at the start of this round, and at the start of the one before it.
     target: Option<Timestamp>,
     previous: Option<Timestamp>,
+    /// The latest commit at the last sample, and at the one before it, which bounds collections.
+    sampled: Timestamp,
+    pub collectable: Timestamp,
+    next_sample: Ticks,
     /// Whether no replica is behind only because it was idle in a log of format 1.
     pub is_aligned: bool,
     /// The traces of the last checkpoint, until all replicas have passed them.
@@ -28,6 +37,7 @@ pub(super) struct Closing {
 impl Node {
     /// Sets the time that all replicas should reach in the round that begins.
     pub(super) fn begin_closing(&mut self, out: &mut Out<Node>) {
+        self.sample_commits();
         let Some(now) = self.time.now(out.now()) else { return };
         if self.closing.target.is_some_and(|target| target <= self.earliest_closed()) {
             self.note_aligned(out);
@@ -76,6 +86,19 @@ impl Node {
         let traces = self.closing.traces.clone().into_iter().chain(logged);
         let aligned = self.closing.is_aligned.then_some(Record::Aligned);
         aligned.into_iter().chain(traces.map(|(id, trace)| Record::Trace(id, trace)))
+    }
+
+    /// Takes a sample twice in each retention, so the one before it delays no collection of a range
+    /// that is being written.
+    fn sample_commits(&mut self) {
+        if self.local.now < self.closing.next_sample {
+            return;
+        }
+        let settings = &self.local.settings;
+        let period = settings.retention.as_nanos() / 2 / settings.groups.tick.as_nanos().max(1);
+        self.closing.next_sample = self.local.now + period as Ticks;
+        self.closing.collectable = self.closing.sampled;
+        self.closing.sampled = self.heads().map(|head| head.changed).max().unwrap_or_default();
     }
 
     fn earliest_closed(&self) -> Timestamp {

@@ -133,9 +133,10 @@ impl Node {
         let time = self.time.now(out.now()).map(|it| Timestamp(it.earliest));
         let live = self.statuses.iter().filter(|(node, _)| self.groups.is_live(**node));
         let hold = live.filter_map(|(_, status)| status.hold).min();
+        let limit = self.closing.collectable;
         for id in due {
             self.leave_if_unneeded(id, out);
-            self.with_leader(id, out, |leader, cx| leader.tick(horizon(time, hold, cx), cx));
+            self.with_leader(id, out, |leader, cx| leader.tick(horizon(time, hold, cx), limit, cx));
             self.place(id, out);
             let both = self.leaders.get(&id).zip(self.groups.get(id));
             let is_busy = both.is_some_and(|(leader, group)| leader.is_busy(group.machine()));

@@ -106,7 +106,8 @@ impl Salvage {
 
     /// Returns whether the logs show every piece of every commit in the tail.
     pub(crate) fn is_tail_whole(&self) -> bool {
-        self.tail.iter().all(|write| self.has_decision(write) && !self.is_torn(write))
+        self.collected().all(|at| at <= self.proven)
+            && self.tail.iter().all(|write| self.has_decision(write) && !self.is_torn(write))
     }
 
     /// Returns the time of the first commit of which the logs show only a part.
@@ -184,11 +185,14 @@ impl Salvage {
     }
 
     fn first_commit_after(&self, time: Timestamp) -> Option<Timestamp> {
-        // A removal that was collected leaves no version.
-        let heads = self.ranges.iter().map(|(_, range)| &range.head);
-        let collected = heads.filter(|it| it.changed <= it.horizon).map(|it| it.changed);
-        let times = self.tail.iter().map(|write| write.at).chain(collected);
+        let times = self.tail.iter().map(|write| write.at).chain(self.collected());
         times.filter(|at| *at > time).chain(self.evidence.first_after(time)).min()
+    }
+
+    /// Returns for each range the latest time of a commit that may have left no version, as a
+    /// collected removal does.
+    fn collected(&self) -> impl Iterator<Item = Timestamp> {
+        self.ranges.iter().map(|(_, range)| range.head.changed.min(range.head.horizon))
     }
 
     fn has_decision(&self, write: &Version) -> bool {

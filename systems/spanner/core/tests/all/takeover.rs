@@ -1,9 +1,9 @@
 //! A survivor goes on alone, with all of each transaction or none of it.
 
 use spanner::{Record, Settings};
-use spanner_keys::View;
+use spanner_keys::{View, Write};
 
-use crate::cluster::{Cluster, commit, put, shared};
+use crate::cluster::{Cluster, bytes, commit, put, shared, span};
 use crate::commits::two_ranges;
 use crate::ranges::{count, rows};
 
@@ -169,6 +169,49 @@ fn an_idle_range_in_a_log_of_format_1_undoes_nothing() {
     disk.retain(|record| !matches!(record, Record::Aligned | Record::Trace(..)));
     assert!(cluster.take_over(2).unwrap().contains("an earlier version"));
     assert_eq!(both(&mut cluster, 2), ["1", "0"]);
+}
+
+/// Returns two ranges whose old versions are soon collected.
+fn with_short_retention() -> Cluster {
+    let retention = Settings::tiny().retention;
+    let settings = Settings { is_balancing: false, retention, ..Settings::default() };
+    let mut cluster = Cluster::with(3, settings, None, 1);
+    cluster.lead("", 0);
+    cluster.split("m", 1);
+    cluster.write(2, vec![put("a", "0"), put("z", "0")]);
+    cluster.run_for(10_000);
+    cluster
+}
+
+#[test]
+fn a_torn_removal_is_noticed_after_its_collection() {
+    let deletes = ["a", "z"].map(|key| Write::Delete(bytes(key)));
+    for removal in [deletes.to_vec(), vec![Write::Clear(span("a", "zz"))]] {
+        for (lagging, other_key) in [(0, "y"), (1, "b")] {
+            let mut cluster = with_short_retention();
+            let range = cluster.routes(0)[lagging].range;
+            cluster.hold(&format!(">n2 {range} "));
+            cluster.write(0, removal.clone());
+            cluster.run_for(8000);
+            cluster.checkpoint(2);
+            // It hides the time of the range's last change.
+            cluster.write(0, vec![put(other_key, "1")]);
+            cluster.run_for(100);
+            let why = cluster.take_over(2).unwrap_err();
+            assert!(why.contains("has discarded the versions"), "{why}");
+        }
+    }
+}
+
+#[test]
+fn a_range_that_was_idle_for_longer_than_the_retention_does_not_lag() {
+    for millis in (0..3000).step_by(150) {
+        let mut cluster = with_short_retention();
+        cluster.write(2, vec![put("a", "1")]);
+        cluster.run_for(20 + millis);
+        assert!(!cluster.take_over(2).unwrap().contains("undone"), "{millis}");
+        assert_eq!(both(&mut cluster, 2), ["1", "0"]);
+    }
 }
 
 /// The sample is a checkpoint of n2 right after a commit in two of three ranges.
