@@ -2,8 +2,10 @@
 
 use std::process::Command;
 use std::thread;
+use std::time::Duration;
 
-use bigtable_rows::{Request, Response};
+use bigtable_api::{Client, ClientOptions};
+use bigtable_rows::{Read, Request, Response, RowSet};
 use testkit::{Cluster, wait_for};
 
 use crate::support::{
@@ -166,4 +168,35 @@ fn rows_stay_linearizable_while_servers_and_the_nodes_of_both_services_fail() {
     for event in ["of GFS is paused", "of the lock service is killed", r#""f":"append""#] {
         assert!(history.contains(event), "The history has no {event}.");
     }
+}
+
+#[test]
+fn a_copy_of_the_only_server_answers_nothing_until_its_original_has_gone() {
+    let (services, folder) = (Services::start(), tempfile::tempdir().unwrap());
+    let [data, copied] = ["original", "copy"].map(|name| folder.path().join(name));
+    let (original, [clients, _]) = serve(&data, &services.flags());
+    let caller = Caller::new(&clients);
+    caller.create(&[]);
+    caller.write(&values(5, 1));
+
+    assert!(Command::new("cp").arg("-a").args([&data, &copied]).status().unwrap().success());
+    let (mut copy, [clients, _]) = serve(&copied, &services.flags());
+    copy.wait_for("the database is");
+    caller.write(&values(10, 2));
+    let timeout = Duration::from_millis(500);
+    let options = ClientOptions { endpoints: vec![clients.clone()], timeout, ..Default::default() };
+    let impatient = Client::new(options);
+    let read = Request::ReadRows(Read::new(TABLE, RowSet::all()));
+    for request in [read, write_request(&values(1, 3))] {
+        match caller.runtime.block_on(impatient.execute(request)) {
+            Ok(Response::Mutated(results)) => assert!(results[0].is_err()),
+            other => assert!(other.is_err(), "{other:?}"),
+        }
+    }
+    caller.expect(&values(10, 2));
+
+    assert_eq!(original.stop().code, Some(0));
+    let successor = Caller::new(&clients);
+    successor.write(&values(1, 2));
+    successor.expect(&values(10, 2));
 }
