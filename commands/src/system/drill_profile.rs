@@ -79,8 +79,8 @@ impl DrillProfile {
         DrillProfile { is_stateless: true, ..self }
     }
 
-    /// Says that its writes leave these bytes on the disks of that system, for its own recovery. A
-    /// drill fills them only so far.
+    /// Says that this other system keeps these bytes of its disks back from all ordinary writers,
+    /// for the recovery of those above it. A drill fills them only so far.
     pub fn leaving_free(self, bytes: u64) -> DrillProfile {
         DrillProfile { foreign_reserve: NonZeroU64::new(bytes), ..self }
     }

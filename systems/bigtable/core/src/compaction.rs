@@ -48,6 +48,8 @@ pub struct Compaction {
     /// The merger, unless another thread has it.
     merger: Option<Box<Merger>>,
     writes: usize,
+    /// Whether its sources are runs, and not a memtable.
+    is_merging: bool,
 }
 
 impl Compaction {
@@ -62,6 +64,7 @@ impl Compaction {
         let dropped = sources.iter().filter(|_| keeps_deletions).flat_map(|it| it.dropped.clone());
         let output =
             Run { files: Vec::new(), dropped: RowSet::from_iter(dropped).ranges().to_vec() };
+        let is_merging = sources.iter().any(|source| !source.files.is_empty());
         let merger = Some(Box::new(Merger {
             sources,
             schema,
@@ -77,8 +80,17 @@ impl Compaction {
             state: State::Ready,
         }));
         let (number, began) = (cx.number(), cx.now);
-        let mut compaction =
-            Compaction { number, began, output, failure: None, tablet, session, merger, writes: 0 };
+        let mut compaction = Compaction {
+            number,
+            began,
+            output,
+            failure: None,
+            tablet,
+            session,
+            merger,
+            writes: 0,
+            is_merging,
+        };
         compaction.resume(cx);
         compaction
     }
@@ -101,7 +113,8 @@ impl Compaction {
             let share = merger.output_row.unwrap_or(length);
             self.output.files.push(File { id, rows, index, length, share });
             self.writes += 1;
-            cx.run(self.purpose(Step::Write), Job::Write(folder.path(id), bytes));
+            let write = if self.is_merging { Job::WriteMerged } else { Job::Write };
+            cx.run(self.purpose(Step::Write), write(folder.path(id), bytes));
             (id, blocks)
         });
         match merger.state {

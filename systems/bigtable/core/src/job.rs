@@ -60,6 +60,9 @@ pub enum Job {
         /// The lease with which the key ends.
         lease: Option<LeaseId>,
     },
+    /// Writes a file of a merging compaction as [`Job::Write`] does. Only this job waits for room
+    /// in a full GFS. The others use its reserve, because deletions and recoveries need them.
+    WriteMerged(String, Bytes),
 }
 
 /// The result of a job that has succeeded.
@@ -112,7 +115,9 @@ impl Job {
 impl Display for Job {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Job::Write(path, bytes) => write!(f, "write {path}, {} bytes", bytes.len()),
+            Job::Write(path, bytes) | Job::WriteMerged(path, bytes) => {
+                write!(f, "write {path}, {} bytes", bytes.len())
+            }
             Job::Read { path, offset, length } => write!(f, "read {path} {offset}+{length}"),
             Job::Create(path) => write!(f, "create {path}"),
             Job::Append(path, bytes) => write!(f, "append {path}, {} bytes", bytes.len()),

@@ -1,4 +1,4 @@
-//! Stops writes before GFS is full, because a deletion must itself be written there.
+//! Stops writes before GFS is full, because only a compaction frees the room of deleted rows.
 
 use std::sync::{Arc, Mutex};
 
@@ -9,7 +9,7 @@ use node::request_queue::lock;
 
 /// Writes leave a 32nd of a disk, and at most the room for the memtables of 16 servers.
 const RESERVE_DIVISOR: u64 = 32;
-pub const MAX_RESERVE: u64 = 1 << 30;
+const MAX_RESERVE: u64 = 1 << 30;
 
 /// A write is stored twice for a while: in the commit log and in an SSTable.
 const COPIES: u64 = 2;

@@ -26,6 +26,9 @@ use crate::jobs::{Jobs, identity};
 use crate::operator::answers::{Contact, Topic};
 use crate::{backup, console, surroundings};
 
+/// The default of `--reserved-bytes` in GFS. With so many free bytes, it is full for other users.
+const GFS_RESERVE: u64 = 256 << 20;
+
 /// Tablet servers, which share their state through GFS and the lock service.
 pub struct OverGfs(Loaded);
 
@@ -125,12 +128,7 @@ impl System for Bigtable {
 
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<KeyRecords<Connection>>().standing_on(&["gfs", "locks"]);
-        Some(
-            profile
-                .stateless()
-                .leaving_free(crate::budget::MAX_RESERVE)
-                .with_backups("--from", "--into"),
-        )
+        Some(profile.stateless().leaving_free(GFS_RESERVE).with_backups("--from", "--into"))
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

@@ -15,6 +15,7 @@ use ureq::{AsSendBody, Body, SendBody};
 use crate::config::Config;
 use crate::error::Error;
 use crate::request::{Method, Request};
+use crate::room::RESERVE_HEADER;
 use crate::status::Server;
 use crate::transport;
 
@@ -32,7 +33,10 @@ const MEMORY: Duration = Duration::from_secs(30);
 ///
 /// Every path is absolute. A change is durable when its function returns `Ok`.
 #[derive(Clone)]
-pub struct Client(Arc<Shared>);
+pub struct Client {
+    shared: Arc<Shared>,
+    uses_reserve: bool,
+}
 
 struct Shared {
     config: Config,
@@ -57,19 +61,27 @@ impl Client {
         if config.nodes.is_empty() || config.timeout.is_zero() {
             return Err(Error::Invalid("a client needs a node, and a timeout above 0".into()));
         }
-        Ok(Client(Arc::new(Shared {
+        let shared = Arc::new(Shared {
             agent: transport::agent(&config),
             failover: Failover::new(config.nodes.len()),
             config,
             has_met_cluster: AtomicBool::new(false),
             servers: Mutex::default(),
             failures: Mutex::default(),
-        })))
+        });
+        Ok(Client { shared, uses_reserve: false })
+    }
+
+    /// Returns a clone whose writes go on when the cluster is full, in half of its reserve. That
+    /// is meant for the few bytes without which a program can neither delete data nor restart.
+    #[must_use]
+    pub fn using_reserve(&self) -> Client {
+        Client { uses_reserve: true, ..self.clone() }
     }
 
     /// Returns the settings.
     pub fn config(&self) -> &Config {
-        &self.0.config
+        &self.shared.config
     }
 
     /// Sends any request without a body. Returns its JSON, or null for an empty response.
@@ -91,7 +103,7 @@ impl Client {
     pub fn servers(&self) -> Result<Vec<Server>, Error> {
         let servers: Vec<Server> =
             self.fetch(&Request::new(Method::GET, "/", "GETSERVERS"), "/Servers")?;
-        *lock(&self.0.servers) = Some((Instant::now(), servers.clone()));
+        *lock(&self.shared.servers) = Some((Instant::now(), servers.clone()));
         Ok(servers)
     }
 
@@ -150,7 +162,7 @@ impl Client {
         may_repeat: bool,
         mut attempt: impl FnMut(&str) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let Shared { config, failover, has_met_cluster, .. } = &*self.0;
+        let Shared { config, failover, has_met_cluster, .. } = &*self.shared;
         let mut backoff = BACKOFF;
         let (mut first_failure, mut unknown) = (None, None);
         loop {
@@ -179,32 +191,34 @@ impl Client {
     /// Returns the servers among `nodes` that have not failed lately. The client's own node is
     /// first, since it is probably the nearest.
     pub(crate) fn holders(&self, nodes: &[u64]) -> Result<Vec<Server>, Error> {
-        let known = lock(&self.0.servers).clone().filter(|(since, _)| since.elapsed() < MEMORY);
+        let known =
+            lock(&self.shared.servers).clone().filter(|(since, _)| since.elapsed() < MEMORY);
         let servers = known.map_or_else(|| self.servers(), |(_, servers)| Ok(servers))?;
-        let mut failures = lock(&self.0.failures);
+        let mut failures = lock(&self.shared.failures);
         failures.retain(|_, since| since.elapsed() < MEMORY);
         let sound = nodes.iter().filter(|node| !failures.contains_key(node));
         let found = sound.filter_map(|node| servers.iter().find(|it| it.node == *node).cloned());
         let mut holders = Vec::from_iter(found);
-        let own = &self.0.config.nodes[self.0.failover.current()];
+        let own = &self.shared.config.nodes[self.shared.failover.current()];
         holders.sort_by_key(|server| server.address != *own);
         Ok(holders)
     }
 
     pub(crate) fn note_failure(&self, node: u64) {
-        lock(&self.0.failures).insert(node, Instant::now());
+        lock(&self.shared.failures).insert(node, Instant::now());
     }
 
     fn head(&self, node: &str, request: &Request) -> Result<ureq::http::request::Builder, Error> {
         if !request.path.starts_with('/') {
             return Err(Error::Invalid(format!("the path {:?} must begin with /", request.path)));
         }
-        let Config { user, token, tls, .. } = &self.0.config;
+        let Config { user, token, tls, .. } = &self.shared.config;
         let scheme = if tls.is_some() { "https" } else { "http" };
         let request = request.clone().with_some("user.name", user.as_ref());
         let request = request.with_some("delegation", token.as_ref());
         let url = format!("{scheme}://{node}{}", request.target());
-        Ok(ureq::http::Request::builder().method(request.method).uri(url))
+        let head = ureq::http::Request::builder().method(request.method).uri(url);
+        Ok(if self.uses_reserve { head.header(RESERVE_HEADER, "true") } else { head })
     }
 
     fn exchange(
@@ -218,10 +232,10 @@ impl Client {
         if let Some(context) = span.context() {
             head = head.header(spans::HEADER, context.to_string());
         }
-        let response = head.body(body).map_err(Into::into).and_then(|it| self.0.agent.run(it));
+        let response = head.body(body).map_err(Into::into).and_then(|it| self.shared.agent.run(it));
         let response = response.map_err(|failure| transport::explain(node, failure));
         let response = response.inspect_err(|error| span.fail(error))?;
-        self.0.has_met_cluster.store(true, Relaxed);
+        self.shared.has_met_cluster.store(true, Relaxed);
         match response.status() {
             status if status.is_success() => Ok(response.into_body()),
             status => Err(Error::from_response(status.as_u16(), &all(node, response.into_body())?)),

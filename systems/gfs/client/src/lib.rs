@@ -42,7 +42,7 @@ pub use error::Error;
 pub use reader::Reader;
 pub use record_writer::RecordWriter;
 pub use request::{Method, Request};
-pub use room::Room;
+pub use room::{RESERVE_HEADER, Room};
 pub use rustls;
 pub use status::{Acl, Chunk, Deleted, FileStatus, FileType, Server, Summary};
 pub use writer::{CreateOptions, Writer};

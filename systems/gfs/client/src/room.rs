@@ -2,6 +2,10 @@
 
 use crate::{Client, Error};
 
+/// The header with which a request may use the reserve of full disks. An older node ignores it,
+/// but would refuse a parameter.
+pub const RESERVE_HEADER: &str = "synod-reserve";
+
 /// The number of chunkservers that a write needs, if the cluster has as many.
 const LEAST_REPLICAS: usize = 2;
 

@@ -66,6 +66,10 @@ pub enum ToMaster {
     CanUpgrade,
     /// A node can read format 4 of the log, which the cluster does not use yet.
     CanUpgradeTo4,
+    /// A chunkserver's disk is full, but chunks may still take a part of its reserve.
+    HasReserve,
+    /// A client asks for a lease whose mutations may use the reserve.
+    LeaseInReserve(Attempt, LeaseRequest),
 }
 
 /// A message to a chunkserver.
@@ -98,6 +102,8 @@ pub enum ToChunkserver {
     Verify(Attempt, ChunkId, Version),
     /// The master ends the quarantine of a replica, unless its node has restarted since `boot`.
     Trust { boot: u32, chunk: ChunkId },
+    /// The master lets the mutations of this version use the reserve.
+    UseReserve(ChunkId, Version),
 }
 
 /// The answer to an attempt of a client.
@@ -375,6 +381,7 @@ impl Display for ToMaster {
             ToMaster::Heartbeat(_) => f.write_str("Heartbeat"),
             ToMaster::CanUpgrade => f.write_str("CanUpgrade"),
             ToMaster::CanUpgradeTo4 => f.write_str("CanUpgradeTo4"),
+            ToMaster::HasReserve => f.write_str("HasReserve"),
             ToMaster::Inventory { replicas, .. } => {
                 f.write_str("Inventory")?;
                 replicas.iter().take(8).try_for_each(|(id, it)| write!(f, " c{id}:{}", it.version))
@@ -385,6 +392,9 @@ impl Display for ToMaster {
             ToMaster::Yielded(chunk, _) => write!(f, "Yielded c{chunk}"),
             ToMaster::Damaged(chunk) => write!(f, "Damaged c{chunk}"),
             ToMaster::Lease(attempt, request) => write!(f, "Lease {attempt} c{}", request.chunk),
+            ToMaster::LeaseInReserve(attempt, request) => {
+                write!(f, "LeaseInReserve {attempt} c{}", request.chunk)
+            }
             ToMaster::Locate(attempt, chunks) => {
                 write!(f, "Locate {attempt}")?;
                 chunks.iter().take(8).try_for_each(|chunk| write!(f, " c{chunk}"))
@@ -425,6 +435,7 @@ impl Display for ToChunkserver {
             }
             ToChunkserver::Verify(_, chunk, version) => write!(f, "Verify c{chunk} {version}"),
             ToChunkserver::Trust { chunk, .. } => write!(f, "Trust c{chunk}"),
+            ToChunkserver::UseReserve(chunk, _) => write!(f, "UseReserve c{chunk}"),
             ToChunkserver::Discard(attempt) => write!(f, "Discard {attempt}"),
             ToChunkserver::Applied(chunk, _, Ok(count)) => write!(f, "Applied c{chunk} {count}"),
             ToChunkserver::Applied(chunk, _, Err(why)) => write!(f, "Not applied c{chunk} {why}"),

@@ -43,7 +43,8 @@ pub struct Settings {
     pub page: usize,
     /// The bytes that a chunkserver holds for mutations that no primary has ordered yet.
     pub buffer: usize,
-    /// The free bytes below which a disk counts as full. The log needs room on it, too.
+    /// The free bytes below which a disk counts as full. Writes that ask for it may take half of
+    /// them. The log needs the rest.
     pub reserve: u64,
 }
 

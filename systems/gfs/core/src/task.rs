@@ -35,6 +35,8 @@ pub enum Task {
     /// Writes at an offset, but stops once the log has a result for the request. Another node has
     /// then finished a retry, and the client may have written newer bytes.
     WriteOnce(RequestId, FileId, u64, Bytes),
+    /// Changes bytes of a file, in the reserve of the disks if they have no other room.
+    MutateInReserve(FileId, Target, Bytes),
 }
 
 /// Where in a file bytes go.
@@ -191,7 +193,9 @@ impl core::error::Error for Failure {}
 impl Display for Task {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Task::Mutate(file, target, data) => write!(f, "f{file} {target} {} bytes", data.len()),
+            Task::Mutate(file, target, data) | Task::MutateInReserve(file, target, data) => {
+                write!(f, "f{file} {target} {} bytes", data.len())
+            }
             Task::Read(Read { file, offset, length, .. }) => {
                 write!(f, "read f{file} {offset}+{length}")
             }

@@ -24,7 +24,8 @@ pub struct Gfs {
     /// [default: an hour]
     #[arg(long, value_name = "SECONDS")]
     pub scrub_pause: Option<u32>,
-    /// The free bytes of the disk that chunks leave for the log and for other programs
+    /// The free bytes of the disk that chunks leave for the log and for other programs. Bigtable
+    /// may take half of them for its deletions and recoveries
     #[arg(long, value_name = "BYTES", default_value_t = Settings::default().reserve)]
     pub reserved_bytes: u64,
     #[command(flatten)]

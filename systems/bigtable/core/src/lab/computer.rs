@@ -130,7 +130,7 @@ impl Computer {
         for output in outputs {
             match output {
                 Output::Reply { id, reply } => self.gateway.reply(id, reply),
-                Output::Notice(Reply::Run(_, Job::Write(..)))
+                Output::Notice(Reply::Run(_, Job::Write(..) | Job::WriteMerged(..)))
                     if self.begin_crash(Step::Compaction, out) => {}
                 Output::Notice(Reply::Run(id, job)) => match &mut self.isolation {
                     Some(_) if job.is_for_locks() => {}

@@ -43,7 +43,9 @@ impl Services {
     pub fn execute(&mut self, job: Job, replica: u32, will_fail: bool) -> Result<Done, Fault> {
         let file = |path: &String| self.files.get(path).ok_or(Fault::NotFound);
         match job {
-            Job::Write(path, bytes) => self.change(Change::File(path, Some(vec![(bytes, true)]))),
+            Job::Write(path, bytes) | Job::WriteMerged(path, bytes) => {
+                self.change(Change::File(path, Some(vec![(bytes, true)])))
+            }
             Job::Read { path, offset, length } => {
                 let bytes = &file(&path)?[0].0;
                 return Ok(Done::Bytes(bytes.slice(offset as usize..(offset + length) as usize)));

@@ -263,8 +263,10 @@ impl Cluster {
         if if job.is_for_locks() { self.isolated == Some(node) } else { self.has_no_files } {
             return;
         }
-        if let (Job::Write(..) | Job::Append(..) | Job::Delete(_), Some((_, changes))) =
-            (&job, &mut self.crash)
+        if let (
+            Job::Write(..) | Job::WriteMerged(..) | Job::Append(..) | Job::Delete(_),
+            Some((_, changes)),
+        ) = (&job, &mut self.crash)
         {
             *changes = changes.saturating_sub(1);
         }

@@ -23,13 +23,21 @@ pub struct Files {
     quick: Client,
     /// The client for whole files.
     patient: Client,
+    /// The same without the reserve of a full GFS, which the other two use.
+    merging: Client,
     folder: String,
     writers: Mutex<VecDeque<(String, RecordWriter)>>,
 }
 
 impl Files {
     pub fn new(quick: Client, patient: Client, folder: String) -> Files {
-        Files { quick, patient, folder, writers: Mutex::default() }
+        Files {
+            quick: quick.using_reserve(),
+            patient: patient.using_reserve(),
+            merging: patient,
+            folder,
+            writers: Mutex::default(),
+        }
     }
 
     /// Runs a job. A file counts as missing only in a GFS that has the database.
@@ -48,6 +56,9 @@ impl Files {
         let whole = |path: &str| format!("{}/{}", self.folder, path.trim_end_matches('/'));
         match job {
             Job::Write(path, bytes) => self.create(&self.patient, &whole(&path), &bytes, None)?,
+            Job::WriteMerged(path, bytes) => {
+                self.create(&self.merging, &whole(&path), &bytes, None)?
+            }
             Job::Create(path) => {
                 match self.create(&self.quick, &whole(&path), &[], Some(LOG_CHUNK_BYTES)) {
                     Err(error) if error.is_already_present() => {}

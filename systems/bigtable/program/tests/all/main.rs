@@ -4,6 +4,7 @@
 mod access;
 mod backups;
 mod failures;
+mod full_disk;
 mod large_rows;
 mod recovery;
 mod services;

@@ -84,6 +84,9 @@ impl Agent {
             Task::Mutate(file, target, data) => {
                 self.find_slot(clock, Writing::new(file, target, data), cx)
             }
+            Task::MutateInReserve(file, target, data) => {
+                self.find_slot(clock, Writing::new(file, target, data).allowing_reserve(), cx)
+            }
             Task::Read(read) => self.read_on(clock, Reading::new(read), cx),
             Task::Locate(chunks) => self.ask(clock, Question::Locate(chunks), cx),
             Task::Survey => self.ask(clock, Question::Survey, cx),

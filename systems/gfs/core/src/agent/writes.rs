@@ -12,8 +12,8 @@ use super::{Agent, Clock, Event, Running, Work, finish};
 use crate::chunk::{ChunkId, Version, Watermark};
 use crate::effects::{Asker, Context, Effect};
 use crate::message::{
-    Bulk, Lease, LeaseRequest, Owner, Position, Purpose, Receipt, Refusal, ToAgent, ToChunkserver,
-    ToMaster,
+    Attempt, Bulk, Lease, LeaseRequest, Owner, Position, Purpose, Receipt, Refusal, ToAgent,
+    ToChunkserver, ToMaster,
 };
 use crate::metadata::{Applied, Command, Commit, Slot};
 use crate::mutant::Mutant;
@@ -34,6 +34,17 @@ pub(super) struct Writing {
     restarts: Vec<(NodeId, u64)>,
     step: Step,
     once: Option<Once>,
+    reserve: Reserve,
+}
+
+/// Whether a write may use the reserve of full disks.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Reserve {
+    Forbidden,
+    /// It asks for an ordinary lease first.
+    Allowed,
+    /// The master has refused that.
+    Needed,
 }
 
 /// A request that its client may retry at another node.
@@ -62,6 +73,15 @@ enum Step {
     Committing(Slot, u64, Option<Watermark>),
 }
 
+impl Reserve {
+    fn ask_for_lease(self, attempt: Attempt, request: LeaseRequest) -> ToMaster {
+        match self {
+            Reserve::Forbidden | Reserve::Allowed => ToMaster::Lease(attempt, request),
+            Reserve::Needed => ToMaster::LeaseInReserve(attempt, request),
+        }
+    }
+}
+
 impl Writing {
     pub fn new(file: FileId, target: Target, data: Bytes) -> Writing {
         Writing {
@@ -73,7 +93,12 @@ impl Writing {
             restarts: Vec::new(),
             step: Step::Paused,
             once: None,
+            reserve: Reserve::Forbidden,
         }
+    }
+
+    pub fn allowing_reserve(self) -> Writing {
+        Writing { reserve: Reserve::Allowed, ..self }
     }
 
     /// Returns the same write, which stops once the log has a result for this request.
@@ -215,10 +240,16 @@ impl Agent {
                 Step::Leasing(slot) | Step::Pushing(slot, _) | Step::Mutating(slot, _),
                 Event::Age(age),
             ) if age.is_multiple_of(cx.settings.retry) => {
-                // Its refusal says nothing about a mutation in flight, and no task has the number
-                // 0.
-                let number = if matches!(writing.step, Step::Leasing(_)) { number } else { 0 };
-                cx.tell_master(ToMaster::Lease(cx.attempt(number), writing.request(slot)));
+                let request = writing.request(slot);
+                let is_leasing = matches!(writing.step, Step::Leasing(_));
+                if is_leasing {
+                    cx.tell_master(writing.reserve.ask_for_lease(cx.attempt(number), request));
+                }
+                // An older master reads only this request. Its refusal says nothing about a
+                // mutation in flight or about the reserve, and no task has the number 0.
+                if !is_leasing || writing.reserve == Reserve::Needed {
+                    cx.tell_master(ToMaster::Lease(cx.attempt(0), request));
+                }
                 return Some(writing);
             }
             _ => return Some(writing),
@@ -270,6 +301,17 @@ impl Agent {
             writing.discard(number, cx);
         }
         match (writing.step.clone(), answer) {
+            // A master that still hopes for a silent chunkserver with room answers `Busy`.
+            (Step::Leasing(_), ToAgent::Refused(Refusal::NoSpace | Refusal::Busy))
+                if writing.reserve == Reserve::Allowed =>
+            {
+                self.enter(
+                    clock,
+                    Writing { reserve: Reserve::Needed, ..writing },
+                    Step::Paused,
+                    cx,
+                );
+            }
             (Step::Leasing(_), ToAgent::Refused(Refusal::NoSpace)) => {
                 finish(clock, Err(Failure::NoSpace), cx);
             }
@@ -381,8 +423,9 @@ impl Agent {
         let request = writing.request(slot);
         let known = self.leases.get_mut(&slot.chunk).filter(|(lease, _)| lease.satisfies(&request));
         let Some((lease, used)) = known else {
+            let reserve = writing.reserve;
             let number = self.enter(clock, writing, Step::Leasing(slot), cx);
-            return cx.tell_master(ToMaster::Lease(cx.attempt(number), request));
+            return cx.tell_master(reserve.ask_for_lease(cx.attempt(number), request));
         };
         *used = cx.now;
         let (mut route, data) = (lease.servers.clone(), writing.mutation(slot).1);

@@ -27,6 +27,7 @@ pub(super) struct Session {
     pub version: Version,
     /// The tick of the last mutation.
     pub used: Ticks,
+    pub uses_reserve: bool,
     /// The primary and the secondaries, each with the number of mutations that it has synced.
     servers: Vec<(NodeId, u64)>,
     /// The length of the replica after all mutations in the order.
@@ -55,6 +56,7 @@ impl Session {
         Session {
             version,
             used: now,
+            uses_reserve: false,
             servers: servers.into_iter().map(|server| (server, 0)).collect(),
             length,
             synced_length: length,
@@ -232,13 +234,16 @@ impl Chunkserver {
         if let Err(why) = result {
             return self.end_lease(chunk, why, cx);
         }
+        let old_length = session.synced_length;
         if let Ok(Done::Length(length)) = result {
             session.synced_length = length;
         }
+        let growth = session.synced_length.saturating_sub(old_length);
         session.is_writing = false;
         if let Some(primary) = session.primary() {
             cx.tell(primary, ToChunkserver::Applied(chunk, version, Ok(count)));
         }
+        self.note_used(growth);
         self.synced.insert(chunk, Watermark::new(version, count));
         self.write(chunk, cx);
     }
@@ -266,9 +271,12 @@ impl Chunkserver {
         }
     }
 
-    /// Ends a lease if the disk has only its reserve left.
+    /// Ends a lease if the disk has no room that it may fill.
     fn watch_reserve(&mut self, chunk: ChunkId, cx: &mut Context<'_>) {
-        if self.space.free == 0 {
+        if self.space.free > 0 {
+            return;
+        }
+        if self.reserve == 0 || self.sessions.get(&chunk).is_some_and(|it| !it.uses_reserve) {
             self.end_lease(chunk, Refusal::NoSpace, cx);
         }
     }

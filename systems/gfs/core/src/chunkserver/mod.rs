@@ -51,7 +51,10 @@ pub(crate) struct Chunkserver {
     pub pushed_bytes: usize,
     jobs: BTreeMap<JobId, Work>,
     last_job: JobId,
+    /// The disk without its reserve.
     space: Space,
+    /// The bytes of the reserve that chunks may still take.
+    reserve: u64,
     is_measuring: bool,
     scrub: Scrub,
     /// The number of replicas that it has found damaged since its start.
@@ -159,6 +162,11 @@ impl Chunkserver {
             ToChunkserver::Verify(attempt, chunk, least) => {
                 self.verify(attempt, (chunk, least), cx)
             }
+            ToChunkserver::UseReserve(chunk, version) => {
+                if let Some(session) = self.session((chunk, version)) {
+                    session.uses_reserve = true;
+                }
+            }
             ToChunkserver::Trust { boot, .. } if boot != cx.boot => {}
             ToChunkserver::Trust { chunk, .. } => _ = self.quarantined.remove(&chunk),
         }
@@ -186,7 +194,7 @@ impl Chunkserver {
     pub fn finish(&mut self, job: JobId, result: Result<Done, Fault>, cx: &mut Context<'_>) {
         let Some(work) = self.jobs.remove(&job) else { return };
         if result == Err(Fault::Full) {
-            self.space.free = 0;
+            self.note_used(u64::MAX);
             self.send_heartbeat(cx);
         }
         if work == Work::Measure && self.stage == Stage::Listing {
@@ -209,9 +217,13 @@ impl Chunkserver {
                     cx.emit(Effect::Warn("full", text.into()));
                 }
                 self.space = space;
+                self.reserve = (free - space.free).saturating_sub(cx.settings.reserve / 2);
                 self.is_measuring = false;
             }
-            (Work::Measure, _) => (self.space.free, self.is_measuring) = (0, false),
+            (Work::Measure, _) => {
+                self.note_used(u64::MAX);
+                self.is_measuring = false;
+            }
             (Work::Advance(name, origin, opened, master, servers), result) => {
                 let result = self.finish_advance(name, origin, opened, servers, result, cx);
                 let answer = Message::Master(ToMaster::Advanced(name.0, name.1, result));
@@ -240,6 +252,9 @@ impl Chunkserver {
             let (rack, replicas) =
                 (cx.settings.rack.clone(), (self.replicas.len() - foreign) as u64);
             let heartbeat = Heartbeat { boot: cx.boot, rack, space: self.space, replicas };
+            if self.space.free == 0 && self.reserve > 0 {
+                cx.tell_master(ToMaster::HasReserve);
+            }
             cx.tell_master(ToMaster::Heartbeat(heartbeat));
             if cx.metadata.table.last_old_version().is_none() {
                 cx.tell_master(ToMaster::CanUpgradeTo4);
@@ -375,6 +390,12 @@ impl Chunkserver {
         let pushed = self.pushed.remove(&attempt)?;
         self.pushed_bytes -= pushed.data.len();
         Some(pushed)
+    }
+
+    /// Counts bytes until the next measurement. A fast writer could fill the reserve before that.
+    fn note_used(&mut self, bytes: u64) {
+        self.reserve = self.reserve.saturating_sub(bytes.saturating_sub(self.space.free));
+        self.space.free = self.space.free.saturating_sub(bytes);
     }
 
     fn measure(&mut self, cx: &mut Context<'_>) {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use files::{Image, MemoryFiles};
+use files::{Image, MemoryFiles, Space};
 use model::Random;
 
 use super::glitch::{Glitch, GlitchingFiles, JobKind};
@@ -35,6 +35,8 @@ pub struct Disk {
     pub is_torn: bool,
     /// Whether every job fails with an I/O error.
     pub is_failing: bool,
+    /// The size that it has if a test limits that. All its files count.
+    pub capacity: Option<u64>,
     /// The glitches that wait for their jobs.
     pub glitches: Vec<Glitch>,
     /// The chunks whose jobs have had an I/O error. They may count as damaged.
@@ -54,6 +56,7 @@ impl Disk {
             result: None,
             is_torn: false,
             is_failing: false,
+            capacity: None,
             glitches: Vec::new(),
             suspects: BTreeSet::new(),
             earlier: None,
@@ -114,6 +117,11 @@ impl Disk {
     }
 
     fn execute(&mut self, job: Job, format: Format) -> Result<Done, Fault> {
+        if let (Job::Measure, Some(capacity)) = (&job, self.capacity) {
+            let used: usize = self.saved.values().map(Vec::len).sum();
+            let free = capacity.saturating_sub(used as u64);
+            return Ok(Done::Measured(Space { capacity, free }));
+        }
         let chunk = job.chunk();
         let glitch = self.glitches.extract_if(.., |it| Some(it.job) == JobKind::of(&job)).next();
         let mut files = GlitchingFiles { files: &mut self.files, glitch: glitch.into() };

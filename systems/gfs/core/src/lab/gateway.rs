@@ -27,6 +27,7 @@ const IDLE: u16 = 500;
 pub struct Gateway {
     replication: u8,
     piece: usize,
+    pub may_use_reserve: bool,
     /// The step that waits for each call or task.
     waiting: BTreeMap<u64, (Request, Step)>,
     last: u64,
@@ -337,6 +338,12 @@ impl Gateway {
     }
 
     fn start(&mut self, request: Request, step: Step, task: Task) {
+        let task = match task {
+            Task::Mutate(file, target, data) if self.may_use_reserve => {
+                Task::MutateInReserve(file, target, data)
+            }
+            task => task,
+        };
         self.call(request, step, Call::Start(self.last + 1, task));
     }
 

@@ -101,6 +101,16 @@ impl Server {
         self.disk.saved = saved;
     }
 
+    /// Makes the disk report this size, until the node restarts.
+    pub fn set_capacity(&mut self, bytes: u64) {
+        self.disk.capacity = Some(bytes);
+    }
+
+    /// Lets the writes of this node's clients use the reserve, until the node restarts.
+    pub fn allow_reserve(&mut self) {
+        self.gateway.may_use_reserve = true;
+    }
+
     pub(super) fn new(node: Inner, gateway: Gateway, phase: Phase, can_rot: bool) -> Server {
         Server { node, disk: Disk::new(Image::new()), gateway, phase, removed: Vec::new(), can_rot }
     }

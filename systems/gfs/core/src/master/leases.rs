@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use model::NodeId;
 
 use super::Master;
+use super::servers::Room;
 use super::versions::Offer;
 use crate::chunk::{ChunkId, Version};
 use crate::effects::Context;
@@ -23,7 +24,13 @@ const REVOKED_AT_ONCE: usize = 64;
 
 impl Master {
     /// Answers a request for a lease, or begins what it needs.
-    pub(super) fn grant(&mut self, attempt: Attempt, request: LeaseRequest, cx: &mut Context<'_>) {
+    pub(super) fn grant(
+        &mut self,
+        attempt: Attempt,
+        request: LeaseRequest,
+        room: Room,
+        cx: &mut Context<'_>,
+    ) {
         let (id, table) = (request.chunk, &cx.metadata.table);
         let may_mutate = request.owner.is_none_or(|owner| table.is_owned(id, owner));
         let Some(chunk) = table.chunk(id).filter(|_| may_mutate) else {
@@ -40,23 +47,27 @@ impl Master {
             return cx.answer(attempt, ToAgent::Granted(lease.clone()));
         }
         if !self.is_busy(id) {
-            match self.choose(id, chunk, Some(attempt.node), cx) {
+            match self.choose(id, chunk, Some(attempt.node), room, cx) {
                 Ok((origin, servers)) => {
-                    self.offer(id, Offer::new(origin, servers, Some(request.owner)), cx);
+                    self.offer(
+                        id,
+                        Offer::new(origin, servers, Some(request.owner)).filling(room),
+                        cx,
+                    );
                 }
                 Err(why) => return cx.answer(attempt, ToAgent::Refused(why)),
             }
         }
         let waiting = self.waiting.entry(id).or_default();
         if waiting.len() < MAX_WAITING {
-            waiting.insert(attempt, request);
+            waiting.insert(attempt, (request, room));
         }
     }
 
     /// Handles the requests again that have waited for an offer or a copy.
     pub(super) fn wake(&mut self, chunk: ChunkId, cx: &mut Context<'_>) {
-        for (attempt, request) in self.waiting.remove(&chunk).unwrap_or_default() {
-            self.grant(attempt, request, cx);
+        for (attempt, (request, room)) in self.waiting.remove(&chunk).unwrap_or_default() {
+            self.grant(attempt, request, room, cx);
         }
     }
 
@@ -70,7 +81,7 @@ impl Master {
             if self.is_busy(id) {
                 left -= 1;
             } else if let Some(chunk) = table.chunk(id)
-                && let Ok((origin, servers)) = self.choose(id, chunk, None, cx)
+                && let Ok((origin, servers)) = self.choose(id, chunk, None, Room::Ordinary, cx)
             {
                 self.offer(id, Offer::new(origin, servers, None), cx);
                 left -= 1;
@@ -89,6 +100,7 @@ impl Master {
         id: ChunkId,
         chunk: Chunk,
         client: Option<NodeId>,
+        room: Room,
         cx: &mut Context<'_>,
     ) -> Result<(Origin, Vec<NodeId>), Refusal> {
         let original = chunk.parent.unwrap_or(id);
@@ -97,11 +109,11 @@ impl Master {
         let least = wanted.min(LEAST_REPLICAS);
         let needed = if self.needs_two(original, chunk, cx) { LEAST_REPLICAS } else { least };
         let (origin, mut servers) = if version == Version::NONE {
-            (Origin::Empty, self.place(wanted, least, client.unwrap_or(cx.me), cx))
+            (Origin::Empty, self.place(wanted, least, client.unwrap_or(cx.me), room, cx))
         } else {
             let origin =
                 chunk.parent.map_or(Origin::Own(version), |it| Origin::Parent(it, version));
-            (origin, self.usable_holders(original, needed, client.is_some(), cx))
+            (origin, self.usable_holders(original, needed, client.and(Some(room)), cx))
         };
         // A replica that is left out becomes stale, so a new master first waits for the reports.
         let awaited = if origin == Origin::Empty { 0 } else { original };
@@ -112,7 +124,7 @@ impl Master {
             if origin != Origin::Empty {
                 self.rescue(original, cx);
             }
-            let with_room = self.servers.values().filter(|it| it.has_room() || !it.is_alive(cx));
+            let with_room = self.servers.values().filter(|it| it.has(room, cx) || !it.is_alive(cx));
             return Err(if with_room.count() < least { Refusal::NoSpace } else { Refusal::Busy });
         }
         servers.sort_by_key(|server| Some(*server) != client);
@@ -133,11 +145,11 @@ impl Master {
         &self,
         chunk: ChunkId,
         least: usize,
-        needs_room: bool,
+        room: Option<Room>,
         cx: &Context<'_>,
     ) -> Vec<NodeId> {
         let mut holders = self.holders(chunk, cx).sound;
-        holders.retain(|holder| !needs_room || self.servers[holder].has_room());
+        holders.retain(|holder| room.is_none_or(|room| self.servers[holder].has(room, cx)));
         let trusted = holders.iter().filter(|holder| self.servers[holder].shunned <= cx.now);
         let trusted = Vec::from_iter(trusted.copied());
         if trusted.len() >= least { trusted } else { holders }

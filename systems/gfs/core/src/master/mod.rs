@@ -22,7 +22,7 @@ use crate::message::{Attempt, Lease, LeaseRequest, Refusal, Survey, ToAgent, ToM
 use crate::settings::Ticks;
 use audits::Audits;
 use healing::{Healing, Repair};
-use servers::Server;
+use servers::{Room, Server};
 use versions::Offer;
 
 /// The master of one epoch.
@@ -38,7 +38,7 @@ pub(crate) struct Master {
     /// The leases, each with the tick at which a client has last asked for it.
     leases: BTreeMap<ChunkId, (Lease, Ticks)>,
     /// The requests that wait for the offer or the copy of their chunk.
-    waiting: BTreeMap<ChunkId, BTreeMap<Attempt, LeaseRequest>>,
+    waiting: BTreeMap<ChunkId, BTreeMap<Attempt, (LeaseRequest, Room)>>,
     healing: Healing,
     audits: Audits,
     /// The number of replicas that it has placed.
@@ -71,6 +71,7 @@ impl Master {
     pub fn message(&mut self, from: NodeId, message: ToMaster, cx: &mut Context<'_>) {
         match message {
             ToMaster::Heartbeat(heartbeat) => self.note_heartbeat(from, heartbeat, cx),
+            ToMaster::HasReserve => self.note_reserve(from, cx),
             ToMaster::CanUpgrade => {}
             ToMaster::CanUpgradeTo4 => self.note_upgradable(from, cx),
             ToMaster::Inventory { boot, from: first, next, replicas } => {
@@ -98,7 +99,10 @@ impl Master {
                     removal.map_or(ToAgent::Refused(Refusal::Busy), ToAgent::Checked),
                 );
             }
-            ToMaster::Lease(attempt, request) => self.grant(attempt, request, cx),
+            ToMaster::Lease(attempt, request) => self.grant(attempt, request, Room::Ordinary, cx),
+            ToMaster::LeaseInReserve(attempt, request) => {
+                self.grant(attempt, request, Room::Reserve, cx);
+            }
             ToMaster::Locate(attempt, chunks) => {
                 let all = Vec::from_iter(chunks.iter().map(|chunk| self.holders(*chunk, cx)));
                 let is_known = chunks.iter().all(|chunk| self.knows_holders(*chunk, cx));

@@ -7,7 +7,7 @@ use core::cmp::Reverse;
 use model::NodeId;
 
 use super::Master;
-use super::servers::Server;
+use super::servers::{Room, Server};
 use crate::effects::Context;
 use crate::metadata::Chunk;
 
@@ -57,14 +57,16 @@ impl Master {
         wanted: usize,
         least: usize,
         client: NodeId,
+        room: Room,
         cx: &Context<'_>,
     ) -> Vec<NodeId> {
         // A replica at the client saves one transfer. Balancing moves it later if need be.
         let is_trusted = |node: &NodeId| self.servers[node].shunned <= cx.now;
-        let mut chosen =
-            Vec::from_iter(self.candidates(cx).find(|it| *it == client && is_trusted(it)));
+        let mut chosen = Vec::from_iter(
+            self.candidates_with(room, cx).find(|it| *it == client && is_trusted(it)),
+        );
         while chosen.len() < wanted {
-            let best = self.best(&chosen, self.candidates(cx), cx);
+            let best = self.best(&chosen, self.candidates_with(room, cx), cx);
             let Some(best) = best.filter(|it| chosen.len() < least || is_trusted(it)) else {
                 break;
             };
@@ -81,8 +83,12 @@ impl Master {
 
     /// Returns the chunkservers that can take a further replica.
     pub(super) fn candidates(&self, cx: &Context<'_>) -> impl Iterator<Item = NodeId> {
-        let can_take = |(node, server): &(&NodeId, &Server)| {
-            server.is_alive(cx) && server.has_room() && !cx.is_draining(**node)
+        self.candidates_with(Room::Ordinary, cx)
+    }
+
+    fn candidates_with(&self, room: Room, cx: &Context<'_>) -> impl Iterator<Item = NodeId> {
+        let can_take = move |(node, server): &(&NodeId, &Server)| {
+            server.is_alive(cx) && server.has(room, cx) && !cx.is_draining(**node)
         };
         self.servers.iter().filter(can_take).map(|(node, _)| *node)
     }

@@ -38,6 +38,16 @@ pub(super) struct Server {
     pub chosen: u64,
     /// Whether it has offered the upgrade since the master last proposed that.
     can_upgrade: bool,
+    /// The tick before which its reserve counts as usable.
+    reserve_until: Ticks,
+}
+
+/// The part of a disk that the mutations of a lease may fill.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) enum Room {
+    Ordinary,
+    /// Also half of the reserve.
+    Reserve,
 }
 
 impl Server {
@@ -56,6 +66,10 @@ impl Server {
 
     pub fn has_room(&self) -> bool {
         self.heartbeat.as_ref().is_some_and(|heartbeat| heartbeat.space.free > 0)
+    }
+
+    pub fn has(&self, room: Room, cx: &Context<'_>) -> bool {
+        self.has_room() || (room == Room::Reserve && cx.now < self.reserve_until)
     }
 
     pub fn is_reported(&self) -> bool {
@@ -98,6 +112,11 @@ impl Master {
             self.audits.forget(from);
         }
         (server.heartbeat, server.heard) = (Some(new), cx.now);
+    }
+
+    pub(super) fn note_reserve(&mut self, from: NodeId, cx: &Context<'_>) {
+        let Some(server) = self.servers.get_mut(&from) else { return };
+        server.reserve_until = cx.now + cx.settings.suspicion;
     }
 
     /// Upgrades the cluster once all members can. An older node could not read the log after that.

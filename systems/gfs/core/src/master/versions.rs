@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use model::NodeId;
 
 use super::Master;
-use super::servers::Server;
+use super::servers::{Room, Server};
 use crate::chunk::{ChunkId, Version};
 use crate::disk::Name;
 use crate::effects::{Asker, Context, Effect};
@@ -31,13 +31,19 @@ pub(super) struct Offer {
     mutating: Vec<NodeId>,
     /// The owner in the lease that follows, if one does.
     lease: Option<Option<Owner>>,
+    room: Room,
     began: Ticks,
 }
 
 impl Offer {
     pub fn new(origin: Origin, servers: Vec<NodeId>, lease: Option<Option<Owner>>) -> Offer {
         let (missing, mutating) = (servers.clone(), Vec::new());
-        Offer { version: Version::NONE, origin, servers, missing, mutating, lease, began: 0 }
+        let room = Room::Ordinary;
+        Offer { version: Version::NONE, origin, servers, missing, mutating, lease, room, began: 0 }
+    }
+
+    pub fn filling(self, room: Room) -> Offer {
+        Offer { room, ..self }
     }
 
     pub fn includes(&self, server: NodeId) -> bool {
@@ -116,7 +122,7 @@ impl Master {
 
     /// Continues when the log has taken a version, or has refused it.
     pub fn note_logged(&mut self, chunk: ChunkId, is_logged: bool, cx: &mut Context<'_>) {
-        let Some(Offer { version, servers, lease, .. }) = self.offers.remove(&chunk) else {
+        let Some(Offer { version, servers, lease, room, .. }) = self.offers.remove(&chunk) else {
             return;
         };
         if is_logged {
@@ -124,6 +130,12 @@ impl Master {
                 if !server.damaged.contains(&chunk) || !servers.contains(node) {
                     server.set(chunk, servers.contains(node));
                 }
+            }
+            if room == Room::Reserve {
+                // A chunkserver that misses this ends the lease, and the client asks for another.
+                servers
+                    .iter()
+                    .for_each(|it| cx.tell(*it, ToChunkserver::UseReserve(chunk, version)));
             }
             if let Some(owner) = lease {
                 self.leases.insert(chunk, (Lease { chunk, version, owner, servers }, cx.now));

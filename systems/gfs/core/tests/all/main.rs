@@ -7,5 +7,6 @@ mod metadata;
 mod network;
 mod removals;
 mod replicas;
+mod reserve;
 
 pinned::tests!(gfs::lab::entries());

@@ -144,6 +144,10 @@ impl Network {
         self.nodes[usize::from(node)].replace_files(files);
     }
 
+    pub fn server(&mut self, node: u16) -> &mut Server {
+        &mut self.nodes[usize::from(node)]
+    }
+
     pub fn is_ready(&self, node: u16) -> bool {
         self.nodes[usize::from(node)].status().problem.is_none()
     }

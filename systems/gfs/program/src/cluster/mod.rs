@@ -61,7 +61,14 @@ type Tasks =
 
 /// The file system, as the clients of one node reach it.
 #[derive(Clone)]
-pub struct FileSystem(Arc<Shared>);
+pub struct FileSystem(Arc<Shared>, Reserve);
+
+/// Whether a client may add names and bytes while the disks have only their reserve left.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Reserve {
+    Forbidden,
+    Allowed,
+}
 
 struct Shared {
     node: Handle<Process>,
@@ -93,16 +100,13 @@ impl FileSystem {
         let config = config.clone();
         let last_ticket = AtomicU64::new(0);
         let queues = Mutex::default();
-        FileSystem(Arc::new(Shared {
-            node,
-            config,
-            links,
-            tasks,
-            last_ticket,
-            writes,
-            reads,
-            queues,
-        }))
+        let shared = Shared { node, config, links, tasks, last_ticket, writes, reads, queues };
+        FileSystem(Arc::new(shared), Reserve::Forbidden)
+    }
+
+    /// Returns the file system for one request.
+    pub fn with_reserve(&self, reserve: Reserve) -> FileSystem {
+        FileSystem(self.0.clone(), reserve)
     }
 
     /// Takes a connection on which another node sends bytes, or an operator removes a member.
@@ -251,7 +255,11 @@ impl FileSystem {
             return Err(Failure::TooLarge(format!("at most {limit} bytes fit here: split them")));
         }
         let permit = self.reserve(&data).await;
-        Ok(self.begin(Task::Mutate(file, target, data), permit))
+        let task = match self.1 {
+            Reserve::Forbidden => Task::Mutate(file, target, data),
+            Reserve::Allowed => Task::MutateInReserve(file, target, data),
+        };
+        Ok(self.begin(task, permit))
     }
 
     /// Waits until the budget for writes has room for these bytes.

@@ -10,7 +10,7 @@ use gfs_names::{Caller, Change, Query, Read, Reply, inodes};
 use node::health::Problem;
 use tokio::time::sleep;
 
-use super::{Failure, FileSystem, unexpected};
+use super::{Failure, FileSystem, Reserve, unexpected};
 
 /// The time between two looks at this node's disk.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -53,7 +53,7 @@ impl FileSystem {
     /// Refuses to add to the namespace while the logs of the masters lack room.
     pub(super) fn check_room(&self, command: &Command) -> Result<(), Failure> {
         match self.0.node.status().health().check_cluster_room() {
-            Err(_) if adds_names(command) => Err(Failure::NoSpace),
+            Err(_) if adds_names(command) && self.1 == Reserve::Forbidden => Err(Failure::NoSpace),
             _ => Ok(()),
         }
     }

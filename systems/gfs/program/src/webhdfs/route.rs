@@ -20,7 +20,7 @@ use super::parameters::{MAX_LONG, decode};
 use super::request::{Operation, Request, Step, Transfer};
 use super::response::{self, Response};
 use super::{chunks, inodes, names, token, transfer};
-use crate::cluster::FileSystem;
+use crate::cluster::{FileSystem, Reserve};
 
 /// What all requests of a connection share.
 pub struct Port<'a> {
@@ -43,7 +43,8 @@ impl Port<'_> {
         let proof =
             Proof { bearer: bearer(&head.headers)?, certificate: self.certificate.as_deref() };
         let login = access.log_in(&claims, &proof)?;
-        let call = Call { files: self.files.clone(), caller: login.caller, path };
+        let files = self.files.with_reserve(reserve(&head.headers)?);
+        let call = Call { files, caller: login.caller, path };
         let (format, user) = (Format(access.superuser()), &call.caller.user);
         let value = match operation {
             Operation::Change(change) => return names::change(&call, change).await,
@@ -190,6 +191,14 @@ fn bearer(headers: &HeaderMap) -> Result<Option<&str>> {
             "The header Authorization must be `Bearer TOKEN`. GFS has no Kerberos or passwords.",
         )),
         token => Ok(token),
+    }
+}
+
+fn reserve(headers: &HeaderMap) -> Result<Reserve> {
+    match headers.get(gfs_client::RESERVE_HEADER).map(HeaderValue::as_bytes) {
+        None | Some(b"false") => Ok(Reserve::Forbidden),
+        Some(b"true") => Ok(Reserve::Allowed),
+        Some(_) => Err(Error::argument("The header Synod-Reserve must be `true` or `false`.")),
     }
 }
 
