@@ -49,6 +49,18 @@ impl Token {
         Ok(Token(Source::File(Arc::new(file))))
     }
 
+    /// Reads the first token in a file, for a client whose server has its own rules for tokens.
+    ///
+    /// # Errors
+    /// Names the file, if it is empty or cannot be read.
+    pub fn open_first(path: &Path) -> Result<Token, String> {
+        let first = |text: &str| match lines(text).next() {
+            Some(token) => Ok(vec![token]),
+            None => Err("it has no token".to_string()),
+        };
+        Ok(Token(Source::File(Arc::new(Reloading::open(path, first)?))))
+    }
+
     /// Returns a token that never changes.
     pub fn fixed(token: impl Into<String>) -> Token {
         Token(Source::Fixed(Arc::new(vec![token.into()])))
@@ -88,13 +100,12 @@ impl fmt::Debug for Token {
     }
 }
 
-/// Returns the first token in a file, for a client whose server has its own rules for tokens.
+/// Returns the first token in a file, for a command that soon ends.
 ///
 /// # Errors
-/// Names the file, if it is empty or cannot be read.
+/// Fails as [`Token::open_first`] does.
 pub fn read(path: &Path) -> Result<String, String> {
-    let first = |text: &str| lines(text).next().ok_or_else(|| "it has no token".to_string());
-    Ok(Reloading::open(path, first)?.get().to_string())
+    Ok(Token::open_first(path)?.current())
 }
 
 /// Compares two secrets in a time that depends only on their lengths.

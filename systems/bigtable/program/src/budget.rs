@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use bigtable_rows::{Mutation, Request};
-use gfs_client::{Config, Room};
+use gfs_client::{Client, Room};
 use node::health::{Health, Problem};
 use node::request_queue::lock;
 
@@ -27,7 +27,7 @@ pub struct Budget {
 
 impl Budget {
     /// Returns a budget that follows the room in GFS. That takes the place of the node's own disk.
-    pub fn watch(gfs: &Config, health: &Arc<Health>) -> Arc<Mutex<Budget>> {
+    pub fn watch(gfs: &Client, health: &Arc<Health>) -> Arc<Mutex<Budget>> {
         let budget = Arc::<Mutex<Budget>>::default();
         let watched = budget.clone();
         health.ignore_disk();

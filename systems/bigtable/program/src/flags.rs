@@ -114,7 +114,7 @@ impl Bigtable {
     /// Reads the files that the flags name.
     pub fn load(&self) -> Result<(), Failure> {
         let (settings, locks) = (self.settings(), self.locks.access()?);
-        let gfs = self.gfs.config(GfsAccount::default()).map_err(Failure::new)?;
+        let gfs = self.gfs.client(GfsAccount::default()).map_err(Failure::new)?;
         let (root, file_timeout) = (self.root.clone(), settings.file_timeout);
         let gfs = gfs.filter(|_| !locks.nodes.is_empty());
         let services =

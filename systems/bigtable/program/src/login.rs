@@ -56,9 +56,9 @@ impl Login {
     /// Returns a client that tries a request for at most `timeout`.
     pub fn client(&self, endpoints: Vec<String>, timeout: Duration) -> Result<Client, Failure> {
         let token = self.token_file.as_deref().map(Token::open).transpose();
-        let token = token.map_err(Failure::new)?.map(|token| token.current());
+        let token = token.map_err(Failure::new)?;
         let tls = Credentials::for_caller(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         let tls = tls.map_err(Failure::new)?.map(|credentials| credentials.client());
-        Ok(Client::new(ClientOptions { endpoints, token, tls, timeout }))
+        Ok(Client::with_token(ClientOptions { endpoints, token: None, tls, timeout }, token))
     }
 }

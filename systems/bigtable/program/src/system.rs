@@ -182,7 +182,9 @@ impl Replication for OverGfs {
     fn state(&self, node: Handle<Node>, own: &Member, config: &Config) -> Running {
         let Loaded { services, token, tls, .. } = self.0.clone();
         let mut services = services.expect("`serve` has refused to start without them.");
-        prefer_near(&mut services.gfs.nodes, &own.clients.concat(), config.me.0.into());
+        let mut near = services.gfs.config().clone();
+        prefer_near(&mut near.nodes, &own.clients.concat(), config.me.0.into());
+        services.gfs = services.gfs.with_config(near).expect("The addresses are the same.");
         // It is not refused, because `chaos` gives this flag to the nodes of every system.
         if config.checkpoint_bytes != DEFAULT_CHECKPOINT_BYTES {
             let text = "--checkpoint-bytes has no effect: a tablet server has no log on its disk";

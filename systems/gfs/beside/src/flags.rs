@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use gfs_client::Config;
+use gfs_client::{Client, Config};
+use net::Token;
 use node::Address;
 use node::tls::Credentials;
 use serde::{Deserialize, Serialize};
@@ -56,17 +57,31 @@ impl GfsFlags {
     /// # Errors
     /// Fails if a file that the flags name cannot be used.
     pub fn config(&self, usual: GfsAccount) -> Result<Option<Config>, String> {
+        Ok(self.load(usual)?.map(|(config, _)| config))
+    }
+
+    /// Returns a client with those settings, which follows the changes of its token file.
+    ///
+    /// # Errors
+    /// Fails as [`GfsFlags::config`] does, or if an address is wrong.
+    pub fn client(&self, usual: GfsAccount) -> Result<Option<Client>, String> {
+        let Some((config, token)) = self.load(usual)? else { return Ok(None) };
+        Ok(Some(Client::new(config).map_err(|error| error.to_string())?.with_token(token)))
+    }
+
+    fn load(&self, usual: GfsAccount) -> Result<Option<(Config, Option<Token>)>, String> {
         let GfsAccount { nodes, user } = self.account(usual);
         if nodes.is_empty() {
             return Ok(None);
         }
-        let token = self.gfs_token_file.as_deref().map(net::token::read).transpose()?;
+        let token = self.gfs_token_file.as_deref().map(Token::open_first).transpose()?;
         let trusted = &self.gfs_trusted_ca_file;
         let tls = Credentials::for_caller(&self.gfs_cert_file, &self.gfs_key_file, trusted)?;
         let tls = tls.map(|credentials| credentials.client());
         // A token or a certificate names its user.
         let user = user.filter(|_| token.is_none() && self.gfs_cert_file.is_none());
-        Ok(Some(Config { user, token, tls, ..Config::new(nodes) }))
+        let first = token.as_ref().map(Token::current);
+        Ok(Some((Config { user, token: first, tls, ..Config::new(nodes) }, token)))
     }
 
     /// Returns whether the flags name a token or TLS, which a GFS that `up` starts does not have.

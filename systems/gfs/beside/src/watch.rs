@@ -19,13 +19,13 @@ pub const FULL: &str = "GFS is full: delete data, or add disks";
 /// Reports the state of GFS to `health`, as long as that exists. `outage` says what it means for
 /// the node that GFS does not answer. `is_full` gets every answer.
 pub fn watch(
-    config: &Config,
+    gfs: &Client,
     health: &Arc<Health>,
     outage: fn(String) -> Problem,
     is_full: impl Fn(Room) -> bool + Send + 'static,
 ) {
-    let client = Client::new(Config { timeout: PATIENCE, patience: PATIENCE, ..config.clone() });
-    let client = match client {
+    let config = Config { timeout: PATIENCE, patience: PATIENCE, ..gfs.config().clone() };
+    let client = match gfs.with_config(config) {
         Ok(client) => client,
         Err(why) => return health.set("gfs", Some(outage(why.to_string()))),
     };

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use net::{Backoff, Failover};
+use net::{Backoff, Failover, Token};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::uri::Authority;
@@ -35,6 +35,8 @@ const MEMORY: Duration = Duration::from_secs(30);
 #[derive(Clone)]
 pub struct Client {
     shared: Arc<Shared>,
+    /// The token that takes the place of the one in the settings.
+    token: Option<Token>,
     uses_reserve: bool,
 }
 
@@ -69,7 +71,18 @@ impl Client {
             servers: Mutex::default(),
             failures: Mutex::default(),
         });
-        Ok(Client { shared, uses_reserve: false })
+        Ok(Client { shared, token: None, uses_reserve: false })
+    }
+
+    /// Returns a client that sends this token, and so follows the changes of its file.
+    #[must_use]
+    pub fn with_token(self, token: Option<Token>) -> Client {
+        Client { token, ..self }
+    }
+
+    /// Returns a client with other settings and its own connections. It follows the same token.
+    pub fn with_config(&self, config: Config) -> Result<Client, Error> {
+        Ok(Client { shared: Client::new(config)?.shared, ..self.clone() })
     }
 
     /// Returns a clone whose writes go on when the cluster is full, in half of its reserve. That
@@ -215,7 +228,8 @@ impl Client {
         let Config { user, token, tls, .. } = &self.shared.config;
         let scheme = if tls.is_some() { "https" } else { "http" };
         let request = request.clone().with_some("user.name", user.as_ref());
-        let request = request.with_some("delegation", token.as_ref());
+        let current = self.token.as_ref().map(Token::current);
+        let request = request.with_some("delegation", current.as_ref().or(token.as_ref()));
         let url = format!("{scheme}://{node}{}", request.target());
         let head = ureq::http::Request::builder().method(request.method).uri(url);
         Ok(if self.uses_reserve { head.header(RESERVE_HEADER, "true") } else { head })

@@ -137,8 +137,7 @@ impl Display for Location {
 impl Storage {
     /// Returns the local folders, and the GFS that the flags or else `usual` name.
     pub fn from_flags(flags: &GfsFlags, usual: GfsAccount) -> Result<Storage, String> {
-        let gfs = flags.config(usual)?.map(Client::new).transpose();
-        Ok(Storage { gfs: gfs.map_err(|error| error.to_string())? })
+        Ok(Storage { gfs: flags.client(usual)? })
     }
 
     /// Calls the function for the file system of a location.

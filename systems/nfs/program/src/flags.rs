@@ -50,16 +50,16 @@ pub struct Loaded {
 impl Nfs {
     /// Reads the files that the flags name.
     pub fn load(&self) -> Result<(), Failure> {
-        let config = self.gfs.config(GfsAccount::default()).map_err(Failure::new)?;
+        let gfs = self.gfs.client(GfsAccount::default()).map_err(Failure::new)?;
         let access = Arc::new(self.access().map_err(Failure::new)?);
         let settings = Settings {
             exports: Exports::clone(&access.exports.get()),
             users: Ids::clone(&access.users.get()),
             groups: Ids::clone(&access.groups.get()),
-            superuser: config.as_ref().and_then(|config| config.user.clone()),
+            superuser: gfs.as_ref().and_then(|gfs| gfs.config().user.clone()),
             ..Settings::default()
         };
-        let gfs = config.map(crate::link::client).transpose().map_err(Failure::new)?;
+        let gfs = gfs.as_ref().map(crate::link::client).transpose().map_err(Failure::new)?;
         _ = self.loaded.set(Loaded {
             settings: settings.into(),
             access,

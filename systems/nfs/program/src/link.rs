@@ -37,9 +37,10 @@ pub struct Link {
 }
 
 /// Returns a client whose nodes have the same order at every gateway.
-pub fn client(mut config: Config) -> Result<Client, String> {
+pub fn client(gfs: &Client) -> Result<Client, String> {
+    let mut config = Config { timeout: TIMEOUT, ..gfs.config().clone() };
     config.nodes.sort();
-    Client::new(Config { timeout: TIMEOUT, ..config }).map_err(|error| error.to_string())
+    gfs.with_config(config).map_err(|error| error.to_string())
 }
 
 impl Link {

@@ -120,7 +120,7 @@ impl Replication for OverGfs {
         let health = node.status().health();
         health.ignore_disk();
         // The driver's own probe decides about readiness, because it also needs a superuser.
-        gfs_beside::watch(gfs.config(), health, Problem::Impaired, |room| room.free == 0);
+        gfs_beside::watch(&gfs, health, Problem::Impaired, |room| room.free == 0);
         ACTIVITY.durations.get_or_init(|| node.queue().durations().clone());
         let driver = Driver::start(self.0.settings.clone(), Link::new(gfs), &ACTIVITY);
         let (access, followed) = (self.0.access.clone(), Arc::downgrade(&driver));

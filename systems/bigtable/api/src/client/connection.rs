@@ -12,6 +12,7 @@ use h2::client::{ResponseFuture, SendRequest};
 use http::header::{AUTHORIZATION, CONTENT_TYPE, SERVER, TE};
 use http::uri::{Authority, Scheme};
 use http::{HeaderMap, HeaderValue, Method, Request, Uri};
+use net::Token;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_rustls::TlsConnector;
@@ -45,10 +46,6 @@ impl Connection {
         let mut headers = HeaderMap::new();
         headers.extend([(CONTENT_TYPE, CONTENT), (TE, HeaderValue::from_static("trailers"))]);
         headers.insert(&FEATURES, FEATURE_FLAGS);
-        if let Some(token) = &options.token {
-            let refuse = |_| Error::invalid("The token must be one line of text.");
-            headers.insert(AUTHORIZATION, format!("Bearer {token}").try_into().map_err(refuse)?);
-        }
         let greeted = timeout(CONNECT_TIMEOUT, greet(&authority, options)).await;
         let sender = greeted.map_or_else(
             |_| Err("it does not answer".into()),
@@ -65,6 +62,7 @@ impl Connection {
         self,
         path: &str,
         message: Bytes,
+        token: Option<&Token>,
         deadline: Instant,
         received: &mut Received,
     ) -> Result<bool, Error> {
@@ -73,6 +71,11 @@ impl Connection {
         let mut request = Request::new(());
         *request.uri_mut() = uri.map_err(|error| Error::invalid(error.to_string()))?;
         (*request.method_mut(), *request.headers_mut()) = (Method::POST, (*headers).clone());
+        if let Some(token) = token {
+            let refuse = |_| Error::invalid("The token must be one line of text.");
+            let value = ["Bearer ", &token.accepted()[0]].concat().try_into().map_err(refuse)?;
+            request.headers_mut().insert(AUTHORIZATION, value);
+        }
         let millis = (deadline - Instant::now()).as_millis().clamp(1, 99_999_999);
         if let Ok(value) = format!("{millis}m").try_into() {
             request.headers_mut().insert(&TIMEOUT, value);

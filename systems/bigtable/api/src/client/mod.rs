@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bigtable_rows::{Code, Error, Name, Page, Read, Request, Response, Row, RowMutation};
 use bytes::Bytes;
-use net::Backoff;
+use net::{Backoff, Token};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_rustls::rustls::ClientConfig;
 
@@ -51,6 +51,7 @@ pub struct Client(Arc<Shared>);
 
 struct Shared {
     options: ClientOptions,
+    token: Option<Token>,
     current: Mutex<Current>,
     /// Lets one caller connect while the others wait.
     connecting: tokio::sync::Mutex<()>,
@@ -77,7 +78,15 @@ enum Received {
 impl Client {
     /// Returns a client that connects when it is first used.
     pub fn new(options: ClientOptions) -> Client {
-        Client(Arc::new(Shared { options, current: Mutex::default(), connecting: <_>::default() }))
+        Client::with_token(options, None)
+    }
+
+    /// Returns a client that follows the changes of a token file. Without one, it presents the
+    /// token in the options.
+    pub fn with_token(options: ClientOptions, token: Option<Token>) -> Client {
+        let token = token.or_else(|| options.token.clone().map(Token::fixed));
+        let (current, connecting) = Default::default();
+        Client(Arc::new(Shared { options, token, current, connecting }))
     }
 
     /// Connects now. It fails as soon as every endpoint has refused, with the reasons of all. A
@@ -230,7 +239,8 @@ impl Client {
         let unsent = |_| Error::not_executed("No server has accepted a connection in time.");
         let (connection, failures) =
             timeout_at(deadline, self.connect()).await.map_err(unsent)??;
-        let result = connection.call(path, message.clone(), deadline, received).await;
+        let token = self.0.token.as_ref();
+        let result = connection.call(path, message.clone(), token, deadline, received).await;
         if let Err(Error {
             code: Code::Unavailable | Code::Unknown | Code::DeadlineExceeded, ..
         }) = result

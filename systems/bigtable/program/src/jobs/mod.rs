@@ -67,7 +67,7 @@ static STOPPED: OnceLock<String> = OnceLock::new();
 /// The services that a node stands on.
 #[derive(Clone)]
 pub struct Services {
-    pub gfs: gfs_client::Config,
+    pub gfs: Client,
     pub locks: LockAccess,
     /// The folder in GFS, and the prefix of all keys.
     pub root: String,
@@ -220,8 +220,8 @@ impl Shared {
         let Services { gfs, locks, root, lost, file_timeout } = services;
         let node::Config { data, cluster, me, .. } = config;
         let client = |timeout| {
-            let config = gfs_client::Config { timeout, patience: timeout, ..gfs.clone() };
-            Client::new(config).map_err(|error| error.to_string())
+            let config = gfs_client::Config { timeout, patience: timeout, ..gfs.config().clone() };
+            gfs.with_config(config).map_err(|error| error.to_string())
         };
         let (quick, patient) = (client(QUICK_TIMEOUT)?, client(file_timeout / 2)?);
         let (locks, mut occupied_since) = (LockClient::new(locks), None);

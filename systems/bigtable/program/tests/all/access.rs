@@ -10,6 +10,7 @@ use std::process::Command;
 use api::etcd::etcdserverpb as pb;
 use bigtable_api::ClientOptions;
 use bigtable_rows::{Code, Request};
+use gfs_client::Config;
 use node::tls::Credentials;
 use tempfile::{TempDir, tempdir};
 use testkit::{Cluster, free_ports, wait_for};
@@ -146,4 +147,47 @@ fn clients_need_tls_and_the_token_and_only_an_open_console_shows_rows() {
     let open = services.cluster(1, &["--root=/open"]);
     Caller::new(&open.endpoint(0)).create(&["<b>secret"]);
     assert!(page(&open).contains("&lt;b>secret") && !page(&open).contains("<b>secret"));
+}
+
+#[test]
+fn a_server_follows_a_change_of_its_token_for_gfs() {
+    let folder = tempdir().unwrap();
+    let [users, token] = ["users", "token"].map(|name| folder.path().join(name));
+    let grant = |secret: &str| {
+        fs::write(&users, format!("root:supergroup:{secret}\n")).unwrap();
+        fs::write(&token, secret).unwrap();
+    };
+    grant(TOKEN);
+    let flag = format!("--users-file={}", users.display());
+    let gfs = Cluster::prepared(installed("synod-gfs"), 1, &[&flag], |_| {});
+    let services = Services { gfs, locks: start_locks() };
+    let cluster = services.cluster(1, &[&format!("--gfs-token-file={}", token.display())]);
+    let caller = Caller::new(&cluster.endpoint(0));
+    caller.create(&[]);
+
+    grant("fedcba9876543210");
+    let old = Config { token: Some(TOKEN.into()), ..Config::new([services.gfs.endpoint(0)]) };
+    let old = gfs_client::Client::new(old).unwrap();
+    wait_for("the end of the old token", || old.exists("/").err());
+    caller.write(&values(2, 1));
+    caller.expect(&values(2, 1));
+}
+
+#[test]
+fn a_client_follows_a_change_of_its_token_on_an_open_connection() {
+    let (services, folder) = (Services::start(), tempdir().unwrap());
+    let path = folder.path().join("token");
+    fs::write(&path, TOKEN).unwrap();
+    let cluster = services.cluster(1, &[&format!("--token-file={}", path.display())]);
+    let options = ClientOptions { endpoints: vec![cluster.endpoint(0)], ..Default::default() };
+    let old = Caller::with(ClientOptions { token: Some(TOKEN.into()), ..options.clone() });
+    let token = net::Token::open_first(&path).ok();
+    let client = bigtable_api::Client::with_token(options.clone(), token);
+    let following = Caller { client, ..Caller::with(options) };
+    following.create(&[]);
+
+    fs::write(&path, "fedcba9876543210").unwrap();
+    let list = Request::ListTables { prefix: "".into() };
+    wait_for("the end of the old token", || old.execute(list.clone()).err());
+    wait_for("the new token", || following.execute(list.clone()).ok());
 }

@@ -18,16 +18,16 @@ pub struct Blobs {
 }
 
 impl Blobs {
-    pub fn new(config: Config, folder: &str) -> Result<Blobs, String> {
-        let gfs = Client::new(Config { patience: PATIENCE, timeout: TIMEOUT, ..config });
+    pub fn new(gfs: &Client, folder: &str) -> Result<Blobs, String> {
+        let config = Config { patience: PATIENCE, timeout: TIMEOUT, ..gfs.config().clone() };
         Ok(Blobs {
-            gfs: gfs.map_err(|it| it.to_string())?,
+            gfs: gfs.with_config(config).map_err(|it| it.to_string())?,
             folder: folder.trim_end_matches('/').into(),
         })
     }
 
-    pub fn config(&self) -> &Config {
-        self.gfs.config()
+    pub fn gfs(&self) -> &Client {
+        &self.gfs
     }
 
     /// Returns whether GFS has a whole piece. It shows only lengths that are durable.

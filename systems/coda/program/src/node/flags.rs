@@ -49,7 +49,7 @@ impl ContentFlags {
         if !folder.starts_with('/') {
             return Err(format!("--gfs-folder must begin with a slash, as /{folder} does"));
         }
-        self.gfs.config(GfsAccount::default())?.map(|it| Blobs::new(it, folder)).transpose()
+        self.gfs.client(GfsAccount::default())?.map(|it| Blobs::new(&it, folder)).transpose()
     }
 }
 

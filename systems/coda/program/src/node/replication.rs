@@ -48,7 +48,7 @@ impl Replication for Volumes {
         });
         let Settings { login, blobs } = self.0.clone();
         let (login, blobs) = login.zip(blobs).expect("`serve` demands a token and a GFS.");
-        gfs_beside::watch(blobs.config(), &health, Problem::Impaired, |room| room.free == 0);
+        gfs_beside::watch(blobs.gfs(), &health, Problem::Impaired, |room| room.free == 0);
         Port::start(login, blobs, call)
     }
 

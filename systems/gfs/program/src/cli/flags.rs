@@ -46,12 +46,11 @@ impl Login {
         config.patience = Duration::from_secs(self.patience);
         let has_proof = self.token_file.is_some() || self.cert_file.is_some();
         config.user = self.user.clone().or_else(|| (!has_proof).then(own_user));
-        if let Some(file) = &self.token_file {
-            config.token = Some(net::token::read(file).map_err(io::Error::other)?);
-        }
+        let token = self.token_file.as_deref().map(net::Token::open_first).transpose();
+        let token = token.map_err(io::Error::other)?;
         let tls = Credentials::for_caller(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         config.tls = tls.map_err(io::Error::other)?.map(|credentials| credentials.client());
-        Ok(Client::new(config)?)
+        Ok(Client::new(config)?.with_token(token))
     }
 
     /// Returns the message of an error, with advice if the connection is at fault.

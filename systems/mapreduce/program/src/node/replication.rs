@@ -57,7 +57,7 @@ impl Replication for Masters {
         let (settings, address) = (&self.0, &own.clients.concat());
         if let Some(gfs) = &settings.storage.gfs {
             let health = node.status().health();
-            gfs_beside::watch(gfs.config(), health, Problem::Impaired, |room| room.free == 0);
+            gfs_beside::watch(gfs, health, Problem::Impaired, |room| room.free == 0);
         }
         let (state, runtime) = (
             OverRaft::<Master>::default().state(node, own, config),
