@@ -84,12 +84,11 @@ impl Connection {
         if options.endpoints.is_empty() {
             options.endpoints.extend(USUAL_SERVERS.map(String::from));
         }
-        if let Some(path) = &self.token_file {
-            options.token = Some(net::token::read(path).map_err(Failure::new)?);
-        }
+        let token = self.token_file.as_deref().map(net::Token::open_first).transpose();
+        let token = token.map_err(Failure::new)?;
         let tls = Credentials::for_caller(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         options.tls = tls.map_err(Failure::new)?.map(|credentials| credentials.client());
-        Ok(Bigtable::new(options))
+        Ok(Bigtable::with_token(options, token))
     }
 }
 
