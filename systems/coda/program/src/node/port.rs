@@ -134,14 +134,18 @@ impl Port {
         if bytes.len() != piece.size() || piece.blob.id.client() != id.identity.client {
             return Err("the piece has another size or author than it claims".into());
         }
-        if self.is_protected.get().is_none() {
-            _ = self.is_protected.set(self.blobs.protect(volume).map_err(explain)?);
-        }
-        match self.blobs.write(volume, piece, &bytes) {
+        match self.protect(volume).and_then(|()| self.blobs.write(volume, piece, &bytes)) {
             Ok(()) => Ok(Response::Stored),
             Err(error) if error.is_full() => Ok(Response::Reply(Reply::Refused(Refusal::Full))),
             Err(error) => Err(explain(error)),
         }
+    }
+
+    fn protect(&self, volume: u64) -> Result<(), gfs_client::Error> {
+        if self.is_protected.get().is_none() {
+            _ = self.is_protected.set(self.blobs.protect(volume)?);
+        }
+        Ok(())
     }
 
     fn call_back(&self) {

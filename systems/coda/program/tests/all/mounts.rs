@@ -219,3 +219,28 @@ fn handles_keep_their_versions_and_equal_work_merges() {
         ["s1.conflict:new\ns2.conflict:new\ns3:new\ns4:new", "old\n0"]
     );
 }
+
+#[test]
+fn a_server_that_starts_on_a_full_gfs_says_so_and_takes_removals() {
+    if !has_fuse() {
+        return;
+    }
+    let mut site = Site::new(1);
+    let _mounts = ["a", "b"].map(|name| site.mount(name, &[]));
+    site.shell("echo old > a/old");
+    site.sync("a b");
+    let make_room = site.gfs.restart_on_full_disk(0);
+    wait_for("a GFS without room", || (!site.try_shell("gfs mkdir -p /any").0).then_some(()));
+    site.servers.kill(0);
+    site.servers.restart(0).unwrap();
+    site.sync("a b");
+
+    site.shell("echo new > a/new");
+    let reason = wait_for("a refusal", || site.status("a")["reason"].as_str().map(String::from));
+    assert!(reason.contains("the volume is full"), "{reason}");
+    assert_eq!(site.shell("cat b/old; rm b/old"), "old");
+    site.sync("b");
+    make_room();
+    site.sync("a b");
+    assert_eq!(site.shell("ls a; cat b/new"), "new\nnew");
+}
