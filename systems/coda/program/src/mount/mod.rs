@@ -7,11 +7,13 @@ mod disk;
 mod filesystem;
 mod nodes;
 mod posix;
+mod probes;
 mod replies;
 pub mod status;
 pub mod table;
 mod threads;
 
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf, absolute};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
@@ -64,6 +66,9 @@ pub struct MountCommand {
     /// Make close and fsync wait for the disk, and for the servers while they can be reached
     #[arg(long)]
     write_through: bool,
+    /// Serve /metrics, /health, /livez and /readyz at this address, which has no login
+    #[arg(long, value_name = "IP:PORT")]
+    admin: Option<SocketAddr>,
     /// Unmount at the end of standard input
     #[arg(long, hide = true)]
     with_parent: bool,
@@ -96,6 +101,9 @@ impl MountCommand {
         let venus = Venus::recover(disk, Settings::new(self.cache_size)).map_err(explain)?;
         end_at_panic();
         let client = Arc::new(Client::new(venus, remote));
+        if let Some(address) = self.admin {
+            probes::listen(address, &client)?;
+        }
         threads::start(&client);
         match client.with(|venus| venus.version()) {
             0 => client.catch_up(FIRST_PATIENCE).map_err(|why| {

@@ -1,6 +1,8 @@
 //! Programs on real mounts.
 
 use std::fs;
+use std::io::{self, Write};
+use std::net::TcpStream;
 
 use serde_json::json;
 use testkit::{Running, wait_for};
@@ -243,4 +245,31 @@ fn a_server_that_starts_on_a_full_gfs_says_so_and_takes_removals() {
     make_room();
     site.sync("a b");
     assert_eq!(site.shell("ls a; cat b/new"), "new\nnew");
+}
+
+#[test]
+fn the_probes_of_a_mount_follow_its_servers() {
+    if !has_fuse() {
+        return;
+    }
+    let (mut site, port) = (Site::new(1), testkit::free_ports(1));
+    let _mount = site.mount("a", &[&format!("--admin=127.0.0.1:{port}")]);
+    let expect = |path: &str, text: &str| {
+        wait_for(&format!("{text} at {path}"), || {
+            let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+            write!(stream, "GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").unwrap();
+            io::read_to_string(stream).unwrap().contains(text).then_some(())
+        })
+    };
+    expect("/health", "200 OK");
+    site.servers.kill(0);
+    site.shell("echo a > a/file");
+    expect("/health", "the mount is offline");
+    expect("/readyz", "200 OK");
+    expect("/metrics", "synod_healthy 0");
+    site.servers.restart(0).unwrap();
+    expect("/health", "200 OK");
+    expect("/metrics", "synod_coda_unsent_changes 0");
+    site.shell("coda disconnect a");
+    expect("/health", "503");
 }
