@@ -159,6 +159,19 @@ impl Writing {
         let failed = if self.failed.0 == chunk { self.failed.1 } else { Version::NONE };
         LeaseRequest { chunk, owner, failed }
     }
+
+    fn ask_again(&self, number: u64, slot: Slot, cx: &mut Context<'_>) {
+        let request = self.request(slot);
+        let is_leasing = matches!(self.step, Step::Leasing(_));
+        if is_leasing {
+            cx.tell_master(self.reserve.ask_for_lease(cx.attempt(number), request));
+        }
+        // An older master reads only this request. Its refusal says nothing about a
+        // mutation in flight or about the reserve, and no task has the number 0.
+        if !is_leasing || self.reserve == Reserve::Needed {
+            cx.tell_master(ToMaster::Lease(cx.attempt(0), request));
+        }
+    }
 }
 
 impl Agent {
@@ -240,16 +253,7 @@ impl Agent {
                 Step::Leasing(slot) | Step::Pushing(slot, _) | Step::Mutating(slot, _),
                 Event::Age(age),
             ) if age.is_multiple_of(cx.settings.retry) => {
-                let request = writing.request(slot);
-                let is_leasing = matches!(writing.step, Step::Leasing(_));
-                if is_leasing {
-                    cx.tell_master(writing.reserve.ask_for_lease(cx.attempt(number), request));
-                }
-                // An older master reads only this request. Its refusal says nothing about a
-                // mutation in flight or about the reserve, and no task has the number 0.
-                if !is_leasing || writing.reserve == Reserve::Needed {
-                    cx.tell_master(ToMaster::Lease(cx.attempt(0), request));
-                }
+                writing.ask_again(number, slot, cx);
                 return Some(writing);
             }
             _ => return Some(writing),
