@@ -1,15 +1,15 @@
-//! Stops writes before GFS is full, because a deletion must itself be written there.
+//! Stops writes before GFS is full, because only a compaction frees the room of deleted rows.
 
 use std::sync::{Arc, Mutex};
 
 use bigtable_rows::{Mutation, Request};
-use gfs_client::{Config, Room};
+use gfs_client::{Client, Room};
 use node::health::{Health, Problem};
 use node::request_queue::lock;
 
 /// Writes leave a 32nd of a disk, and at most the room for the memtables of 16 servers.
 const RESERVE_DIVISOR: u64 = 32;
-pub const MAX_RESERVE: u64 = 1 << 30;
+const MAX_RESERVE: u64 = 1 << 30;
 
 /// A write is stored twice for a while: in the commit log and in an SSTable.
 const COPIES: u64 = 2;
@@ -27,7 +27,7 @@ pub struct Budget {
 
 impl Budget {
     /// Returns a budget that follows the room in GFS. That takes the place of the node's own disk.
-    pub fn watch(gfs: &Config, health: &Arc<Health>) -> Arc<Mutex<Budget>> {
+    pub fn watch(gfs: &Client, health: &Arc<Health>) -> Arc<Mutex<Budget>> {
         let budget = Arc::<Mutex<Budget>>::default();
         let watched = budget.clone();
         health.ignore_disk();

@@ -26,6 +26,9 @@ use crate::jobs::{Jobs, identity};
 use crate::operator::answers::{Contact, Topic};
 use crate::{backup, console, surroundings};
 
+/// The default of `--reserved-bytes` in GFS. With so many free bytes, it is full for other users.
+const GFS_RESERVE: u64 = 256 << 20;
+
 /// Tablet servers, which share their state through GFS and the lock service.
 pub struct OverGfs(Loaded);
 
@@ -125,12 +128,7 @@ impl System for Bigtable {
 
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<KeyRecords<Connection>>().standing_on(&["gfs", "locks"]);
-        Some(
-            profile
-                .stateless()
-                .leaving_free(crate::budget::MAX_RESERVE)
-                .with_backups("--from", "--into"),
-        )
+        Some(profile.stateless().leaving_free(GFS_RESERVE).with_backups("--from", "--into"))
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {
@@ -184,7 +182,9 @@ impl Replication for OverGfs {
     fn state(&self, node: Handle<Node>, own: &Member, config: &Config) -> Running {
         let Loaded { services, token, tls, .. } = self.0.clone();
         let mut services = services.expect("`serve` has refused to start without them.");
-        prefer_near(&mut services.gfs.nodes, &own.clients.concat(), config.me.0.into());
+        let mut near = services.gfs.config().clone();
+        prefer_near(&mut near.nodes, &own.clients.concat(), config.me.0.into());
+        services.gfs = services.gfs.with_config(near).expect("The addresses are the same.");
         // It is not refused, because `chaos` gives this flag to the nodes of every system.
         if config.checkpoint_bytes != DEFAULT_CHECKPOINT_BYTES {
             let text = "--checkpoint-bytes has no effect: a tablet server has no log on its disk";

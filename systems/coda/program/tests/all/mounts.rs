@@ -1,6 +1,8 @@
 //! Programs on real mounts.
 
 use std::fs;
+use std::io::{self, Write};
+use std::net::TcpStream;
 
 use serde_json::json;
 use testkit::{Running, wait_for};
@@ -218,4 +220,56 @@ fn handles_keep_their_versions_and_equal_work_merges() {
         [shell(late_saves), shell(redirection)],
         ["s1.conflict:new\ns2.conflict:new\ns3:new\ns4:new", "old\n0"]
     );
+}
+
+#[test]
+fn a_server_that_starts_on_a_full_gfs_says_so_and_takes_removals() {
+    if !has_fuse() {
+        return;
+    }
+    let mut site = Site::new(1);
+    let _mounts = ["a", "b"].map(|name| site.mount(name, &[]));
+    site.shell("echo old > a/old");
+    site.sync("a b");
+    let make_room = site.gfs.restart_on_full_disk(0);
+    wait_for("a GFS without room", || (!site.try_shell("gfs mkdir -p /any").0).then_some(()));
+    site.servers.kill(0);
+    site.servers.restart(0).unwrap();
+    site.sync("a b");
+
+    site.shell("echo new > a/new");
+    let reason = wait_for("a refusal", || site.status("a")["reason"].as_str().map(String::from));
+    assert!(reason.contains("the volume is full"), "{reason}");
+    assert_eq!(site.shell("cat b/old; rm b/old"), "old");
+    site.sync("b");
+    make_room();
+    site.sync("a b");
+    assert_eq!(site.shell("ls a; cat b/new"), "new\nnew");
+}
+
+#[test]
+fn the_probes_of_a_mount_follow_its_servers() {
+    if !has_fuse() {
+        return;
+    }
+    let (mut site, port) = (Site::new(1), testkit::free_ports(1));
+    let _mount = site.mount("a", &[&format!("--admin=127.0.0.1:{port}")]);
+    let expect = |path: &str, text: &str| {
+        wait_for(&format!("{text} at {path}"), || {
+            let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+            write!(stream, "GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").unwrap();
+            io::read_to_string(stream).unwrap().contains(text).then_some(())
+        })
+    };
+    expect("/health", "200 OK");
+    site.servers.kill(0);
+    site.shell("echo a > a/file");
+    expect("/health", "the mount is offline");
+    expect("/readyz", "200 OK");
+    expect("/metrics", "synod_healthy 0");
+    site.servers.restart(0).unwrap();
+    expect("/health", "200 OK");
+    expect("/metrics", "synod_coda_unsent_changes 0");
+    site.shell("coda disconnect a");
+    expect("/health", "503");
 }
