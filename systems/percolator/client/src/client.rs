@@ -171,7 +171,7 @@ impl Client {
             return Err(Error::Invalid(why));
         }
         let watch = |collection: &Collection| progress(collection.progress());
-        self.drive(Collection::new(before), self.0.settings.lease, watch).await
+        self.drive(Collection::new(before), self.0.settings.lease, watch, |it| self.call(it)).await
     }
 
     /// Registers an observer unless it exists, and returns a worker for it. A new observer is
@@ -193,14 +193,24 @@ impl Client {
     }
 
     pub(crate) async fn run<T: Task>(&self, task: T) -> Result<T::Output, Error> {
-        self.drive(task, self.0.settings.lease, |_| {}).await
+        self.run_with(task, |call| self.call(call)).await
     }
 
-    pub(crate) async fn drive<T: Task>(
+    /// Runs a task whose calls a function carries out.
+    pub(crate) async fn run_with<T: Task, F: Future<Output = Reply>>(
+        &self,
+        task: T,
+        call: impl Fn(Call) -> F,
+    ) -> Result<T::Output, Error> {
+        self.drive(task, self.0.settings.lease, |_| {}, call).await
+    }
+
+    pub(crate) async fn drive<T: Task, F: Future<Output = Reply>>(
         &self,
         mut task: T,
         lease: Duration,
         mut watch: impl FnMut(&T),
+        call: impl Fn(Call) -> F,
     ) -> Result<T::Output, Error> {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let (lock_ttl, lease) = (millis(self.0.settings.lock_ttl), millis(lease));
@@ -212,7 +222,7 @@ impl Client {
                 Step::Done(output) => return Ok(output),
             };
             watch(&task);
-            replies = join_all(calls.into_iter().map(|call| self.call(call))).await.into();
+            replies = join_all(calls.into_iter().map(&call)).await.into();
         }
     }
 

@@ -5,12 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use percolator::watermark::WatermarkCheck;
 use tokio::sync::Mutex;
 
-use crate::{Client, Error, Observer, Timestamp};
+use crate::{Client, Error, Observer};
 
 #[derive(Default)]
 pub(crate) struct Watermark {
-    /// A snapshot that is older than a successful advance.
-    covered: AtomicU64,
     /// The number of advances that have begun.
     begun: AtomicU64,
     /// The number and the result of the last advance that has ended. One runs at a time.
@@ -18,16 +16,6 @@ pub(crate) struct Watermark {
 }
 
 impl Watermark {
-    /// Returns whether it has advanced after a commit.
-    pub fn covers(&self, commit: Timestamp) -> bool {
-        commit.0 <= self.covered.load(Ordering::SeqCst)
-    }
-
-    /// Notes that it has advanced after this snapshot began.
-    pub fn note_covered(&self, snapshot: Timestamp) {
-        self.covered.fetch_max(snapshot.0, Ordering::SeqCst);
-    }
-
     /// Returns the result of an advance that begins after this call.
     pub async fn advance(&self, client: &Client, observer: &Observer) -> Result<(), Error> {
         let earlier = self.begun.load(Ordering::SeqCst);

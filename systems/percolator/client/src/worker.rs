@@ -124,7 +124,8 @@ impl Worker {
     /// Returns whether the observer has no notifications, not even leased ones.
     pub async fn is_idle(&self) -> Result<bool, Error> {
         let search = Search::new(&self.observer, 0);
-        Ok(self.client.drive(search, Duration::ZERO, |_| {}).await?.is_empty())
+        let call = |call| self.client.call(call);
+        Ok(self.client.drive(search, Duration::ZERO, |_| {}, call).await?.is_empty())
     }
 
     /// Returns rows with notifications, and the time of the last check.
@@ -163,15 +164,16 @@ impl Worker {
             Ok(Finding::Unchanged) => return Ok((Outcome::Unchanged, clear)),
             Err(error) => return Ok((Outcome::Failed(error), clear)),
         };
-        // A read does not tell the time of a deletion.
-        if !watermark.covers(change.commit.unwrap_or(buffer.start())) {
-            watermark.advance(&self.client, &self.observer).await?;
-            watermark.note_covered(buffer.start());
-        }
         let mut transaction = Transaction { client: self.client.clone(), buffer };
         observe(&mut transaction, &change).await?;
         let completion = Completion::new(&self.observer, &change, transaction.buffer);
-        let (result, clear) = self.client.run(DeferredClear::new(completion)).await?;
+        let call = |call| async move {
+            if WatermarkCheck::must_precede(&call) {
+                watermark.advance(&self.client, &self.observer).await?;
+            }
+            self.client.call(call).await
+        };
+        let (result, clear) = self.client.run_with(DeferredClear::new(completion), call).await?;
         Ok((result.map_or_else(Outcome::Failed, Outcome::Committed), clear))
     }
 

@@ -9,9 +9,10 @@
 //! - The *marker* is a cell that Bigtable's `restore` leaves out. It reveals every restore of the
 //!   table, unless the notifications are restored too, and every copy with new timestamps.
 //! - The *watermark* is a timestamp. It reveals a table from an older backup than the
-//!   notifications, or one that another program has copied. It advances between the commit of a
-//!   change and that of its run, and again before the notification is cleared. A table that is not
-//!   behind thus has every change that a run has seen, and every run without a notification.
+//!   notifications, or one that another program has copied. It advances while a run holds all its
+//!   locks, and again before the notification is cleared. A table that is not behind thus has every
+//!   change that a committed run has seen, and that run's cells or their locks. The primary of
+//!   those locks is in another table, if the run writes one, so the copy cannot undo the commit.
 //!
 //! No read or search selects these cells, and the removal of the observer deletes the copies.
 
@@ -69,9 +70,15 @@ enum Phase {
 }
 
 impl WatermarkCheck {
-    /// Returns the task for an observer. It `advances` the watermark before and after runs.
+    /// Returns the task for an observer. It `advances` the watermark within and after runs.
     pub fn new(observer: Observer, advances: bool) -> WatermarkCheck {
         WatermarkCheck { observer, advances, phase: Phase::Idle }
+    }
+
+    /// Returns whether an advance must begin and succeed before this call of a
+    /// [`Completion`](crate::worker::Completion). Its error is the reply, and aborts the run.
+    pub fn must_precede(call: &Call) -> bool {
+        *call == Call::CommitTime
     }
 
     fn enter(&mut self, phase: Phase, call: impl Into<Call>) -> Result<Step<()>, Error> {

@@ -216,7 +216,8 @@ impl Completion {
         Completion {
             key,
             snapshot,
-            commit: Commit::new(transaction),
+            // A copy of the observed table could bring a primary lock back after its commit.
+            commit: Commit::with_primary_outside(&observer.table, transaction),
             has_cleared: false,
             result: None,
         }

@@ -70,7 +70,20 @@ type Next = Result<Step<Timestamp>, Error>;
 impl Commit {
     /// Returns the task for a transaction.
     pub fn new(transaction: Transaction) -> Commit {
-        let (start, groups) = (transaction.start(), Group::all(transaction.writes).into());
+        Commit::of_groups(transaction.start(), Group::all(transaction.writes))
+    }
+
+    /// Returns a task whose primary is in `table` only if the transaction writes no other.
+    pub(crate) fn with_primary_outside(table: &str, transaction: Transaction) -> Commit {
+        let start = transaction.start();
+        let mut groups = Group::all(transaction.writes);
+        let primary = groups.iter().position(|group| &*group.table != table).unwrap_or(0);
+        groups.rotate_left(primary);
+        Commit::of_groups(start, groups)
+    }
+
+    fn of_groups(start: Timestamp, groups: Vec<Group>) -> Commit {
+        let groups = groups.into();
         Commit { start, groups, attempted: 0, holds_primary: false, renewed: 0, phase: Phase::Idle }
     }
 

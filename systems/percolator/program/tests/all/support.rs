@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Child, Command, Stdio};
 
-use bigtable_api::{MemoryStore, Options, Server};
+use bigtable_api::{MemoryStore, Options, Server, Store};
 use percolator_client::{BigtableOptions, Client, Settings};
 use tokio::net::TcpListener;
 use tokio::runtime::Builder;
@@ -13,10 +13,14 @@ pub struct Bigtable(pub String);
 
 impl Bigtable {
     pub fn start() -> Bigtable {
+        Bigtable::with_store(MemoryStore::default())
+    }
+
+    pub fn with_store(store: impl Store) -> Bigtable {
         let runtime = Builder::new_current_thread().enable_all().build().unwrap();
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
         let bigtable = Bigtable(listener.local_addr().unwrap().to_string());
-        let server = Server::new(MemoryStore::default(), Options::default());
+        let server = Server::new(store, Options::default());
         std::thread::spawn(move || runtime.block_on(server.listen(listener)));
         bigtable.run("create|accounts|documents|duplicates");
         bigtable
