@@ -136,6 +136,9 @@ fn setting(option: &str) -> Option<(&str, &str)> {
 
 fn decides_access(key: &str) -> bool {
     let key = key.to_lowercase();
+    if key == "sslquorum" {
+        return true;
+    }
     // Servers and command-line clients share JVMFLAGS.
     !key.starts_with("sasl.client") && ACCESS.iter().any(|part| key.contains(part))
 }

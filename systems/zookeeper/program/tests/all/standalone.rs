@@ -126,6 +126,17 @@ fn a_java_option_is_obeyed_refused_or_named() {
 }
 
 #[test]
+fn a_java_option_turns_on_tls_between_peers() {
+    let machine = Machine::new();
+    let options = "-Dzookeeper.sslQuorum=true -Dzookeeper.ssl.quorum.keyStore.location=own.pem \
+                   -Dzookeeper.ssl.quorum.trustStore.location=ca.pem";
+    let text = machine.print(&[("SERVER_JVMFLAGS", options)]).unwrap();
+    assert!(text.contains("--peer-trusted-ca-file=ca.pem"), "{text}");
+    fs::write(machine.path("java.env"), "JVMFLAGS=-Dzookeeper.sslQuorum=true").unwrap();
+    machine.assert_refuses("", "java.env, sslQuorum");
+}
+
+#[test]
 fn a_script_that_demands_logins_needs_the_same_setting_in_the_file() {
     let machine = Machine::new();
     let script = "# JVMFLAGS=-Dzookeeper.skipACL=yes\n\
