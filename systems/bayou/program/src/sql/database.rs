@@ -12,19 +12,18 @@ use rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY;
 use rusqlite::{Connection, OptionalExtension, Row, Rows, params};
 
 use super::connection::{self, key, own, write_ids};
-use super::given_rows::Expected;
 use super::history::{self, Replaced};
 use super::intent::{Intent, Note, Premise};
 use super::journal::{Executed, Journal, Keys};
+use super::key_changes::{Event, KeyChanges};
 use super::migration::{self, Migration};
-use super::operation::{Alternative, Check, Operation, changes_schema, has_prefix};
+use super::operation::{Alternative, Operation, changes_schema, has_prefix};
 use super::outcome::Outcome;
 use super::sandbox::{Sandbox, Stop, classify};
 use super::tentative::{self, TentativeIndex};
 use super::undo::{self, Tracker, Triggers};
 use super::value::Parameters;
-use super::{given_keys, inference, key_inference, mentions};
-use crate::encoding::digest;
+use super::{given_keys, inference, key_inference, mentions, origin_inference};
 use crate::error::{Result, invalid};
 
 /// The number of commits whose outcomes are kept. They take about 5 MB.
@@ -57,7 +56,7 @@ enum Mode<'a> {
     /// By the rules of format 1: it has no premises, and `DROP TABLE` cascades.
     Format1,
     /// With a check of its premises.
-    Checked(&'a Intent),
+    Checked(&'a WriteId, &'a Intent),
     /// Without effect, to find its intent. A write that is committed at once needs no premises.
     Trial { intent: &'a mut Intent, named: &'a mut Keys, is_final: bool },
 }
@@ -134,8 +133,13 @@ impl Database {
         if let Some(why) = outcome.error {
             return Err(invalid(why));
         }
-        if let Some(index) = intent.alternative {
-            self.pin_rows(&mut intent, index, &named)?;
+        if !is_final {
+            self.tracker.watch(&self.connection)?;
+            let tables = &self.tracker.tables;
+            intent.premises.extend(origin_inference::columns(&self.connection, tables, operation)?);
+            if let Some(index) = intent.alternative {
+                self.pin_rows(&mut intent, operation, index, &named)?;
+            }
         }
         // The keys in the other alternatives also mean the rows that have them now.
         for (index, Alternative { statements, .. }) in operation.alternatives.iter().enumerate() {
@@ -148,12 +152,12 @@ impl Database {
             let alternatives = vec![Alternative { check: None, statements: statements.clone() }];
             let alone = Operation { alternatives, parameters: operation.parameters.clone() };
             let (_, _, rows) = self.trial(&alone, is_final)?;
-            self.pin_rows(&mut intent, index, &rows)?;
+            self.pin_rows(&mut intent, operation, index, &rows)?;
             for (table, rows) in rows {
                 named.entry(table).or_default().extend(rows);
             }
         }
-        intent.premises.insert(Premise::Note(Note::Format4));
+        intent.premises.insert(Premise::Note(Note::Format5));
         if !history::is_extended(&self.connection)? {
             intent.premises.insert(Premise::Note(Note::ExtendsHistory));
         }
@@ -241,13 +245,26 @@ impl Database {
     }
 
     /// Makes an alternative depend on the writes that have given these rows their keys.
-    fn pin_rows(&self, intent: &mut Intent, alternative: usize, named: &Keys) -> Result<()> {
-        if !named.is_empty() {
-            // One transaction for all rows takes the file's lock once.
-            let reading = self.connection.unchecked_transaction()?;
-            let premises = key_inference::named_rows(&reading, &self.index, alternative, named)?;
-            intent.premises.extend(premises);
-        }
+    fn pin_rows(
+        &mut self,
+        intent: &mut Intent,
+        operation: &Operation,
+        index: usize,
+        named: &Keys,
+    ) -> Result<()> {
+        self.tracker.watch(&self.connection)?;
+        let tables = &self.tracker.tables;
+        // One transaction for all rows takes the file's lock once.
+        let reading = self.connection.unchecked_transaction()?;
+        intent.premises.extend(key_inference::named_rows(&reading, &self.index, index, named)?);
+        let rows = origin_inference::meant_rows(&reading, tables, operation, index, intent, named)?;
+        intent.premises.extend(origin_inference::keys(
+            &reading,
+            tables,
+            &self.index,
+            index,
+            &rows,
+        )?);
         Ok(())
     }
 
@@ -267,16 +284,18 @@ impl Database {
         let intent = Intent::of(operation)?;
         let mut is_first = intent.is_some() && self.create_history()?;
         let notes = || intent.iter().flat_map(Intent::notes);
-        if notes().any(|it| *it == Note::ExtendsHistory) && !history::is_extended(&self.connection)?
-        {
-            self.tracker.unwatch(&self.connection)?;
-            history::extend(&self.connection)?;
-            is_first = true;
+        for note in notes() {
+            if let Some(extension) = note.missing_extension(&self.connection)? {
+                self.tracker.unwatch(&self.connection)?;
+                self.connection.execute_batch(extension)?;
+                is_first = true;
+            }
         }
         let outcome = match self.aborted.get(id) {
             Some(outcome) => outcome.clone(),
             None => {
-                self.attempt(operation, intent.as_ref().map_or(Mode::Format1, Mode::Checked))?
+                let mode = intent.as_ref().map_or(Mode::Format1, |it| Mode::Checked(id, it));
+                self.attempt(operation, mode)?
             }
         };
         if self.connection.is_autocommit() {
@@ -289,11 +308,22 @@ impl Database {
         if !outcome.is_failure() {
             notes().try_for_each(|note| self.apply_note(id, note, outcome != seen))?;
         }
-        let journal = std::mem::take(&mut *self.tracker.journal());
+        let mut journal = std::mem::take(&mut *self.tracker.journal());
+        if let Some(changes) = journal.key_changes.take() {
+            history::add_key_origins(&self.connection, &self.tracker, changes, id)?;
+        }
         if !outcome.is_failure()
             && let Some(expected) = intent.as_ref().and_then(Intent::given_rows)
         {
-            self.record_given_rows(id, expected, &journal, outcome != seen)?;
+            let has_merged = outcome != seen;
+            history::add_given_rows(
+                &self.connection,
+                &self.tracker,
+                id,
+                expected,
+                &journal,
+                has_merged,
+            )?;
         }
         for (table, changes) in &journal.tables {
             for rowids in &changes.chosen {
@@ -306,38 +336,9 @@ impl Database {
         Ok((outcome, intent.is_some().then_some(journal)))
     }
 
-    /// Adds the keys to the history that a write has given otherwise than for its author.
-    fn record_given_rows(
-        &self,
-        id: &WriteId,
-        expected: &BTreeMap<String, Expected>,
-        journal: &Journal,
-        has_merged: bool,
-    ) -> Result<()> {
-        let nothing = Expected::default();
-        for table in BTreeSet::from_iter(expected.keys().chain(journal.tables.keys())) {
-            let add = |keys, digest| {
-                history::add_replacement(&self.connection, &self.tracker, id, table, keys, digest)
-            };
-            let expected = expected.get(table).unwrap_or(&nothing);
-            let differences = expected.differences(journal.given_rows(table), has_merged);
-            for (key, state) in &differences {
-                add(Replaced::Key(*key), *state)?;
-            }
-            if !differences.is_empty() {
-                add(Replaced::Unlisted, digest(&differences))?;
-            }
-            let chosen = journal.tables.get(table).map_or(0, |it| it.chosen_values);
-            if expected.chosen.is_some_and(|it| it != chosen) {
-                add(Replaced::All, chosen)?;
-            }
-        }
-        Ok(())
-    }
-
     fn apply_note(&self, id: &WriteId, note: &Note, has_merged: bool) -> Result<()> {
         match note {
-            Note::ExtendsHistory | Note::Format4 => {}
+            Note::ExtendsHistory | Note::Format4 | Note::Format5 => {}
             Note::GivesKeys { table: name, keys } => {
                 let Some(table) = self.tracker.tables.get(name) else { return Ok(()) };
                 let present = self.inspect(|executed| given_keys::find(executed, table))?;
@@ -366,15 +367,22 @@ impl Database {
         let is_trial = matches!(mode, Mode::Trial { .. });
         let (triggers, is_detailed) = match &mode {
             Mode::Format1 => (Triggers::Undo, false),
-            Mode::Checked(intent) if intent.premises.contains(&Premise::Note(Note::Format4)) => {
+            Mode::Checked(_, intent) if intent.premises.contains(&Premise::Note(Note::Format5)) => {
+                (Triggers::KeyChanges, intent.given_rows().is_some())
+            }
+            Mode::Checked(_, intent) if intent.premises.contains(&Premise::Note(Note::Format4)) => {
                 (Triggers::Digests, intent.given_rows().is_some())
             }
-            Mode::Checked(_) => (Triggers::Journal, false),
-            Mode::Trial { is_final, .. } => (Triggers::Digests, !is_final),
+            Mode::Checked(..) => (Triggers::Journal, false),
+            Mode::Trial { is_final, .. } => (Triggers::KeyChanges, !is_final),
         };
         self.tracker.begin_write(&self.connection, triggers)?;
         self.tracker.journal().is_detailed = is_detailed;
         let has_schema = operation.statements().any(changes_schema);
+        if triggers == Triggers::KeyChanges && !is_trial {
+            let changes = KeyChanges::begin(&self.connection, has_schema)?;
+            self.tracker.journal().key_changes = Some(changes);
+        }
         if !has_schema {
             self.tracker.watch(&self.connection)?;
         }
@@ -387,7 +395,7 @@ impl Database {
         self.sandbox.begin_write(is_trial);
         let result = match mode {
             Mode::Format1 => self.run_format_1(operation),
-            Mode::Checked(intent) => self.run_checked(operation, intent),
+            Mode::Checked(id, intent) => self.run_checked(id, operation, intent),
             Mode::Trial { intent, named, is_final } => {
                 self.run_trial(operation, intent, named, is_final)
             }
@@ -435,9 +443,16 @@ impl Database {
         Ok(Some(index))
     }
 
-    fn run_checked(&mut self, operation: &Operation, intent: &Intent) -> Part<Option<usize>> {
+    fn run_checked(
+        &mut self,
+        id: &WriteId,
+        operation: &Operation,
+        intent: &Intent,
+    ) -> Part<Option<usize>> {
+        intent.check_columns(&self.connection)?;
         let Some(index) = self.choose(operation)? else { return Ok(None) };
         intent.check_definitions(&self.connection)?;
+        intent.check_keys(&self.connection, id, index)?;
         self.run_alternative(operation, index)?;
         self.inspect(|executed| intent.check_premises(index, executed))?;
         Ok(Some(index))
@@ -477,7 +492,8 @@ impl Database {
     /// Returns the index of the first alternative whose check passes (Terry 1995, fig. 2).
     fn choose(&mut self, it: &Operation) -> Part<Option<usize>> {
         for (index, Alternative { check, .. }) in it.alternatives.iter().enumerate() {
-            if check.as_ref().map_or(Ok(true), |check| self.passes(check, &it.parameters))? {
+            let passes = |check| self.sandbox.passes(&self.connection, check, &it.parameters);
+            if check.as_ref().map_or(Ok(true), passes)? {
                 return Ok(Some(index));
             }
         }
@@ -489,6 +505,8 @@ impl Database {
         for sql in &operation.alternatives[index].statements {
             match Migration::parse(sql) {
                 Some(Migration::DropTable(table)) => {
+                    self.tracker
+                        .note_keys(|it| it.note_all(&self.connection, &table, Event::Deleted))?;
                     self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
                     let result = self.update(sql, &operation.parameters);
                     self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, true)?;
@@ -498,7 +516,13 @@ impl Database {
                     dropped.push(table);
                 }
                 Some(Migration::RenameTable { from, to }) => {
+                    self.tracker
+                        .note_keys(|it| it.note_all(&self.connection, &from, Event::Deleted))?;
                     self.update(sql, &operation.parameters)?;
+                    self.tracker.note_keys(|it| match it.had_table(&to) {
+                        true => it.note_all(&self.connection, &to, Event::Inserted),
+                        false => history::copy_key_origins(&self.connection, &from, &to),
+                    })?;
                     history::copy_origins(&self.connection, &from, &to)?;
                     history::add_drop(&self.connection, &from)?;
                     self.tracker.journal().rename(&from, &to);
@@ -511,32 +535,18 @@ impl Database {
                     self.update(sql, &operation.parameters)?;
                     history::add_drop(&self.connection, &table)?;
                 }
+                Some(Migration::RenameColumn { table, from, to }) => {
+                    self.update(sql, &operation.parameters)?;
+                    if let Some(changes) = &mut self.tracker.journal().key_changes {
+                        changes.note_renamed_column(&table, &from, &to);
+                    }
+                }
                 None => self.update(sql, &operation.parameters)?,
             }
         }
         dropped.iter().try_for_each(|table| migration::check_children(&self.connection, table))?;
         // A table that cannot have triggers must fail this write, and not all later ones.
         self.tracker.watch(&self.connection).map_err(classify)
-    }
-
-    fn passes(&mut self, check: &Check, values: &Parameters) -> Part<bool> {
-        let mut statement = self.sandbox.prepare(&self.connection, &check.query, values)?;
-        let columns = statement.column_count();
-        if !statement.readonly() || columns == 0 {
-            return Err(Stop::Fails("the query of a check cannot change anything".into()));
-        }
-        if check.expected.iter().any(|row| row.len() != columns) {
-            return Err(Stop::Fails(format!("each expected row needs {columns} values")));
-        }
-        self.sandbox.run(&mut statement, &check.query, |mut rows| {
-            for expected in &check.expected {
-                let Some(row) = rows.next()? else { return Ok(false) };
-                if !expected.iter().enumerate().all(|(at, it)| it.matches(row.get_ref_unwrap(at))) {
-                    return Ok(false);
-                }
-            }
-            Ok(rows.next()?.is_none())
-        })
     }
 
     fn update(&mut self, sql: &str, values: &Parameters) -> Part<()> {

@@ -6,21 +6,30 @@
 //! has the writes that give other keys to their rows than their authors saw. From format 4 on, it
 //! has a row for each such key.
 //!
+//! `bayou_key_origins` does for all primary keys and column names what `bayou_origins` does for
+//! chosen rowids. It has the last write that has taken or given each one. A key gets its entry when
+//! it first loses its row or is set by an update, so plain insertions add none. One entry stands
+//! for all keys of a table that was dropped or renamed.
+//!
 //! Outcomes depend on them, so they are the same on all replicas: the first write of format 2
-//! creates them, and the first one of format 3 extends them. An upgrade does neither.
+//! creates them, and the first ones of formats 3 and 5 extend them. An upgrade does neither.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use bayou::WriteId;
-use rusqlite::{Connection, OptionalExtension, Result, params};
+use rusqlite::{Connection, OptionalExtension, Result, Row, params};
 use serde::{Deserialize, Serialize};
 
 use super::connection::{key, own, write_ids};
+use super::given_rows::Expected;
+use super::journal::Journal;
+use super::key_changes::{KeyChanges, Name};
 use super::operation::Operation;
 use super::outcome::Outcome;
 use super::undo::Tracker;
 use super::value::Value;
-use crate::encoding::{seal, unseal};
+use crate::encoding::{digest, seal, unseal};
 
 const SCHEMA: &str = "\
 CREATE TABLE bayou_origins (
@@ -30,10 +39,15 @@ CREATE TABLE bayou_deviations (
   stamp INTEGER, replica TEXT, outcome TEXT, alternative INTEGER, error TEXT, content BLOB,
   PRIMARY KEY (stamp, replica)) WITHOUT ROWID";
 
-const EXTENSION: &str = "\
+pub const EXTENSION: &str = "\
 CREATE INDEX IF NOT EXISTS bayou_origins_write ON bayou_origins (write);
 CREATE TABLE bayou_replacements (
   write TEXT, name TEXT, digest INTEGER, PRIMARY KEY (write, name)) WITHOUT ROWID";
+
+pub const KEY_ORIGINS: &str = "\
+CREATE TABLE bayou_key_origins (
+  name TEXT, digest INTEGER, write TEXT, has_moved INTEGER, PRIMARY KEY (name, digest))
+  WITHOUT ROWID";
 
 /// What a database knows about deviations while it has only writes of format 1.
 const LISTED_DEVIATIONS: &str = "(SELECT *, NULL FROM (
@@ -47,6 +61,13 @@ pub struct Origin {
     pub write: String,
     pub first: i64,
     pub last: i64,
+}
+
+/// The last write that has taken or given a key or a column name.
+pub struct KeyOrigin {
+    pub write: String,
+    /// Whether a row has ever left this key for another one.
+    pub has_moved: bool,
 }
 
 /// The keys that a row of `bayou_replacements` concerns.
@@ -83,10 +104,6 @@ pub fn create(connection: &Connection) -> Result<()> {
 
 pub fn is_extended(connection: &Connection) -> Result<bool> {
     connection.table_exists(None, "bayou_replacements")
-}
-
-pub fn extend(connection: &Connection) -> Result<()> {
-    connection.execute_batch(EXTENSION)
 }
 
 /// Returns a digest of how a write has given these keys, unless its author saw the same.
@@ -133,6 +150,34 @@ pub fn add_replacement(
     own(connection, "REPLACE INTO bayou_replacements VALUES (?, ?, ?)")?
         .execute((&write, table, digest))?;
     tracker.touch("bayou_replacements", vec![Value::Text(write.into()), Value::Text(table.into())]);
+    Ok(())
+}
+
+/// Adds the keys that a write has given otherwise than for its author.
+pub fn add_given_rows(
+    connection: &Connection,
+    tracker: &Tracker,
+    id: &WriteId,
+    expected: &BTreeMap<String, Expected>,
+    journal: &Journal,
+    has_merged: bool,
+) -> Result<()> {
+    let nothing = Expected::default();
+    for table in BTreeSet::from_iter(expected.keys().chain(journal.tables.keys())) {
+        let add = |keys, digest| add_replacement(connection, tracker, id, table, keys, digest);
+        let expected = expected.get(table).unwrap_or(&nothing);
+        let differences = expected.differences(journal.given_rows(table), has_merged);
+        for (key, state) in &differences {
+            add(Replaced::Key(*key), *state)?;
+        }
+        if !differences.is_empty() {
+            add(Replaced::Unlisted, digest(&differences))?;
+        }
+        let chosen = journal.tables.get(table).map_or(0, |it| it.chosen_values);
+        if expected.chosen.is_some_and(|it| it != chosen) {
+            add(Replaced::All, chosen)?;
+        }
+    }
     Ok(())
 }
 
@@ -198,6 +243,70 @@ pub fn copy_origins(connection: &Connection, from: &str, to: &str) -> Result<()>
     own(connection, clear)?.execute([to, from])?;
     let copy = "REPLACE INTO bayou_origins
         SELECT ?, first, last, write FROM bayou_origins WHERE name = ?";
+    own(connection, copy)?.execute([to, from]).map(drop)
+}
+
+pub fn has_key_origins(connection: &Connection) -> Result<bool> {
+    connection.table_exists(None, "bayou_key_origins")
+}
+
+/// Returns the origin of a key or a column name, unless it has never been reassigned.
+pub fn key_origin(
+    connection: &Connection,
+    table: &str,
+    name: Name<'_>,
+) -> Result<Option<KeyOrigin>> {
+    if !has_key_origins(connection)? {
+        return Ok(None);
+    }
+    let query = "SELECT write, has_moved FROM bayou_key_origins WHERE name = ? AND digest = ?";
+    let read = |row: &Row<'_>| Ok(KeyOrigin { write: row.get(0)?, has_moved: row.get(1)? });
+    let found = own(connection, query)?.query_row((table, name.digest()), read).optional()?;
+    match (found, name) {
+        (None, Name::Key(_)) => key_origin(connection, table, Name::Table),
+        (found, _) => Ok(found),
+    }
+}
+
+pub fn add_key_origins(
+    connection: &Connection,
+    tracker: &Tracker,
+    mut changes: KeyChanges,
+    write: &WriteId,
+) -> Result<()> {
+    let write = write.to_string();
+    let add = "INSERT INTO bayou_key_origins VALUES (?1, ?2, ?3, ?4)
+        ON CONFLICT DO UPDATE SET write = ?3, has_moved = has_moved OR ?4";
+    let update = "UPDATE bayou_key_origins SET write = ?3 WHERE name = ?1 AND digest = ?2";
+    let mut add = own(connection, add)?;
+    let mut update = own(connection, update)?;
+    // A change of the schema is undone by a copy, so the tracker need not know these entries.
+    for table in changes.finish(connection)? {
+        own(connection, "DELETE FROM bayou_key_origins WHERE name = ?")?.execute([&table])?;
+        add.execute((&table, Name::Table.digest(), &write, false))?;
+    }
+    for (table, names) in &changes.tables {
+        for (&digest, change) in names {
+            let entries = if change.is_reassigned() {
+                add.execute((table, digest, &write, change.is_moved_from))?
+            } else if change.is_inserted() {
+                update.execute((table, digest, &write))?
+            } else {
+                0
+            };
+            if entries > 0 {
+                let entry = vec![Value::Text(table.clone().into()), Value::Integer(digest)];
+                tracker.touch("bayou_key_origins", entry);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Copies the origins of a table's keys and columns to a name that was free before the write.
+pub fn copy_key_origins(connection: &Connection, from: &str, to: &str) -> Result<()> {
+    let copy = "INSERT OR IGNORE INTO bayou_key_origins
+        SELECT ?, digest, write, has_moved FROM bayou_key_origins WHERE name = ?";
     own(connection, copy)?.execute([to, from]).map(drop)
 }
 

@@ -10,14 +10,16 @@ use bayou::WriteId;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::given_rows::Expected;
+use super::given_rows::{Expected, key_digest};
 use super::history::{self, Origin, Replaced};
 use super::journal::{Executed, Key, TOO_MANY_ROWS};
+use super::key_changes::Name;
 use super::migration;
 use super::operation::{INTENT, Operation};
 use super::outcome::Outcome;
 use super::reach::Reach;
 use super::sandbox::{Stop, classify};
+use super::table::Table;
 use super::value::Value;
 use crate::encoding::{seal, unseal};
 use crate::error::{Error, invalid};
@@ -31,7 +33,7 @@ pub struct Intent {
     pub alternative: Option<usize>,
     /// The definitions that the tables which the write drops must have before it.
     pub definitions: BTreeMap<String, Vec<String>>,
-    /// These are checked after the statements, before the history learns of them.
+    /// Most are checked after the statements, before the history learns of them.
     pub premises: BTreeSet<Premise>,
 }
 
@@ -67,6 +69,16 @@ pub enum Premise {
     },
     /// The journal has every row that the write changes, so the other premises can be checked.
     AllRowsTracked,
+    /// Before an alternative runs, the keys that it names belong to the same rows, or those rows
+    /// are deleted. `origins` has the origins that a key of such a row can have.
+    SameKeyOrigins {
+        alternative: usize,
+        table: String,
+        origins: BTreeSet<Option<String>>,
+        keys: Vec<Key>,
+    },
+    /// Before the write runs, a name belongs to the same column, or to none.
+    SameColumn { table: String, column: String, origin: Option<String> },
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -79,6 +91,8 @@ pub enum Note {
     SetsKeys(String),
     /// The write runs with the triggers of format 4.
     Format4,
+    /// The write runs with the triggers of format 5, and records the origins of keys.
+    Format5,
 }
 
 impl Intent {
@@ -124,7 +138,48 @@ impl Intent {
         Ok(())
     }
 
-    /// Checks the premises, after this alternative has run.
+    /// Checks that the names of columns have their meaning, before any check reads them.
+    pub fn check_columns(&self, connection: &Connection) -> Result<(), Stop> {
+        for premise in &self.premises {
+            if let Premise::SameColumn { table, column, origin } = premise
+                && let present = history::key_origin(connection, table, Name::Column(column))?
+                && present.map(|it| it.write) != *origin
+                && Table::find(connection, table)?.is_some_and(|it| it.stored.contains(column))
+            {
+                return Err(Stop::Fails(format!(
+                    "the name {column:.60} has passed to another column of {table:.60}"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the keys in an alternative have their meaning, before it runs.
+    pub fn check_keys(
+        &self,
+        connection: &Connection,
+        id: &WriteId,
+        alternative: usize,
+    ) -> Result<(), Stop> {
+        for premise in &self.premises {
+            if let Premise::SameKeyOrigins { alternative: own, table, origins, keys } = premise
+                && *own == alternative
+            {
+                for key in keys {
+                    if is_reassigned(connection, id, table, key, origins).map_err(classify)? {
+                        let key = Vec::from_iter(key.iter().map(Value::to_string)).join(", ");
+                        return Err(Stop::Fails(format!(
+                            "the key {key:.60} of {table:.60} no longer names the row that was \
+                             meant"
+                        )));
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the other premises, after this alternative has run.
     pub fn check_premises(&self, alternative: usize, executed: Executed<'_>) -> Result<(), Stop> {
         for premise in &self.premises {
             let applies = match premise {
@@ -140,6 +195,17 @@ impl Intent {
             }
         }
         Ok(())
+    }
+}
+
+impl Note {
+    /// Returns the SQL that adds the tables which this note needs, if the history lacks them.
+    pub fn missing_extension(&self, connection: &Connection) -> rusqlite::Result<Option<&str>> {
+        Ok(match self {
+            Note::ExtendsHistory if !history::is_extended(connection)? => Some(history::EXTENSION),
+            Note::Format5 if !history::has_key_origins(connection)? => Some(history::KEY_ORIGINS),
+            _ => None,
+        })
     }
 }
 
@@ -162,6 +228,8 @@ impl Premise {
                 history::replacement(connection, write, table, Replaced::All)? == *replacement
             }
             Premise::Note(_) => true,
+            // These were checked before the statements.
+            Premise::SameKeyOrigins { .. } | Premise::SameColumn { .. } => true,
             Premise::GivesRows(tables) => {
                 !tables.iter().any(|(table, it)| it.misses_own_row(journal.given_rows(table)))
             }
@@ -205,7 +273,9 @@ impl Premise {
                 "it names a key that it computes itself, and the result has changed".into()
             }
             Premise::AllRowsTracked => TOO_MANY_ROWS.into(),
-            Premise::Note(_) => unreachable!("A note always holds."),
+            Premise::Note(_) | Premise::SameKeyOrigins { .. } | Premise::SameColumn { .. } => {
+                unreachable!("It always holds after the statements.")
+            }
             Premise::RowExists { table, .. } => {
                 format!("the row of {table:.60} that it updates no longer exists")
             }
@@ -217,4 +287,34 @@ impl Premise {
             }
         }
     }
+}
+
+/// Returns whether a key has passed to another row, or its row to another key, for the write `id`.
+fn is_reassigned(
+    connection: &Connection,
+    id: &WriteId,
+    table: &str,
+    key: &Key,
+    origins: &BTreeSet<Option<String>>,
+) -> rusqlite::Result<bool> {
+    let origin = history::key_origin(connection, table, Name::Key(key))?;
+    if origins.contains(&origin.as_ref().map(|it| it.write.clone())) {
+        return Ok(false);
+    }
+    let has_moved = origin.as_ref().is_some_and(|it| it.has_moved);
+    // An earlier upsert of the same author has brought the deleted row back.
+    if !has_moved
+        && let Some(giver) = origin.and_then(|it| it.write.parse::<WriteId>().ok())
+        && giver.replica == id.replica
+        && history::replacement(connection, &giver, table, Replaced::Key(key_digest(key)))?
+            .is_none()
+    {
+        return Ok(false);
+    }
+    let Some(table) = Table::find(connection, table)? else { return Ok(false) };
+    let columns = table.key_columns();
+    // The lookup also finds a successor that spells the key otherwise, as a collation allows.
+    Ok(has_moved
+        || columns.len() != key.len()
+        || table.look_up(connection, columns, columns, key)?.is_some())
 }

@@ -8,6 +8,7 @@ use rusqlite::Connection;
 use rusqlite::functions::{Context, FunctionFlags};
 
 use super::given_rows::{GivenRow, values_digest};
+use super::key_changes::{Event, KeyChanges, Name};
 use super::sandbox::lock;
 use super::table::Tables;
 use super::value::Value;
@@ -26,6 +27,12 @@ pub const REKEYED: &str = "bayou_rekeyed";
 pub const GAVE_ROWID: &str = "bayou_gave_rowid";
 pub const GAVE_KEY: &str = "bayou_gave_key";
 pub const DIGEST: &str = "bayou_digest";
+
+/// The functions of format 5. They take the name of a table and a primary key.
+pub const KEY_INSERTED: &str = "bayou_key_inserted";
+pub const KEY_DELETED: &str = "bayou_key_deleted";
+pub const KEY_MOVED_FROM: &str = "bayou_key_moved_from";
+pub const KEY_MOVED_TO: &str = "bayou_key_moved_to";
 
 /// The rowid that a trigger sees before SQLite chooses one.
 const UNCHOSEN: i64 = -1;
@@ -61,6 +68,8 @@ pub struct Journal {
     pub has_omitted_rows: bool,
     /// The old and the new name of each renamed table, in order.
     pub renames: Vec<(String, String)>,
+    /// A write of format 5 has these, except in its trial. They omit no row.
+    pub key_changes: Option<KeyChanges>,
     bytes: usize,
 }
 
@@ -115,6 +124,22 @@ impl Journal {
                 Ok(0)
             };
             connection.create_scalar_function(event, 3, FunctionFlags::SQLITE_UTF8, note)?;
+        }
+        for (function, event) in [
+            (KEY_INSERTED, Event::Inserted),
+            (KEY_DELETED, Event::Deleted),
+            (KEY_MOVED_FROM, Event::MovedFrom),
+            (KEY_MOVED_TO, Event::MovedTo),
+        ] {
+            let journal = journal.clone();
+            let note = move |call: &mut Context<'_>| {
+                if let Some(changes) = &mut lock(&journal).key_changes {
+                    let key = (1..call.len()).map(|index| Value::from(call.get_raw(index)));
+                    changes.note(&call.get::<String>(0)?, Name::Key(&Vec::from_iter(key)), event);
+                }
+                Ok(0)
+            };
+            connection.create_scalar_function(function, -1, FunctionFlags::SQLITE_UTF8, note)?;
         }
         let digest = |call: &mut Context<'_>| {
             Ok(values_digest((0..call.len()).map(|index| call.get_raw(index))))

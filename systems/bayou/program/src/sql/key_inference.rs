@@ -278,7 +278,7 @@ impl Trial<'_> {
     fn is_rebuilt(&self, table: &str) -> bool {
         self.operation.statements().filter_map(Migration::parse).any(|it| match it {
             Migration::DropTable(from) | Migration::RenameTable { from, .. } => from == table,
-            Migration::DropColumn { .. } => false,
+            Migration::DropColumn { .. } | Migration::RenameColumn { .. } => false,
         })
     }
 }

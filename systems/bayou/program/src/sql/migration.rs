@@ -16,6 +16,7 @@ pub enum Migration {
     DropTable(String),
     DropColumn { table: String },
     RenameTable { from: String, to: String },
+    RenameColumn { table: String, from: String, to: String },
 }
 
 impl Migration {
@@ -30,6 +31,10 @@ impl Migration {
             _ if verb.is("DROP") => rest.last().map(Token::name).map(Migration::DropTable),
             [.., from, rename, keyword, to] if rename.is("RENAME") && keyword.is("TO") => {
                 Some(Migration::RenameTable { from: from.name(), to: to.name() })
+            }
+            [.., from, keyword, to] if keyword.is("TO") => {
+                let table = rest.windows(2).find(|pair| pair[1].is("RENAME"))?[0].name();
+                Some(Migration::RenameColumn { table, from: from.name(), to: to.name() })
             }
             _ => {
                 let pair = rest.windows(2).find(|pair| pair[1].is("DROP"))?;

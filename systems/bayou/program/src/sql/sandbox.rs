@@ -15,7 +15,7 @@ use rusqlite::types::ValueRef;
 use rusqlite::{CachedStatement, Connection, ErrorCode, Rows, StatementStatus};
 
 use super::functions;
-use super::operation::{changes_schema, has_prefix};
+use super::operation::{Check, changes_schema, has_prefix};
 use super::value::Parameters;
 use super::watchdog::Watchdog;
 use crate::error::Error;
@@ -138,6 +138,32 @@ impl Sandbox {
             ))),
             result => result,
         }
+    }
+
+    /// Returns whether the query of a dependency check has the expected rows.
+    pub fn passes(
+        &mut self,
+        connection: &Connection,
+        check: &Check,
+        values: &Parameters,
+    ) -> Result<bool, Stop> {
+        let mut statement = self.prepare(connection, &check.query, values)?;
+        let columns = statement.column_count();
+        if !statement.readonly() || columns == 0 {
+            return Err(Stop::Fails("the query of a check cannot change anything".into()));
+        }
+        if check.expected.iter().any(|row| row.len() != columns) {
+            return Err(Stop::Fails(format!("each expected row needs {columns} values")));
+        }
+        self.run(&mut statement, &check.query, |mut rows| {
+            for expected in &check.expected {
+                let Some(row) = rows.next()? else { return Ok(false) };
+                if !expected.iter().enumerate().all(|(at, it)| it.matches(row.get_ref_unwrap(at))) {
+                    return Ok(false);
+                }
+            }
+            Ok(rows.next()?.is_none())
+        })
     }
 
     fn confine<T>(&self, sql: &str, work: impl FnOnce() -> rusqlite::Result<T>) -> Result<T, Stop> {

@@ -15,9 +15,11 @@ use super::connection::own;
 use super::functions;
 use super::given_rows::COLUMNS_PER_CALL;
 use super::journal::{
-    CHANGED, DIGEST, GAVE_KEY, GAVE_ROWID, INSERTED, INSERTING, Journal, Key, Keys, REKEYED,
+    CHANGED, DIGEST, GAVE_KEY, GAVE_ROWID, INSERTED, INSERTING, Journal, KEY_DELETED, KEY_INSERTED,
+    KEY_MOVED_FROM, KEY_MOVED_TO, Key, Keys, REKEYED,
 };
-use super::sandbox::{COUNT_BYTES, lock};
+use super::key_changes::KeyChanges;
+use super::sandbox::{COUNT_BYTES, Stop, classify, lock};
 use super::table::{Table, Tables, condition, list, quote};
 use super::value::Value;
 use crate::error::Result;
@@ -41,8 +43,10 @@ pub enum Triggers {
     Undo,
     /// They also fill the journal, as in formats 2 and 3.
     Journal,
-    /// They also compute the digests of given rows.
+    /// They also compute the digests of given rows, as in format 4.
     Digests,
+    /// They also note which primary keys come and go.
+    KeyChanges,
 }
 
 /// Notes the rows that a write touches.
@@ -76,7 +80,7 @@ impl Tracker {
         }
         let journal = Journal::attach(connection)?;
         let tables = Tables::new();
-        Ok(Tracker { touched, journal, work: Triggers::Digests, has_triggers: false, tables })
+        Ok(Tracker { touched, journal, work: Triggers::KeyChanges, has_triggers: false, tables })
     }
 
     /// Begins a write with an empty journal, which it fills or not.
@@ -96,6 +100,14 @@ impl Tracker {
 
     pub fn journal(&self) -> MutexGuard<'_, Journal> {
         lock(&self.journal)
+    }
+
+    /// Adds to the changes of keys, if the running write records them.
+    pub fn note_keys(
+        &self,
+        note: impl FnOnce(&mut KeyChanges) -> rusqlite::Result<()>,
+    ) -> std::result::Result<(), Stop> {
+        self.journal().key_changes.as_mut().map_or(Ok(()), note).map_err(classify)
     }
 
     /// Notes a row of one of the replica's own tables, which have no triggers.
@@ -186,19 +198,24 @@ impl Tracker {
                 inserting.push(call(INSERTING, "new."));
             }
         }
-        if self.work == Triggers::Digests {
-            let key = |row| {
-                let columns = table.key_columns().chunks(COLUMNS_PER_CALL).next();
-                format!("{DIGEST}({})", list(row, columns.unwrap_or_default()))
-            };
+        if self.work >= Triggers::Digests {
+            let columns = table.key_columns().chunks(COLUMNS_PER_CALL).next().unwrap_or_default();
+            let key = |row| format!("{DIGEST}({})", list(row, columns));
             let given = format!("('{name}', {}, {})", key("new."), digest_of_values(table));
             let function = if table.is_keyed_by_rowid() { GAVE_ROWID } else { GAVE_KEY };
             inserted.push(format!("{function}{given}"));
+            let mut rekeyed = vec![call(REKEYED, "new."), format!("{GAVE_KEY}{given}")];
+            if self.work >= Triggers::KeyChanges {
+                let call = |function, row| format!("{function}('{name}', {})", list(row, columns));
+                inserted.push(call(KEY_INSERTED, "new."));
+                deleted.push(call(KEY_DELETED, "old."));
+                rekeyed.extend([call(KEY_MOVED_FROM, "old."), call(KEY_MOVED_TO, "new.")]);
+            }
+            let rekeyed = rekeyed.join(" + ");
             updated.push(format!(
-                "CASE WHEN {} != {} THEN {} + {GAVE_KEY}{given} END",
+                "CASE WHEN {} != {} THEN {rekeyed} END",
                 key("old."),
-                key("new."),
-                call(REKEYED, "new.")
+                key("new.")
             ));
         }
         let mut triggers =

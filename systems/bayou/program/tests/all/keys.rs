@@ -209,13 +209,9 @@ fn a_session_cannot_bring_a_stale_key_to_another_replica() {
 #[test]
 fn upserts_apply_whether_they_insert_or_update() {
     let count = "INSERT INTO t VALUES (1, 1) ON CONFLICT DO UPDATE SET text = text + 1";
-    let it = Workspace::with_writes(&[&format!("{TABLE}; {count}")]);
-    for at_primary in ["DELETE FROM t", count] {
-        it.ok("a", &["write", count]);
-        it.ok("p", &["write", at_primary]);
-        it.carry("p", "a");
-    }
-    assert_eq!(it.rows("a", &["SELECT * FROM t"]), "1:3");
+    expect(&meet(TABLE, &[count], &[count, count]), "SELECT * FROM t", "1:3", 0);
+    let it = meet(&format!("{TABLE}; {count}"), &["DELETE FROM t"], &[count, count]);
+    expect(&it, "SELECT * FROM t", "1:2", 0);
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod limits;
 mod meaning;
 mod parsers;
 mod replicas;
+mod reuse;
 mod sql;
 mod stored;
 mod workspace;

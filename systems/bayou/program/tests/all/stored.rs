@@ -1,4 +1,4 @@
-//! Files of formats 1 to 5, which every later release must open.
+//! Files of formats 1 to 6, which every later release must open.
 //!
 //! The replica `r0.2` has a truncated log and one tentative write. The transfer is its backup, and
 //! the session has made that write.
@@ -80,6 +80,20 @@ fn a_log_of_format_5_and_its_backup_keep_the_digests_of_truncated_commits() {
     for replica in ["old", "new"] {
         assert_eq!(it.rows(replica, &["SELECT * FROM notes"]), "kept");
         assert!(it.ok(replica, &["stranded", "empty"]).contains("left the log: 2"));
+    }
+}
+
+#[test]
+fn writes_of_format_4_hit_a_reused_key_and_column_name_and_those_of_format_5_fail() {
+    // All three samples have the same two tentative updates. The log has format 6.
+    let it = Workspace::empty();
+    it.ok("v4", &["restore", &source("program/tests/samples/v4-reuse.transfer")]);
+    assert_eq!(it.rows("v4", &["SELECT * FROM users"]), "bob:hit:x:hit");
+    it.ok("v5", &["restore", &source("program/tests/samples/v5.transfer")]);
+    it.copy(source("program/tests/samples/v6"), "v6");
+    for replica in ["v5", "v6"] {
+        assert_eq!(it.rows(replica, &["SELECT * FROM users"]), "bob:new:x:NULL");
+        assert!(it.ok(replica, &["status"]).contains("failed     2:"));
     }
 }
 
