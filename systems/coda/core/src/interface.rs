@@ -23,14 +23,22 @@ pub enum Command {
         /// Its changes.
         changes: Vec<Change>,
     },
-    /// Does what [`Command::Reintegrate`] does, by the rules of format 1: equal changes conflict.
+    /// Does what [`Command::Merge`] does, by the rules of format 1: equal changes conflict.
     Commit(TransactionId),
     /// Forgets old tombstones, and releases old garbage for collection.
     Expire,
     /// Notes that GFS no longer has the garbage up to this sequence number.
     Collected(u64),
-    /// Merges a transaction whose parts are staged and whose blobs are in GFS.
+    /// Does what [`Command::Merge`] does, by the rules of format 2: a save by rename does not
+    /// conflict with a removal.
     Reintegrate {
+        /// The transaction.
+        id: TransactionId,
+        /// The pairs of the last [`Reply::Compare`], each with whether its bytes are equal.
+        comparisons: Vec<(BlobPair, bool)>,
+    },
+    /// Merges a transaction whose parts are staged and whose blobs are in GFS.
+    Merge {
         /// The transaction.
         id: TransactionId,
         /// The pairs of the last [`Reply::Compare`], each with whether its bytes are equal.
@@ -159,7 +167,7 @@ impl Display for Command {
                     (before, None) => before.iter().try_for_each(|it| describe(f, "-", it)),
                 })
             }
-            Command::Commit(id) | Command::Reintegrate { id, .. } => {
+            Command::Commit(id) | Command::Reintegrate { id, .. } | Command::Merge { id, .. } => {
                 write!(f, "Commit #{}", id.number)
             }
             Command::Expire => f.write_str("Expire"),

@@ -21,7 +21,7 @@ use crate::transaction::{Change, Identity, PART_BYTES, TransactionId};
 use crate::version::{ClientId, Id};
 
 /// The version of the commands and the checkpoints.
-pub const FORMAT: u64 = 2;
+pub const FORMAT: u64 = 3;
 
 /// The number of objects beyond which a client creates none. Every client keeps all names, in
 /// about 200 bytes of memory each.
@@ -392,6 +392,9 @@ impl Machine for Volume {
             Command::Stage { id, index, changes } => self.stage(id, index, &changes),
             Command::Commit(id) => self.commit(id, Rules::Format1, &[], time),
             Command::Reintegrate { id, comparisons } => {
+                self.commit(id, Rules::Format2, &comparisons, time)
+            }
+            Command::Merge { id, comparisons } => {
                 self.commit(id, Rules::Current, &comparisons, time)
             }
             Command::Expire => {
@@ -455,7 +458,12 @@ impl Machine for Volume {
     }
 
     fn is_long(&self, command: &Command) -> bool {
-        matches!(command, Command::Commit(id) | Command::Reintegrate { id, .. } if id.parts > 1)
+        match command {
+            Command::Commit(id) | Command::Reintegrate { id, .. } | Command::Merge { id, .. } => {
+                id.parts > 1
+            }
+            _ => false,
+        }
     }
 
     /// Waits a tenth of the grace longer than it must, so that one command serves many blobs.
@@ -467,7 +475,9 @@ impl Machine for Volume {
     fn weight(command: &Command) -> usize {
         match command {
             Command::Stage { changes, .. } => encode(changes).len(),
-            Command::Reintegrate { comparisons, .. } => 32 + encode(comparisons).len(),
+            Command::Reintegrate { comparisons, .. } | Command::Merge { comparisons, .. } => {
+                32 + encode(comparisons).len()
+            }
             _ => 32,
         }
     }

@@ -41,7 +41,7 @@ pub fn decode(input: &[u8]) {
     for changes in postcard::from_bytes::<Vec<Vec<Change>>>(input).unwrap_or_default() {
         let transaction = Transaction::new(identity, number, changes, usize::MAX);
         transaction.stage(0).into_iter().for_each(|stage| _ = volume.apply(stage, 0));
-        let commit = Command::Reintegrate { id: transaction.id, comparisons: Vec::new() };
+        let commit = Command::Merge { id: transaction.id, comparisons: Vec::new() };
         number += u64::from(volume.apply(commit, 0) == Reply::Committed);
         assert_eq!(volume.names().check(), Ok(()));
     }

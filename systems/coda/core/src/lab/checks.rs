@@ -12,7 +12,7 @@ use super::server::Server;
 use crate::conflict::{Conflict, ConflictKind};
 use crate::interface::Reply;
 use crate::merge::follow_joins;
-use crate::object::{Blob, Object};
+use crate::object::{Blob, Kind, Object};
 use crate::transaction::Change;
 use crate::version::{ClientId, Id};
 use crate::{Mutant, Namespace, Volume};
@@ -80,6 +80,7 @@ pub fn check_merge(volume: &Volume, client: ClientId, merged: &Namespace) -> Res
     };
     // The same contradiction may be flagged from an earlier merge.
     let (old, new) = (flags(names), flags(merged));
+    let has_flag = |id| new.difference(&old).next().is_some() || new.iter().any(|it| it.0 == id);
     let mut replayed = names.clone();
     let restated = Vec::from_iter(changes.iter().map(|it| follow_joins(merged, it.clone())));
     let sides = Vec::from_iter(
@@ -90,14 +91,34 @@ pub fn check_merge(volume: &Volume, client: ClientId, merged: &Namespace) -> Res
     );
     for change @ Change { before, after } in &restated {
         let Some(id) = change.id() else { continue };
-        let has_flag = new.difference(&old).next().is_some() || new.iter().any(|it| it.0 == id);
-        if !has_flag
+        if !has_flag(id)
             && !has_twin(id, &sides)
             && before
                 .as_ref()
                 .is_some_and(|it| contradicts(it, after.as_ref(), names.get(id).as_ref()))
         {
             return Err(format!("Two changes of {id} contradict each other, but no flag says so."));
+        }
+    }
+    for gone in restated.iter().filter(|it| it.after.is_none()).flat_map(|it| &it.before) {
+        if gone.kind != Kind::File || names.get(gone.id).is_some() {
+            continue;
+        }
+        for link in &gone.links {
+            let theirs = names.lookup(link);
+            let mut mine = restated.iter().flat_map(|it| &it.after);
+            let mine = mine.find(|it| it.links.contains(link)).map(|it| it.id);
+            // One side has saved another file under the name, and the other has left it empty.
+            if let (Some(id), None) | (None, Some(id)) = (theirs, mine)
+                && let Some(saved) = merged.get(id)
+                && saved.kind == Kind::File
+                && saved.links.contains(link)
+                && saved.conflicts.is_empty()
+                && !has_flag(id)
+                && !has_twin(id, &sides)
+            {
+                return Err(format!("{id} replaces the removed {}, but no flag says so.", gone.id));
+            }
         }
     }
     let is_undisturbed = changes.iter().all(|it| it.id().and_then(|id| names.get(id)) == it.before);

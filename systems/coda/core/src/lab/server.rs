@@ -97,7 +97,7 @@ impl Server {
     }
 
     fn apply(&mut self, command: Command) -> Reply {
-        let Command::Reintegrate { id, .. } = command else {
+        let Command::Merge { id, .. } = command else {
             return self.volume.apply(command, self.time);
         };
         let (before, version) = (self.volume.clone(), self.version());

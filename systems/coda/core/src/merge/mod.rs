@@ -4,8 +4,10 @@
 //! its author saw it, which keeps the author's open files and later changes valid. Anything that it
 //! would destroy unseen stays, and is flagged. This file merges each object with its own past;
 //! `tree.rs` then makes one tree of the results, and `equal.rs` unites what both sides made.
+//! `replaced.rs` flags a save by rename that meets a removal.
 
 mod equal;
+mod replaced;
 mod tree;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -55,6 +57,8 @@ impl Counters {
 pub enum Rules {
     /// Equal changes conflict, and times merge apart from contents.
     Format1,
+    /// A save by rename does not conflict with a removal.
+    Format2,
     Current,
 }
 
@@ -100,7 +104,7 @@ pub fn merge(
 ) -> Outcome {
     let changes = changes.map(|change| match rules {
         Rules::Format1 => change,
-        Rules::Current => follow_joins(names, change),
+        Rules::Format2 | Rules::Current => follow_joins(names, change),
     });
     let changes = BTreeMap::from_iter(changes.filter_map(|change| Some((change.id()?, change))));
     let mut merge = Merge {
@@ -118,11 +122,13 @@ pub fn merge(
         has_united: false,
         uncompared: BTreeSet::new(),
     };
+    let successors = merge.find_successors(&changes);
     let copies =
         Vec::from_iter(changes.into_iter().filter_map(|(id, change)| merge.add(id, change)));
     copies.into_iter().for_each(|copy| merge.add_copy(copy));
+    successors.into_iter().for_each(|it| merge.flag_successor(it));
     merge.connect_all();
-    if rules == Rules::Current {
+    if rules != Rules::Format1 {
         merge.join_directories();
     }
     merge.assign_names();
@@ -241,13 +247,13 @@ impl Merge<'_> {
     ) -> bool {
         if after.contents == before.contents {
             // Programs such as rsync take the time for the name of a version.
-            if self.rules == Rules::Current && current.contents != before.contents {
+            if self.rules != Rules::Format1 && current.contents != before.contents {
                 merged.modified = current.modified;
             }
             return false;
         }
         merged.contents = after.contents.clone();
-        if self.rules == Rules::Current {
+        if self.rules != Rules::Format1 {
             merged.modified = after.modified;
             // Only an expired removal takes the version from a file. The write contradicts it.
             if current.contents == Contents::default() && before.contents != current.contents {

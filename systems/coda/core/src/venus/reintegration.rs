@@ -106,7 +106,7 @@ impl Progress {
         if !open.is_empty() {
             return Step::Compare(id, open);
         }
-        Step::Call(Operation::Update(Command::Reintegrate { id, comparisons }))
+        Step::Call(Operation::Update(Command::Merge { id, comparisons }))
     }
 }
 

@@ -96,7 +96,7 @@ fn any_changes_leave_a_tree() {
             number += u64::from(
                 servers
                     .volume
-                    .apply(Command::Reintegrate { id: transaction.id, comparisons: Vec::new() }, 0)
+                    .apply(Command::Merge { id: transaction.id, comparisons: Vec::new() }, 0)
                     == Reply::Committed,
             );
             servers.volume.names().check().unwrap();
@@ -117,6 +117,21 @@ fn a_commit_of_format_1_replays_by_its_own_rules() {
         servers.volume.apply(Command::Commit(transaction.id), 0);
     }
     assert_eq!(servers.describe(), "n.conflict-1/! n/");
+}
+
+#[test]
+fn a_commit_of_format_2_replays_by_its_own_rules() {
+    let (mut servers, mut earlier, mut later) = two_clients();
+    run(&mut earlier, "write t 1; mv t f").and(servers.sync(&mut earlier)).unwrap();
+    let before = later.names().resolve(b"f").and_then(|id| later.names().get(id));
+    servers.sync(&mut later).unwrap();
+    let number = later.transactions().0 + 1;
+    let removal = [Change { before, after: None }];
+    let transaction = Transaction::new(later.identity().unwrap(), number, removal, 1);
+    servers.volume.apply(transaction.stage(0).unwrap(), 0);
+    let commit = Command::Reintegrate { id: transaction.id, comparisons: Vec::new() };
+    assert_eq!(servers.volume.apply(commit, 0), Reply::Committed);
+    assert_eq!(servers.describe(), "d/ d/g=g e/ f=1");
 }
 
 /// Draws a change that need not fit the volume or the other changes.

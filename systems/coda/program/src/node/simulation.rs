@@ -61,7 +61,7 @@ impl Application for Servers {
             (0..=2, _) => return Operation::Read(Self::read()),
             (3, _) => Command::Register(Founding { volume: 1, access: ACCESS, now: 0 }),
             (4..=6, Some(stage)) => stage,
-            _ => Command::Reintegrate { id: transaction.id, comparisons: Vec::new() },
+            _ => Command::Merge { id: transaction.id, comparisons: Vec::new() },
         };
         Operation::Update(ReplicatedCommand::Machine(command))
     }

@@ -45,6 +45,19 @@ fn the_kept_log_of_format_2_has_a_joined_directory_and_equal_files() {
 }
 
 #[test]
+fn the_kept_log_of_format_3_has_a_save_by_rename_that_met_a_removal() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::prepared(1, &[], |data| {
+        let copied = Command::new("cp").arg("-r").arg(sample("../v3/servers/.")).arg(data).status();
+        assert!(copied.unwrap().success());
+    });
+    let _mount = site.mount("a", &[]);
+    assert_eq!(site.status("a")["conflicts"][0]["kind"], "removed");
+}
+
+#[test]
 fn the_kept_backup_is_restored_whole_or_not_at_all() {
     let mut site = Site::new(1);
     let mut bytes = fs::read(sample("backup")).unwrap();
