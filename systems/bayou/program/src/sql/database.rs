@@ -265,6 +265,9 @@ impl Database {
             index,
             &rows,
         )?);
+        let unique =
+            origin_inference::unique_values(&reading, tables, &self.index, operation, index);
+        intent.premises.extend(unique?);
         Ok(())
     }
 

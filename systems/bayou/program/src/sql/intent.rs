@@ -5,6 +5,7 @@
 //! facts on which its meaning rests. Every replica fails the write if one is false.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
 
 use bayou::WriteId;
 use rusqlite::Connection;
@@ -79,6 +80,18 @@ pub enum Premise {
     },
     /// Before the write runs, a name belongs to the same column, or to none.
     SameColumn { table: String, column: String, origin: Option<String> },
+    /// Before this alternative runs, a value belongs to the same row, or that row is deleted.
+    SameUniqueValue(usize, UniqueValue),
+}
+
+/// The value of a unique column, with the key of its row and the origin of that key.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct UniqueValue {
+    pub table: String,
+    pub column: String,
+    pub value: Value,
+    pub key: Key,
+    pub origin: Option<String>,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -162,6 +175,17 @@ impl Intent {
         alternative: usize,
     ) -> Result<(), Stop> {
         for premise in &self.premises {
+            if let Premise::SameUniqueValue(own, unique) = premise
+                && *own == alternative
+                && !unique.holds(connection).map_err(classify)?
+            {
+                let UniqueValue { table, column, value, .. } = unique;
+                let value = value.to_string();
+                return Err(Stop::Fails(format!(
+                    "the {column:.60} {value:.60} of {table:.60} no longer names the row that was \
+                     meant"
+                )));
+            }
             if let Premise::SameKeyOrigins { alternative: own, table, origins, keys } = premise
                 && *own == alternative
             {
@@ -198,6 +222,25 @@ impl Intent {
     }
 }
 
+impl UniqueValue {
+    fn holds(&self, connection: &Connection) -> rusqlite::Result<bool> {
+        let Some(table) = Table::find(connection, &self.table)? else { return Ok(true) };
+        let columns = table.key_columns();
+        // After such a change of the schema, the statement fails or the other premises decide.
+        if !table.stored.contains(&self.column) || columns.len() != self.key.len() {
+            return Ok(true);
+        }
+        let origin = history::key_origin(connection, &self.table, Name::Key(&self.key))?;
+        let has_row = origin.map(|it| it.write) == self.origin
+            && table.look_up(connection, columns, columns, &self.key)?.is_some();
+        let given = slice::from_ref(&self.column);
+        Ok(match table.look_up(connection, columns, given, slice::from_ref(&self.value))? {
+            Some(key) => has_row && key == self.key,
+            None => !has_row,
+        })
+    }
+}
+
 impl Note {
     /// Returns the SQL that adds the tables which this note needs, if the history lacks them.
     pub fn missing_extension(&self, connection: &Connection) -> rusqlite::Result<Option<&str>> {
@@ -229,7 +272,9 @@ impl Premise {
             }
             Premise::Note(_) => true,
             // These were checked before the statements.
-            Premise::SameKeyOrigins { .. } | Premise::SameColumn { .. } => true,
+            Premise::SameKeyOrigins { .. }
+            | Premise::SameColumn { .. }
+            | Premise::SameUniqueValue(..) => true,
             Premise::GivesRows(tables) => {
                 !tables.iter().any(|(table, it)| it.misses_own_row(journal.given_rows(table)))
             }
@@ -273,7 +318,10 @@ impl Premise {
                 "it names a key that it computes itself, and the result has changed".into()
             }
             Premise::AllRowsTracked => TOO_MANY_ROWS.into(),
-            Premise::Note(_) | Premise::SameKeyOrigins { .. } | Premise::SameColumn { .. } => {
+            Premise::Note(_)
+            | Premise::SameKeyOrigins { .. }
+            | Premise::SameColumn { .. }
+            | Premise::SameUniqueValue(..) => {
                 unreachable!("It always holds after the statements.")
             }
             Premise::RowExists { table, .. } => {

@@ -3,17 +3,18 @@
 //! They describe the database before the write, so its trial must be undone.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
 
 use rusqlite::{Connection, Result};
 
 use super::history;
-use super::intent::{Intent, Premise};
+use super::intent::{Intent, Premise, UniqueValue};
 use super::journal::Keys;
 use super::key_changes::Name;
 use super::lexer::{self, Kind};
 use super::mentions::Mentions;
 use super::operation::Operation;
-use super::table::{ForeignKey, Tables};
+use super::table::{ForeignKey, Table, Tables};
 use super::tentative::TentativeIndex;
 use super::value::Value;
 
@@ -125,4 +126,55 @@ pub fn keys(
         keys,
     });
     Ok(premises.collect())
+}
+
+/// Returns a premise for each committed row that an alternative finds by a unique column. The key
+/// of a tentative row may still change, and a table without a primary key keeps no identity.
+pub fn unique_values(
+    connection: &Connection,
+    tables: &Tables,
+    tentative: &TentativeIndex,
+    operation: &Operation,
+    alternative: usize,
+) -> Result<Vec<Premise>> {
+    let mut premises = Vec::new();
+    for sql in &operation.alternatives[alternative].statements {
+        let statement = Mentions::find(sql, &operation.parameters);
+        if statement.comparisons.is_empty() {
+            continue;
+        }
+        let named = statement.names.iter().filter_map(|name| tables.get(name));
+        for table in named.filter(|table| !table.primary_key.is_empty()) {
+            for column in table.unique_columns(connection)? {
+                let Some(comparison) = statement.comparisons.get(&column) else { continue };
+                if comparison.is_range || comparison.is_computed {
+                    continue;
+                }
+                for constant in &comparison.constants {
+                    let found = unique_value(connection, table, tentative, &column, constant)?;
+                    premises.extend(found.map(|it| Premise::SameUniqueValue(alternative, it)));
+                }
+            }
+        }
+    }
+    Ok(premises)
+}
+
+fn unique_value(
+    connection: &Connection,
+    table: &Table,
+    tentative: &TentativeIndex,
+    column: &str,
+    constant: &str,
+) -> Result<Option<UniqueValue>> {
+    let columns = [column.to_string()];
+    let value = Value::Text(constant.to_string().into());
+    let found = table.look_up(connection, &table.key, &columns, slice::from_ref(&value))?;
+    let Some(row) = found else { return Ok(None) };
+    if !tentative.sources(connection, &table.name, &row)?.is_empty() {
+        return Ok(None);
+    }
+    let Some(key) = table.primary_key_of(connection, &row)? else { return Ok(None) };
+    let origin = history::key_origin(connection, &table.name, Name::Key(&key))?.map(|it| it.write);
+    Ok(Some(UniqueValue { table: table.name.clone(), column: column.into(), value, key, origin }))
 }

@@ -126,6 +126,15 @@ impl Table {
         Ok(keys.into_values().filter(|key| key.from.len() == key.to.len()).collect())
     }
 
+    /// Returns the columns that are unique on their own, apart from the primary key.
+    pub fn unique_columns(&self, connection: &Connection) -> Result<Vec<String>> {
+        let query = r#"SELECT lower(info.name)
+            FROM pragma_index_list(?) AS list, pragma_index_info(list.name) AS info
+            WHERE list."unique" AND NOT list.partial AND list.origin != 'pk'
+            GROUP BY list.name HAVING count(*) = 1 AND info.name IS NOT NULL"#;
+        own(connection, query)?.query_map([&self.name], |row| row.get(0))?.collect()
+    }
+
     /// Returns the columns `wanted` of a row in which the columns `given` have these values.
     pub fn look_up(
         &self,

@@ -34,6 +34,29 @@ fn a_write_does_not_hit_the_next_row_with_its_key() {
 }
 
 #[test]
+fn a_unique_column_names_a_row_as_its_key_does() {
+    let schema = "CREATE TABLE users (id INTEGER PRIMARY KEY, name TEXT UNIQUE, note);
+        INSERT INTO users (name, note) VALUES ('ann', 'old'), ('bob', 'old')";
+    let insert = "INSERT INTO users (name, note) VALUES ('bob', 'new')";
+    let other = insert.replace("bob", "eve");
+    let all = "SELECT name, note FROM users ORDER BY name";
+    for (at_primary, rows, failures) in [
+        (&[DELETE, insert][..], "ann:old bob:new", 1),
+        (&[DELETE, &other, insert], "ann:old bob:new eve:new", 1),
+        (&[RENAME, insert], "ann:old bob:new rob:old", 1),
+        (&[RENAME], "ann:old rob:old", 1),
+        (&[DELETE, &other], "ann:old eve:new", 0),
+        (&[UPDATE, &other], "ann:old eve:new", 0),
+    ] {
+        expect(&meet(schema, at_primary, &[DELETE]), all, rows, failures);
+    }
+    // The name is the way to find an own row whose id may change.
+    let own = [&other.replace("eve", "joe"), &UPDATE.replace("bob", "joe")];
+    let it = meet(schema, &[&other], &own.map(String::as_str));
+    expect(&it, all, "ann:old bob:old eve:new joe:hit", 0);
+}
+
+#[test]
 fn every_kind_of_key_is_protected() {
     for (columns, old, new) in [
         ("(id INTEGER PRIMARY KEY, note)", "7", "7"),
