@@ -1,321 +1,320 @@
-//! Increments whose counter a concurrent write has deleted or replaced: a *reset*.
+//! Finds the value of a counter whose increments are concurrent with a reset.
 //!
-//! Increments that are older than the reset end. Later ones restore their total if the reset cannot
-//! have been acknowledged. Otherwise no node may know which of the two writes has a reply, so both
-//! count: the increments that the reset has not seen add to its result.
+//! Usually the versions of a field give its value. They cannot say how much of a sum a reset has
+//! seen, and a merge drops what an abandoned reset has removed. So witnesses, and resets that remove
+//! the sums of other actors, also store a [`Tally`]. All later writes of that counter renew it.
 //!
-//! A write of its own stores that, a *resolution*. Concurrent resolutions are one counter: the
-//! one with the highest rank counts, with the increments of all, and with what their [`Ledger`]s
-//! have beyond its own.
+//! A writer that has not seen a tally changes only the versions. Its resets show in their *traces*:
+//! a new value, a marker, or a version that is gone.
+//!
+//! If the versions give another value than the tally, a *view* shows the right one. A view is only
+//! a cache, and no tally counts it.
 
-use alloc::collections::BTreeSet;
-use alloc::string::ToString;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use bytes::Bytes;
-
 use crate::causality::Dot;
-use crate::commands::integer;
-use crate::ended;
-use crate::entry::{Content, Field, Version};
-use crate::fences::{has_receipt, is_fenced_before};
+use crate::entry::{Content, Field, Stamp, Version};
+use crate::fences::has_seen;
 use crate::flags::Flag;
-use crate::ledger::{Ledger, Sum};
 use crate::markers::{self, Outage};
-use crate::object::{Object, bases, best_resolution, is_shared, latest};
-use crate::outage::{is_removed, precedes, removals};
+use crate::object::{Object, latest, number};
+use crate::outage::{precedes, removals};
+use crate::tally::{Reset, Series, Start, Sum, Tally, Witness};
 
-/// A counter after an increment.
-pub(crate) struct Total {
-    pub value: Bytes,
-    /// The expiry of its key.
-    pub expiry: Option<u64>,
-    /// The amount of its resolution, unless that replaces the versions of the field.
-    pub addend: Option<i64>,
-    /// The sums that its resolution includes, if they are known.
-    pub ledger: Option<Ledger>,
+/// One field that is, or has been, a counter.
+#[derive(Clone, Copy)]
+pub(crate) struct Counter<'a> {
+    pub object: &'a Object,
+    pub field: &'a Field,
 }
 
-/// A counter with sums whose base is gone, or with resolutions that a reset has missed.
-pub(crate) struct Conflict {
-    pub field: Field,
-    pub sums: Vec<Dot>,
-    /// The new value, unless these sums end.
-    pub total: Option<Total>,
-    /// The time of the last of these increments.
-    pub time: u64,
+/// The changes that make the versions of a counter agree with its tally.
+pub(crate) struct Settlement {
+    pub removed: Vec<Dot>,
+    /// The value of the view, if the other versions do not give it.
+    pub view: Option<i64>,
 }
 
-/// A sum whose base is gone.
-struct Orphan<'a> {
-    object: &'a Object,
-    field: &'a Field,
-    version: &'a Version,
-    sum: Sum,
-    /// The marker with its total.
-    marker: Option<&'a Version>,
+/// Returns the counters whose versions may not give their values. It reads the whole key only if
+/// that has outage markers.
+pub(crate) fn unsettled(object: &Object) -> BTreeSet<Field> {
+    let mut fields = tallied(object);
+    if object.has_outage_markers() {
+        let orphans = object.iter().filter(|(field, it)| Counter { object, field }.is_orphan(it));
+        fields.extend(orphans.map(|(field, _)| field.clone()));
+    }
+    fields
 }
 
-/// Returns the counters that a write has reset without seeing all their increments.
-pub(crate) fn conflicts(object: &Object) -> Vec<Conflict> {
-    let found = object.iter().filter_map(|(field, it)| Orphan::new(object, field, it));
-    let orphans = Vec::from_iter(found);
-    let conflicts = orphans.chunk_by(|one, other| one.field == other.field).map(|all| Conflict {
-        field: all[0].field.clone(),
-        sums: all.iter().map(|orphan| orphan.sum.dot).collect(),
-        total: resolve(all).or_else(|| correct(object, all[0].field)),
-        time: all.iter().map(|orphan| orphan.version.stamp.time).fold(0, u64::max),
-    });
-    let mut conflicts = Vec::from_iter(conflicts);
-    for field in BTreeSet::from_iter(ended::all_resolutions(object).map(|(field, _)| field)) {
-        if orphans.binary_search_by_key(&field, |orphan| orphan.field).is_err()
-            && let total @ Some(_) = correct(object, field)
-        {
-            conflicts.push(Conflict { field: field.clone(), sums: Vec::new(), total, time: 0 });
+/// Returns the counters that have tallies.
+pub(crate) fn tallied(object: &Object) -> BTreeSet<Field> {
+    let tallies = [false, true].map(|has_view| object.with_prefix(markers::tallies(has_view)));
+    tallies.into_iter().flatten().filter_map(|(it, _)| markers::tallied_field(it)).collect()
+}
+
+/// Returns the tally in the version of a marker.
+pub(crate) fn decode(marker: &Version) -> Option<Tally> {
+    postcard::from_bytes(marker.bytes()).ok()
+}
+
+/// Returns the time until which the reset with a marker may be acknowledged.
+pub(crate) fn deadline(marker: &Version) -> u64 {
+    marker.bytes().try_into().map_or(u64::MAX, u64::from_be_bytes)
+}
+
+/// Returns the series and the amount of a version that is a part of a counter.
+pub(crate) fn part(version: &Version) -> Option<(Series, i64)> {
+    match version.content {
+        Content::Increments(base, amount) => {
+            Some((Series { actor: version.dot.actor, base: Some(base), first: 0 }, amount))
+        }
+        Content::Counter(amount) if !version.stamp.is_resolution() => {
+            Some((Series::beginning_with(version.dot), amount))
+        }
+        _ => None,
+    }
+}
+
+impl<'a> Counter<'a> {
+    pub fn has_tally(self) -> bool {
+        self.object.has_void_markers()
+            && [false, true].into_iter().any(|it| self.object.has(&markers::tally(self.field, it)))
+    }
+
+    pub fn has_view(self) -> bool {
+        self.versions().iter().any(|it| it.stamp.is_view())
+    }
+
+    /// Returns the concurrent tallies. Format 4 removes a view without its tally, which ends both.
+    pub fn tallies(self) -> Vec<Tally> {
+        let viewed = self.object.versions(&markers::tally(self.field, true)).iter();
+        let viewed = viewed.filter(|marker| self.version(marker.dot).is_some());
+        let others = self.object.versions(&markers::tally(self.field, false));
+        viewed.chain(others).filter_map(decode).collect()
+    }
+
+    /// Returns all that the key knows of it.
+    pub fn tally(self) -> Tally {
+        let mut tallies = self.tallies().into_iter();
+        let mut tally = tallies.next().unwrap_or_default();
+        for other in tallies {
+            tally.merge(other, |witness, reset| self.undoes(witness, reset));
+        }
+        self.absorb(&mut tally);
+        tally
+    }
+
+    /// Adds the writes that only the versions and the traces show.
+    pub fn absorb(self, tally: &mut Tally) {
+        let is_new = *tally == Tally::default();
+        for (series, sum) in self.sums() {
+            tally.include(series, sum);
+        }
+        self.absorb_resets(tally);
+        // A deletion of which nothing is known follows all increments, as in formats 1 and 2.
+        let is_unknown = is_new && tally.epoch.resets.is_empty();
+        tally.end_where(|_, sum| {
+            self.version_of(sum).is_some_and(|version| self.is_orphan(version))
+                && (is_unknown || !sum.stamp.has_flags())
+        });
+        let values = Vec::from_iter(self.values(tally).cloned());
+        if let Some(winner) = latest(&values) {
+            let number = number(&self.object.joined_value(self.field, winner, &values));
+            // A resolution of format 4 is no reset, so its time ends no increment.
+            let stamp = if winner.stamp.is_resolution() { Stamp::default() } else { winner.stamp };
+            tally.epoch.start = number.map(|number| Start { dot: winner.dot, stamp, number });
         }
     }
-    conflicts
-}
 
-/// Returns the new value of a counter whose resolutions include increments that have ended.
-fn correct(object: &Object, field: &Field) -> Option<Total> {
-    let versions = object.versions(field);
-    let (mut ledger, missed) = object.joined_ledger(field, versions)?;
-    let change = ledger.exclude(&ended::sums(object, field));
-    if change == 0 {
-        return None;
-    }
-    let addend = Some(addend(versions, missed.wrapping_add(change))?);
-    let value = integer(&object.value(field)?).ok()?.wrapping_add(change);
-    Some(Total { value: value.to_string().into(), expiry: None, addend, ledger: Some(ledger) })
-}
-
-/// Returns whether applying the outage markers may give a counter a new value.
-pub fn has_unresolved_reset(object: &Object) -> bool {
-    let loses_base = |(field, version): (&Field, &Version)| {
-        let Some(sum) = Sum::of(version) else { return false };
-        object.versions(field).iter().any(|it| it.dot == sum.base && is_removed(object, field, it))
-    };
-    object.iter().any(loses_base)
-        || !ended::resolutions(object).is_empty()
-        || !ended::outdated_totals(object).is_empty()
-        || conflicts(object).iter().any(|conflict| conflict.total.is_some())
-}
-
-/// Returns the rank of a resolution, given the time of the last increment that it includes.
-pub(crate) fn rank(versions: &[Version], time: u64) -> u64 {
-    let earlier = versions.iter().filter(|it| it.stamp.is_resolution());
-    earlier.map(|it| it.stamp.request() + 1).fold(time, u64::max)
-}
-
-/// Returns the amount of a resolution that adds to the versions of a field, unless it must replace
-/// them. Other coordinators can go on incrementing those that stay.
-fn addend(versions: &[Version], unseen: i64) -> Option<i64> {
-    let hides_counter = bases(versions).any(is_shared) && !latest(versions).is_some_and(is_shared);
-    if hides_counter {
-        return None;
-    }
-    match best_resolution(versions).map(|it| &it.content) {
-        None => Some(unseen),
-        Some(Content::Counter(earlier)) => Some(earlier.wrapping_add(unseen)),
-        Some(_) => None,
-    }
-}
-
-impl Total {
-    pub fn encode(&self) -> Bytes {
-        [&self.expiry.unwrap_or(0).to_be_bytes(), &self.value[..]].concat().into()
-    }
-
-    fn decode(marker: &Version) -> Option<Total> {
-        let Content::Value(bytes) = &marker.content else { return None };
-        let (expiry, value) = bytes.split_first_chunk()?;
-        let expiry = u64::from_be_bytes(*expiry);
-        Some(Total {
-            value: bytes.slice_ref(value),
-            expiry: (expiry > 0).then_some(expiry),
-            addend: None,
-            ledger: None,
-        })
-    }
-}
-
-impl Sum {
-    /// Returns the value of the marker which says that a reset has seen this sum.
-    pub fn encode(self) -> Bytes {
-        let Sum { dot, base, amount } = self;
-        let words = [base.actor.0, base.count, dot.count, amount.cast_unsigned()];
-        words.into_iter().flat_map(u64::to_be_bytes).collect()
-    }
-
-    /// Returns the earlier state of this sum that a marker holds, unless that has another base.
-    fn earlier(self, marker: &Version) -> Option<Sum> {
-        let words: [[u8; 8]; 4] = marker.bytes().as_chunks().0.try_into().ok()?;
-        let [base_actor, base_count, count, amount] = words.map(u64::from_be_bytes);
-        if base_actor != self.base.actor.0 || base_count != self.base.count {
-            return None;
-        }
-        Some(Sum { dot: Dot { count, ..self.dot }, amount: amount.cast_signed(), ..self })
-    }
-}
-
-/// Returns the new value of a counter, given all its orphans.
-fn resolve(orphans: &[Orphan<'_>]) -> Option<Total> {
-    let later = orphans.iter().filter(|it| it.has_latest_total() || it.follows_reset());
-    let last = later.clone().max_by_key(|it| it.version.stamp.time)?;
-    let Orphan { object, field, .. } = *last;
-    let total = last.marker.and_then(Total::decode);
-    let shown = object.value(field);
-    let has_other_type = object.kind(0).is_some_and(|kind| kind != field.kind);
-    let start = shown.as_ref().map_or(Some(0), |value| integer(value).ok());
-    // Nothing adds to a value that is no number, so the later write wins, as among strings.
-    if last.has_latest_total() && (start.is_none() || !last.may_miss_acknowledged_reset()) {
-        return total.map(|total| restore(total, last, orphans));
-    }
-    if has_other_type {
-        return None;
-    }
-    let parts = Vec::from_iter(later.filter_map(|it| Some((it.sum, it.unseen_amount()?))));
-    let unseen = parts.iter().map(|(_, amount)| *amount).reduce(i64::wrapping_add)?;
-    let mut value = start?.wrapping_add(unseen);
-    // The client has seen an old counter, so it gives the new key no expiry of its own.
-    let expiry = if object.kind(0).is_none() { total.and_then(|it| it.expiry) } else { None };
-    let versions = object.versions(field);
-    let (joined, missed) = object.joined_ledger(field, versions).unzip();
-    let mut addend = addend(versions, unseen.wrapping_add(missed.unwrap_or(0)));
-    let mut ledger = if addend.is_some() { joined } else { ledger_of_value(object, field) };
-    if let Some(ledger) = &mut ledger {
-        parts.into_iter().for_each(|(sum, amount)| ledger.add(sum, amount));
-        if let Some(addend) = &mut addend {
-            let change = ledger.exclude(&ended::sums(object, field));
-            *addend = addend.wrapping_add(change);
-            value = value.wrapping_add(change);
-        }
-    }
-    Some(Total { value: value.to_string().into(), expiry, addend, ledger })
-}
-
-/// Returns the total of the last increment, with the concurrent ones that it has not seen.
-fn restore(total: Total, last: &Orphan<'_>, orphans: &[Orphan<'_>]) -> Total {
-    let markers = last.object.versions(&markers::total_ledger(last.field));
-    let Some(mut ledger) = Ledger::of_write(markers, last.sum.dot) else { return total };
-    let Ok(mut value) = integer(&total.value) else { return total };
-    for orphan in orphans {
-        let sum = orphan.sum;
-        let unseen = if sum.base == last.sum.base {
-            Some(sum.amount)
-        } else if orphan.follows_reset() {
-            orphan.unseen_amount()
+    /// Ends the increments that are older than the last reset, and returns what else must change.
+    pub fn settle(self, tally: &mut Tally) -> Settlement {
+        let mut settled = tally.clone();
+        let is_replaced = self.is_replaced(tally);
+        if is_replaced {
+            settled.epoch.start = None;
+            settled.end_where(|_, _| true);
         } else {
-            None
+            self.end_older_sums(&mut settled);
+        }
+        let gives_value = |tally: &Tally, kept: &[Version]| {
+            let shown = latest(kept).map(|it| self.object.joined_value(self.field, it, kept));
+            let is_whole = |(series, sum)| {
+                self.has_attached(tally, series, sum) && tally.ended_part(series).is_none()
+            };
+            tally.live().all(is_whole)
+                && (is_replaced || shown.and_then(|it| number(&it)) == settled.value())
         };
-        if let Some(amount) = ledger.gain(sum).or(unseen) {
-            ledger.add(sum, amount);
-            value = value.wrapping_add(amount);
+        let mut kept = self.kept(tally);
+        // If a later value only hides those increments, they stay as its sibling.
+        if !gives_value(tally, &kept) {
+            if settled.epoch.ended != tally.epoch.ended {
+                // They may have seen a value that has lost, which must not show without them.
+                let winner = latest(&Vec::from_iter(self.values(tally).cloned())).map(|it| it.dot);
+                kept = self.kept(&settled);
+                kept.retain(|it| part(it).is_some() || Some(it.dot) == winner);
+            }
+            tally.clone_from(&settled);
+        }
+        let view = if gives_value(tally, &kept) { None } else { settled.value() };
+        let removed = self.versions().iter().filter(|version| !kept.contains(version));
+        Settlement { removed: removed.map(|version| version.dot).collect(), view }
+    }
+
+    /// Returns whether a settlement would only write the same view again.
+    pub fn agrees_with(self, Settlement { removed, view }: &Settlement) -> bool {
+        match removed[..] {
+            [] => view.is_none(),
+            [only] => self.version(only).is_some_and(|it| {
+                it.stamp.is_view() && view.is_some() && number(it.bytes()) == *view
+            }),
+            _ => false,
         }
     }
-    Total { value: value.to_string().into(), ledger: Some(ledger), ..total }
-}
 
-/// Returns the sums that the value of a field includes, or has superseded in its resolutions.
-pub(crate) fn ledger_of_value(object: &Object, field: &Field) -> Option<Ledger> {
-    let versions = object.versions(field);
-    let (mut ledger, _) = object.joined_ledger(field, versions)?;
-    let shown = latest(versions)?;
-    for base in bases(versions).filter(|it| is_shared(shown) || it.dot == shown.dot) {
-        let sums = versions.iter().filter_map(Sum::of).filter(|sum| sum.base == base.dot);
-        sums.for_each(|sum| ledger.add(sum, sum.amount));
-    }
-    Some(ledger)
-}
-
-/// Returns whether each reset with a marker has also marked the sums that it has seen.
-pub(crate) fn resets_mark_sums(object: &Object) -> bool {
-    let proofs = object.versions(&markers::outage(Outage::SeenSum, &[]));
-    resets(object).iter().all(|reset| proofs.iter().any(|it| it.dot == reset.dot))
-}
-
-fn resets(object: &Object) -> &[Version] {
-    object.versions(&markers::outage(Outage::Reset, &[]))
-}
-
-impl<'a> Orphan<'a> {
-    fn new(object: &'a Object, field: &'a Field, version: &'a Version) -> Option<Orphan<'a>> {
-        let sum = Sum::of(version)?;
-        if object.versions(field).iter().any(|it| it.dot == sum.base) {
-            return None;
-        }
-        let marker = object.versions(&markers::total(field)).iter().find(|it| it.dot == sum.dot);
-        Some(Orphan { object, field, version, sum, marker })
+    /// Returns whether the field has a sum, and a value that counts to which it adds.
+    pub fn has_attached(self, tally: &Tally, series: Series, sum: Sum) -> bool {
+        let counts = |base: &Version| !base.stamp.is_view() && !tally.is_undone(base.dot);
+        self.version_of(sum).is_some()
+            && series.base.is_none_or(|base| self.version(base).is_some_and(counts))
     }
 
-    /// Returns whether it has a total that quorums or fences order after the field's other writes.
-    fn has_latest_total(&self) -> bool {
-        let Orphan { object, field, version, sum, .. } = *self;
-        let Some(marker) = self.marker else { return false };
-        let is_earlier =
-            |it: &Version| precedes(it, marker) || is_fenced_before(object, it, marker.dot);
-        let is_superseded = |other: &Version| {
-            Sum::of(other).is_some_and(|it| it.base == sum.base) || is_earlier(other)
-        };
-        // A reset without a majority has a marker of its own.
-        let removals = removals(object, field, version);
-        object.versions(field).iter().all(is_superseded)
-            && removals.filter(|it| it.stamp.has(Flag::Majority)).all(is_earlier)
-            && !object.is_void(marker.stamp.request())
+    fn versions(self) -> &'a [Version] {
+        self.object.versions(self.field)
     }
 
-    /// Returns whether its last increment is later than the reset, by fences or else by stamps.
-    fn follows_reset(&self) -> bool {
-        let Orphan { object, field, version, .. } = *self;
-        let is_earlier = |it: &Version| {
-            it.stamp.time < version.stamp.time && !is_fenced_before(object, version, it.dot)
-        };
-        // A new counter is no reset, and the marker of a majority may be about another field.
-        let values = bases(object.versions(field)).filter(|it| !it.stamp.is_resolution());
-        let values = values.filter(|it| matches!(it.content, Content::Value(_)));
-        // A value outlasts concurrent deletions, so the increments that follow it must too.
-        let has_survivor =
-            bases(object.versions(field)).any(|it| !it.stamp.is_resolution() && is_earlier(it));
-        let deletions = if has_survivor { &[] } else { resets(object) };
-        let minorities = deletions.iter().filter(|it| !it.stamp.has(Flag::Majority));
-        (self.marker.is_some() || !resets(object).is_empty())
-            && !object.has(&markers::void(version.stamp.request()))
-            && values.chain(minorities).chain(removals(object, field, version)).all(is_earlier)
+    fn version(self, dot: Dot) -> Option<&'a Version> {
+        self.versions().iter().find(|version| version.dot == dot)
     }
 
-    fn may_miss_acknowledged_reset(&self) -> bool {
-        let Orphan { object, field, version, .. } = *self;
-        resets(object).iter().chain(ended::overwrites(object, field)).any(|reset| {
-            reset.dot.actor != version.dot.actor
-                && version.stamp.time <= ended::deadline(reset)
-                && !has_receipt(object, reset.stamp.request(), version.dot)
-                && !object.is_void(reset.stamp.request())
+    /// Returns the version of a sum. The view of an increment has the same dot, and is none.
+    fn version_of(self, sum: Sum) -> Option<&'a Version> {
+        self.version(sum.dot).filter(|version| part(version).is_some())
+    }
+
+    fn is_orphan(self, version: &Version) -> bool {
+        matches!(version.content, Content::Increments(base, _) if self.version(base).is_none())
+    }
+
+    fn sums(self) -> impl Iterator<Item = (Series, Sum)> {
+        self.versions().iter().filter_map(move |version| {
+            let (series, amount) = part(version)?;
+            let Version { dot, stamp, .. } = *version;
+            let base = series.base.map_or(Some(version), |base| self.version(base));
+            let began = base.map_or(0, |base| base.stamp.time);
+            Some((series, Sum { dot, stamp, amount, began, is_stored: true }))
         })
     }
 
-    /// Returns the part that no reset has seen, unless a reset of format 3 leaves that open.
-    fn unseen_amount(&self) -> Option<i64> {
-        let markers = self.object.versions(&markers::seen_sum(self.field, self.sum.dot.actor));
-        let seen = markers.iter().filter_map(|marker| self.sum.earlier(marker)).max();
-        // A marker holds one sum of an actor, but a resolution can include several.
-        let joined = self.object.joined_ledger(self.field, self.object.versions(self.field));
-        if let Some((ledger, _)) = joined
-            && seen.is_none_or(|seen| ledger.gain(seen) == Some(0))
-            && let Some(gain) = ledger.gain(self.sum)
-        {
-            return Some(gain);
-        }
-        if let Some(seen) = seen {
-            return Some(self.sum.amount.wrapping_sub(seen.amount));
-        }
-        // In that format, a number that is set without a majority has no marker.
-        let is_unmarked = resets(self.object).is_empty()
-            && self.object.versions(self.field).iter().any(|it| {
-                matches!(it.content, Content::Value(_))
-                    && !it.stamp.has(Flag::Majority)
-                    && !it.stamp.is_resolution()
-            });
-        (resets_mark_sums(self.object) && !is_unmarked).then_some(self.sum.amount)
+    /// Iterates over the values that resets have left, unless those are undone.
+    fn values(self, tally: &Tally) -> impl Iterator<Item = &'a Version> {
+        let values = self.versions().iter().filter(|it| part(it).is_none() && !it.stamp.is_view());
+        values.filter(|it| !tally.is_undone(it.dot))
     }
+
+    /// Returns the versions that still count, without views.
+    fn kept(self, tally: &Tally) -> Vec<Version> {
+        let parts = self.versions().iter().filter(|it| part(it).is_some());
+        self.values(tally).chain(parts.filter(|it| !tally.has_ended(it.dot))).cloned().collect()
+    }
+
+    /// Returns whether the key shows something to which no increment can add.
+    fn is_replaced(self, tally: &Tally) -> bool {
+        match latest(&self.kept(tally)) {
+            Some(shown) => {
+                matches!(&shown.content, Content::Value(value) if number(value).is_none())
+            }
+            None => {
+                self.object.kind(0).is_some_and(|kind| kind != self.field.kind)
+                    && tally.undone.is_empty()
+            }
+        }
+    }
+
+    /// Ends all increments that are older than the last reset, unless they share a series with a
+    /// later one. Ending only some could keep an increment that those have seen.
+    fn end_older_sums(self, tally: &mut Tally) {
+        let deletion = tally.last_reset().map(|(dot, reset)| (dot, reset.stamp.time));
+        let start = tally.epoch.start.map(|start| (start.dot, start.stamp.time));
+        let Some((dot, time)) = start.or(deletion) else { return };
+        let is_older = |series: Series, sum: Sum| {
+            // A new counter outlasts a concurrent deletion, unless a marker removes it.
+            let outlasts = start.is_none() && self.has_attached(tally, series, sum);
+            !outlasts && (sum.stamp.time < time || has_seen(self.object, sum.stamp.request(), dot))
+        };
+        if tally.live().all(|(series, sum)| sum.began >= time || is_older(series, sum)) {
+            tally.end_where(|_, sum| sum.began < time);
+        }
+    }
+
+    /// Applies or undoes the resets that have not seen the tally. They have removed what is gone.
+    fn absorb_resets(self, tally: &mut Tally) {
+        let is_gone = |sum: Sum| sum.is_stored && self.version_of(sum).is_none();
+        let is_start_gone = |start: &mut Start| self.version(start.dot).is_none();
+        // The marker of a later reset removes a value that the reset has not seen.
+        tally.epoch.start.take_if(|start| {
+            let tag = start.stamp.request();
+            let is_later = |(dot, reset): (&Dot, &Reset)| {
+                precedes(start.stamp, reset.stamp) || has_seen(self.object, tag, *dot)
+            };
+            let is_void = self.object.has(&markers::void(tag));
+            (is_void || tally.epoch.resets.iter().any(is_later)) && is_start_gone(start)
+        });
+        let mut resets = self.traces();
+        resets.retain(|dot, _| !tally.context.contains(*dot) && !tally.undone.contains(dot));
+        let is_undone = tally.witness.is_some_and(|witness| {
+            // A deletion without a marker has no time, but it removes a witness that it has seen.
+            let is_seen = tally.live().any(|(_, sum)| sum.dot == witness.dot && is_gone(sum));
+            !is_seen && resets.values().all(|reset| self.undoes(witness, *reset))
+        });
+        if is_undone {
+            tally.undone.extend(resets.into_keys());
+        } else {
+            tally.epoch.start.take_if(is_start_gone);
+            tally.end_removed(is_gone);
+            tally.epoch.resets.extend(resets);
+        }
+    }
+
+    /// Returns the resets that have left a value or a marker.
+    fn traces(self) -> BTreeMap<Dot, Reset> {
+        let Counter { object, field } = self;
+        let overwrites = object.versions(&markers::outage(Outage::Overwrite, &[]));
+        let values = self.versions().iter().filter(|it| {
+            matches!(it.content, Content::Value(_))
+                && !it.stamp.is_view()
+                && !it.stamp.is_resolution()
+        });
+        let subject = markers::subject_of_field(field);
+        let mut resets = BTreeMap::new();
+        for trace in values.clone().chain(removals(object, subject)) {
+            let is_of_trace =
+                |it: &&Version| it.dot.actor == trace.dot.actor && it.dot >= trace.dot;
+            let deadlines = overwrites.iter().filter(is_of_trace).map(deadline);
+            let deadline = deadlines.fold(own_deadline(trace), u64::max);
+            resets.insert(trace.dot, Reset { stamp: trace.stamp, deadline });
+        }
+        for marker in [markers::reset(None), markers::reset(Some(field))] {
+            for trace in object.versions(&marker) {
+                resets.insert(trace.dot, Reset { stamp: trace.stamp, deadline: deadline(trace) });
+            }
+        }
+        // Nothing adds to a value that is no number, so the later write wins, as among strings.
+        for text in values.filter(|it| number(it.bytes()).is_none()) {
+            resets.insert(text.dot, Reset { stamp: text.stamp, deadline: own_deadline(text) });
+        }
+        resets
+    }
+
+    /// Returns whether a witness proves that a reset which it has missed has no reply.
+    fn undoes(self, witness: Witness, reset: Reset) -> bool {
+        let tag = reset.stamp.request();
+        let is_fenced = self.object.is_void(tag) && reset.stamp.time < witness.time;
+        reset.deadline < witness.time || is_fenced || has_seen(self.object, tag, witness.dot)
+    }
+}
+
+/// Returns the deadline of a reset whose coordinator has known of no other one.
+fn own_deadline(trace: &Version) -> u64 {
+    if trace.stamp.has(Flag::Majority) { trace.stamp.time } else { u64::MAX }
 }

@@ -93,6 +93,11 @@ pub struct Change {
 impl Kind {
     /// The types that a key can have.
     pub const TYPES: [Kind; 5] = [Kind::String, Kind::Hash, Kind::Set, Kind::SortedSet, Kind::List];
+
+    /// Returns whether its fields can be counters.
+    pub(crate) fn can_count(self) -> bool {
+        matches!(self, Kind::String | Kind::Hash)
+    }
 }
 
 impl Field {

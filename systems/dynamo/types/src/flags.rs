@@ -22,14 +22,20 @@ pub(crate) enum Flag {
 }
 
 impl Stamp {
-    /// Returns the stamp of a value that merges a counter with its reset. No request has written
-    /// it, so its tag holds its rank among concurrent resolutions, and none of the flags.
-    pub(crate) fn of_resolution(time: u64, rank: u64) -> Stamp {
-        Stamp { time, tag: HAS_FLAGS | (rank & REQUEST_BITS) }
+    /// The stamp of a counter's view. No request has written it.
+    pub(crate) const VIEW: Stamp = Stamp { time: 0, tag: HAS_FLAGS | REQUEST_BITS };
+
+    pub(crate) fn is_view(self) -> bool {
+        self == Stamp::VIEW
     }
 
+    /// Returns whether it is that of a resolution of format 4, whose tag holds its rank.
     pub(crate) fn is_resolution(self) -> bool {
-        self.tag & !REQUEST_BITS == HAS_FLAGS
+        self.tag & !REQUEST_BITS == HAS_FLAGS && !self.is_view()
+    }
+
+    pub(crate) fn has_flags(self) -> bool {
+        self.tag & HAS_FLAGS != 0
     }
 
     /// Returns its tag without flags.
@@ -39,6 +45,16 @@ impl Stamp {
 
     pub(crate) fn has(self, flag: Flag) -> bool {
         self.tag & HAS_FLAGS != 0 && self.tag & (1 << flag as u32) != 0
+    }
+
+    /// Returns it without a flag.
+    pub(crate) fn without(self, flag: Flag) -> Stamp {
+        let stamp = Stamp { tag: self.tag & !(1 << flag as u32), ..self };
+        match (self.has(flag), stamp.is_resolution()) {
+            (false, _) => self,
+            (true, false) => stamp,
+            (true, true) => Stamp { tag: self.request(), ..self },
+        }
     }
 
     /// Adds a flag, unless a node of format 1 or 2 has chosen a tag that leaves no room.

@@ -18,7 +18,6 @@ mod causality;
 pub mod commands;
 mod counters;
 mod edit;
-mod ended;
 mod entry;
 mod fences;
 mod flags;
@@ -29,9 +28,9 @@ mod outage;
 mod ranges;
 mod reply;
 mod sorted_list;
+mod tally;
 
 pub use causality::{Actor, Dot, VersionVector};
-pub use counters::has_unresolved_reset;
 pub use edit::{Author, Edit};
 pub use entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
 pub use object::Object;

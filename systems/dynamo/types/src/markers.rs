@@ -11,9 +11,10 @@
 //! | void subject | `Void` | tag, subject | its versions with that subject do not count |
 //! | fence | `Void` | [`FENCES`], tag | it must not be executed; the value lists its subjects |
 //! | fragment | `Expiry` | type | nodes that could not know the key have begun that type |
-//! | ledger | `Expiry` | [`LEDGER`], subject | the sums that the resolution with its dot includes |
+//! | ledger | `Expiry` | [`LEDGER`], subject | the sums in a resolution of format 4 |
 //! | hold | `Expiry` | [`HOLD`] | a rename copies the key, so writes wait |
 //! | claim | `Expiry` | [`CLAIM`], position | a move copies that element, so pops skip it |
+//! | tally | `Void` | [`VIEWED`], field | the state of a counter that has a view |
 //! | outage | `Void` | [`OUTAGE`], ... | see [`Outage`] |
 
 use core::hash::Hasher;
@@ -21,7 +22,6 @@ use core::hash::Hasher;
 use bytes::Bytes;
 use model::Fingerprint;
 
-use crate::causality::Actor;
 use crate::entry::{Content, Field, Kind, Version};
 
 /// The first byte of a fence's name. Tags are below 2^63, so fences follow all other fields.
@@ -29,6 +29,9 @@ const FENCES: u8 = 0xff;
 
 /// The first byte of an outage marker's name. These directly precede the fences.
 const OUTAGE: u8 = 0xfe;
+
+/// The first byte of the name of a tally with a view, which outlasts the outage.
+const VIEWED: u8 = 0xfd;
 
 /// The first byte of a ledger's name.
 const LEDGER: u8 = 0xfd;
@@ -38,12 +41,11 @@ const HOLD: u8 = 0xfe;
 const CLAIM: u8 = 0xff;
 
 /// What a write has done during an outage. It is the second byte of a marker's name.
+/// Formats 3 and 4 describe counters with the numbers that are missing here.
 #[derive(Clone, Copy)]
 pub(crate) enum Outage {
     /// It has removed a subject.
     Removal = 0,
-    /// It has incremented a counter to a value.
-    Total = 1,
     /// It has written to a type.
     Type = 2,
     /// It has removed a range of scores.
@@ -52,21 +54,16 @@ pub(crate) enum Outage {
     Names = 4,
     /// It has kept a number of elements at one end.
     Trim = 5,
-    /// It has deleted or replaced a counter, and may be acknowledged until a time.
-    Reset = 6,
-    /// It has seen a fence or a reset marker that another actor has stored.
+    /// It has seen a fence that another actor has stored.
     Receipt = 7,
     /// It has removed an element of a list, which an abandoned write may have replaced.
     Pop = 8,
-    /// It has removed the sum of another actor's increments, which that may still add to. Without a
-    /// detail: its reset and the earlier ones have marked all such sums, which format 3 does not.
-    SeenSum = 9,
-    /// Its total includes the sums in a ledger.
-    TotalLedger = 10,
-    /// Its reset, or an earlier one, has seen the sums in a ledger.
-    EndedSums = 11,
     /// It may have reset a counter that it has not seen, and may be acknowledged until a deadline.
     Overwrite = 12,
+    /// It has reset one counter or all, and may be acknowledged until a deadline.
+    Reset = 13,
+    /// It has left the state of a counter whose versions give its value.
+    Tally = 14,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
@@ -118,16 +115,30 @@ pub(crate) fn detail(marker: &Field) -> &[u8] {
     marker.name.get(2..).unwrap_or_default()
 }
 
-pub(crate) fn total(counter: &Field) -> Field {
-    outage(Outage::Total, &subject_of_field(counter).unwrap_or_default())
+/// Returns the marker of a write that has reset a counter, or all counters of its key.
+pub(crate) fn reset(counter: Option<&Field>) -> Field {
+    match counter.and_then(subject_of_field) {
+        Some(subject) => outage(Outage::Reset, &subject),
+        None => outage(Outage::Reset, &[]),
+    }
 }
 
-pub(crate) fn total_ledger(counter: &Field) -> Field {
-    outage(Outage::TotalLedger, &subject_of_field(counter).unwrap_or_default())
+/// Returns the common prefix of the tallies with, or without, a view.
+pub(crate) fn tallies(has_view: bool) -> Field {
+    let first = if has_view { VIEWED } else { OUTAGE };
+    Field { kind: Kind::Void, name: Bytes::copy_from_slice(&[first, Outage::Tally as u8]) }
 }
 
-pub(crate) fn ended_sums(counter: &Field) -> Field {
-    outage(Outage::EndedSums, &subject_of_field(counter).unwrap_or_default())
+pub(crate) fn tally(counter: &Field, has_view: bool) -> Field {
+    let name = [&tallies(has_view).name[..], &[counter.kind as u8], &counter.name].concat();
+    Field { kind: Kind::Void, name: name.into() }
+}
+
+/// Returns the counter for which [`tally`] has made a marker.
+pub(crate) fn tallied_field(marker: &Field) -> Option<Field> {
+    let (kind, name) = detail(marker).split_first()?;
+    let kind = *Kind::TYPES.get(usize::from(*kind))?;
+    Some(Field { kind, name: marker.name.slice_ref(name) })
 }
 
 pub(crate) fn ledger(counter: &Field) -> Field {
@@ -135,16 +146,9 @@ pub(crate) fn ledger(counter: &Field) -> Field {
     Field { kind: Kind::Expiry, name: [&[LEDGER][..], &subject].concat().into() }
 }
 
-pub(crate) fn seen_sum(counter: &Field, actor: Actor) -> Field {
-    let subject = subject_of_field(counter).unwrap_or_default();
-    outage(Outage::SeenSum, &[subject, actor.0.to_be_bytes()].concat())
-}
-
-/// Returns whether an outage marker describes the reset of a counter.
-pub(crate) fn is_of_reset(marker: &Field) -> bool {
-    [Outage::Reset, Outage::SeenSum, Outage::EndedSums]
-        .iter()
-        .any(|it| marker.name.get(1) == Some(&(*it as u8)))
+/// Returns whether an outage marker describes a counter.
+pub(crate) fn is_of_counter(marker: &Field) -> bool {
+    [Outage::Reset, Outage::Tally].iter().any(|it| marker.name.get(1) == Some(&(*it as u8)))
 }
 
 pub(crate) fn receipt(tag: u64) -> Field {
@@ -163,6 +167,7 @@ pub(crate) fn is_of_outage(field: &Field) -> bool {
 pub(crate) fn voided_tag(field: &Field) -> Option<u64> {
     if field.kind != Kind::Void
         || is_of_outage(field)
+        || field.name.starts_with(&[VIEWED])
         || !field.name.len().is_multiple_of(size_of::<u64>())
     {
         return None;

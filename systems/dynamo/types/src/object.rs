@@ -12,7 +12,7 @@ use model::Fingerprint;
 use crate::causality::{Dot, VersionVector};
 use crate::entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
 use crate::flags::Flag;
-use crate::ledger::Ledger;
+use crate::ledger::{best_resolution, missed_amount};
 use crate::markers;
 use crate::sorted_list::{Place, SortedList};
 
@@ -93,7 +93,9 @@ impl Object {
         let Some(expiry) = expiry.filter(|it| it.stamp.has(Flag::IfAbsent)) else { return false };
         let values = self.versions(&Field::first(Kind::String));
         let is_own = |value: &Version| value.dot == expiry.dot;
-        let shows = latest(values).is_some_and(is_own) && self.first_kind() == Some(Kind::String);
+        let written = bases(values).filter(|it| !it.stamp.is_view());
+        let shown = written.max_by_key(|it| priority(it, values));
+        let shows = shown.is_some_and(is_own) && self.first_kind() == Some(Kind::String);
         values.iter().any(is_own) && !shows
     }
 
@@ -101,6 +103,13 @@ impl Object {
     pub fn has_outage_markers(&self) -> bool {
         let first = self.fields.get(self.place(&markers::deletion()));
         first.is_some_and(|(field, _)| markers::is_of_outage(field))
+    }
+
+    /// Returns whether it has markers that a read or a write must apply after a merge.
+    pub fn has_markers_to_apply(&self) -> bool {
+        self.has_void_markers()
+            && (self.has_outage_markers()
+                || self.with_prefix(markers::tallies(true)).next().is_some())
     }
 
     /// Returns whether the write with this tag must not be executed, because it was repeated
@@ -126,12 +135,7 @@ impl Object {
 
     /// Returns whether a field shows an integer, which another write may increment.
     pub fn is_counter(&self, field: &Field) -> bool {
-        const MAX_DIGITS: usize = 20;
-        matches!(field.kind, Kind::String | Kind::Hash)
-            && self.value(field).is_some_and(|value| {
-                value.len() <= MAX_DIGITS
-                    && str::from_utf8(&value).is_ok_and(|it| it.parse::<i64>().is_ok())
-            })
+        field.kind.can_count() && self.value(field).is_some_and(|value| number(&value).is_some())
     }
 
     pub(crate) fn has(&self, field: &Field) -> bool {
@@ -155,10 +159,15 @@ impl Object {
     }
 
     /// Returns the value of a base, with the increments that only outranked resolutions include.
-    fn joined_value(&self, field: &Field, base: &Version, versions: &[Version]) -> Bytes {
+    pub(crate) fn joined_value(
+        &self,
+        field: &Field,
+        base: &Version,
+        versions: &[Version],
+    ) -> Bytes {
         let value = value_of(base, versions);
         if is_shared(base)
-            && let Some((_, missed)) = self.joined_ledger(field, versions)
+            && let missed = missed_amount(self, field, versions)
             && missed != 0
         {
             return number(&value).unwrap_or(0).wrapping_add(missed).to_string().into();
@@ -166,26 +175,14 @@ impl Object {
         value
     }
 
-    /// Returns the ledger of all resolutions of a field, and the amount that the best one lacks.
-    /// Both are unknown if that stems from a total of format 3.
-    pub(crate) fn joined_ledger(
-        &self,
-        field: &Field,
-        versions: &[Version],
-    ) -> Option<(Ledger, i64)> {
-        let Some(best) = best_resolution(versions) else { return Some(Default::default()) };
-        let markers = self.versions(&markers::ledger(field));
-        let mut ledger = Ledger::of_write(markers, best.dot)?;
-        let all = versions.iter().filter_map(|it| Ledger::of_write(markers, it.dot));
-        let missed = all.map(|other| ledger.join(&other)).fold(0, i64::wrapping_add);
-        Some((ledger, missed))
-    }
-
     /// Returns the values of all concurrent writes of a field, the latest first.
     pub fn siblings(&self, field: &Field) -> Vec<Bytes> {
         let versions = self.versions(field);
         let mut bases = Vec::from_iter(bases(versions));
         bases.sort_unstable_by_key(|it| core::cmp::Reverse(priority(it, versions)));
+        if bases.first().is_some_and(|it| it.stamp.is_view()) {
+            bases.truncate(1);
+        }
         let mut has_counter = false;
         bases.retain(|it| !is_shared(it) || !core::mem::replace(&mut has_counter, true));
         bases.into_iter().map(|base| self.joined_value(field, base, versions)).collect()
@@ -257,7 +254,7 @@ impl Object {
         match (&change.removed[..], &change.added[..]) {
             ([(field, dot)], [entry]) if *field == entry.field => self.replace(*dot, entry),
             (removed, added) => {
-                removed.iter().for_each(|(field, dot)| self.remove(field, *dot));
+                removed.iter().for_each(|(field, dot)| _ = self.remove(field, *dot));
                 added.iter().for_each(|entry| self.insert(entry.clone()));
             }
         }
@@ -310,13 +307,16 @@ impl Object {
         }
     }
 
-    pub(crate) fn remove(&mut self, field: &Field, dot: Dot) {
+    /// Removes a version. Returns whether it was there.
+    pub(crate) fn remove(&mut self, field: &Field, dot: Dot) -> bool {
         let removed = self.change(field, |versions| {
             versions.binary_search_by_key(&dot, |it| it.dot).ok().map(|at| versions.remove(at))
         });
-        if let Some((digest, bytes)) = removed.map(|version| measure(field, &version)) {
-            (self.digest, self.bytes) = (self.digest.wrapping_sub(digest), self.bytes - bytes);
-        }
+        let Some(version) = removed else { return false };
+        let (digest, bytes) = measure(field, &version);
+        self.digest = self.digest.wrapping_sub(digest);
+        self.bytes -= bytes;
+        true
     }
 
     /// Replaces a version. If it is the only one, as usual, the field keeps its memory.
@@ -381,10 +381,10 @@ pub(crate) fn latest(versions: &[Version]) -> Option<&Version> {
 }
 
 /// Returns the place of a value among concurrent ones. The highest shows.
-fn priority(version: &Version, versions: &[Version]) -> (bool, Stamp, Dot) {
+fn priority(version: &Version, versions: &[Version]) -> (bool, bool, Stamp, Dot) {
     let yields =
         version.stamp.has(Flag::IfAbsent) && bases(versions).any(|it| yields_to(version, it));
-    (!yields, version.stamp, version.dot)
+    (version.stamp.is_view(), !yields, version.stamp, version.dot)
 }
 
 /// Returns whether a value that took its field for absent loses to another, whatever their stamps.
@@ -394,7 +394,7 @@ fn yields_to(version: &Version, other: &Version) -> bool {
     let is_ordered = version.stamp.has(Flag::Majority) && other.stamp.has(Flag::Majority);
     let adds_up = matches!(version.content, Content::Counter(_))
         && str::from_utf8(&value_of(other, &[])).is_ok_and(|it| it.parse::<i64>().is_ok());
-    !other.stamp.has(Flag::IfAbsent) && !is_ordered && !adds_up
+    !other.stamp.has(Flag::IfAbsent) && !other.stamp.is_view() && !is_ordered && !adds_up
 }
 
 pub(crate) fn bases(versions: &[Version]) -> impl Iterator<Item = &Version> {
@@ -406,7 +406,7 @@ fn resolve(versions: &[Version]) -> Option<Bytes> {
 }
 
 /// Returns whether a base is one value with all concurrent ones of which that is true.
-pub(crate) fn is_shared(base: &Version) -> bool {
+fn is_shared(base: &Version) -> bool {
     matches!(base.content, Content::Counter(_)) || base.stamp.is_resolution()
 }
 
@@ -450,13 +450,11 @@ fn concurrent_number(versions: &[Version]) -> Option<i64> {
     number(best_resolution(versions)?.bytes())
 }
 
-/// Returns the resolution to which the others add what it lacks. A whole value goes first.
-pub(crate) fn best_resolution(versions: &[Version]) -> Option<&Version> {
-    let resolutions = versions.iter().filter(|it| it.stamp.is_resolution());
-    resolutions.max_by_key(|it| (matches!(it.content, Content::Value(_)), it.stamp.tag))
-}
-
 pub(crate) fn number(value: &[u8]) -> Option<i64> {
+    const MAX_DIGITS: usize = 20;
+    if value.len() > MAX_DIGITS {
+        return None;
+    }
     str::from_utf8(value).ok()?.parse().ok()
 }
 

@@ -12,10 +12,10 @@
 use alloc::vec::Vec;
 
 use crate::causality::Dot;
-use crate::entry::{Content, Field, Kind, Version};
+use crate::entry::{Content, Field, Kind, Stamp, Version};
 use crate::fences::is_fenced_before;
 use crate::flags::Flag;
-use crate::markers::{self, Outage};
+use crate::markers::{self, Outage, Subject};
 use crate::object::Object;
 
 /// Returns whether a later write would have removed a version, had it seen it.
@@ -24,7 +24,8 @@ pub(crate) fn is_removed(object: &Object, field: &Field, version: &Version) -> b
     if field.kind == Kind::Void || matches!(version.content, Content::Increments(..)) {
         return false;
     }
-    removals(object, field, version).any(|marker| applies(object, marker, version))
+    let subject = markers::subject_of_version(field, version);
+    removals(object, subject).any(|marker| applies(object, marker, version))
 }
 
 /// Returns the versions that would hide the type of a later write, with their expiries.
@@ -45,23 +46,19 @@ pub(crate) fn of_other_types(object: &Object) -> Vec<(Field, Dot)> {
 
 /// Returns whether a marker is later than a version. The stamp of an abandoned one proves nothing.
 pub(crate) fn applies(object: &Object, marker: &Version, version: &Version) -> bool {
-    (precedes(version, marker) && !object.is_void(marker.stamp.request()))
+    (precedes(version.stamp, marker.stamp) && !object.is_void(marker.stamp.request()))
         || is_fenced_before(object, version, marker.dot)
 }
 
-/// Iterates over the markers of the writes that have removed a version's subject, or the whole key.
-pub(crate) fn removals<'a>(
-    object: &'a Object,
-    field: &Field,
-    version: &Version,
-) -> impl Iterator<Item = &'a Version> {
-    let subject = markers::subject_of_version(field, version);
+/// Iterates over the markers of the writes that have removed a subject, or the whole key.
+pub(crate) fn removals(
+    object: &Object,
+    subject: Option<Subject>,
+) -> impl Iterator<Item = &Version> {
     let of_subject = subject.map(|it| object.versions(&markers::outage(Outage::Removal, &it)));
     object.versions(&markers::deletion()).iter().chain(of_subject.unwrap_or_default())
 }
 
-pub(crate) fn precedes(earlier: &Version, later: &Version) -> bool {
-    earlier.stamp.has(Flag::Majority)
-        && later.stamp.has(Flag::Majority)
-        && earlier.stamp.time < later.stamp.time
+pub(crate) fn precedes(earlier: Stamp, later: Stamp) -> bool {
+    earlier.has(Flag::Majority) && later.has(Flag::Majority) && earlier.time < later.time
 }

@@ -20,7 +20,7 @@ use served::Output;
 use super::message::{Message, Offer, Page};
 use super::unsendable::{is_unsendable, warning};
 use super::{Mutant, Node};
-use crate::key::Partition;
+use crate::key::{Key, Partition};
 use crate::request::Consistency;
 use crate::store::{Record, Replica, Snapshot, State, Update};
 
@@ -55,6 +55,8 @@ pub(super) struct Exchange {
     fetched: BTreeMap<Partition, u64>,
     /// Those of this node's offers of which the other has everything.
     receipts: BTreeMap<Partition, u64>,
+    /// The version vectors of its last offers, for the partitions that have outage markers here.
+    seen: BTreeMap<Partition, VersionVector>,
 }
 
 impl Exchange {
@@ -121,6 +123,19 @@ impl Node {
         self.exchanges.iter().all(|(node, exchange)| exchange.is_drained && self.can_reach(*node))
     }
 
+    /// Returns the writes that all homes of a key with outage markers are known to reflect.
+    pub(super) fn stable_writes(&self, key: &Key) -> VersionVector {
+        let partition = self.partition(key.place());
+        let mut stable = self.store.get(key).1.dots().to_vec();
+        for home in self.ring.homes(partition).iter().filter(|home| **home != self.me) {
+            let seen = self.exchanges.get(home).and_then(|it| it.seen.get(&partition));
+            for dot in &mut stable {
+                dot.count = dot.count.min(seen.map_or(0, |seen| seen.count(dot.actor)));
+            }
+        }
+        stable.into()
+    }
+
     /// Returns the ticks for which a member has left a survey or a pull unanswered.
     pub(super) fn unanswered_ticks(&self, node: NodeId) -> u64 {
         let question = self.exchanges.get(&node).and_then(|exchange| exchange.question);
@@ -183,6 +198,11 @@ impl Node {
         }
         offers.retain(|offer| self.ring.is_home(self.me, offer.partition));
         exchange.fetched.retain(|at, _| offers.binary_search_by_key(at, |it| it.partition).is_ok());
+        let is_marked = |offer: &&Offer| {
+            self.store.replicas().get(&offer.partition).is_some_and(|it| !it.marked().is_empty())
+        };
+        let marked = offers.iter().filter(is_marked);
+        exchange.seen = marked.map(|offer| (offer.partition, offer.seen.clone())).collect();
         exchange.forget_pull();
         exchange.offers = offers;
         exchange.is_whole = view == self.ring.view();

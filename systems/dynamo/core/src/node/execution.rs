@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use dynamo_types::commands::{self, Evidence, MAX_KEY_BYTES};
-use dynamo_types::{Author, Dot, Edit, Field, Kind, Object, Reply, Stamp};
+use dynamo_types::{Author, Dot, Edit, Field, Kind, Object, Reply, Stamp, VersionVector};
 use model::Out;
 
 use super::operation::Operation;
@@ -84,12 +84,12 @@ impl Node {
 
     /// Returns the versions of a key that its next write would begin with.
     fn visible(&self, key: &Key, object: &Arc<Object>, now: u64) -> Arc<Object> {
-        let needs_sweep = object.has_outage_markers() && !self.swept.contains(key);
+        let needs_sweep = object.has_markers_to_apply() && !self.swept.contains(key);
         let mut object = object.clone();
         let author = Author { dot: Dot::default(), stamp: Stamp::default(), now };
         let mut edit = Edit::new(&mut object, author);
         if needs_sweep {
-            edit.apply_outage_markers();
+            edit.apply_markers();
         }
         edit.remove_expired();
         object
@@ -126,13 +126,13 @@ impl Node {
         let knowledge =
             Knowledge { knows_key, is_majority: *is_majority, may_miss_writes: !self.is_drained() };
         let writes_flags = self.writes_flags();
-        let outage = self.outage(operation);
+        let outage = self.outage(operation, out);
         if self.may_lose_increment(operation, outage) {
             return Err(Failure::Unavailable);
         }
         let stamp = Stamp { time: self.stamp_time(*is_majority, outage.is_possible, out), tag };
         let now = micros(out) / 1_000;
-        self.resolve_resets(key, stamp.time, out);
+        let stable = if origin.is_none() { self.stable_writes(key) } else { Default::default() };
         let oversized = self.store.oversized(key);
         let (result, update) = self.store.write_stamped(key, stamp, now, |edit| {
             let before = edit.object().digest();
@@ -140,14 +140,14 @@ impl Node {
                 if edit.object().is_void(tag) {
                     return Err(Failure::Unknown);
                 }
-                if edit.object().has_outage_markers() && self.swept.insert(key.clone()) {
-                    edit.apply_outage_markers();
+                if edit.object().has_markers_to_apply() && self.swept.insert(key.clone()) {
+                    edit.apply_markers();
                 }
                 if writes_flags {
                     edit.enable_flags(*is_majority);
                 }
                 outage.enable_markers(edit, knows_key);
-                clean_up(edit, origin.is_none(), outage.is_possible);
+                clean_up(edit, origin.is_none(), outage.is_possible, &stable);
                 earlier.iter().filter(|_| action.writes()).for_each(|tag| edit.void(*tag));
                 let answer = execute_write(action, edit, knowledge)?;
                 if outage.is_possible && edit.object().has_outage_markers() {
@@ -167,26 +167,6 @@ impl Node {
             context.clone_from(&update.context);
         }
         Ok((answer, before, update))
-    }
-
-    /// Merges the counters of a key with their resets. Another coordinator may do the same, so it
-    /// is a write of its own: the result must stay apart from the increments that follow it.
-    /// An earlier program would show another value, so all members need format 4.
-    fn resolve_resets(&mut self, key: &Key, time: u64, out: &mut Out<Self>) {
-        let is_marked = self.store.replica(key.place()).is_some_and(|it| it.marked().contains(key));
-        if !is_marked
-            || self.swept.contains(key)
-            || self.peers.values().any(|peer| peer.lacks_format_4)
-            || !self.store.get(key).0.is_some_and(|it| dynamo_types::has_unresolved_reset(it))
-        {
-            return;
-        }
-        let oversized = self.store.oversized(key);
-        let stamp = Stamp { time, tag: 0 };
-        let ((), update) = self.store.write_stamped(key, stamp, micros(out) / 1_000, |edit| {
-            edit.resolve_resets();
-        });
-        self.save_write(&update.into(), oversized.as_deref(), out);
     }
 
     /// Saves a write of this node, given the versions before it if the key was oversized.
@@ -232,14 +212,14 @@ impl Node {
 }
 
 /// Removes what a key no longer needs. Only a write in the background reads the whole key.
-fn clean_up(edit: &mut Edit<'_>, is_background: bool, is_outage: bool) {
+fn clean_up(edit: &mut Edit<'_>, is_background: bool, is_outage: bool, stable: &VersionVector) {
     if is_background {
         edit.remove_hidden();
     }
     if !is_outage {
         edit.remove_old_fences();
         if is_background {
-            edit.remove_outage_markers();
+            edit.remove_outage_markers(|dot| stable.contains(dot));
         }
     }
 }

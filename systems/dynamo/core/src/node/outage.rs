@@ -21,7 +21,7 @@ pub(super) struct Outage {
     /// Whether one may have a write that this node lacks.
     pub is_possible: bool,
     leaves_markers: bool,
-    keeps_totals: bool,
+    is_witness: bool,
     follows_fences: bool,
     /// The microseconds for which one may miss this write although it is acknowledged.
     reset_micros: Option<u64>,
@@ -30,7 +30,7 @@ pub(super) struct Outage {
 impl Outage {
     pub fn enable_markers(self, edit: &mut Edit<'_>, knows_key: bool) {
         if self.leaves_markers {
-            edit.enable_outage_markers(self.keeps_totals);
+            edit.enable_outage_markers(self.is_witness);
         }
         if self.follows_fences {
             edit.follow_fences(knows_key);
@@ -43,24 +43,29 @@ impl Outage {
 
 impl Node {
     /// Returns what an operation assumes once it has read.
-    pub(super) fn outage(&self, operation: &Operation) -> Outage {
+    pub(super) fn outage(&self, operation: &Operation, out: &Out<Self>) -> Outage {
         let homes = self.ring.homes(self.partition(operation.request.place()));
         let is_contested = homes.first() != Some(&self.me)
             || !homes.iter().all(|home| self.can_reach(*home))
+            || self.has_overdue_home(&operation.request.key, out)
             || operation.asked.iter().any(|(_, vote)| vote.is_none());
         let mut outage =
             Outage { is_possible: is_contested || !self.is_drained(), ..Outage::default() };
-        if operation.origin.is_none()
-            || !self.writes_flags()
+        if !self.writes_flags()
             || matches!(self.mutant, Some(Mutant::NoFences | Mutant::NoTombstones))
         {
+            return outage;
+        }
+        if operation.origin.is_none() {
+            // The deletion of an expired counter ends the increments that it has missed.
+            outage.reset_micros = outage.is_possible.then_some(u64::MAX);
             return outage;
         }
         outage.follows_fences = outage.is_possible
             && (operation.is_majority || self.asks_for_majorities(operation.request.consistency));
         if operation.is_majority {
             outage.leaves_markers = outage.is_possible;
-            outage.keeps_totals = !homes.first().is_some_and(|it| operation.has_answer(*it));
+            outage.is_witness = !homes.first().is_some_and(|it| operation.has_answer(*it));
             outage.reset_micros = is_contested.then(|| OPERATION_TICKS * self.tick_micros());
         } else {
             outage.reset_micros = Some(u64::MAX);
@@ -68,7 +73,7 @@ impl Node {
         outage
     }
 
-    /// Returns whether an abandoned reset could erase an increment. Without a majority no total
+    /// Returns whether an abandoned reset could erase an increment. Without a majority no witness
     /// may restore the counter, because an acknowledged reset would look the same.
     pub(super) fn may_lose_increment(&self, operation: &Operation, outage: Outage) -> bool {
         if operation.is_majority || !outage.follows_fences {
@@ -87,15 +92,18 @@ impl Node {
 
     /// Returns whether a `SET` must read first, to find out if another home increments its key.
     pub(super) fn may_share_counter(&self, key: &Key, out: &Out<Self>) -> bool {
-        let mut homes = self.ring.homes(self.partition(key.place())).iter();
-        let is_overdue = homes.any(|home| {
+        self.has_overdue_home(key, out)
+            && self.store.get(key).0.is_some_and(|it| it.is_counter(&Field::first(Kind::String)))
+    }
+
+    /// Returns whether another home may suspect this node already, and so coordinate the key.
+    fn has_overdue_home(&self, key: &Key, out: &Out<Self>) -> bool {
+        self.ring.homes(self.partition(key.place())).iter().any(|home| {
             let clock = self.peers.get(home).and_then(|peer| peer.clock);
             let is_silent =
                 clock.is_some_and(|it| it.age(out.now()) > OVERDUE_TICKS * self.settings.tick);
             self.can_reach(*home)
                 && (is_silent || self.unanswered_ticks(*home) > OVERDUE_TICKS.into())
-        });
-        is_overdue
-            && self.store.get(key).0.is_some_and(|it| it.is_counter(&Field::first(Kind::String)))
+        })
     }
 }

@@ -34,7 +34,7 @@ impl Process for Node {
         // With 59 bits at first, a tag leaves room for the flags of a version.
         self.last_number = random(out) >> 3;
         self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT;
-        self.save(Record::Format4, out);
+        self.save(Record::Format5, out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.start_member(out);
     }

@@ -45,6 +45,8 @@ pub enum Record {
     Lead(u64),
     /// Makes a program of format 3 refuse the log, some of whose increments it would drop.
     Format4,
+    /// Makes a program of format 4 refuse the log, whose tallies it would ignore.
+    Format5,
 }
 
 /// A change of one key, which leads to a state that reflects a context.
@@ -187,9 +189,12 @@ impl Store {
         let (actor, before) = (replica.header.actor, replica.counts().2);
         let dot = Dot { actor, count: replica.header.seen.count(actor) + 1 };
         let author = Author { dot, stamp: Stamp { time: self.clock, tag }, now };
-        let (result, change, mut context) = replica.update(key, |object, extra| {
+        let mut context = replica.header.seen.clone();
+        let (result, change) = replica.update(key, |object, extra| {
+            context.join(extra);
             let mut edit = Edit::new(object, author);
-            (run(&mut edit), edit.finish(), extra.clone())
+            edit.set_context(&context);
+            (run(&mut edit), edit.finish())
         });
         let dot = (!change.is_empty()).then_some(dot);
         dot.inspect(|dot| replica.advance(*dot));
@@ -221,7 +226,7 @@ impl Store {
     pub fn apply(&mut self, record: &Record) {
         let partition = match record {
             Record::Members(roster) => return self.roster.clone_from(roster),
-            Record::Format3 | Record::Format4 => return,
+            Record::Format3 | Record::Format4 | Record::Format5 => return,
             Record::Lead(micros) => {
                 self.lead = *micros;
                 return;
@@ -291,7 +296,7 @@ impl Store {
                 [Record::Replica(partition, header)].into_iter().chain(keys)
             });
         let met = self.met.clone().into_iter().map(Record::Met);
-        [Record::Format4, Record::Members(self.roster.clone())]
+        [Record::Format5, Record::Members(self.roster.clone())]
             .into_iter()
             .chain(met)
             .chain((self.lead > 0).then_some(Record::Lead(self.lead)))
@@ -338,6 +343,7 @@ impl Display for Record {
             }
             Record::Format3 => f.write_str("format 3"),
             Record::Format4 => f.write_str("format 4"),
+            Record::Format5 => f.write_str("format 5"),
             Record::Met(node) => write!(f, "met {node}"),
             Record::Lead(micros) => write!(f, "lead {} ms", micros / 1_000),
             Record::Drop(partition) => write!(f, "drop p{partition}"),

@@ -1,9 +1,6 @@
 //! Writes during an outage, with wrong clocks, in large numbers, and beside a second coordinator.
 
-use std::sync::Arc;
-
 use dynamo::node::{Message, Settings};
-use dynamo::store::Record;
 use model::NodeId;
 
 use crate::cluster::{CALM, Cluster, USUAL};
@@ -240,9 +237,7 @@ fn two_coordinators_that_resolve_one_reset_keep_the_increments_of_both() {
 }
 
 #[test]
-fn the_increments_that_a_reset_of_format_3_has_seen_do_not_return() {
-    const RESET: [u8; 2] = [0xfe, 6];
-    const SEEN_SUM: [u8; 2] = [0xfe, 9];
+fn the_increments_that_a_reset_has_seen_do_not_return_with_a_later_one() {
     let (mut start, homes) = three_nodes();
     start.ask(homes[0], (2, 3), "set k 10");
     start.broken_link = Some([homes[0], homes[1]]);
@@ -250,19 +245,9 @@ fn the_increments_that_a_reset_of_format_3_has_seen_do_not_return() {
     start.ask(homes[1], USUAL, "incrby k 1000");
     assert_eq!(start.ask(homes[0], USUAL, "get k"), "1010");
     start.split(&homes[..1]);
-    for (reset, lacking, expected) in [
-        ("del k", &[][..], "1"),
-        ("del k", &[SEEN_SUM], "nil"),
-        ("set k 0", &[SEEN_SUM, RESET], "0"),
-    ] {
+    for (reset, expected) in [("del k", "1"), ("set k 50", "51")] {
         let mut cluster = start.clone();
         cluster.ask(homes[0], (1, 1), reset);
-        for record in cluster.frames.iter_mut().flat_map(|(_, records)| records) {
-            if let Record::Update(update) = record {
-                let added = &mut Arc::make_mut(update).change.added;
-                added.retain(|it| !lacking.iter().any(|name| it.field.name.starts_with(name)));
-            }
-        }
         cluster.restart(homes[0]);
         assert_eq!(cluster.ask(homes[1], USUAL, "incr k"), "1011");
         cluster.heal();

@@ -1,5 +1,6 @@
 //! One write of one key. It changes the object in place, and notes the difference.
 
+mod counting;
 mod marking;
 
 use alloc::collections::BTreeMap;
@@ -40,6 +41,7 @@ pub struct Edit<'a> {
     /// The stamp with the flags that all its versions have, if it writes flags.
     flagged: Option<Stamp>,
     marking: marking::Marking,
+    counting: counting::Counting<'a>,
     has_cleared: bool,
     /// Whether the current command would write something else if its field had a value.
     pub(crate) is_conditional: bool,
@@ -56,6 +58,7 @@ impl<'a> Edit<'a> {
             draws: Cell::new(0),
             flagged: None,
             marking: marking::Marking::default(),
+            counting: counting::Counting::default(),
             has_cleared: false,
             is_conditional: false,
         }
@@ -85,6 +88,7 @@ impl<'a> Edit<'a> {
             let is_newer = |stamp: Stamp| {
                 stamp.has(Flag::Unexpired) && stamp.time > set_at && stamp.time / 1_000 > expiry
             };
+            self.counting.has_expired = true;
             self.remove_where(|field, it| field.kind != Kind::Void && !is_newer(it.stamp));
         }
     }
@@ -129,6 +133,7 @@ impl<'a> Edit<'a> {
 
     /// Deletes the key.
     pub fn clear(&mut self) {
+        self.note_deletion();
         self.remove_all();
         self.has_cleared = true;
         self.mark_deletion();
@@ -142,6 +147,7 @@ impl<'a> Edit<'a> {
     pub fn set(&mut self, field: Field, value: Bytes) {
         let is_if_absent = self.is_conditional
             && latest(self.object.versions(&field)).is_none_or(|it| it.stamp.has(Flag::IfAbsent));
+        self.note_overwrite(&field, Some(&value));
         self.remove_and_void(&field);
         self.insert_flagged(field, Content::Value(value), is_if_absent);
     }
@@ -160,6 +166,7 @@ impl<'a> Edit<'a> {
         } else if field.kind == Kind::List {
             self.mark_pop(field);
         }
+        self.note_overwrite(field, None);
         self.remove_and_void(field)
     }
 
@@ -171,7 +178,6 @@ impl<'a> Edit<'a> {
     }
 
     fn remove_and_void(&mut self, field: &Field) -> bool {
-        self.note_overwrite(field);
         if let Some(subject) = markers::subject_of_field(field) {
             self.void_subject(subject);
         }
@@ -181,14 +187,21 @@ impl<'a> Edit<'a> {
     fn remove_versions(&mut self, field: &Field) -> bool {
         let versions = self.object.versions(field);
         let had_value = latest(versions).is_some();
-        for dot in Vec::from_iter(versions.iter().map(|version| version.dot)) {
-            self.remove_version(field, dot);
+        let dots = Vec::from_iter(versions.iter().map(|version| version.dot));
+        if !dots.is_empty() {
+            self.note_reset(field);
+        }
+        for dot in dots {
+            self.drop_version(field, dot);
         }
         had_value
     }
 
     /// Adds to a field that is missing or shows an integer. Concurrent additions all count.
     pub fn add(&mut self, field: Field, amount: i64) {
+        if self.note_increment(&field, amount) {
+            return;
+        }
         let (versions, own) = (self.object.versions(&field), self.author.dot);
         let Some(base) = latest(versions).map(|base| base.dot) else {
             self.remove_versions(&field);
@@ -204,19 +217,27 @@ impl<'a> Edit<'a> {
                     alloc::format!("{}", number.unwrap_or(0).wrapping_add(amount)).into(),
                 ),
             };
-            self.remove_version(&field, own);
+            self.drop_version(&field, own);
             return self.insert(field, content);
         }
         let earlier = versions.iter().find_map(|it| match it.content {
             Content::Increments(of, sum) if of == base && it.dot.actor == own.actor => {
-                Some((it.dot, sum))
+                Some((it.dot, it.stamp, sum))
             }
             _ => None,
         });
-        earlier.inspect(|(dot, _)| self.remove_version(&field, *dot));
-        let sum = earlier.map_or(0, |(_, sum)| sum).wrapping_add(amount);
-        self.insert(field.clone(), Content::Increments(base, sum));
-        self.mark_total(&field);
+        let mut stamp = self.flagged.unwrap_or(self.author.stamp);
+        let mut sum = amount;
+        if let Some((dot, earlier_stamp, earlier_sum)) = earlier {
+            self.drop_version(&field, dot);
+            sum = sum.wrapping_add(earlier_sum);
+            // The flag speaks of all increments in a sum.
+            if !earlier_stamp.has(Flag::Majority) {
+                stamp = stamp.without(Flag::Majority);
+            }
+        }
+        self.mark_addition(field.kind);
+        self.insert_stamped(field, Content::Increments(base, sum), stamp);
     }
 
     /// Sets or removes the last millisecond of the key's life.
@@ -284,8 +305,7 @@ impl<'a> Edit<'a> {
 
     /// Ends the write, and returns what it has changed.
     pub fn finish(mut self) -> Change {
-        self.remove_unused_ledgers();
-        self.mark_reset();
+        self.finish_counting();
         let added = self.added.into_iter().map(|(field, version)| Entry { field, version });
         Change { removed: self.removed, added: added.collect() }
     }
@@ -337,14 +357,19 @@ impl<'a> Edit<'a> {
     }
 
     fn remove_where(&mut self, is_meant: impl Fn(&Field, &Version) -> bool) {
-        for (field, dot) in self.find(is_meant) {
-            self.remove_version(&field, dot);
+        for of_field in self.find(is_meant).chunk_by(|one, other| one.0 == other.0) {
+            self.note_reset(&of_field[0].0);
+            for (field, dot) in of_field {
+                self.drop_version(field, *dot);
+            }
         }
     }
 
-    fn remove_version(&mut self, field: &Field, dot: Dot) {
-        self.note_removal(field, dot);
-        Arc::make_mut(self.object).remove(field, dot);
+    /// Removes a version, without resetting its counter. It may be gone already.
+    fn drop_version(&mut self, field: &Field, dot: Dot) {
+        if !Arc::make_mut(self.object).remove(field, dot) {
+            return;
+        }
         if dot == self.author.dot {
             self.added.remove(field);
         } else {

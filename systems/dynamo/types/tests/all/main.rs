@@ -4,5 +4,4 @@ mod merges;
 mod plans;
 mod replica;
 mod resets;
-mod resolutions;
 mod values;

@@ -35,6 +35,7 @@ impl Replica {
         let dot = Dot { actor: self.actor, count: self.context.count(self.actor) + 1 };
         let stamp = Stamp { time: self.time, tag: self.actor.0 << 32 | dot.count };
         let mut edit = Edit::new(&mut self.object, Author { dot, stamp, now: self.time / 1000 });
+        edit.set_context(&self.context);
         let result = write(&mut edit);
         self.change = edit.finish();
         self.context.add(dot);

@@ -1,0 +1,328 @@
+//! Keeps the tallies of the counters that a write increments or resets.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::ToString;
+use alloc::vec::Vec;
+use core::mem::take;
+use core::slice;
+
+use bytes::Bytes;
+
+use super::{Author, Edit};
+use crate::causality::{Dot, VersionVector};
+use crate::commands::MAX_KEY_BYTES;
+use crate::counters::{self, Counter, Settlement};
+use crate::entry::{Content, Field, Kind, Stamp, Version};
+use crate::fences;
+use crate::flags::Flag;
+use crate::markers::{self, Outage};
+use crate::object::number;
+use crate::tally::{Reset, Tally, Witness};
+
+/// What one write does to counters.
+#[derive(Default)]
+pub(super) struct Counting<'a> {
+    /// The writes that the key reflects.
+    pub context: Option<&'a VersionVector>,
+    pub is_witness: bool,
+    /// The time until which another coordinator may miss it although it is acknowledged.
+    deadline: Option<u64>,
+    /// Whether it may have reset a counter that it has not seen.
+    has_overwritten: bool,
+    /// Whether it has removed a key that has expired.
+    pub has_expired: bool,
+    /// The counters that it has deleted or replaced, if it must mark them.
+    resets: BTreeSet<Field>,
+    has_reset: bool,
+    tallies: BTreeMap<Field, Pending>,
+}
+
+/// The tally of a counter before a write, and what that does to it.
+struct Pending {
+    tally: Tally,
+    is_reset: bool,
+    is_witness: bool,
+    /// What it has added to the view, since any reset.
+    added: Option<i64>,
+}
+
+impl<'a> Edit<'a> {
+    /// Tells it the writes that its key reflects. Without them, it cannot tell an increment that a
+    /// reset has removed from one that has not arrived.
+    pub fn set_context(&mut self, context: &'a VersionVector) {
+        self.counting.context = Some(context);
+    }
+
+    /// Keeps the increments of other coordinators from undoing it, for so many microseconds.
+    pub fn enable_reset_marker(&mut self, micros: u64) {
+        self.counting.deadline = Some(self.author.stamp.time.saturating_add(micros));
+    }
+
+    /// Returns whether it is a write to a majority that the increments of another may undo.
+    pub fn has_reset_counter(&self) -> bool {
+        self.is_majority() && (self.counting.has_reset || self.may_reset_unseen_counter())
+    }
+
+    /// Makes the versions of all counters agree with their tallies.
+    pub(super) fn settle_counters(&mut self) {
+        for field in counters::unsettled(self.object) {
+            self.settle_counter(&field);
+        }
+    }
+
+    /// Lets the tally of a field take the versions that a marker is about to remove. A witness may
+    /// undo the reset of that marker.
+    pub(super) fn keep_in_tally(&mut self, field: &Field) {
+        if (Counter { object: self.object, field }).has_tally() {
+            self.settle_counter(field);
+        }
+    }
+
+    /// Returns whether all homes have the writes that have ended other actors' sums. Until then, a
+    /// sum can grow that only the tallies can split.
+    pub(super) fn are_tallies_stable(&self, is_stable: impl Fn(Dot) -> bool) -> bool {
+        let markers = self.object.with_prefix(markers::tallies(false));
+        let mut tallies = markers.filter_map(|(_, marker)| counters::decode(marker));
+        tallies.all(|tally| tally.enders.dots().iter().all(|dot| is_stable(*dot)))
+    }
+
+    /// Notes an increment. Returns whether it has added to a view, so that no other version changes.
+    pub(super) fn note_increment(&mut self, field: &Field, amount: i64) -> bool {
+        let is_witness = self.counting.is_witness
+            || (self.leaves_outage_markers()
+                && self.is_majority()
+                && fences::may_be_replaced(self.object, field));
+        let counter = Counter { object: self.object, field };
+        let has_view = counter.has_view();
+        if !counter.has_tally() && !(is_witness && self.has_room_for_tally()) {
+            return false;
+        }
+        let shown = self.object.value(field).and_then(|value| number(&value));
+        let pending = self.pending(field);
+        pending.is_witness |= is_witness;
+        if has_view {
+            pending.added = Some(pending.added.unwrap_or(0).wrapping_add(amount));
+            self.remove_views(field);
+            self.insert_view(field, shown.unwrap_or(0).wrapping_add(amount));
+        }
+        has_view
+    }
+
+    /// Notes that a command writes or removes a field, which may be a counter elsewhere.
+    pub(super) fn note_overwrite(&mut self, field: &Field, value: Option<&[u8]>) {
+        if field.kind.can_count() {
+            self.counting.has_overwritten |= value.is_none_or(|value| number(value).is_some());
+            if self.object.has_void_markers() && !self.object.has(field) {
+                self.note_reset(field);
+            }
+        }
+    }
+
+    /// Notes that a command deletes the key. An earlier reset may have emptied a counter, and a
+    /// witness may undo that one.
+    pub(super) fn note_deletion(&mut self) {
+        if self.object.has_void_markers() {
+            for field in counters::tallied(self.object) {
+                self.note_reset(&field);
+            }
+        }
+    }
+
+    /// Notes that a command is about to remove versions of a field.
+    pub(super) fn note_reset(&mut self, field: &Field) {
+        if !field.kind.can_count() {
+            return;
+        }
+        let is_marked = self.counting.deadline.is_some();
+        if (is_marked || self.is_majority()) && self.object.is_counter(field) {
+            self.counting.has_reset = true;
+            if is_marked {
+                self.counting.resets.insert(field.clone());
+            }
+        }
+        let counter = Counter { object: self.object, field };
+        if counter.has_tally()
+            || self.counting.tallies.contains_key(field)
+            || self.object.versions(field).iter().any(|version| self.must_tally(version))
+        {
+            let pending = self.pending(field);
+            pending.is_reset = true;
+            pending.is_witness = false;
+            pending.added = None;
+        }
+    }
+
+    /// Stores the tallies and the markers of its resets.
+    pub(super) fn finish_counting(&mut self) {
+        self.mark_resets();
+        let Author { dot, stamp, .. } = self.author;
+        for (field, pending) in take(&mut self.counting.tallies) {
+            let Pending { mut tally, is_reset, is_witness, added } = pending;
+            let counter = Counter { object: self.object, field: &field };
+            let before = [tally.clone()];
+            if is_reset {
+                tally.end_where(|series, sum| !counter.has_attached(&before[0], series, sum));
+                tally.epoch.start = None;
+                tally.epoch.resets.insert(dot, self.own_reset(&field));
+            }
+            if let Some(amount) = added {
+                tally.add(dot, stamp, amount);
+            }
+            if is_witness {
+                let expiry = self.object.expiry();
+                tally.witness = Some(Witness { time: stamp.time, dot, expiry });
+            }
+            tally.context.add(dot);
+            counter.absorb(&mut tally);
+            let settlement = counter.settle(&mut tally);
+            self.store_tally(&field, tally, &before, settlement);
+        }
+    }
+
+    fn settle_counter(&mut self, field: &Field) {
+        let counter = Counter { object: self.object, field };
+        let stored = counter.tallies();
+        let mut tally = counter.tally();
+        let settlement = counter.settle(&mut tally);
+        if stored != slice::from_ref(&tally) || !counter.agrees_with(&settlement) {
+            self.store_tally(field, tally, &stored, settlement);
+        }
+    }
+
+    /// Returns whether a reset that removes a version must say so in a tally.
+    fn must_tally(&self, version: &Version) -> bool {
+        if self.flagged.is_none() || version.dot == self.author.dot {
+            return false;
+        }
+        let may_grow = matches!(version.content, Content::Increments(..))
+            && version.dot.actor != self.author.dot.actor;
+        // A witness that undoes this reset can have missed it, although it is acknowledged.
+        let is_outage = self.counting.deadline.is_some() || self.object.has_outage_markers();
+        let is_of_minority = version.stamp.has_flags() && !version.stamp.has(Flag::Majority);
+        let may_be_missed = self.is_majority()
+            && match counters::part(version) {
+                Some(_) => is_outage || is_of_minority,
+                None => is_of_minority && number(version.bytes()).is_some(),
+            };
+        may_grow || (may_be_missed && self.has_room_for_tally())
+    }
+
+    fn has_room_for_tally(&self) -> bool {
+        self.object.bytes() < MAX_KEY_BYTES
+    }
+
+    fn may_reset_unseen_counter(&self) -> bool {
+        self.counting.has_overwritten || (self.has_cleared && self.kind() != Some(Kind::String))
+    }
+
+    fn own_reset(&self, field: &Field) -> Reset {
+        let stamp = self.flagged.unwrap_or(self.author.stamp);
+        let deadline = self.counting.deadline.unwrap_or(stamp.time);
+        let is_text = self.object.value(field).is_some_and(|value| number(&value).is_none());
+        match (self.is_majority(), is_text) {
+            (false, _) => Reset { stamp, deadline: u64::MAX },
+            (true, false) => Reset { stamp, deadline },
+            (true, true) => Reset { stamp, deadline: stamp.time },
+        }
+    }
+
+    fn pending(&mut self, field: &Field) -> &mut Pending {
+        let counter = Counter { object: self.object, field };
+        self.counting.tallies.entry(field.clone()).or_insert_with(|| Pending {
+            tally: counter.tally(),
+            is_reset: false,
+            is_witness: false,
+            added: None,
+        })
+    }
+
+    /// Replaces the tallies of a counter by one that stems from `earlier`, and applies it.
+    fn store_tally(
+        &mut self,
+        field: &Field,
+        mut tally: Tally,
+        earlier: &[Tally],
+        Settlement { removed, view }: Settlement,
+    ) {
+        let own = self.author.dot;
+        let ends_foreign_sum = tally.epoch.ended.sums().any(|sum| {
+            sum.dot.actor != own.actor && !earlier.iter().any(|it| it.has_ended(sum.dot))
+        });
+        if ends_foreign_sum {
+            tally.enders.add(own);
+        }
+        let is_undone = |dot: &Dot| !earlier.iter().all(|it| it.undone.contains(dot));
+        let undone = Vec::from_iter(tally.undone.iter().copied().filter(is_undone));
+        for dot in removed {
+            self.drop_version(field, dot);
+        }
+        if let Some(value) = view {
+            self.restore_expiry(&tally, &undone);
+            self.insert_view(field, value);
+        }
+        if let Some(context) = self.counting.context {
+            tally.context.join(context);
+        }
+        tally.compact();
+        self.remove_versions(&markers::tally(field, false));
+        self.remove_versions(&markers::tally(field, true));
+        let bytes = postcard::to_allocvec(&tally).expect("A vector has room.");
+        self.insert(markers::tally(field, view.is_some()), Content::Value(bytes.into()));
+    }
+
+    /// Gives the key the expiry that the witness has found. Its client has seen an old counter, and
+    /// so sets no new expiry.
+    fn restore_expiry(&mut self, tally: &Tally, undone: &[Dot]) {
+        let field = Field::first(Kind::Expiry);
+        for dot in undone {
+            self.drop_version(&field, *dot);
+        }
+        if let Some(expiry) = tally.witness.and_then(|witness| witness.expiry)
+            && !self.object.has(&field)
+            && (self.object.kind(0).is_none() || !undone.is_empty())
+        {
+            self.set_expiry(Some(expiry));
+        }
+    }
+
+    fn insert_view(&mut self, field: &Field, value: i64) {
+        self.mark_addition(field.kind);
+        self.insert_stamped(field.clone(), Content::Value(value.to_string().into()), Stamp::VIEW);
+    }
+
+    fn remove_views(&mut self, field: &Field) {
+        let views = self.object.versions(field).iter().filter(|it| it.stamp.is_view());
+        for dot in Vec::from_iter(views.map(|view| view.dot)) {
+            self.drop_version(field, dot);
+        }
+    }
+
+    /// Leaves the deadline of its resets, where no tally does.
+    fn mark_resets(&mut self) {
+        let Some(deadline) = self.counting.deadline else { return };
+        let resets = take(&mut self.counting.resets);
+        let mut names = Vec::new();
+        if !resets.is_empty() && (self.has_cleared || self.counting.has_expired) {
+            names.push(markers::reset(None));
+        } else {
+            let untallied = resets.iter().filter(|it| !self.counting.tallies.contains_key(it));
+            names.extend(untallied.map(|field| markers::reset(Some(field))));
+        }
+        for name in names {
+            self.replace_marker(name, deadline, |it| counters::deadline(it) <= deadline);
+        }
+        if self.is_majority() && self.may_reset_unseen_counter() {
+            let actor = self.author.dot.actor;
+            let name = markers::outage(Outage::Overwrite, &[]);
+            self.replace_marker(name, deadline, |it| it.dot.actor == actor);
+        }
+    }
+
+    fn replace_marker(&mut self, name: Field, deadline: u64, is_old: impl Fn(&Version) -> bool) {
+        let old = self.object.versions(&name).iter().filter(|it| is_old(it));
+        for dot in Vec::from_iter(old.map(|it| it.dot)) {
+            self.drop_version(&name, dot);
+        }
+        self.insert(name, Content::Value(Bytes::copy_from_slice(&deadline.to_be_bytes())));
+    }
+}
