@@ -99,6 +99,18 @@ fn the_sample_of_format_4_is_served() {
     let copy = copy_of("tests/samples/v4");
     let node = Single::start(copy.path(), &[]);
     node.connect().expect(&[("dbsize", "2"), ("get counter", "53"), ("hget hash field", "2")]);
+    node.connect().expect(&[("incr counter", "54"), ("hincrby hash field 5", "7")]);
+}
+
+/// Both counters were reset at one of three nodes, and then incremented at the others.
+#[test]
+fn the_tallies_in_the_sample_of_format_5_are_served_and_count_on() {
+    let copy = copy_of("tests/samples/v5");
+    let node = Single::start(copy.path(), &[]);
+    let mut client = node.connect();
+    client.expect(&[("dbsize", "2"), ("get counter", "53"), ("hget hash field", "2")]);
+    client.expect(&[("incr counter", "54"), ("get counter", "54"), ("hdel hash field", "1")]);
+    client.expect(&[("hincrby hash field 5", "5"), ("hget hash field", "5")]);
 }
 
 #[test]

@@ -256,8 +256,13 @@ impl<'a> Edit<'a> {
         for dot in removed {
             self.drop_version(field, dot);
         }
+        for dot in &undone {
+            self.drop_version(&Field::first(Kind::Expiry), *dot);
+        }
         if let Some(value) = view {
-            self.restore_expiry(&tally, &undone);
+            if !undone.is_empty() || self.object.kind(0).is_none() {
+                self.restore_expiry(&tally);
+            }
             self.insert_view(field, value);
         }
         if let Some(context) = self.counting.context {
@@ -272,14 +277,9 @@ impl<'a> Edit<'a> {
 
     /// Gives the key the expiry that the witness has found. Its client has seen an old counter, and
     /// so sets no new expiry.
-    fn restore_expiry(&mut self, tally: &Tally, undone: &[Dot]) {
-        let field = Field::first(Kind::Expiry);
-        for dot in undone {
-            self.drop_version(&field, *dot);
-        }
+    fn restore_expiry(&mut self, tally: &Tally) {
         if let Some(expiry) = tally.witness.and_then(|witness| witness.expiry)
-            && !self.object.has(&field)
-            && (self.object.kind(0).is_none() || !undone.is_empty())
+            && !self.object.has(&Field::first(Kind::Expiry))
         {
             self.set_expiry(Some(expiry));
         }
