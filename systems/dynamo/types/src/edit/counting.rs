@@ -94,7 +94,8 @@ impl<'a> Edit<'a> {
                 && fences::may_be_replaced(self.object, field));
         let counter = Counter { object: self.object, field };
         let has_view = counter.has_view();
-        if !counter.has_tally() && !(is_witness && self.has_room_for_tally()) {
+        let begins_tally = is_witness && self.has_room_for_tally();
+        if !begins_tally && !counter.has_tally() {
             return false;
         }
         let shown = self.object.value(field).and_then(|value| number(&value));
