@@ -5,7 +5,7 @@
 //! the sums of other actors, also store a [`Tally`]. All later writes of that counter renew it.
 //!
 //! A writer that has not seen a tally changes only the versions. Its resets show in their *traces*:
-//! a new value, a marker, or a version that is gone.
+//! a new value, a marker, or a version that is gone. An *orphan* is a sum whose base is gone.
 //!
 //! If the versions give another value than the tally, a *view* shows the right one. A view is only
 //! a cache, and no tally counts it.
@@ -18,7 +18,7 @@ use crate::entry::{Content, Field, Stamp, Version};
 use crate::fences::has_seen;
 use crate::flags::Flag;
 use crate::markers::{self, Outage};
-use crate::object::{Object, latest, number};
+use crate::object::{Object, is_shared, latest, number};
 use crate::outage::{precedes, removals};
 use crate::tally::{Reset, Series, Start, Sum, Tally, Witness};
 
@@ -37,10 +37,10 @@ pub(crate) struct Settlement {
 }
 
 /// Returns the counters whose versions may not give their values. It reads the whole key only if
-/// that has outage markers.
+/// that needs a cleanup.
 pub(crate) fn unsettled(object: &Object) -> BTreeSet<Field> {
     let mut fields = tallied(object);
-    if object.has_outage_markers() {
+    if object.needs_cleanup() {
         let orphans = object.iter().filter(|(field, it)| Counter { object, field }.is_orphan(it));
         fields.extend(orphans.map(|(field, _)| field.clone()));
     }
@@ -94,7 +94,7 @@ impl<'a> Counter<'a> {
         viewed.chain(others).filter_map(decode).collect()
     }
 
-    /// Returns all that the key knows of it.
+    /// Returns the merge of its tallies, with the writes that they lack.
     pub fn tally(self) -> Tally {
         let mut tallies = self.tallies().into_iter();
         let mut tally = tallies.next().unwrap_or_default();
@@ -124,6 +124,22 @@ impl<'a> Counter<'a> {
             // A resolution of format 4 is no reset, so its time ends no increment.
             let stamp = if winner.stamp.is_resolution() { Stamp::default() } else { winner.stamp };
             tally.epoch.start = number.map(|number| Start { dot: winner.dot, stamp, number });
+        }
+    }
+
+    /// Makes a new tally count exactly the sums that the versions show, because clients have read
+    /// that value. A later sibling hides the others.
+    pub fn keep_shown_value(self, tally: &mut Tally) {
+        let adds_counters = latest(self.versions()).is_some_and(is_shared);
+        let start = tally.epoch.start;
+        tally.end_where(|series, sum| {
+            let base = series.base.unwrap_or(sum.dot);
+            let is_shown = start.is_some_and(|start| start.dot == base)
+                || (adds_counters && self.version(base).is_some_and(is_shared));
+            !is_shown
+        });
+        if let Some(start) = start {
+            tally.order_after(start.stamp.time);
         }
     }
 
@@ -172,7 +188,7 @@ impl<'a> Counter<'a> {
         }
     }
 
-    /// Returns whether the field has a sum, and a value that counts to which it adds.
+    /// Returns whether a sum is a version of the field, and its base is one that still counts.
     pub fn has_attached(self, tally: &Tally, series: Series, sum: Sum) -> bool {
         let counts = |base: &Version| !base.stamp.is_view() && !tally.is_undone(base.dot);
         self.version_of(sum).is_some()
@@ -187,7 +203,7 @@ impl<'a> Counter<'a> {
         self.versions().iter().find(|version| version.dot == dot)
     }
 
-    /// Returns the version of a sum. The view of an increment has the same dot, and is none.
+    /// Returns the version of a sum. A view with the same dot does not count.
     fn version_of(self, sum: Sum) -> Option<&'a Version> {
         self.version(sum.dot).filter(|version| part(version).is_some())
     }

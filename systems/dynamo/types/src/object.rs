@@ -31,6 +31,8 @@ pub struct Object {
     scores: SortedList<(Bytes, Bytes)>,
     /// For each type, the number of fields that have a value.
     lengths: [u32; Kind::TYPES.len()],
+    /// The number of fields of which [`has_orphan`] is true.
+    orphans: u32,
     digest: u64,
     bytes: usize,
 }
@@ -105,11 +107,16 @@ impl Object {
         first.is_some_and(|(field, _)| markers::is_of_outage(field))
     }
 
-    /// Returns whether it has markers that a read or a write must apply after a merge.
+    /// Returns whether a write must clean it up after an outage: it has outage markers, or
+    /// increments that have missed a reset.
+    pub fn needs_cleanup(&self) -> bool {
+        self.orphans > 0 || self.has_outage_markers()
+    }
+
+    /// Returns whether a read or a write must apply its markers after a merge.
     pub fn has_markers_to_apply(&self) -> bool {
-        self.has_void_markers()
-            && (self.has_outage_markers()
-                || self.with_prefix(markers::tallies(true)).next().is_some())
+        let has_view = || self.with_prefix(markers::tallies(true)).next().is_some();
+        self.orphans > 0 || (self.has_void_markers() && (self.has_outage_markers() || has_view()))
     }
 
     /// Returns whether the write with this tag must not be executed, because it was repeated
@@ -335,7 +342,7 @@ impl Object {
         self.bytes = self.bytes + bytes - old.1;
     }
 
-    /// Changes the versions of a field, and keeps the lengths and the scores up to date.
+    /// Changes the versions of a field, and keeps the counts and the scores up to date.
     fn change<T>(&mut self, field: &Field, change: impl FnOnce(&mut Vec<Version>) -> T) -> T {
         let (place, mut fresh) = (self.place(field), Vec::new());
         let known = self.fields.get_mut(place).filter(|(known, _)| known == field);
@@ -345,7 +352,9 @@ impl Object {
             Kind::SortedSet => resolve(versions),
             _ => bases(versions).next().map(|_| Bytes::new()),
         };
+        self.orphans -= u32::from(has_orphan(versions));
         let (before, result, after) = (shown(versions), change(versions), shown(versions));
+        self.orphans += u32::from(has_orphan(versions));
         match (is_known, versions.is_empty()) {
             (true, true) => self.fields.remove(place),
             (false, false) => self.fields.insert(place, (field.clone(), fresh)),
@@ -401,12 +410,24 @@ pub(crate) fn bases(versions: &[Version]) -> impl Iterator<Item = &Version> {
     versions.iter().filter(|it| !matches!(it.content, Content::Increments(..)))
 }
 
+/// Returns whether increments have lost their base, and no view shows them. Those of formats 1 and
+/// 2 never count again.
+fn has_orphan(versions: &[Version]) -> bool {
+    versions.iter().any(|version| match version.content {
+        Content::Increments(base, _) => {
+            version.stamp.has_flags()
+                && versions.iter().all(|it| it.dot != base && !it.stamp.is_view())
+        }
+        _ => false,
+    })
+}
+
 fn resolve(versions: &[Version]) -> Option<Bytes> {
     latest(versions).map(|base| value_of(base, versions))
 }
 
 /// Returns whether a base is one value with all concurrent ones of which that is true.
-fn is_shared(base: &Version) -> bool {
+pub(crate) fn is_shared(base: &Version) -> bool {
     matches!(base.content, Content::Counter(_)) || base.stamp.is_resolution()
 }
 

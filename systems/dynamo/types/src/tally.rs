@@ -33,7 +33,7 @@ pub(crate) struct Tally {
     pub witness: Option<Witness>,
     /// The resets that a witness has undone.
     pub undone: BTreeSet<Dot>,
-    /// The sums that those had ended.
+    /// The sums that the undone resets had ended.
     revived: Cut,
     /// The writes that have ended the sums of other actors, which may still add to those.
     pub enders: VersionVector,
@@ -82,9 +82,9 @@ pub(crate) struct Sum {
     pub dot: Dot,
     pub stamp: Stamp,
     pub amount: i64,
-    /// A time before which the series has no increment.
+    /// A time that all increments of the series are ordered after.
     pub began: u64,
-    /// Whether its write has left it as a version too.
+    /// Whether it is also a version of the field. Increments of a view are not.
     pub is_stored: bool,
 }
 
@@ -93,7 +93,7 @@ pub(crate) struct Sum {
 pub(crate) struct Witness {
     pub time: u64,
     pub dot: Dot,
-    /// The expiry that it has found.
+    /// The expiry of the key after it, or after a later write of the counter.
     pub expiry: Option<u64>,
 }
 
@@ -195,6 +195,13 @@ impl Tally {
             if is_meant(series, sum) {
                 self.epoch.ended.add(series, sum);
             }
+        }
+    }
+
+    /// Orders all sums that have not ended after a reset with this time.
+    pub fn order_after(&mut self, time: u64) {
+        for (series, sum) in Vec::from_iter(self.live()) {
+            self.include(series, Sum { began: time, ..sum });
         }
     }
 

@@ -198,11 +198,18 @@ impl Node {
         }
         offers.retain(|offer| self.ring.is_home(self.me, offer.partition));
         exchange.fetched.retain(|at, _| offers.binary_search_by_key(at, |it| it.partition).is_ok());
-        let is_marked = |offer: &&Offer| {
-            self.store.replicas().get(&offer.partition).is_some_and(|it| !it.marked().is_empty())
-        };
-        let marked = offers.iter().filter(is_marked);
-        exchange.seen = marked.map(|offer| (offer.partition, offer.seen.clone())).collect();
+        exchange.seen.clear();
+        for offer in &offers {
+            let own = self.store.replicas().get(&offer.partition);
+            if let Some(own) = own.filter(|it| !it.marked().is_empty()) {
+                let mut seen = offer.seen.clone();
+                // A write that only a lost disk had leaves a gap, which `seen` never passes.
+                if offer.root == own.root() {
+                    seen.join(&offer.beyond);
+                }
+                exchange.seen.insert(offer.partition, seen);
+            }
+        }
         exchange.forget_pull();
         exchange.offers = offers;
         exchange.is_whole = view == self.ring.view();

@@ -20,6 +20,9 @@ const MAX_LISTED: usize = 10_000;
 /// The most bytes of the replies to one request. A message has at most 64 MiB.
 const MAX_ANSWER_BYTES: usize = 48 << 20;
 
+/// The most fields of a hash that each request may sweep.
+const SMALL_HASH: usize = 16;
+
 /// What a write knows of its key after its reads.
 #[derive(Clone, Copy)]
 struct Knowledge {
@@ -93,6 +96,22 @@ impl Node {
         }
         edit.remove_expired();
         object
+    }
+
+    /// Notes that the markers of a key change nothing, so that its next reads skip them.
+    pub(super) fn note_if_swept(&mut self, key: &Key, out: &Out<Self>) {
+        if let Some(slot) = self.store.replica(key.place()).and_then(|it| it.slot(key))
+            && is_slow_to_sweep(&slot.object)
+            && !self.swept.contains(key)
+            && Arc::ptr_eq(&slot.object, &self.visible(key, &slot.object, micros(out) / 1_000))
+        {
+            self.swept.insert(key.clone());
+        }
+    }
+
+    /// Forgets the swept keys at the end of an outage, except those that are slow to sweep again.
+    pub(super) fn forget_swept(&mut self) {
+        self.swept.retain(|key| self.store.get(key).0.is_some_and(|it| is_slow_to_sweep(it)));
     }
 
     /// Executes a request that changes nothing.
@@ -209,6 +228,14 @@ impl Node {
             self.coordinate(None, request.into(), Vec::new(), out);
         }
     }
+}
+
+/// Returns whether a key is a large hash with views. Those outlast the outage, and a sweep reads
+/// the tally of each.
+fn is_slow_to_sweep(object: &Object) -> bool {
+    object.length(Kind::Hash) > SMALL_HASH
+        && object.has_markers_to_apply()
+        && !object.needs_cleanup()
 }
 
 /// Removes what a key no longer needs. Only a write in the background reads the whole key.

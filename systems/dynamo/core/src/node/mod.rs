@@ -147,7 +147,8 @@ pub struct Node {
     operations: BTreeMap<u64, Box<operation::Operation>>,
     /// Those that wait until their key exists.
     waiting: BTreeSet<(Key, u64)>,
-    /// The keys that have got no versions from others since it has applied their outage markers.
+    /// The keys that have got no versions from others since their *sweep*, which applies their
+    /// markers.
     swept: BTreeSet<Key>,
     /// The keys that are too large for a message, each with the tick of its last pull.
     unsendable: BTreeMap<Key, u64>,

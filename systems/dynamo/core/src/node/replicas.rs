@@ -172,7 +172,7 @@ impl Node {
     pub(super) fn tick_replicas(&mut self) {
         self.sent_repairs.retain(|_, repair| repair.until > self.ticks);
         if self.is_drained() {
-            self.swept.clear();
+            self.forget_swept();
         }
         self.hint_bytes = self.hints().map(|(_, replica)| replica.counts().2).sum();
     }

@@ -32,7 +32,7 @@ pub struct Replica {
     /// The keys whose context goes beyond that of the partition.
     unsettled: BTreeSet<Key>,
     deadlines: BTreeSet<(u64, Key)>,
-    /// The keys with outage markers.
+    /// The keys that need a cleanup after an outage.
     marked: BTreeSet<Key>,
     keys: usize,
     bytes: usize,
@@ -145,7 +145,7 @@ impl Replica {
         self.deadlines.iter().take_while(move |(last, _)| *last < now).map(|(_, key)| key)
     }
 
-    /// Returns the keys with outage markers.
+    /// Returns the keys that need a cleanup after an outage.
     pub(crate) fn marked(&self) -> &BTreeSet<Key> {
         &self.marked
     }
@@ -212,7 +212,7 @@ impl Replica {
             (true, false) => _ = self.unsettled.remove(key),
             _ => {}
         }
-        if slot.object.has_outage_markers() {
+        if slot.object.needs_cleanup() {
             self.marked.insert(key.clone());
         } else {
             self.marked.remove(key);

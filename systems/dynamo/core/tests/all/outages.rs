@@ -1,5 +1,6 @@
 //! Writes during an outage, with wrong clocks, in large numbers, and beside a second coordinator.
 
+use dynamo::key::{Key, Layout};
 use dynamo::node::{Message, Settings};
 use model::NodeId;
 
@@ -253,4 +254,50 @@ fn the_increments_that_a_reset_has_seen_do_not_return_with_a_later_one() {
         cluster.heal();
         assert_eq!(cluster.ask(homes[0], USUAL, "get k"), expected, "{reset}");
     }
+}
+
+#[test]
+fn a_counter_keeps_its_expiry_while_its_first_home_is_down() {
+    let (mut cluster, homes) = three_nodes();
+    assert_eq!(cluster.ask(homes[0], (2, 3), "set k 0 nx pxat 9000000"), "OK");
+    cluster.split(&homes[..1]);
+    assert_eq!(cluster.ask(homes[1], USUAL, "incr k"), "1");
+    assert_eq!(cluster.ask(homes[1], USUAL, "pexpiretime k"), "9000000");
+}
+
+#[test]
+fn a_second_outage_does_not_change_a_counter_that_the_first_has_merged() {
+    let (mut cluster, homes) = three_nodes();
+    cluster.ask(homes[0], (2, 3), "set k 10");
+    cluster.side = vec![homes[2]];
+    assert_eq!(cluster.ask(homes[0], USUAL, "set k 50"), "OK");
+    cluster.run(CALM);
+    assert_eq!(cluster.ask(homes[2], (1, 1), "incr k"), "11");
+    cluster.heal();
+    assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "51");
+    cluster.split(&homes[..1]);
+    assert_eq!(cluster.ask(homes[1], USUAL, "incr k"), "52");
+    cluster.heal();
+    assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "52");
+}
+
+#[test]
+fn the_tally_of_a_reset_ends_although_an_earlier_write_of_its_node_is_lost() {
+    let (mut cluster, homes) = three_nodes();
+    let mut names = (0..).map(|number| format!("k{number}"));
+    let partition =
+        |name: &str| Layout::SMALL.partition(Key::new(0, name.to_owned().into()).place());
+    let neighbour = names.find(|name| partition(name) == partition("k")).unwrap();
+    cluster.ask(homes[0], (2, 3), "set k 10");
+    cluster.split(&homes[..1]);
+    cluster.ask(homes[1], USUAL, "incr k");
+    cluster.heal();
+    cluster.delay =
+        |it| (!matches!(it, Message::Update { .. } | Message::Pull { .. })).then_some(1);
+    cluster.ask(homes[0], (1, 1), &format!("set {neighbour} lost"));
+    cluster.delay = |it| (!matches!(it, Message::Pull { .. })).then_some(1);
+    assert_eq!(cluster.ask(homes[0], (2, 3), "del k"), "1");
+    cluster.wipe(homes[0]);
+    cluster.heal();
+    assert!(!cluster.stores(homes[1], "k"));
 }

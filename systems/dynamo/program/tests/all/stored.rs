@@ -114,6 +114,17 @@ fn the_tallies_in_the_sample_of_format_5_are_served_and_count_on() {
 }
 
 #[test]
+fn the_backup_of_a_directory_has_the_values_of_its_tallies() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("salvaged");
+    testkit::back_up_directory(crate::PROGRAM, &kept("tests/samples/v5"), &file, "");
+    let new = cluster(1, &[]);
+    let into = format!("--into={}", new.endpoint(0));
+    assert_eq!(run(&["restore", file.to_str().unwrap(), &into]).0, 0);
+    Connection::new(&new, 0).expect(&[("get counter", "53"), ("hget hash field", "2")]);
+}
+
+#[test]
 fn the_stories_replay_and_the_milk_returns_only_to_the_mutant() {
     for (name, cart) in [("milk-stays-out", "#115 []"), ("milk-returns", "#115 [milk]")] {
         let (code, text) =

@@ -169,12 +169,17 @@ impl<'a> Edit<'a> {
             if let Some(amount) = added {
                 tally.add(dot, stamp, amount);
             }
+            let expiry = self.object.expiry();
             if is_witness {
-                let expiry = self.object.expiry();
                 tally.witness = Some(Witness { time: stamp.time, dot, expiry });
+            } else if let Some(witness) = &mut tally.witness {
+                witness.expiry = expiry;
             }
             tally.context.add(dot);
             counter.absorb(&mut tally);
+            if !is_reset && !counter.has_tally() {
+                counter.keep_shown_value(&mut tally);
+            }
             let settlement = counter.settle(&mut tally);
             self.store_tally(&field, tally, &before, settlement);
         }
@@ -229,11 +234,14 @@ impl<'a> Edit<'a> {
 
     fn pending(&mut self, field: &Field) -> &mut Pending {
         let counter = Counter { object: self.object, field };
-        self.counting.tallies.entry(field.clone()).or_insert_with(|| Pending {
-            tally: counter.tally(),
-            is_reset: false,
-            is_witness: false,
-            added: None,
+        let context = self.counting.context;
+        self.counting.tallies.entry(field.clone()).or_insert_with(|| {
+            let mut tally = counter.tally();
+            // This write has seen those resets, so it must not undo them.
+            if let Some(context) = context {
+                tally.context.join(context);
+            }
+            Pending { tally, is_reset: false, is_witness: false, added: None }
         })
     }
 
@@ -277,12 +285,14 @@ impl<'a> Edit<'a> {
     }
 
     /// Gives the key the expiry that the witness has found. Its client has seen an old counter, and
-    /// so sets no new expiry.
+    /// so sets no new expiry. The version has the time of the witness, so that a later one wins.
     fn restore_expiry(&mut self, tally: &Tally) {
-        if let Some(expiry) = tally.witness.and_then(|witness| witness.expiry)
-            && !self.object.has(&Field::first(Kind::Expiry))
+        let field = Field::first(Kind::Expiry);
+        if let Some(Witness { time, expiry: Some(expiry), .. }) = tally.witness
+            && !self.object.has(&field)
         {
-            self.set_expiry(Some(expiry));
+            let content = Content::Value(Bytes::copy_from_slice(&expiry.to_be_bytes()));
+            self.insert_stamped(field, content, Stamp { time, tag: 0 });
         }
     }
 

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use model::{Fingerprint, Random};
 
 use crate::causality::{Dot, VersionVector};
+use crate::counters::Counter;
 use crate::entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
 use crate::flags::Flag;
 use crate::markers::{self, Outage, Subject};
@@ -155,6 +156,10 @@ impl<'a> Edit<'a> {
     /// Replaces those versions of a field that a client has seen. The others stay as siblings.
     pub fn set_after(&mut self, field: Field, seen: &VersionVector, value: Bytes) {
         let own = self.author.dot;
+        // A view would hide the new value.
+        if (Counter { object: self.object, field: &field }).has_view() {
+            self.note_reset(&field);
+        }
         self.remove_where(|at, it| *at == field && (seen.contains(it.dot) || it.dot == own));
         self.insert(field, Content::Value(value));
     }

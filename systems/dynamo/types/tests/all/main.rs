@@ -4,4 +4,5 @@ mod merges;
 mod plans;
 mod replica;
 mod resets;
+mod tallies;
 mod values;

@@ -17,6 +17,19 @@ pub struct Replica {
     actor: Actor,
 }
 
+/// What a coordinator knows when it writes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Mode {
+    /// It reaches no majority of the homes.
+    Minority,
+    /// It reaches a majority, and has not noticed the outage.
+    Unaware,
+    /// It reaches a majority, and may acknowledge a reset for so many microseconds.
+    Contested(u64),
+    /// It is contested, and its majority lacks the first home.
+    Witness(u64),
+}
+
 pub fn words(line: &str) -> Vec<Bytes> {
     line.split(' ').map(|word| Bytes::copy_from_slice(word.as_bytes())).collect()
 }
@@ -53,4 +66,43 @@ impl Replica {
         self.context.join(&other.context);
         self.time = self.time.max(other.time);
     }
+}
+
+/// Executes a command as a coordinator does. Returns whether that has changed the key.
+pub fn write(replica: &mut Replica, line: &str, mode: Mode) -> bool {
+    replica.edit(|edit| {
+        edit.apply_markers();
+        edit.enable_flags(mode != Mode::Minority);
+        match mode {
+            Mode::Minority => edit.enable_reset_marker(u64::MAX),
+            Mode::Unaware => {}
+            Mode::Contested(micros) | Mode::Witness(micros) => {
+                edit.enable_outage_markers(matches!(mode, Mode::Witness(_)));
+                edit.enable_reset_marker(micros);
+            }
+        }
+        let before = edit.object().digest();
+        execute(&words(line), edit);
+        edit.object().digest() != before
+    })
+}
+
+pub fn read(replica: &Replica, line: &str) -> String {
+    replica.clone().edit(|edit| {
+        edit.apply_markers();
+        edit.remove_expired();
+        execute(&words(line), edit).to_string()
+    })
+}
+
+/// Ends an outage as the first home does. Removing a hidden counter leaves a tally for a second write.
+pub fn clean_up(replica: &mut Replica) {
+    for _ in 0..2 {
+        replica.edit(|edit| {
+            edit.apply_markers();
+            edit.remove_hidden();
+            edit.remove_outage_markers(|_| true);
+        });
+    }
+    assert!(!replica.object.needs_cleanup());
 }

@@ -5,26 +5,13 @@ use dynamo_types::commands::execute;
 use dynamo_types::{Content, Field, Kind};
 use model::Random;
 
-use crate::replica::{Replica, words};
+use crate::replica::{Mode, Replica, clean_up, read, words, write};
 
 /// The numbers of `SET` are multiples of this one, which is above all increments.
 const NUMBER: i64 = 1 << 50;
 
 /// The microseconds between two steps.
 const STEP_MICROS: u64 = 10;
-
-/// What a coordinator knows when it writes.
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum Mode {
-    /// It reaches no majority of the homes.
-    Minority,
-    /// It reaches a majority, and has not noticed the outage.
-    Unaware,
-    /// It reaches a majority, and may acknowledge a reset for so many microseconds.
-    Contested(u64),
-    /// It is contested, and its majority lacks the first home.
-    Witness(u64),
-}
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Step {
@@ -60,41 +47,6 @@ struct History {
 const STRING: [&str; 4] = ["incrby k", "del k", "set k", "get k"];
 const FIELD: [&str; 4] = ["hincrby k a", "hdel k a", "hset k a", "hget k a"];
 const HASH: [&str; 4] = ["hincrby k a", "del k", "hset k a", "hget k a"];
-
-/// Executes a command as a coordinator does. Returns whether that has changed the key.
-fn write(replica: &mut Replica, line: &str, mode: Mode) -> bool {
-    replica.edit(|edit| {
-        edit.apply_markers();
-        edit.enable_flags(mode != Mode::Minority);
-        match mode {
-            Mode::Minority => edit.enable_reset_marker(u64::MAX),
-            Mode::Unaware => {}
-            Mode::Contested(micros) | Mode::Witness(micros) => {
-                edit.enable_outage_markers(matches!(mode, Mode::Witness(_)));
-                edit.enable_reset_marker(micros);
-            }
-        }
-        let before = edit.object().digest();
-        execute(&words(line), edit);
-        edit.object().digest() != before
-    })
-}
-
-fn read(replica: &Replica, line: &str) -> String {
-    replica.clone().edit(|edit| {
-        edit.apply_markers();
-        execute(&words(line), edit).to_string()
-    })
-}
-
-/// Ends an outage as the first home does.
-fn clean_up(replica: &mut Replica) {
-    replica.edit(|edit| {
-        edit.apply_markers();
-        edit.remove_outage_markers(|_| true);
-    });
-    assert!(!replica.object.has_outage_markers());
-}
 
 impl Write {
     fn mode(&self) -> Mode {

@@ -1,0 +1,148 @@
+//! Whatever a key has merged, the next command acts on the value and the expiry that it shows.
+
+use dynamo_types::{Field, Kind, VersionVector};
+use model::Random;
+
+use crate::replica::{Mode, Replica, clean_up, read, words, write};
+
+/// The commands for a string and for a hash. `#` stands for a number.
+const COMMANDS: [&[&str]; 2] = [
+    &[
+        "incrby k #",
+        "incrby k #",
+        "incrby k #",
+        "incrby k #",
+        "del k",
+        "set k #",
+        "set k # px #",
+        "set k # nx px #",
+        "set k # keepttl",
+        "set k text",
+        "append k 1",
+        "pexpire k #",
+        "persist k",
+        "sadd k #",
+    ],
+    &[
+        "hincrby k a #",
+        "hincrby k a #",
+        "hincrby k a #",
+        "hincrby k b #",
+        "hdel k a",
+        "hset k a #",
+        "hset k a text",
+        "del k",
+        "set k #",
+        "pexpire k #",
+        "persist k",
+    ],
+];
+
+fn any_command(commands: &[&str], random: &mut Random) -> String {
+    let command = commands[random.below(commands.len() as u64) as usize];
+    command.replace('#', &(1 + random.below(20)).to_string())
+}
+
+fn any_mode(random: &mut Random) -> Mode {
+    let micros = [0, 4_000][random.below(2) as usize];
+    [Mode::Minority, Mode::Unaware, Mode::Contested(micros), Mode::Witness(micros)]
+        [random.below(4) as usize]
+}
+
+/// The commands that show the value and the expiry.
+const READS: [&str; 4] = ["type k", "get k", "hgetall k", "pexpiretime k"];
+
+fn state(replica: &Replica) -> [String; 4] {
+    READS.map(|line| read(replica, line))
+}
+
+/// Returns a key with the same value and expiry, and no history.
+fn copy_of(replica: &Replica) -> Replica {
+    let mut copy = Replica::new(9);
+    copy.time = replica.time;
+    let payload = replica.clone().edit(|edit| {
+        edit.apply_markers();
+        edit.remove_expired();
+        dynamo_types::commands::dump(edit.object(), edit.author().now)
+    });
+    if let Some(payload) = payload {
+        copy.execute(&[words("restore k 0"), vec![payload]].concat());
+        if let Ok(expiry) = read(replica, "pexpiretime k").parse::<u64>() {
+            copy.edit(|edit| edit.set_expiry(Some(expiry)));
+        }
+    }
+    copy
+}
+
+#[test]
+fn a_command_or_a_cleanup_acts_as_on_a_key_without_history() {
+    for seed in 0..budget::quick_or_long(2_000, 60_000) {
+        let (mut random, mut log) = (Random::new(seed), Vec::new());
+        let commands = COMMANDS[random.below(2) as usize];
+        let mut replicas = [1, 2, 3].map(Replica::new);
+        for step in 1..24 {
+            let [at, from] = [(); 2].map(|()| random.below(3) as usize);
+            let other = replicas[from].clone();
+            let replica = &mut replicas[at];
+            replica.time = 1_000 * step;
+            let action = random.below(10);
+            if action < 4 {
+                log.push(format!("{step}: {at} merges {from}"));
+                replica.merge(&other);
+                continue;
+            }
+            let mut copy = copy_of(replica);
+            if action == 4 {
+                log.push(format!("{step}: {at} cleans up"));
+                clean_up(replica);
+            } else {
+                let (line, mode) = (any_command(commands, &mut random), any_mode(&mut random));
+                log.push(format!("{step}: {at} {mode:?} {line}"));
+                write(replica, &line, mode);
+                copy.run(&line);
+            }
+            // A coordinator does not apply the markers again after its own write.
+            let unswept = READS.map(|line| replica.clone().run(line));
+            let expected = state(&copy);
+            assert_eq!([&state(replica), &unswept], [&expected; 2], "seed {seed}: {log:#?}");
+        }
+    }
+}
+
+/// Returns a replica whose counter is 8 only by its tally, and a copy of the witness.
+fn with_view(start: &str) -> [Replica; 2] {
+    let [mut first, mut second] = [1, 2].map(Replica::new);
+    write(&mut first, start, Mode::Unaware);
+    second.merge(&first);
+    write(&mut first, "del k", Mode::Unaware);
+    second.time = 100;
+    write(&mut second, "incr k", Mode::Witness(1_000));
+    first.merge(&second);
+    first.time = 300;
+    clean_up(&mut first);
+    [first, second]
+}
+
+#[test]
+fn a_restored_expiry_does_not_return_after_persist() {
+    let [mut replica, _] = with_view("set k 7 pxat 900");
+    assert_eq!(replica.run("persist k; incr k; pexpiretime k"), "-1");
+}
+
+#[test]
+fn a_restored_expiry_loses_to_a_concurrent_renewal() {
+    let [mut first, mut second] = with_view("set k 7 pxat 900");
+    write(&mut second, "pexpireat k 5000", Mode::Witness(1_000));
+    first.merge(&second);
+    assert_eq!(read(&first, "pexpiretime k"), "5000");
+}
+
+#[test]
+fn a_put_without_a_context_shows_at_once_on_a_restored_counter() {
+    for value in ["50", "text"] {
+        let [mut replica, _] = with_view("set k 7");
+        let string = Field::first(Kind::String);
+        replica.edit(|edit| edit.set_after(string, &VersionVector::default(), value.into()));
+        assert_eq!([replica.run("get k"), read(&replica, "get k")], [value; 2]);
+    }
+}
