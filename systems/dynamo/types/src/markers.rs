@@ -64,6 +64,8 @@ pub(crate) enum Outage {
     Reset = 13,
     /// It has left the state of a counter whose versions give its value.
     Tally = 14,
+    /// It has deleted a key that had a counter and this expiry.
+    Expiry = 15,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
@@ -148,7 +150,9 @@ pub(crate) fn ledger(counter: &Field) -> Field {
 
 /// Returns whether an outage marker describes a counter.
 pub(crate) fn is_of_counter(marker: &Field) -> bool {
-    [Outage::Reset, Outage::Tally].iter().any(|it| marker.name.get(1) == Some(&(*it as u8)))
+    [Outage::Reset, Outage::Tally, Outage::Expiry]
+        .iter()
+        .any(|it| marker.name.get(1) == Some(&(*it as u8)))
 }
 
 pub(crate) fn receipt(tag: u64) -> Field {

@@ -33,6 +33,8 @@ pub(super) struct Counting<'a> {
     pub has_expired: bool,
     /// The counters that it has deleted or replaced, if it must mark them.
     resets: BTreeSet<Field>,
+    /// The expiry that the key had before the last of those resets.
+    expiry: Option<u64>,
     has_reset: bool,
     tallies: BTreeMap<Field, Pending>,
 }
@@ -139,6 +141,7 @@ impl<'a> Edit<'a> {
             self.counting.has_reset = true;
             if is_marked {
                 self.counting.resets.insert(field.clone());
+                self.counting.expiry = self.object.expiry();
             }
         }
         let counter = Counter { object: self.object, field };
@@ -156,6 +159,7 @@ impl<'a> Edit<'a> {
     /// Stores the tallies and the markers of its resets.
     pub(super) fn finish_counting(&mut self) {
         self.mark_resets();
+        self.mark_deleted_expiry();
         let Author { dot, stamp, .. } = self.author;
         for (field, pending) in take(&mut self.counting.tallies) {
             let Pending { mut tally, is_reset, is_witness, added } = pending;
@@ -269,8 +273,12 @@ impl<'a> Edit<'a> {
             self.drop_version(&Field::first(Kind::Expiry), *dot);
         }
         if let Some(value) = view {
-            if !undone.is_empty() || self.object.kind(0).is_none() {
+            let is_absent = self.object.kind(0).is_none();
+            if is_absent || !undone.is_empty() {
                 self.restore_expiry(&tally);
+            }
+            if is_absent {
+                self.restore_deleted_expiry(&tally);
             }
             self.insert_view(field, value);
         }
@@ -287,10 +295,26 @@ impl<'a> Edit<'a> {
     /// Gives the key the expiry that the witness has found. Its client has seen an old counter, and
     /// so sets no new expiry. The version has the time of the witness, so that a later one wins.
     fn restore_expiry(&mut self, tally: &Tally) {
+        if let Some(Witness { time, expiry: Some(expiry), .. }) = tally.witness {
+            self.insert_missing_expiry(expiry, time);
+        }
+    }
+
+    /// Does the same for increments without a witness, with the expiry that the deletion has
+    /// removed. An increment after that time has begun a new key.
+    fn restore_deleted_expiry(&mut self, tally: &Tally) {
+        let markers = self.object.versions(&markers::outage(Outage::Expiry, &[]));
+        let expiries = markers.iter().filter_map(|it| it.bytes().try_into().ok());
+        let Some(expiry) = expiries.map(u64::from_be_bytes).max() else { return };
+        let is_later = |stamp: Stamp| stamp.has(Flag::Unexpired) && stamp.time / 1_000 > expiry;
+        if !tally.live().any(|(_, sum)| is_later(sum.stamp)) {
+            self.insert_missing_expiry(expiry, 0);
+        }
+    }
+
+    fn insert_missing_expiry(&mut self, expiry: u64, time: u64) {
         let field = Field::first(Kind::Expiry);
-        if let Some(Witness { time, expiry: Some(expiry), .. }) = tally.witness
-            && !self.object.has(&field)
-        {
+        if !self.object.has(&field) {
             let content = Content::Value(Bytes::copy_from_slice(&expiry.to_be_bytes()));
             self.insert_stamped(field, content, Stamp { time, tag: 0 });
         }
@@ -329,11 +353,24 @@ impl<'a> Edit<'a> {
         }
     }
 
-    fn replace_marker(&mut self, name: Field, deadline: u64, is_old: impl Fn(&Version) -> bool) {
+    /// Keeps the expiry of a deleted counter, until the key exists again.
+    fn mark_deleted_expiry(&mut self) {
+        if !self.object.has_void_markers() && self.counting.expiry.is_none() {
+            return;
+        }
+        let name = markers::outage(Outage::Expiry, &[]);
+        if self.object.kind(0).is_some() {
+            self.remove_versions(&name);
+        } else if let Some(expiry) = self.counting.expiry {
+            self.replace_marker(name, expiry, |_| true);
+        }
+    }
+
+    fn replace_marker(&mut self, name: Field, time: u64, is_old: impl Fn(&Version) -> bool) {
         let old = self.object.versions(&name).iter().filter(|it| is_old(it));
         for dot in Vec::from_iter(old.map(|it| it.dot)) {
             self.drop_version(&name, dot);
         }
-        self.insert(name, Content::Value(Bytes::copy_from_slice(&deadline.to_be_bytes())));
+        self.insert(name, Content::Value(Bytes::copy_from_slice(&time.to_be_bytes())));
     }
 }

@@ -146,3 +146,26 @@ fn a_put_without_a_context_shows_at_once_on_a_restored_counter() {
         assert_eq!([replica.run("get k"), read(&replica, "get k")], [value; 2]);
     }
 }
+
+#[test]
+fn increments_that_outlast_a_deletion_expire_when_their_client_expects_it() {
+    for (start, deletions, increment, expiry) in [
+        ("set k 7 pxat 900", "del k", "incr k", "900"),
+        ("set k 7 pxat 900", "del k; del k", "incr k", "900"),
+        ("hset k a 7; pexpireat k 900", "hdel k a", "hincrby k a 1", "900"),
+        ("set k 7 pxat 900", "del k", "incr k; pexpireat k 800", "800"),
+        ("set k 7 pxat 900", "del k; set k 5; del k", "incr k", "-1"),
+        ("set k 7 pxat 900", "set k 5", "incr k", "-1"),
+        ("set k 7", "pexpireat k 50; del k", "incr k", "-1"),
+    ] {
+        let [mut first, mut second] = [1, 2].map(Replica::new);
+        start.split("; ").for_each(|line| _ = write(&mut first, line, Mode::Unaware));
+        second.merge(&first);
+        deletions.split("; ").for_each(|line| _ = write(&mut first, line, Mode::Contested(1_000)));
+        second.time = 100_000;
+        increment.split("; ").for_each(|line| _ = write(&mut second, line, Mode::Minority));
+        first.merge(&second);
+        clean_up(&mut first);
+        assert_eq!(first.run("pexpiretime k"), expiry, "{start}; {deletions}; {increment}");
+    }
+}
