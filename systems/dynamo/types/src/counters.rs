@@ -145,10 +145,12 @@ impl<'a> Counter<'a> {
 
     /// Ends the increments that are older than the last reset, and returns what else must change.
     pub fn settle(self, tally: &mut Tally) -> Settlement {
-        let mut settled = tally.clone();
         let is_replaced = self.is_replaced(tally);
         if is_replaced {
-            settled.epoch.start = None;
+            tally.epoch.start = None;
+        }
+        let mut settled = tally.clone();
+        if is_replaced {
             settled.end_where(|_, _| true);
         } else {
             self.end_older_sums(&mut settled);

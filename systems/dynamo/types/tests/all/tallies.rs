@@ -169,3 +169,15 @@ fn increments_that_outlast_a_deletion_expire_when_their_client_expects_it() {
         assert_eq!(first.run("pexpiretime k"), expiry, "{start}; {deletions}; {increment}");
     }
 }
+
+#[test]
+fn a_number_that_another_type_has_replaced_does_not_return() {
+    let [mut first, mut second] = [1, 2].map(Replica::new);
+    write(&mut first, "incr k", Mode::Witness(0));
+    write(&mut first, "set k 4", Mode::Witness(0));
+    second.time = 100;
+    write(&mut second, "sadd k a", Mode::Witness(0));
+    second.merge(&first);
+    write(&mut second, "srem k a", Mode::Witness(0));
+    assert_eq!(read(&second, "get k"), "nil");
+}
