@@ -214,7 +214,8 @@ impl<'a> Counter<'a> {
         matches!(version.content, Content::Increments(base, _) if self.version(base).is_none())
     }
 
-    fn sums(self) -> impl Iterator<Item = (Series, Sum)> {
+    /// Iterates over the sums that are versions of the field.
+    pub fn sums(self) -> impl Iterator<Item = (Series, Sum)> {
         self.versions().iter().filter_map(move |version| {
             let (series, amount) = part(version)?;
             let Version { dot, stamp, .. } = *version;

@@ -166,7 +166,12 @@ impl<'a> Edit<'a> {
             let counter = Counter { object: self.object, field: &field };
             let before = [tally.clone()];
             if is_reset {
-                tally.end_where(|series, sum| !counter.has_attached(&before[0], series, sum));
+                // An expiry spares later sums, and this write may have added to one of them.
+                let own = counter.sums().find(|(_, sum)| sum.dot == dot);
+                tally.end_where(|series, sum| {
+                    own.is_none_or(|(grown, _)| grown != series)
+                        && !counter.has_attached(&before[0], series, sum)
+                });
                 tally.epoch.start = None;
                 tally.epoch.resets.insert(dot, self.own_reset(&field));
             }

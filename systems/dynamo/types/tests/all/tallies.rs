@@ -181,3 +181,15 @@ fn a_number_that_another_type_has_replaced_does_not_return() {
     write(&mut second, "srem k a", Mode::Witness(0));
     assert_eq!(read(&second, "get k"), "nil");
 }
+
+#[test]
+fn an_expiry_that_a_counter_has_missed_ends_none_of_its_later_increments() {
+    let [mut first, mut second] = [1, 2].map(Replica::new);
+    write(&mut second, "set k 7 px 5", Mode::Witness(0));
+    first.time = 10_000;
+    write(&mut first, "set k 10", Mode::Unaware);
+    write(&mut first, "incrby k 5", Mode::Unaware);
+    first.merge(&second);
+    write(&mut first, "incr k", Mode::Witness(0));
+    assert_eq!([read(&first, "get k"), first.run("get k")], ["16"; 2]);
+}
