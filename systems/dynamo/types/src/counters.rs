@@ -1,8 +1,8 @@
 //! Finds the value of a counter whose increments are concurrent with a reset.
 //!
 //! Usually the versions of a field give its value. They cannot say how much of a sum a reset has
-//! seen, and a merge drops what an abandoned reset has removed. So witnesses, and resets that remove
-//! the sums of other actors, also store a [`Tally`]. All later writes of that counter renew it.
+//! seen, and a merge drops what an abandoned reset has removed. So witnesses, and resets that
+//! remove the sums of other actors, also store a [`Tally`]. Later writes of that counter renew it.
 //!
 //! A writer that has not seen a tally changes only the versions. Its resets show in their *traces*:
 //! a new value, a marker, or a version that is gone. An *orphan* is a sum whose base is gone.

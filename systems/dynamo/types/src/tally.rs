@@ -214,7 +214,7 @@ impl Tally {
         self.end_where(|_, sum| is_removed(sum));
     }
 
-    /// Merges a concurrent tally. `undoes` says whether a witness undoes a reset that it has missed.
+    /// Merges a concurrent tally. `undoes` says whether a witness undoes a reset it has missed.
     pub fn merge(&mut self, mut other: Tally, undoes: impl Fn(Witness, Reset) -> bool) {
         self.end_missing_sums(&other);
         other.end_missing_sums(self);

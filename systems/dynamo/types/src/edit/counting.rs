@@ -88,7 +88,7 @@ impl<'a> Edit<'a> {
         tallies.all(|tally| tally.enders.dots().iter().all(|dot| is_stable(*dot)))
     }
 
-    /// Notes an increment. Returns whether it has added to a view, so that no other version changes.
+    /// Notes an increment. Returns whether it has added to a view, which is then all it changes.
     pub(super) fn note_increment(&mut self, field: &Field, amount: i64) -> bool {
         let is_witness = self.counting.is_witness
             || (self.leaves_outage_markers()

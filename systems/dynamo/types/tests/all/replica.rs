@@ -95,7 +95,7 @@ pub fn read(replica: &Replica, line: &str) -> String {
     })
 }
 
-/// Ends an outage as the first home does. Removing a hidden counter leaves a tally for a second write.
+/// Ends an outage as the first home does. A hidden counter leaves a tally for the second write.
 pub fn clean_up(replica: &mut Replica) {
     for _ in 0..2 {
         replica.edit(|edit| {
