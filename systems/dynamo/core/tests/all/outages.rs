@@ -1,9 +1,7 @@
 //! Writes during an outage, with wrong clocks, in large numbers, and beside a second coordinator.
 
-use std::sync::Arc;
-
+use dynamo::key::{Key, Layout};
 use dynamo::node::{Message, Settings};
-use dynamo::store::Record;
 use model::NodeId;
 
 use crate::cluster::{CALM, Cluster, USUAL};
@@ -240,9 +238,7 @@ fn two_coordinators_that_resolve_one_reset_keep_the_increments_of_both() {
 }
 
 #[test]
-fn the_increments_that_a_reset_of_format_3_has_seen_do_not_return() {
-    const RESET: [u8; 2] = [0xfe, 6];
-    const SEEN_SUM: [u8; 2] = [0xfe, 9];
+fn the_increments_that_a_reset_has_seen_do_not_return_with_a_later_one() {
     let (mut start, homes) = three_nodes();
     start.ask(homes[0], (2, 3), "set k 10");
     start.broken_link = Some([homes[0], homes[1]]);
@@ -250,22 +246,58 @@ fn the_increments_that_a_reset_of_format_3_has_seen_do_not_return() {
     start.ask(homes[1], USUAL, "incrby k 1000");
     assert_eq!(start.ask(homes[0], USUAL, "get k"), "1010");
     start.split(&homes[..1]);
-    for (reset, lacking, expected) in [
-        ("del k", &[][..], "1"),
-        ("del k", &[SEEN_SUM], "nil"),
-        ("set k 0", &[SEEN_SUM, RESET], "0"),
-    ] {
+    for (reset, expected) in [("del k", "1"), ("set k 50", "51")] {
         let mut cluster = start.clone();
         cluster.ask(homes[0], (1, 1), reset);
-        for record in cluster.frames.iter_mut().flat_map(|(_, records)| records) {
-            if let Record::Update(update) = record {
-                let added = &mut Arc::make_mut(update).change.added;
-                added.retain(|it| !lacking.iter().any(|name| it.field.name.starts_with(name)));
-            }
-        }
         cluster.restart(homes[0]);
         assert_eq!(cluster.ask(homes[1], USUAL, "incr k"), "1011");
         cluster.heal();
         assert_eq!(cluster.ask(homes[0], USUAL, "get k"), expected, "{reset}");
     }
+}
+
+#[test]
+fn a_counter_keeps_its_expiry_while_its_first_home_is_down() {
+    let (mut cluster, homes) = three_nodes();
+    assert_eq!(cluster.ask(homes[0], (2, 3), "set k 0 nx pxat 9000000"), "OK");
+    cluster.split(&homes[..1]);
+    assert_eq!(cluster.ask(homes[1], USUAL, "incr k"), "1");
+    assert_eq!(cluster.ask(homes[1], USUAL, "pexpiretime k"), "9000000");
+}
+
+#[test]
+fn a_second_outage_does_not_change_a_counter_that_the_first_has_merged() {
+    let (mut cluster, homes) = three_nodes();
+    cluster.ask(homes[0], (2, 3), "set k 10");
+    cluster.side = vec![homes[2]];
+    assert_eq!(cluster.ask(homes[0], USUAL, "set k 50"), "OK");
+    cluster.run(CALM);
+    assert_eq!(cluster.ask(homes[2], (1, 1), "incr k"), "11");
+    cluster.heal();
+    assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "51");
+    cluster.split(&homes[..1]);
+    assert_eq!(cluster.ask(homes[1], USUAL, "incr k"), "52");
+    cluster.heal();
+    assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "52");
+}
+
+#[test]
+fn the_tally_of_a_reset_ends_although_an_earlier_write_of_its_node_is_lost() {
+    let (mut cluster, homes) = three_nodes();
+    let mut names = (0..).map(|number| format!("k{number}"));
+    let partition =
+        |name: &str| Layout::SMALL.partition(Key::new(0, name.to_owned().into()).place());
+    let neighbour = names.find(|name| partition(name) == partition("k")).unwrap();
+    cluster.ask(homes[0], (2, 3), "set k 10");
+    cluster.split(&homes[..1]);
+    cluster.ask(homes[1], USUAL, "incr k");
+    cluster.heal();
+    cluster.delay =
+        |it| (!matches!(it, Message::Update { .. } | Message::Pull { .. })).then_some(1);
+    cluster.ask(homes[0], (1, 1), &format!("set {neighbour} lost"));
+    cluster.delay = |it| (!matches!(it, Message::Pull { .. })).then_some(1);
+    assert_eq!(cluster.ask(homes[0], (2, 3), "del k"), "1");
+    cluster.wipe(homes[0]);
+    cluster.heal();
+    assert!(!cluster.stores(homes[1], "k"));
 }

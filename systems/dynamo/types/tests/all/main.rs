@@ -4,5 +4,5 @@ mod merges;
 mod plans;
 mod replica;
 mod resets;
-mod resolutions;
+mod tallies;
 mod values;

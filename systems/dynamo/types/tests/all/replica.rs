@@ -17,6 +17,19 @@ pub struct Replica {
     actor: Actor,
 }
 
+/// What a coordinator knows when it writes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Mode {
+    /// It reaches no majority of the homes.
+    Minority,
+    /// It reaches a majority, and has not noticed the outage.
+    Unaware,
+    /// It reaches a majority, and may acknowledge a reset for so many microseconds.
+    Contested(u64),
+    /// It is contested, and its majority lacks the first home.
+    Witness(u64),
+}
+
 pub fn words(line: &str) -> Vec<Bytes> {
     line.split(' ').map(|word| Bytes::copy_from_slice(word.as_bytes())).collect()
 }
@@ -35,6 +48,7 @@ impl Replica {
         let dot = Dot { actor: self.actor, count: self.context.count(self.actor) + 1 };
         let stamp = Stamp { time: self.time, tag: self.actor.0 << 32 | dot.count };
         let mut edit = Edit::new(&mut self.object, Author { dot, stamp, now: self.time / 1000 });
+        edit.set_context(&self.context);
         let result = write(&mut edit);
         self.change = edit.finish();
         self.context.add(dot);
@@ -52,4 +66,43 @@ impl Replica {
         self.context.join(&other.context);
         self.time = self.time.max(other.time);
     }
+}
+
+/// Executes a command as a coordinator does. Returns whether that has changed the key.
+pub fn write(replica: &mut Replica, line: &str, mode: Mode) -> bool {
+    replica.edit(|edit| {
+        edit.apply_markers();
+        edit.enable_flags(mode != Mode::Minority);
+        match mode {
+            Mode::Minority => edit.enable_reset_marker(u64::MAX),
+            Mode::Unaware => {}
+            Mode::Contested(micros) | Mode::Witness(micros) => {
+                edit.enable_outage_markers(matches!(mode, Mode::Witness(_)));
+                edit.enable_reset_marker(micros);
+            }
+        }
+        let before = edit.object().digest();
+        execute(&words(line), edit);
+        edit.object().digest() != before
+    })
+}
+
+pub fn read(replica: &Replica, line: &str) -> String {
+    replica.clone().edit(|edit| {
+        edit.apply_markers();
+        edit.remove_expired();
+        execute(&words(line), edit).to_string()
+    })
+}
+
+/// Ends an outage as the first home does. A hidden counter leaves a tally for the second write.
+pub fn clean_up(replica: &mut Replica) {
+    for _ in 0..2 {
+        replica.edit(|edit| {
+            edit.apply_markers();
+            edit.remove_hidden();
+            edit.remove_outage_markers(|_| true);
+        });
+    }
+    assert!(!replica.object.needs_cleanup());
 }
