@@ -92,7 +92,7 @@ impl Node {
         let author = Author { dot: Dot::default(), stamp: Stamp::default(), now };
         let mut edit = Edit::new(&mut object, author);
         if needs_sweep {
-            edit.apply_markers();
+            edit.apply_outage_markers();
         }
         edit.remove_expired();
         object
@@ -160,7 +160,7 @@ impl Node {
                     return Err(Failure::Unknown);
                 }
                 if edit.object().has_markers_to_apply() && self.swept.insert(key.clone()) {
-                    edit.apply_markers();
+                    edit.apply_outage_markers();
                 }
                 if writes_flags {
                     edit.enable_flags(*is_majority);
@@ -245,8 +245,8 @@ fn clean_up(edit: &mut Edit<'_>, is_background: bool, is_outage: bool, stable: &
     }
     if !is_outage {
         edit.remove_old_fences();
-        if is_background {
-            edit.remove_outage_markers(|dot| stable.contains(dot));
+        if is_background && edit.are_tallies_stable(|dot| stable.contains(dot)) {
+            edit.remove_outage_markers();
         }
     }
 }

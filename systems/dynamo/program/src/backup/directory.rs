@@ -43,7 +43,7 @@ pub fn save(copy: &DataCopy, output: &mut Output) -> io::Result<(u64, Vec<String
 fn read(key: &Key, mut object: Arc<Object>, now: u64) -> Option<Saved> {
     let author = Author { dot: Dot::default(), stamp: Stamp::default(), now };
     let mut edit = Edit::new(&mut object, author);
-    edit.apply_markers();
+    edit.apply_outage_markers();
     edit.remove_expired();
     let value = dump(edit.object(), now)?;
     let expiry = edit.object().expiry().unwrap_or(0);

@@ -81,8 +81,8 @@ impl<'a> Edit<'a> {
     }
 
     /// Returns whether all homes have the writes that have ended other actors' sums. Until then, a
-    /// sum can grow that only the tallies can split.
-    pub(super) fn are_tallies_stable(&self, is_stable: impl Fn(Dot) -> bool) -> bool {
+    /// sum can grow that only the tallies can split. `is_stable` says that of one write.
+    pub fn are_tallies_stable(&self, is_stable: impl Fn(Dot) -> bool) -> bool {
         let markers = self.object.with_prefix(markers::tallies(false));
         let mut tallies = markers.filter_map(|(_, marker)| counters::decode(marker));
         tallies.all(|tally| tally.enders.dots().iter().all(|dot| is_stable(*dot)))
@@ -305,8 +305,8 @@ impl<'a> Edit<'a> {
         }
     }
 
-    /// Does the same for increments without a witness, with the expiry that the deletion has
-    /// removed. An increment after that time has begun a new key.
+    /// Gives the key of increments without a witness the expiry that the deletion has removed.
+    /// An increment after that time has begun a new key.
     fn restore_deleted_expiry(&mut self, tally: &Tally) {
         let markers = self.object.versions(&markers::outage(Outage::Expiry, &[]));
         let expiries = markers.iter().filter_map(|it| it.bytes().try_into().ok());

@@ -52,7 +52,7 @@ impl Edit<'_> {
 
     /// Applies the markers to the versions that have arrived since. With outage markers, it reads
     /// the whole key.
-    pub fn apply_markers(&mut self) {
+    pub fn apply_outage_markers(&mut self) {
         if self.object.has_outage_markers() {
             let removed = self.find(|field, it| outage::is_removed(self.object, field, it));
             for (field, _) in &removed {
@@ -67,12 +67,9 @@ impl Edit<'_> {
         self.settle_counters();
     }
 
-    /// Removes the outage markers, unless a home that lacks a write still needs them. `is_stable`
-    /// says whether all homes have a write.
-    pub fn remove_outage_markers(&mut self, is_stable: impl Fn(Dot) -> bool) {
-        if self.are_tallies_stable(is_stable) {
-            self.remove_where(|field, _| markers::is_of_outage(field));
-        }
+    /// Removes the outage markers. Their tallies must be [stable](Edit::are_tallies_stable).
+    pub fn remove_outage_markers(&mut self) {
+        self.remove_where(|field, _| markers::is_of_outage(field));
     }
 
     pub(crate) fn leaves_outage_markers(&self) -> bool {

@@ -71,7 +71,7 @@ impl Replica {
 /// Executes a command as a coordinator does. Returns whether that has changed the key.
 pub fn write(replica: &mut Replica, line: &str, mode: Mode) -> bool {
     replica.edit(|edit| {
-        edit.apply_markers();
+        edit.apply_outage_markers();
         edit.enable_flags(mode != Mode::Minority);
         match mode {
             Mode::Minority => edit.enable_reset_marker(u64::MAX),
@@ -89,7 +89,7 @@ pub fn write(replica: &mut Replica, line: &str, mode: Mode) -> bool {
 
 pub fn read(replica: &Replica, line: &str) -> String {
     replica.clone().edit(|edit| {
-        edit.apply_markers();
+        edit.apply_outage_markers();
         edit.remove_expired();
         execute(&words(line), edit).to_string()
     })
@@ -99,9 +99,9 @@ pub fn read(replica: &Replica, line: &str) -> String {
 pub fn clean_up(replica: &mut Replica) {
     for _ in 0..2 {
         replica.edit(|edit| {
-            edit.apply_markers();
+            edit.apply_outage_markers();
             edit.remove_hidden();
-            edit.remove_outage_markers(|_| true);
+            edit.remove_outage_markers();
         });
     }
     assert!(!replica.object.needs_cleanup());

@@ -169,8 +169,8 @@ impl History {
         } else if first.object.digest() != last.object.digest() {
             "replicas differ"
         } else {
-            last.edit(|edit| edit.apply_markers());
-            first.edit(|edit| edit.apply_markers());
+            last.edit(|edit| edit.apply_outage_markers());
+            first.edit(|edit| edit.apply_outage_markers());
             first.merge(&last);
             clean_up(&mut first);
             if first.run(line) != shown {
@@ -378,7 +378,7 @@ fn the_markers_stay_while_a_home_lacks_the_reset_that_has_ended_its_sum() {
     write(&mut second, "incrby k 100", Mode::Unaware);
     first.merge(&second);
     write(&mut first, "del k", Mode::Unaware);
-    first.edit(|edit| edit.remove_outage_markers(|dot| second.context.contains(dot)));
+    assert!(!first.edit(|edit| edit.are_tallies_stable(|dot| second.context.contains(dot))));
     write(&mut first, "incr k", Mode::Witness(1_000));
     second.time = 100;
     write(&mut second, "incrby k 20", Mode::Minority);

@@ -61,7 +61,7 @@ fn copy_of(replica: &Replica) -> Replica {
     let mut copy = Replica::new(9);
     copy.time = replica.time;
     let payload = replica.clone().edit(|edit| {
-        edit.apply_markers();
+        edit.apply_outage_markers();
         edit.remove_expired();
         dynamo_types::commands::dump(edit.object(), edit.author().now)
     });
