@@ -116,8 +116,10 @@ pub fn replacement(
     if !is_extended(connection)? {
         return Ok(None);
     }
-    let query = "SELECT sum(digest) & 0xffffffff FROM bayou_replacements
-        WHERE write IN (?, ?) AND name = ?";
+    // With `IN`, SQLite would build a temporary table for each call.
+    let query = "SELECT sum(digest) & 0xffffffff FROM (
+        SELECT digest FROM bayou_replacements WHERE write = ?1 AND name = ?3 UNION ALL
+        SELECT digest FROM bayou_replacements WHERE write = ?2 AND name = ?3 AND ?1 != ?2)";
     let values = (keys.label(write), Replaced::All.label(write), table);
     own(connection, query)?.query_row(values, |row| row.get(0))
 }

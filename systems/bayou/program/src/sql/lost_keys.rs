@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use bayou::{Session, VersionVector, WriteId};
-use rusqlite::Connection;
+use rusqlite::{Connection, Transaction};
 use serde::{Deserialize, Serialize};
 
 use super::connection::own;
@@ -49,6 +49,7 @@ struct UndoneKey {
 impl LostKeys<'_> {
     /// Stores the keys of the tentative writes, before those are undone.
     pub fn note_undo(&self) -> Result<()> {
+        let _reading = self.begin_reading()?;
         let mut index = TentativeIndex::default();
         index.refresh(self.tentative)?;
         for (name, rows) in &index.rows {
@@ -83,6 +84,7 @@ impl LostKeys<'_> {
             return Ok(());
         }
         let known = seal(&known()?);
+        let _reading = self.begin_reading()?;
         for chunk in own(self.log, query)?.query_map([], |row| row.try_into())? {
             let (name, keys): (String, Vec<u8>) = chunk?;
             let new_name = renames.iter().find(|it| it.from == name).map_or(&name, |it| &it.to);
@@ -145,6 +147,14 @@ impl LostKeys<'_> {
 
     pub fn exists(&self) -> Result<bool> {
         Ok(self.log.table_exists(None, "lost_keys")?)
+    }
+
+    /// Takes the lock of the tentative database once for all keys, unless a transaction has it.
+    fn begin_reading(&self) -> Result<Option<Transaction<'_>>> {
+        if !self.tentative.is_autocommit() {
+            return Ok(None);
+        }
+        Ok(Some(self.tentative.unchecked_transaction()?))
     }
 
     /// Returns the entry for a tentative row, unless it needs none.

@@ -146,12 +146,12 @@ pub fn unique_values(
         let named = statement.names.iter().filter_map(|name| tables.get(name));
         for table in named.filter(|table| !table.primary_key.is_empty()) {
             for column in table.unique_columns(connection)? {
-                let Some(comparison) = statement.comparisons.get(&column) else { continue };
+                let Some(comparison) = statement.comparisons.get(column) else { continue };
                 if comparison.is_range || comparison.is_computed {
                     continue;
                 }
                 for constant in &comparison.constants {
-                    let found = unique_value(connection, table, tentative, &column, constant)?;
+                    let found = unique_value(connection, table, tentative, column, constant)?;
                     premises.extend(found.map(|it| Premise::SameUniqueValue(alternative, it)));
                 }
             }

@@ -1,5 +1,6 @@
 //! The columns and keys of a table.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use rusqlite::{Connection, OptionalExtension, Result, params_from_iter};
@@ -28,7 +29,13 @@ pub struct Table {
     pub columns: Vec<String>,
     /// All columns that a row stores.
     pub stored: Vec<String>,
+    /// SQLite compiles a pragma at each use, so these are read once.
+    references: OnceCell<Vec<Reference>>,
+    unique_columns: OnceCell<Vec<String>>,
 }
+
+/// One column of a foreign key: the key's number, the parent, the column, and the parent's column.
+type Reference = (u32, String, String, Option<String>);
 
 /// Columns whose values are those of a row in another table.
 pub struct ForeignKey<'a> {
@@ -116,8 +123,9 @@ impl Table {
         let query = r#"SELECT id, lower("table"), lower("from"), lower("to")
             FROM pragma_foreign_key_list(?) ORDER BY id, seq"#;
         let mut keys = BTreeMap::new();
-        for part in own(connection, query)?.query_map([&self.name], |row| row.try_into())? {
-            let (id, parent, from, to): (u32, String, String, Option<String>) = part?;
+        let read =
+            || own(connection, query)?.query_map([&self.name], |it| it.try_into())?.collect();
+        for (id, parent, from, to) in cached(&self.references, read)?.iter().cloned() {
             let Some(parent) = tables.get(&parent) else { continue };
             let key = keys.entry(id).or_insert(ForeignKey { from: vec![], parent, to: vec![] });
             key.to.extend(to.or_else(|| parent.primary_key.get(key.from.len()).cloned()));
@@ -127,12 +135,13 @@ impl Table {
     }
 
     /// Returns the columns that are unique on their own, apart from the primary key.
-    pub fn unique_columns(&self, connection: &Connection) -> Result<Vec<String>> {
+    pub fn unique_columns(&self, connection: &Connection) -> Result<&[String]> {
         let query = r#"SELECT lower(info.name)
             FROM pragma_index_list(?) AS list, pragma_index_info(list.name) AS info
             WHERE list."unique" AND NOT list.partial AND list.origin != 'pk'
             GROUP BY list.name HAVING count(*) = 1 AND info.name IS NOT NULL"#;
-        own(connection, query)?.query_map([&self.name], |row| row.get(0))?.collect()
+        let read = || own(connection, query)?.query_map([&self.name], |row| row.get(0))?.collect();
+        cached(&self.unique_columns, read)
     }
 
     /// Returns the columns `wanted` of a row in which the columns `given` have these values.
@@ -168,4 +177,12 @@ pub fn list(prefix: &str, columns: &[String]) -> String {
 /// Returns the SQL that compares each column with a parameter.
 pub fn condition(columns: &[String]) -> String {
     Vec::from_iter(columns.iter().map(|column| format!("{} = ?", quote(column)))).join(" AND ")
+}
+
+fn cached<T>(cell: &OnceCell<Vec<T>>, read: impl FnOnce() -> Result<Vec<T>>) -> Result<&[T]> {
+    if let Some(known) = cell.get() {
+        return Ok(known);
+    }
+    let found = read()?;
+    Ok(cell.get_or_init(|| found))
 }
