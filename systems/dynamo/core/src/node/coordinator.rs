@@ -375,7 +375,6 @@ impl Node {
             return self.begin_phase(operation, out);
         }
         if !self.writes(&operation) {
-            self.note_if_swept(&request.key, out);
             let outcome = self.read(request, out);
             operation.asked.clear();
             return self.finish(&operation, outcome, out);

@@ -79,10 +79,12 @@ impl Node {
 
     /// Returns whether a request is a write that must wait for a rename of its key.
     pub(super) fn is_held(&self, Request { key, action, .. }: &Request, out: &Out<Self>) -> bool {
+        if !action.writes() {
+            return false;
+        }
         let slot = self.store.replica(key.place()).and_then(|replica| replica.slot(key));
         let now = micros(out) / 1_000;
         slot.is_some_and(|it| commands::must_wait(action.commands(), &it.object, now))
-            && action.writes()
     }
 
     /// Returns the versions of a key that its next write would begin with.
@@ -98,29 +100,23 @@ impl Node {
         object
     }
 
-    /// Notes that the markers of a key change nothing, so that its next reads skip them.
-    pub(super) fn note_if_swept(&mut self, key: &Key, out: &Out<Self>) {
-        if let Some(slot) = self.store.replica(key.place()).and_then(|it| it.slot(key))
-            && is_slow_to_sweep(&slot.object)
-            && !self.swept.contains(key)
-            && Arc::ptr_eq(&slot.object, &self.visible(key, &slot.object, micros(out) / 1_000))
-        {
-            self.swept.insert(key.clone());
-        }
-    }
-
     /// Forgets the swept keys at the end of an outage, except those that are slow to sweep again.
     pub(super) fn forget_swept(&mut self) {
         self.swept.retain(|key| self.store.get(key).0.is_some_and(|it| is_slow_to_sweep(it)));
     }
 
     /// Executes a request that changes nothing.
-    pub(super) fn read(&self, request: &Request, out: &Out<Self>) -> Outcome {
-        let ((object, context), micros) = (self.store.get(&request.key), micros(out));
+    pub(super) fn read(&mut self, request: &Request, out: &Out<Self>) -> Outcome {
+        let (stored, context) = self.store.get(&request.key);
+        let micros = micros(out);
         let stamp = Stamp { time: micros, tag: self.last_number };
         let now = if self.is(Mutant::ReadsExpired) { 0 } else { micros / 1_000 };
         let author = Author { dot: Dot::default(), stamp, now };
-        let mut object = object.map(|it| self.visible(&request.key, it, now)).unwrap_or_default();
+        let mut object = stored.map(|it| self.visible(&request.key, it, now)).unwrap_or_default();
+        // The markers have changed nothing, so the next reads can skip them.
+        if is_slow_to_sweep(&object) && stored.is_some_and(|it| Arc::ptr_eq(it, &object)) {
+            self.swept.insert(request.key.clone());
+        }
         let mut answer = execute(&request.action, &mut Edit::new(&mut object, author))?;
         if let Answer::Replies(_, known) | Answer::Siblings(_, known) = &mut answer {
             *known = context;
