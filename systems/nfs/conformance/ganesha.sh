@@ -32,10 +32,6 @@ EXPORT {
     FSAL { Name = VFS; }
 }
 EOF
-# rpcbind runs as this user, which only the installation of its package adds.
-if ! getent passwd _rpc >/dev/null; then
-    { cat /etc/passwd; echo "_rpc:x:65533:65534::/run/rpcbind:/usr/sbin/nologin"; } >/run/passwd
-    mount --bind /run/passwd /etc/passwd
-fi
+sh "$(dirname "$0")/../../rpc/conformance/rpcbind-user.sh"
 rpcbind
 "$program" -F -f "$1/ganesha.conf" -L "$1/ganesha.log" -p /run/ganesha.pid

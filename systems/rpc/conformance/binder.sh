@@ -65,6 +65,7 @@ wait $binder $other
 # rpcbind changes its user, which a namespace of users does not allow.
 if grep -q 4294967295 /proc/self/uid_map; then
     mkdir /run/rpcbind
+    sh "$(dirname "$0")/rpcbind-user.sh"
     rpcbind -f -i &
     await rpcinfo -p 127.0.0.1
     ./client random >theirs
