@@ -14,11 +14,13 @@ use alloc::vec::Vec;
 use bigtable_rows::{ByteRange, Cell, Filter, Mutation, Name, Read, Request, Row, RowMutation};
 use bytes::Bytes;
 
+use crate::adoption::Adoption;
 use crate::cleanup::{Cleanup, Patience};
 use crate::layout::{self, COLLECTED, DATA, LOCK, LockedCell, MARK, ROLLBACK, WRITE, Write};
 use crate::limits::PAGE_ROWS;
 use crate::tables::TableListing;
 use crate::task::finish;
+use crate::unfinished::UnfinishedRuns;
 use crate::{Context, Error, Mutant, Operation, Purpose, Replies, Step, Task, Timestamp};
 
 /// The columns of one request. Each takes two mutations with a name of 2 KiB, so 4 MiB at most.
@@ -50,8 +52,11 @@ pub struct Collected {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Phase {
     Listing(TableListing),
+    Adopting(Adoption),
     FindingLocks(LockListing),
     Cleaning(Cleanup),
+    /// All older locks are resolved, and no version is deleted yet.
+    Advancing(UnfinishedRuns),
     FindingVersions,
     /// These requests are not sent yet.
     Deleting(Vec<Operation>),
@@ -103,11 +108,23 @@ impl Collection {
     }
 
     fn read_next_page(&mut self, context: Context) -> Result<Step<Collected>, Error> {
+        let begins_pass = self.resume.as_ref().is_none_or(Bytes::is_empty);
         self.passes += usize::from(self.resume.is_none());
         let first = self.resume.take().unwrap_or_default();
         if self.passes >= 2 * self.tables.len() {
             return Ok(Step::Done(self.collected));
         }
+        self.phase = if begins_pass && self.passes < self.tables.len() {
+            Phase::Adopting(Adoption::new(self.table().clone()))
+        } else if begins_pass && self.passes == self.tables.len() {
+            Phase::Advancing(UnfinishedRuns::new())
+        } else {
+            return self.read_page(first, context);
+        };
+        self.step(Replies::default(), context)
+    }
+
+    fn read_page(&mut self, first: Bytes, context: Context) -> Result<Step<Collected>, Error> {
         if self.passes < self.tables.len() {
             let listing = LockListing::new(self.table().clone(), first, self.before);
             self.phase = Phase::FindingLocks(listing);
@@ -162,6 +179,14 @@ impl Task for Collection {
                 if context.has(Mutant::CollectsPastLocks) {
                     self.passes = self.tables.len();
                 }
+            }
+            Phase::Adopting(adoption) => {
+                finish!(adoption, replies, context)?;
+                return self.read_page(Bytes::new(), context);
+            }
+            Phase::Advancing(runs) => {
+                finish!(runs, replies, context)?;
+                return self.read_page(Bytes::new(), context);
             }
             Phase::FindingLocks(listing) => {
                 let (locks, resume) = finish!(listing, replies, context)?;

@@ -38,6 +38,10 @@ pub const FAMILIES: [&str; 5] = [DATA, LOCK, WRITE, ROLLBACK, COLLECTED];
 /// The only column of the family `collected`.
 pub(crate) const MARK: &[u8] = b"before";
 
+/// The row of a table that has its stamp, and the markers and watermarks of its observers. Their
+/// columns begin with a zero byte, so no read selects them.
+pub(crate) static OWN_ROW: Bytes = Bytes::from_static(b"\0");
+
 /// The microseconds of Bigtable for each timestamp, because its tables take only milliseconds.
 const MICROS: i64 = 1_000;
 
@@ -106,7 +110,11 @@ impl Timestamp {
     pub const MAX: Timestamp = Timestamp(9_000_000_000_000_000);
 
     pub(crate) fn of(cell: &Cell) -> Timestamp {
-        Timestamp(u64::try_from(cell.timestamp / MICROS).unwrap_or(0)).min(Timestamp::MAX)
+        Timestamp::from_micros(cell.timestamp)
+    }
+
+    pub(crate) fn from_micros(micros: i64) -> Timestamp {
+        Timestamp(u64::try_from(micros / MICROS).unwrap_or(0)).min(Timestamp::MAX)
     }
 
     pub(crate) fn micros(self) -> i64 {

@@ -21,6 +21,7 @@
 
 extern crate alloc;
 
+mod adoption;
 pub mod cleanup;
 pub mod collection;
 pub mod commit;
@@ -41,6 +42,7 @@ mod survey;
 pub mod tables;
 mod task;
 pub mod transaction;
+mod unfinished;
 pub mod watermark;
 pub mod worker;
 

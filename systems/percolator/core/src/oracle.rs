@@ -19,7 +19,7 @@ use alloc::vec::Vec;
 use core::mem::take;
 use core::ops::Range;
 
-use bigtable_rows::{Filter, Read, Request, Response, Row, Rule};
+use bigtable_rows::{ByteRange, Filter, Mutation, Read, Request, Response, Row, Rule, TimeRange};
 use bytes::Bytes;
 
 use crate::layout::foreign_cell;
@@ -35,6 +35,12 @@ pub(crate) const ROW: &[u8] = b"oracle";
 pub(crate) const TIMESTAMP: &[u8] = b"timestamp";
 /// Counts the changes to the list of observers.
 const GENERATION: &[u8] = b"generation";
+/// The end of the last jump past a restored table.
+pub(crate) const JUMP: &[u8] = b"jump";
+
+/// How far the counter jumps beyond a cell, so that one jump usually covers the whole table. Half
+/// of all timestamps are enough for 4 million jumps.
+const MARGIN: u64 = 1_000_000_000;
 
 /// A timestamp, with the observers that a commit at that time must notify.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -168,6 +174,31 @@ impl<Waiter> Oracle<Waiter> {
 /// Returns the request that makes every client read the list of observers before its next commit.
 pub(crate) fn announce_observers() -> Operation {
     increment(Purpose::Register, 0, 1)
+}
+
+/// Returns the request that reads the counters, and creates those of a new oracle.
+pub(crate) fn touch_counters() -> Operation {
+    increment(Purpose::Administer, 0, 0)
+}
+
+/// Returns the request that advances the counter. Its condition makes a late copy harmless.
+pub(crate) fn jump_past(counter: u64) -> Result<Operation, Error> {
+    // One stray cell must not use up the timestamps of all tables.
+    if counter > Timestamp::MAX.0 / 2 {
+        return Err(foreign_cell());
+    }
+    let end = Bytes::copy_from_slice(&(counter + MARGIN).to_be_bytes());
+    let is_behind = Filter::Chain(vec![
+        Filter::column(COUNTERS, TIMESTAMP),
+        Filter::CellsPerColumnLimit(1),
+        Filter::ValueRange(ByteRange::new(Bytes::new(), end.clone())),
+    ]);
+    let mutations = vec![
+        Mutation::delete(COUNTERS, TIMESTAMP, TimeRange::default()),
+        Mutation::set(COUNTERS, TIMESTAMP, 0, end.clone()),
+        Mutation::set(COUNTERS, JUMP, 0, end),
+    ];
+    Ok(Purpose::Administer.mutate_if((&TABLE.into(), &ROW.into()), is_behind, mutations))
 }
 
 pub(crate) fn read_counters() -> Read {

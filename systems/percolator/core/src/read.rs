@@ -136,7 +136,7 @@ impl Reading {
         let Some(check) = OracleCheck::of(&page.rows, self.snapshot) else {
             return self.interpret(page, context);
         };
-        self.phase = Phase::Comparing(Box::new(page), check);
+        self.phase = Phase::Comparing(Box::new(page), check.with_stamp_of(&self.query.table));
         self.step(Replies::default(), context)
     }
 

@@ -6,22 +6,19 @@
 //!
 //! Transactions that began before can then no longer tell the two kinds apart. The oracle therefore
 //! keeps the end of its last jump, and they fail too when they meet a later cell.
+//!
+//! The counter may also have passed a restored cell by itself, since the snapshot began. The table's
+//! [stamp](crate::adoption) rules that out.
 
-use alloc::vec;
+use alloc::boxed::Box;
 
-use bigtable_rows::{ByteRange, Filter, Mutation, Row, TimeRange};
-use bytes::Bytes;
+use bigtable_rows::{Name, Row};
 
-use crate::layout::{self, WRITE, Write};
-use crate::oracle::{self, COUNTERS, ROW, TABLE, TIMESTAMP};
-use crate::{Context, Error, Operation, Purpose, Replies, Step, Task, Timestamp};
-
-/// The column of the oracle's row that has the end of its last jump.
-const JUMP: &[u8] = b"jump";
-
-/// How far the counter jumps beyond a cell, so that one jump usually covers the whole table. Half
-/// of all timestamps are enough for 4 million jumps.
-const MARGIN: u64 = 1_000_000_000;
+use crate::adoption::{Adoption, Standing};
+use crate::layout::{WRITE, Write};
+use crate::oracle::{self, JUMP, TIMESTAMP};
+use crate::task::finish;
+use crate::{Context, Error, Purpose, Replies, Step, Task, Timestamp};
 
 /// Fails with [`Error::TooOld`] unless the cells after a snapshot are of concurrent transactions.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -29,14 +26,17 @@ pub struct OracleCheck {
     snapshot: Timestamp,
     /// The counter is at least this if the cells are from this oracle.
     least_counter: u64,
+    /// The table whose stamp counts, if the transaction wants to ignore the cells.
+    table: Option<Name>,
     phase: Phase,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Phase {
     Idle,
     Reading,
     Jumping,
+    Adopting(Box<Adoption>),
 }
 
 impl OracleCheck {
@@ -49,50 +49,51 @@ impl OracleCheck {
                 && Write::decode(&cell.value).is_ok_and(|write| write.start != snapshot);
             Timestamp::of(cell).0 - u64::from(is_commit)
         });
-        Some(OracleCheck { snapshot, least_counter: counters.max()?, phase: Phase::Idle })
+        let least_counter = counters.max()?;
+        Some(OracleCheck { snapshot, least_counter, table: None, phase: Phase::Idle })
     }
 
-    /// Returns the request that advances the counter. Its condition makes a late copy harmless.
-    fn jump(&self) -> Operation {
-        let end = Bytes::copy_from_slice(&(self.least_counter + MARGIN).to_be_bytes());
-        let is_behind = Filter::Chain(vec![
-            Filter::column(COUNTERS, TIMESTAMP),
-            Filter::CellsPerColumnLimit(1),
-            Filter::ValueRange(ByteRange::new(Bytes::new(), end.clone())),
-        ]);
-        let mutations = vec![
-            Mutation::delete(COUNTERS, TIMESTAMP, TimeRange::default()),
-            Mutation::set(COUNTERS, TIMESTAMP, 0, end.clone()),
-            Mutation::set(COUNTERS, JUMP, 0, end),
-        ];
-        Purpose::Administer.mutate_if((&TABLE.into(), &ROW.into()), is_behind, mutations)
+    /// Also checks the stamp of the rows' table.
+    pub fn with_stamp_of(self, table: &Name) -> OracleCheck {
+        OracleCheck { table: Some(table.clone()), ..self }
+    }
+
+    fn compare(&mut self, mut replies: Replies, context: Context) -> Result<Step<()>, Error> {
+        let counters = replies.row()?;
+        let standing = match self.table {
+            Some(_) => Standing::of(&counters, &replies.row()?)?,
+            None => Standing::Unstamped,
+        };
+        if let (Standing::Foreign, Some(table)) = (standing, &self.table) {
+            self.phase = Phase::Adopting(Box::new(Adoption::new(table.clone())));
+            return self.step(Replies::default(), context);
+        }
+        if oracle::counter(&counters, TIMESTAMP)? < self.least_counter {
+            self.phase = Phase::Jumping;
+            return Ok(Step::call(oracle::jump_past(self.least_counter)?));
+        }
+        let has_jumped = oracle::counter(&counters, JUMP).is_ok_and(|end| end >= self.snapshot.0);
+        let is_before_stamp = matches!(standing, Standing::Since(first) if self.snapshot < first);
+        if has_jumped || is_before_stamp { Err(Error::TooOld) } else { Ok(Step::Done(())) }
     }
 }
 
 impl Task for OracleCheck {
     type Output = ();
 
-    fn step(&mut self, mut replies: Replies, _: Context) -> Result<Step<()>, Error> {
-        match self.phase {
+    fn step(&mut self, replies: Replies, context: Context) -> Result<Step<()>, Error> {
+        match &mut self.phase {
             Phase::Idle => {
                 self.phase = Phase::Reading;
-                Ok(Step::call(Purpose::Inspect.read(oracle::read_counters())))
+                let counters = Purpose::Inspect.read(oracle::read_counters());
+                let stamp = self.table.as_ref().map(Standing::read);
+                Ok(Step::calls([counters].into_iter().chain(stamp)))
             }
-            Phase::Reading => {
-                let row = replies.row()?;
-                if oracle::counter(&row, TIMESTAMP)? >= self.least_counter {
-                    let has_jumped =
-                        oracle::counter(&row, JUMP).is_ok_and(|it| it >= self.snapshot.0);
-                    return if has_jumped { Err(Error::TooOld) } else { Ok(Step::Done(())) };
-                }
-                // One stray cell must not use up the timestamps of all tables.
-                if self.least_counter > Timestamp::MAX.0 / 2 {
-                    return Err(layout::foreign_cell());
-                }
-                self.phase = Phase::Jumping;
-                Ok(Step::call(self.jump()))
-            }
+            Phase::Reading => self.compare(replies, context),
             Phase::Jumping => replies.check().and(Err(Error::TooOld)),
+            Phase::Adopting(adoption) => {
+                finish!(adoption, replies, context).and(Err(Error::TooOld))
+            }
         }
     }
 }

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use bigtable_rows::{Code, FamilyChange, GcRule, Name, Request, Response, Schema};
 
+use crate::adoption::Adoption;
 use crate::layout::FAMILIES;
 use crate::limits;
 use crate::listing::has_families;
@@ -24,6 +25,9 @@ pub struct Creation {
     settlement: Option<Settlement>,
     /// The requests that are not sent yet. The last is next.
     unsent: Vec<Operation>,
+    /// The tables that are stamped after those requests. The last is next.
+    adoptions: Vec<Adoption>,
+    is_adopting: bool,
 }
 
 /// Refuses a table that does not exist, or that transactions cannot use. A read cannot tell such a
@@ -82,6 +86,8 @@ impl Creation {
             listing: Some(TableListing::default()),
             settlement: None,
             unsent: Vec::new(),
+            adoptions: Vec::new(),
+            is_adopting: false,
         })
     }
 
@@ -98,6 +104,7 @@ impl Creation {
             )));
         }
         self.wanted.retain(|name| !names.transactional.contains(name));
+        self.adoptions = self.wanted.iter().cloned().map(Adoption::new).collect();
         let mut tables = vec![
             (oracle::TABLE, newest_only(&[oracle::COUNTERS, observer::OBSERVERS])?),
             (observer::TABLE, newest_only(&[observer::NOTIFY, observer::LEASE])?),
@@ -129,6 +136,10 @@ impl Task for Creation {
         } else if let Some(settlement) = &mut self.settlement {
             finish!(settlement, replies, context)?;
             self.settlement = None;
+        } else if self.is_adopting {
+            let adoption = self.adoptions.last_mut().expect("A table is being stamped.");
+            finish!(adoption, replies, context)?;
+            self.adoptions.pop();
         } else {
             match replies.check() {
                 // Another client, or an earlier copy of the request, was faster.
@@ -136,7 +147,14 @@ impl Task for Creation {
                 result => result?,
             }
         }
-        Ok(self.unsent.pop().map_or_else(|| Step::Done(self.wanted.clone()), Step::call))
+        if let Some(request) = self.unsent.pop() {
+            return Ok(Step::call(request));
+        }
+        if self.adoptions.is_empty() {
+            return Ok(Step::Done(self.wanted.clone()));
+        }
+        self.is_adopting = true;
+        self.step(Replies::default(), context)
     }
 }
 

@@ -272,6 +272,12 @@ impl Replies {
         Ok(self.page(1)?.rows.pop().unwrap_or_default())
     }
 
+    /// Returns the result of an increment.
+    pub(crate) fn modified_row(&mut self) -> Result<Row, Error> {
+        let Response::Row(row) = self.response()? else { return Err(unexpected()) };
+        Ok(row)
+    }
+
     pub(crate) fn has_failed(&self) -> bool {
         self.0.as_slice().iter().any(Result::is_err)
     }

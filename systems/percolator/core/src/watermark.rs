@@ -22,12 +22,9 @@ use alloc::vec;
 use bigtable_rows::{Filter, Mutation, Read, TRANSIENT_PREFIX, TimeRange};
 use bytes::Bytes;
 
-use crate::layout::{self, DATA};
+use crate::layout::{self, DATA, OWN_ROW};
 use crate::observer::{self, LEASE, Observer};
 use crate::{Call, Context, Error, Operation, Purpose, Replies, Step, Task, Timestamp};
-
-/// The row of the observed table that has the markers and the watermarks.
-static ROW: Bytes = Bytes::from_static(b"\0");
 
 /// The column of the copy. Its value is the watermark's column.
 const COPY: &[u8] = b"watermark";
@@ -152,9 +149,9 @@ impl Task for WatermarkCheck {
             }
             Phase::ReadingMarkerCopy => {
                 if replies.row()?.cells.is_empty() {
-                    self.enter(Phase::Marking, self.write_marker(&table, &ROW, DATA))
+                    self.enter(Phase::Marking, self.write_marker(&table, &OWN_ROW, DATA))
                 } else {
-                    self.enter(Phase::ReadingMarker, self.read_marker(&table, &ROW, DATA))
+                    self.enter(Phase::ReadingMarker, self.read_marker(&table, &OWN_ROW, DATA))
                 }
             }
             Phase::ReadingMarker => match &replies.row()?.cells[..] {
@@ -171,7 +168,7 @@ impl Task for WatermarkCheck {
                 let copy = replies.row()?.cells.pop();
                 match copy.map(|it| Watermark { time: Timestamp::of(&it), column: it.value }) {
                     Some(last) if !self.advances => {
-                        let read = Read::row(table, &ROW, last.filter());
+                        let read = Read::row(table, &OWN_ROW, last.filter());
                         self.enter(Phase::Comparing, Purpose::Register.read(read))
                     }
                     last => self.enter(Phase::Stamping(last), Call::Timestamp),
@@ -183,13 +180,14 @@ impl Task for WatermarkCheck {
                 // The time of day tells it from the watermarks in a table of another database.
                 let column = format!("\0watermark/{name}/{time}/{}", context.now).into();
                 let first = Watermark { column, time };
-                let write = Purpose::Register.mutate(&table, &ROW, first.mutations().into());
+                let write = Purpose::Register.mutate(&table, &OWN_ROW, first.mutations().into());
                 self.enter(Phase::Creating(first), write)
             }
             Phase::Stamping(Some(last)) => {
                 let next = Watermark { time: replies.grant()?.timestamp, ..last.clone() };
                 let mutations = next.mutations().into();
-                let write = Purpose::Register.mutate_if((&table, &ROW), last.filter(), mutations);
+                let write =
+                    Purpose::Register.mutate_if((&table, &OWN_ROW), last.filter(), mutations);
                 self.enter(Phase::Advancing(next), write)
             }
             Phase::Creating(first) => replies.check().and_then(|()| self.copy(first)),

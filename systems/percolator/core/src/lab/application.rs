@@ -2,18 +2,19 @@
 
 use bigtable_rows::ByteRange;
 
+use super::bigtable::{COPIES, LISTS};
 use super::interface::{Access, Indication, Request};
+use super::interpreter::Interpreter;
 use crate::collection::Collection;
 use crate::commit::Commit;
 use crate::observer::{Observer, Registration};
-use crate::read::{Entries, Query, Reading};
+use crate::read::{Entry, Query, Reading};
 use crate::task::finish;
 use crate::transaction::Transaction;
+use crate::watermark::WatermarkCheck;
 use crate::worker::{Change, Completion, Finding, Observation, Search};
 use crate::{Address, Call, Context, Error, Replies, Step, Task, layout};
 
-pub const LISTS: &str = "lists";
-pub const COPIES: &str = "copies";
 const COLUMN: &str = "list";
 
 /// The milliseconds for which a worker pauses when it has nothing to do.
@@ -33,9 +34,11 @@ pub struct Session {
 enum Phase {
     Idle,
     Stamping,
-    Reading(Transaction, Reading),
+    /// The earlier pages have had these cells.
+    Reading(Transaction, Reading, Vec<Entry>),
     Committing(Commit),
     Collecting(Collection),
+    Interpreting(Interpreter),
 }
 
 /// A worker whose observer copies each list to another table. It returns after each commit, and
@@ -48,11 +51,19 @@ pub enum Copier {
     Searching(Search),
     Observing(Observation),
     Completing(Change, Completion),
+    /// It advances the watermark after a run. No table is replaced, so that never fails.
+    Advancing(WatermarkCheck),
 }
 
 impl Session {
     pub fn new(request: Request, moves: bool) -> Session {
-        Session { request, moves, lists: Vec::new(), phase: Phase::Idle }
+        let phase = match &request {
+            Request::Script(number, statements) => {
+                Phase::Interpreting(Interpreter::new(*number, statements.clone()))
+            }
+            _ => Phase::Idle,
+        };
+        Session { request, moves, lists: Vec::new(), phase }
     }
 
     fn advance(&mut self, mut replies: Replies, context: Context) -> Result<Step<()>, Error> {
@@ -62,10 +73,16 @@ impl Session {
                 return Ok(Step::call(Call::Timestamp));
             }
             Phase::Stamping => Transaction::new(replies.grant()?.timestamp),
-            Phase::Reading(transaction, reading) => {
-                let (page, mut transaction) =
-                    (finish!(reading, replies, context)?, transaction.clone());
-                self.access(&page, &mut transaction)?;
+            Phase::Reading(transaction, reading, cells) => {
+                let page = finish!(reading, replies, context)?;
+                cells.extend(page.cells);
+                if let Some(rest) = page.rest {
+                    *reading = transaction.read(&rest);
+                    return self.advance(Replies::default(), context);
+                }
+                let cells = std::mem::take(cells);
+                let mut transaction = transaction.clone();
+                self.access(&cells, &mut transaction)?;
                 transaction
             }
             Phase::Committing(task) => {
@@ -74,6 +91,7 @@ impl Session {
             Phase::Collecting(task) => {
                 return finish!(task, replies, context).map(|_| Step::Done(()));
             }
+            Phase::Interpreting(_) => unreachable!("`step` passes a script on."),
         };
         self.phase = match (&self.request, self.next_access()) {
             (Request::Collect(_), _) => Phase::Collecting(Collection::new(transaction.start())),
@@ -81,7 +99,7 @@ impl Session {
             (_, Some(access)) => {
                 let rows = ByteRange::prefix(access.key().to_string().as_bytes());
                 let reading = transaction.read(&Query::rows(LISTS, rows));
-                Phase::Reading(transaction, reading)
+                Phase::Reading(transaction, reading, Vec::new())
             }
         };
         self.advance(Replies::default(), context)
@@ -92,10 +110,10 @@ impl Session {
         accesses.get(self.lists.len()).copied()
     }
 
-    fn access(&mut self, page: &Entries, transaction: &mut Transaction) -> Result<(), Error> {
+    fn access(&mut self, cells: &[Entry], transaction: &mut Transaction) -> Result<(), Error> {
         let access = self.next_access().expect("A read belongs to an access.");
         let mut list: Vec<i64> = Vec::new();
-        for cell in &page.cells {
+        for cell in cells {
             list.extend(layout::decode::<Vec<i64>>(&cell.value)?);
         }
         self.lists.push((access.key(), list.clone()));
@@ -112,20 +130,18 @@ impl Session {
     }
 
     pub fn step(&mut self, replies: Replies, context: Context) -> Step<Indication> {
+        if let Phase::Interpreting(interpreter) = &mut self.phase {
+            return interpreter.step(replies, context);
+        }
         let number = self.request.number();
-        let abort = |why: &str| Indication::Aborted(number, why.into());
-        Step::Done(match self.advance(replies, context) {
+        let outcome = match self.advance(replies, context) {
             Ok(Step::Calls(calls)) => return Step::Calls(calls),
-            Err(Error::Corrupt(why) | Error::Invalid(why)) if context.mutant.is_none() => {
-                panic!("{why}")
-            }
-            _ if matches!(self.request, Request::Collect(_)) => Indication::Collected(number),
             Ok(Step::Done(())) => Indication::Committed(number, self.lists.clone()),
-            Err(Error::Unknown(_)) => Indication::Unknown(number),
-            Err(Error::Conflict(_)) => abort("conflict"),
-            Err(Error::RolledBack) => abort("rolled back"),
-            Err(Error::TooOld) => abort("too old"),
-            Err(_) => abort("no response"),
+            Err(error) => Indication::of_error(number, &error, context),
+        };
+        Step::Done(match self.request {
+            Request::Collect(_) => Indication::Collected(number),
+            _ => outcome,
         })
     }
 }
@@ -137,7 +153,13 @@ impl Copier {
 
     /// Takes a step. `place` is where this worker's searches start.
     pub fn step(&mut self, replies: Replies, context: Context, place: u16) -> Step<Indication> {
-        self.advance(replies, context, place).unwrap_or_else(|_| self.pause())
+        match self.advance(replies, context, place) {
+            Ok(step) => step,
+            Err(Error::Corrupt(why) | Error::Invalid(why)) if context.mutant.is_none() => {
+                panic!("{why}")
+            }
+            Err(_) => self.pause(),
+        }
     }
 
     fn pause(&mut self) -> Step<Indication> {
@@ -154,6 +176,7 @@ impl Copier {
         let search = Copier::Searching(Search::new(&observer(), place));
         *self = match self {
             Copier::Registering(task) => finish!(task, replies, context).map(|()| search)?,
+            Copier::Advancing(task) => finish!(task, replies, context).map(|()| search)?,
             Copier::Pausing(true) => search,
             Copier::Pausing(false) => Copier::new(),
             Copier::Searching(task) => match finish!(task, replies, context)?.into_iter().next() {
@@ -172,7 +195,7 @@ impl Copier {
             Copier::Completing(change, task) => {
                 finish!(task, replies, context)?;
                 let observed = Indication::Observed(change.row.clone(), change.commit);
-                *self = search;
+                *self = Copier::Advancing(WatermarkCheck::new(observer(), true));
                 return Ok(Step::Done(observed));
             }
         };

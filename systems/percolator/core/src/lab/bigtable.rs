@@ -1,14 +1,19 @@
 //! Bigtable in the lab: the reference model, with a note of what has become of each transaction.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use bigtable_rows::{Response, Tables};
+use bigtable_rows::{ByteRange, Mutation, Read, Request, Response, Row, RowMutation, Tables};
+use bigtable_rows::{TRANSIENT_PREFIX, WriteTime};
 use serde::{Deserialize, Serialize};
 
-use crate::oracle::Oracle;
+use crate::layout::{self, WRITE, Write};
+use crate::oracle::{self, Oracle};
 use crate::{
     Answer, Call, Context, Error, Operation, Purpose, Replies, Reply, Step, Task, Timestamp,
 };
+
+pub(super) const LISTS: &str = "lists";
+pub(super) const COPIES: &str = "copies";
 
 /// Tables in memory.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -19,13 +24,31 @@ pub struct Bigtable {
     committed: BTreeSet<Timestamp>,
     /// The transactions of which some cell was rolled back.
     rolled_back: BTreeSet<Timestamp>,
+    /// The commit of each transaction whose primary has committed.
+    #[serde(default)]
+    commits: BTreeMap<Timestamp, Timestamp>,
+    /// The starts and commits of the cells from a backup.
+    #[serde(default)]
+    restored: BTreeSet<(Timestamp, Timestamp)>,
+    /// The rows after which a read ends its page, as it does after some megabytes.
+    #[serde(default)]
+    pub(super) page_rows: Option<usize>,
 }
 
 impl Bigtable {
     /// Executes a request.
     pub fn execute(&mut self, operation: &Operation) -> Result<Response, bigtable_rows::Error> {
         use Purpose::*;
-        let response = self.tables.execute(&operation.request, 0)?;
+        let mut response = self.tables.execute(&operation.request, 0)?;
+        if let (Response::Page(page), Some(limit)) = (&mut response, self.page_rows)
+            && page.rows.len() > limit
+        {
+            page.resume = Some(page.rows[limit].key.clone());
+            page.rows.truncate(limit);
+        }
+        if response == Response::Matched(true) {
+            self.commits.extend(decision_of(operation));
+        }
         match operation.purpose {
             _ if response == Response::Matched(false) => {}
             CommitPrimary | CommitSecondary | RollForward => {
@@ -40,6 +63,52 @@ impl Bigtable {
     /// Returns a transaction that was both committed and rolled back, in any of its cells.
     pub fn torn_transaction(&self) -> Option<Timestamp> {
         self.committed.intersection(&self.rolled_back).next().copied()
+    }
+
+    pub(super) fn commits(&self) -> &BTreeMap<Timestamp, Timestamp> {
+        &self.commits
+    }
+
+    /// Returns whether a primary has committed at a time, here or before a backup.
+    pub(super) fn has_commit(&self, start: Timestamp, commit: Timestamp) -> bool {
+        self.commits.get(&start) == Some(&commit) || self.restored.contains(&(start, commit))
+    }
+
+    /// Returns whether the oracle has handed out a timestamp.
+    pub(super) fn has_granted(&self) -> bool {
+        self.rows(oracle::TABLE).iter().filter_map(oracle::last_timestamp).any(|last| last.0 > 0)
+    }
+
+    pub(super) fn is_restored(&self) -> bool {
+        !self.restored.is_empty()
+    }
+
+    /// Returns all cells of a table.
+    pub(super) fn rows(&self, table: &str) -> Vec<Row> {
+        let all = Request::ReadRows(Read::new(table, ByteRange::default()));
+        match self.tables.clone().execute(&all, 0) {
+            Ok(Response::Page(page)) => page.rows,
+            _ => Vec::new(),
+        }
+    }
+
+    /// Replaces an empty table by that of another database, as Bigtable's `restore` does.
+    pub(super) fn restore(&mut self, table: &str, source: &Bigtable) {
+        let stamp = Request::DropRowRange { table: table.into(), prefix: layout::OWN_ROW.clone() };
+        self.tables.execute(&stamp, 0).expect("The table exists.");
+        for row in source.rows(table) {
+            for record in layout::family(&row, WRITE) {
+                let write = Write::decode(&record.value).expect("Percolator wrote the source.");
+                self.restored.insert((write.start, Timestamp::of(record)));
+            }
+            let kept =
+                row.cells.into_iter().filter(|it| !it.qualifier.starts_with(TRANSIENT_PREFIX));
+            let sets =
+                kept.map(|it| Mutation::set(&it.family, it.qualifier, it.timestamp, it.value));
+            let entries = vec![RowMutation { key: row.key, mutations: sets.collect() }];
+            let request = Request::MutateRows { table: table.into(), entries };
+            self.tables.execute(&request, 0).expect("The table exists.");
+        }
     }
 
     /// Carries out a call at once.
@@ -80,5 +149,16 @@ impl Bigtable {
                 Step::Done(output) => return Ok(output),
             }
         }
+    }
+}
+
+/// Returns the start and the commit of the transaction whose primary a request commits.
+pub(super) fn decision_of(operation: &Operation) -> Option<(Timestamp, Timestamp)> {
+    let Request::CheckAndMutateRow { if_matched, .. } = &operation.request else { return None };
+    match (operation.purpose, if_matched.first()?) {
+        (Purpose::CommitPrimary, Mutation::SetCell { timestamp: WriteTime::At(micros), .. }) => {
+            Some((operation.timestamp?, Timestamp::from_micros(*micros)))
+        }
+        _ => None,
     }
 }

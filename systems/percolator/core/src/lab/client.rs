@@ -127,7 +127,7 @@ impl Client {
         };
         match (step, job) {
             (Step::Calls(calls), _) => self.begin(job, calls, out),
-            (Step::Done(indication), JobId::Request(number)) => {
+            (Step::Done(indication), JobId::Request(number)) if indication.is_final() => {
                 self.sessions.remove(&number);
                 self.waits.remove(&job);
                 out.indicate(indication);

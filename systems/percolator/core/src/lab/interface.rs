@@ -7,7 +7,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::bigtable::Bigtable;
-use crate::{Operation, Purpose, Timestamp, oracle};
+use super::script::{Place, Statement};
+use crate::{Context, Error, Operation, Purpose, Timestamp, oracle};
 
 /// An operation on the list with a name.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -23,6 +24,8 @@ pub enum Request {
     /// A transaction that accesses each list at most once.
     Run(u64, Vec<Access>),
     Collect(u64),
+    /// A transaction on single cells.
+    Script(u64, Vec<Statement>),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -35,6 +38,18 @@ pub enum Indication {
     Collected(u64),
     /// The observer has committed for a row, and the version with this commit.
     Observed(Bytes, Option<Timestamp>),
+    /// A script has its snapshot.
+    Began(u64, Timestamp),
+    /// A statement of a script has read these cells, with the numbers of their writers.
+    Scanned(u64, usize, Vec<(Place, u64)>),
+    /// A script has committed at this time.
+    Finished(u64, Timestamp),
+    /// Bigtable has committed the primary of a script: its start, and its commit.
+    Decided(Timestamp, Timestamp),
+    /// Bigtable has restarted with these starts and commits.
+    Recovered(Vec<(Timestamp, Timestamp)>),
+    /// Bigtable has these cells from a backup of another database.
+    Restored(Vec<Place>),
 }
 
 /// Something that a client does concurrently with others. It also names that job's timer.
@@ -78,15 +93,44 @@ impl Access {
 
 impl Request {
     pub fn number(&self) -> u64 {
-        let (Request::Run(number, _) | Request::Collect(number)) = self;
+        let (Request::Run(number, _) | Request::Collect(number) | Request::Script(number, _)) =
+            self;
         *number
+    }
+}
+
+impl Indication {
+    /// Returns the outcome of a transaction that has failed.
+    pub fn of_error(number: u64, error: &Error, context: Context) -> Indication {
+        let why = match error {
+            Error::Corrupt(why) | Error::Invalid(why) if context.mutant.is_none() => {
+                panic!("{why}")
+            }
+            Error::Unknown(_) => return Indication::Unknown(number),
+            Error::Conflict(_) => "conflict",
+            Error::RolledBack => "rolled back",
+            Error::TooOld => "too old",
+            _ => "no response",
+        };
+        Indication::Aborted(number, why.into())
+    }
+
+    /// Returns whether it ends its request.
+    pub fn is_final(&self) -> bool {
+        !matches!(self, Indication::Began(..) | Indication::Scanned(..))
     }
 }
 
 impl Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "#{}", self.number())?;
-        let Request::Run(_, accesses) = self else { return f.write_str(" collect") };
+        let accesses = match self {
+            Request::Run(_, accesses) => accesses,
+            Request::Collect(_) => return f.write_str(" collect"),
+            Request::Script(_, statements) => {
+                return statements.iter().try_for_each(|statement| write!(f, " {statement}"));
+            }
+        };
         accesses.iter().try_for_each(|access| match access {
             Access::Read(key) => write!(f, " read {key}"),
             Access::Append(key) => write!(f, " append {key}"),
@@ -104,6 +148,15 @@ impl Display for Indication {
             Indication::Aborted(number, why) => write!(f, "#{number} aborted: {why}"),
             Indication::Unknown(number) => write!(f, "#{number} unknown"),
             Indication::Collected(number) => write!(f, "#{number} collected"),
+            Indication::Began(number, start) => write!(f, "#{number} began @{start}"),
+            Indication::Scanned(number, _, cells) => {
+                write!(f, "#{number} saw")?;
+                cells.iter().try_for_each(|(place, writer)| write!(f, " {place}=#{writer}"))
+            }
+            Indication::Finished(number, commit) => write!(f, "#{number} committed @{commit}"),
+            Indication::Decided(start, commit) => write!(f, "@{start} commits @{commit}"),
+            Indication::Recovered(commits) => write!(f, "recovered {} commits", commits.len()),
+            Indication::Restored(places) => write!(f, "restored {} cells", places.len()),
             Indication::Observed(row, commit) => {
                 write!(f, "observed {}", row.escape_ascii())?;
                 commit.map_or(Ok(()), |commit| write!(f, " @{commit}"))

@@ -1,11 +1,16 @@
 //! Percolator in the lab: the tasks of the client library, on the reference model of Bigtable.
 
 mod application;
+mod backup;
 mod bigtable;
+mod checks;
 mod client;
 mod interface;
+mod interpreter;
 mod monitor;
 mod node;
+mod script;
+mod snapshots;
 
 use checker::{Bounds, Flushing};
 use exhibit::{
@@ -15,13 +20,14 @@ use model::{NodeId, Random, named};
 use simulator::{Scale, SystemModel};
 
 use crate::tables::Creation;
-use application::{COPIES, LISTS};
 pub use bigtable::Bigtable;
+use bigtable::{COPIES, LISTS};
 use client::Client;
 use interface::Access::{Append, Read};
 use interface::Request;
 use monitor::History;
 use node::{BIGTABLE, Node};
+use snapshots::Snapshots;
 
 /// Returns the exhibits of Percolator.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -58,13 +64,17 @@ parameters! {
         observed: bool = false => [true],
         /// The milliseconds for which a worker has a notification to itself.
         lease: u64 = 0 => [400],
+        /// The rows after which Bigtable ends a page.
+        page: usize = 1_000 => [1, 2, 50],
+        /// How far the cells of a restored table are ahead of the oracle. With 0, none is restored.
+        restored: u64 = 0 => [0, 3, 40],
         /// The requests of explorations and stories.
         scenario: Scenario = Scenario::Reader,
     }
 }
 
 impl Exhibit for Node {
-    type Family = Standalone<History>;
+    type Family = Standalone<(History, Snapshots)>;
     type Parameters = Settings;
 
     const CARD: Card = Card {
@@ -112,6 +122,10 @@ impl Exhibit for Node {
         let mut bigtable = Bigtable::default();
         let creation = Creation::new(&[LISTS, COPIES]).and_then(|task| bigtable.run(task));
         creation.expect("An empty Bigtable takes the tables.");
+        if lab.own.restored > 0 {
+            bigtable.restore(COPIES, &backup::source(lab.own.restored));
+        }
+        bigtable.page_rows = Some(lab.own.page);
         Node::Bigtable(bigtable)
     }
 
@@ -136,12 +150,20 @@ impl Exhibit for Node {
     }
 
     fn request(_: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+        if node == BIGTABLE {
+            return None;
+        }
+        if random.chance(1, 7) {
+            return Some(Request::Collect(count));
+        }
+        if random.chance(2, 3) {
+            return Some(Request::Script(count, script::draw(random)));
+        }
         let mut keys = ['a', 'b', 'c'];
         keys.rotate_left(random.below(3) as usize);
         let keys = &keys[..1 + random.below(3) as usize];
         let access = |&key: &char| if random.chance(2, 3) { Append(key) } else { Read(key) };
-        let run = Request::Run(count, keys.iter().map(access).collect());
-        (node != BIGTABLE).then(|| if random.chance(1, 6) { Request::Collect(count) } else { run })
+        Some(Request::Run(count, keys.iter().map(access).collect()))
     }
 
     fn bounds(_: &Lab<Self>) -> Bounds {

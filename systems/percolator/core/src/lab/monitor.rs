@@ -41,7 +41,7 @@ impl Monitor<Request, Indication> for History {
     fn indicated(&mut self, _: NodeId, indication: &Indication) -> Result<(), String> {
         self.events.push(match indication {
             Indication::Committed(number, lists) => Event::Committed(*number, lists.clone()),
-            Indication::Aborted(number, _) => Event::Aborted(*number),
+            Indication::Aborted(number, _) if self.has_begun(*number) => Event::Aborted(*number),
             Indication::Observed(row, Some(commit))
                 if !self.observed.insert((row.clone(), *commit)) =>
             {
@@ -65,6 +65,10 @@ impl Monitor<Request, Indication> for History {
 }
 
 impl History {
+    fn has_begun(&self, number: u64) -> bool {
+        self.events.iter().any(|event| matches!(event, Event::Began(it, _) if *it == number))
+    }
+
     /// Returns the history, in which each transaction is a process, and an append also reads.
     fn record(&self) -> Result<Recorder, ReadError> {
         let mut recorder = Recorder::new(Workload::ListAppend);

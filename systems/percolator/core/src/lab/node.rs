@@ -6,12 +6,13 @@
 use bigtable_rows::{ByteRange, Response};
 use model::{Event, Invariant, Mark, NodeId, Out, Process, Protocol};
 
-use super::application::{COPIES, LISTS};
-use super::bigtable::Bigtable;
+use super::backup;
+use super::bigtable::{Bigtable, COPIES, LISTS, decision_of};
+use super::checks::{follows_primaries, is_atomic};
 use super::client::Client;
 use super::interface::{Indication, JobId, Message, Record, Request};
 use crate::read::{Query, Reading};
-use crate::{Answer, Mutant, Purpose};
+use crate::{Answer, Mutant, Operation, Purpose};
 
 pub const BIGTABLE: NodeId = NodeId(0);
 
@@ -45,8 +46,18 @@ impl Process for Node {
     }
 
     fn start(&mut self, out: &mut Out<Self>) {
-        if let Node::Client(client) = self {
-            client.start(out);
+        match self {
+            Node::Client(client) => client.start(out),
+            Node::Bigtable(bigtable) => {
+                if bigtable.is_restored() {
+                    out.indicate(Indication::Restored(backup::places()));
+                }
+                if bigtable.has_granted() {
+                    let commits =
+                        bigtable.commits().iter().map(|(start, commit)| (*start, *commit));
+                    out.indicate(Indication::Recovered(commits.collect()));
+                }
+            }
         }
     }
 
@@ -59,8 +70,14 @@ impl Process for Node {
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
         match (self, message) {
             (Node::Bigtable(bigtable), Message::Request(tag, operation)) => {
-                let response =
-                    Message::Response(tag, operation.purpose, bigtable.execute(&operation));
+                let result = bigtable.execute(&operation);
+                if result == Ok(Response::Matched(true))
+                    && is_of_script(&operation)
+                    && let Some((start, commit)) = decision_of(&operation)
+                {
+                    out.indicate(Indication::Decided(start, commit));
+                }
+                let response = Message::Response(tag, operation.purpose, result);
                 if !operation.request.is_read_only() {
                     out.save(Record::Executed(operation));
                 }
@@ -83,8 +100,10 @@ impl Process for Node {
 impl Protocol for Node {
     type Mutant = Mutant;
 
-    const INVARIANTS: &'static [Invariant<Self>] =
-        &[Invariant { name: "Atomicity", holds: is_atomic }];
+    const INVARIANTS: &'static [Invariant<Self>] = &[
+        Invariant { name: "Atomicity", holds: |nodes| is_atomic(bigtable_of(nodes)) },
+        Invariant { name: "PrimaryDecides", holds: |nodes| follows_primaries(bigtable_of(nodes)) },
+    ];
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark { name: "a commit succeeds", seen: |it, _| had_effect(it, Purpose::CommitPrimary) },
@@ -99,6 +118,7 @@ impl Protocol for Node {
         },
         Mark { name: "versions are collected", seen: |it, _| had_effect(it, Purpose::Collect) },
         Mark { name: "a notification is cleared", seen: |it, _| had_effect(it, Purpose::Clear) },
+        Mark { name: "a primary lock is renewed", seen: |it, _| had_effect(it, Purpose::Renew) },
     ];
 
     fn is_periodic(message: &Message) -> bool {
@@ -122,19 +142,24 @@ impl Protocol for Node {
         }
         let Some(mut bigtable) = tables.filter(|_| is_observed) else { return Ok(()) };
         let now = bigtable.timestamp();
+        bigtable.page_rows = None;
+        let lists = ByteRange { start: "a".into(), end: None };
         let [lists, copies] = [LISTS, COPIES].map(|table| {
-            let page = bigtable.run(Reading::new(Query::rows(table, ByteRange::default()), now));
+            let page = bigtable.run(Reading::new(Query::rows(table, lists.clone()), now));
             page.map(|page| Vec::from_iter(page.cells.into_iter().map(|it| (it.row, it.value))))
         });
         if lists == copies { Ok(()) } else { Err("The observer has missed a change.".into()) }
     }
 }
 
-fn is_atomic(nodes: &[&Node]) -> Result<(), String> {
-    let Node::Bigtable(bigtable) = nodes[0] else { return Ok(()) };
-    bigtable.torn_transaction().map_or(Ok(()), |start| {
-        Err(format!("The transaction that began at {start} is both committed and rolled back."))
-    })
+fn bigtable_of<'a>(nodes: &[&'a Node]) -> &'a Bigtable {
+    let Node::Bigtable(bigtable) = nodes[0] else { unreachable!("n0 is Bigtable.") };
+    bigtable
+}
+
+fn is_of_script(operation: &Operation) -> bool {
+    use bigtable_rows::Request::CheckAndMutateRow;
+    matches!(&operation.request, CheckAndMutateRow { key, .. } if key[0].is_ascii_digit())
 }
 
 fn had_effect(event: &Event<Node>, wanted: Purpose) -> bool {

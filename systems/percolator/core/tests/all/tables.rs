@@ -3,13 +3,15 @@
 use bigtable_rows::{
     ByteRange, Mutation, Read, Request, Response, RowMutation, TRANSIENT_PREFIX, TimeRange,
 };
+use percolator::collection::Collection;
 use percolator::commit::Commit;
 use percolator::lab::Bigtable;
-use percolator::observer::{self, Observer, Removal};
+use percolator::observer::{self, Observer, Registration, Removal};
 use percolator::read::{Query, Reading};
 use percolator::tables::{Creation, Deletion};
 use percolator::watermark::WatermarkCheck;
-use percolator::{Error, Purpose};
+use percolator::worker::{Completion, Finding, Observation};
+use percolator::{Address, Error, Purpose};
 
 use crate::support::{begin, bigtable, collect, commit, read, read_at, run_until};
 
@@ -209,4 +211,95 @@ fn a_table_that_is_restored_without_the_notifications_is_refused_however_recent_
         bigtable.run(Removal::new("copy").unwrap()).unwrap();
         bigtable.run(check(true)).unwrap();
     }
+}
+
+/// Reads with a snapshot of which the oracle is ahead by then, as it is beside other clients.
+fn assert_no_old_value_beside_other_clients(mut bigtable: Bigtable, newest: &str) {
+    let snapshots = [(); 2].map(|()| bigtable.timestamp());
+    (0..20).for_each(|_| _ = bigtable.timestamp());
+    for snapshot in snapshots {
+        let seen = read_at(&mut bigtable, snapshot);
+        assert!(seen == Err(Error::TooOld) || seen == Ok(newest.into()), "{seen:?}");
+    }
+    // Later transactions ignore concurrent commits again.
+    collect(&mut bigtable);
+    let snapshot = bigtable.timestamp();
+    commit(&mut bigtable, "t/a/x=new");
+    assert_eq!(read_at(&mut bigtable, snapshot).unwrap(), newest);
+}
+
+#[test]
+fn a_restored_commit_that_the_oracle_passes_during_a_transaction_is_not_overlooked() {
+    let mut target = restore(&mut with_commits(9));
+    restore_at_once(&mut target, "t");
+    assert_no_old_value_beside_other_clients(target, "t/a/x=9");
+}
+
+#[test]
+fn an_oracle_from_an_earlier_backup_hides_no_commit_from_a_transaction() {
+    let mut backup = with_commits(3);
+    let mut later = backup.clone();
+    commit(&mut later, "t/a/x=4");
+    (0..5).for_each(|_| _ = later.timestamp());
+    commit(&mut later, "t/a/x=5");
+    replace(&mut later, &mut backup);
+    restore_at_once(&mut backup, percolator::oracle::TABLE);
+    assert_no_old_value_beside_other_clients(backup, "t/a/x=5");
+}
+
+#[test]
+fn a_restored_table_is_trusted_only_after_the_oracle_is_past_all_its_rows() {
+    for calls in 0..12 {
+        let mut source = with_commits(3);
+        (0..10).for_each(|_| _ = source.timestamp());
+        commit(&mut source, "t/z/x=1");
+        let mut target = restore(&mut source);
+        restore_at_once(&mut target, "t");
+        let snapshot = target.timestamp();
+        (0..3).for_each(|_| _ = target.timestamp());
+        let first_row = Reading::new(Query::rows("t", ByteRange::single(b"a")), snapshot);
+        run_until(&mut target, first_row, calls);
+        assert_no_old_value_beside_other_clients(target, "t/a/x=3 t/z/x=1");
+    }
+}
+
+#[test]
+fn a_table_of_an_earlier_version_stops_no_transaction_and_is_stamped_by_a_collection() {
+    let mut source = bigtable();
+    let stamp = Request::DropRowRange { table: "t".into(), prefix: "\0".into() };
+    source.tables.execute(&stamp, 0).unwrap();
+    let snapshot = source.timestamp();
+    (1..=5).for_each(|value| _ = commit(&mut source, &format!("t/a/x={value}")));
+    assert_eq!(read_at(&mut source, snapshot).unwrap(), "");
+    source.run(Collection::new(snapshot)).unwrap();
+    assert_eq!(read_at(&mut source, snapshot).unwrap(), "");
+
+    let mut target = restore(&mut source);
+    restore_at_once(&mut target, "t");
+    assert_no_old_value_beside_other_clients(target, "t/a/x=5");
+}
+
+#[test]
+fn a_copy_with_the_locks_of_a_run_is_refused_once_the_record_of_its_commit_is_collected() {
+    let observer = Observer::new("copy", "t", "x").unwrap();
+    let mut bigtable = with_commits(1);
+    bigtable.run(Registration::new(observer.clone())).unwrap();
+    let observation = Observation::new(observer.clone(), "a".into());
+    let Ok(Finding::Changed(change, mut transaction)) = bigtable.run(observation.clone()) else {
+        panic!()
+    };
+    transaction.write(Address::new("u", "a", "x"), change.value.clone()).unwrap();
+    let (sent, _) = run_until(&mut bigtable, Completion::new(&observer, &change, transaction), 4);
+    assert_eq!(sent.last().unwrap().purpose, Purpose::CommitPrimary);
+    bigtable.run(check(true)).unwrap();
+    let mut backup = bigtable.clone();
+
+    commit(&mut bigtable, "u/a/x=2");
+    collect(&mut bigtable);
+    bigtable.run(check(false)).unwrap();
+    replace(&mut backup, &mut bigtable);
+    let is_refused = matches!(bigtable.run(check(false)), Err(Error::Corrupt(_)));
+    assert!(is_refused || bigtable.run(observation) == Ok(Finding::Unchanged));
+    // The other tables are still collected.
+    collect(&mut bigtable);
 }

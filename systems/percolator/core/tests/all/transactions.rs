@@ -10,11 +10,12 @@ use percolator::{Address, Call, Context, Error, Purpose, Replies, Step, Task, li
 
 use crate::support::{CONTEXT, begin, bigtable, collect, commit, read, read_at, run_until};
 
-/// Returns the family of each stored cell.
+/// Returns the family of each stored cell, without the table's stamp.
 fn families(bigtable: &mut Bigtable, table: &str) -> Vec<String> {
     let all = Request::ReadRows(Read::new(table, ByteRange::default()));
     let Ok(Response::Page(page)) = bigtable.tables.execute(&all, 0) else { panic!() };
-    page.rows.iter().flat_map(|row| &row.cells).map(|cell| cell.family.to_string()).collect()
+    let cells = page.rows.iter().filter(|row| row.key != "\0").flat_map(|row| &row.cells);
+    cells.map(|cell| cell.family.to_string()).collect()
 }
 
 #[test]
