@@ -195,7 +195,10 @@ impl Task for Collection {
                 self.phase = Phase::Cleaning(Cleanup::new(locks, Patience::Wait));
                 return self.step(Replies::default(), context);
             }
-            Phase::Cleaning(cleanup) => _ = finish!(cleanup, replies, context)?,
+            Phase::Cleaning(cleanup) => {
+                let are_gone = finish!(cleanup, replies, context)?;
+                assert!(are_gone, "No version is deleted before all older locks are resolved.");
+            }
             Phase::FindingVersions => {
                 let page = replies.page(PAGE_ROWS)?;
                 self.resume = page.resume;

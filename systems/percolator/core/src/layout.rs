@@ -9,7 +9,7 @@
 //! | `collected` | `before` | the time of the row's last collection | empty |
 //!
 //! The first three are those of the paper's figure 5. Every value of ours begins with [`VERSION`].
-//! Bigtable has the checksums.
+//! Bigtable has the checksums. One row also has the table's stamp and its observers' watermarks.
 
 use alloc::format;
 use alloc::vec;

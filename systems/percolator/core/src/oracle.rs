@@ -127,6 +127,7 @@ impl<Waiter> Oracle<Waiter> {
         if !self.batch.is_empty() || self.waiting.is_empty() {
             return Progress { granted, operation: None };
         }
+        assert!(self.listing.is_none(), "A client has one request to the oracle in flight.");
         self.batch = take(&mut self.waiting);
         let operation = match self.is_for_commits {
             true => Purpose::CommitTime.read(read_counters()),

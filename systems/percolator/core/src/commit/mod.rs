@@ -148,6 +148,11 @@ impl Commit {
                     return Ok(Step::call(notifications));
                 }
                 let commit = *commit;
+                assert_eq!(
+                    self.attempted,
+                    self.groups.len(),
+                    "Every cell is locked before a commit."
+                );
                 self.phase = Phase::Committing(commit);
                 Ok(Step::call(self.groups[0].commit(&self.id(), commit, context)))
             }
@@ -199,6 +204,7 @@ impl Commit {
         if blocked.is_empty() {
             return Ok(self.lock_further_groups(context));
         }
+        assert!(self.holds_primary || blocked == [0], "The primary is locked before all others.");
         let patience = if self.holds_primary { Patience::Report } else { Patience::Wait };
         self.phase = Phase::Cleaning(blocked, locks.clone(), Cleanup::new(locks, patience));
         self.prepare(Replies::default(), context)
@@ -225,6 +231,7 @@ impl Commit {
     }
 
     fn abort(&mut self, error: Error, context: Context) -> Next {
+        assert!(!self.is_finishing(), "A transaction that has committed never aborts.");
         // A prewrite of the primary that was refused has left nothing to remove.
         if !self.holds_primary && error.is_retryable() {
             return Err(error);

@@ -27,6 +27,9 @@ pub struct Bigtable {
     /// The commit of each transaction whose primary has committed.
     #[serde(default)]
     commits: BTreeMap<Timestamp, Timestamp>,
+    /// The latest time of a collection that has looked for versions to delete.
+    #[serde(default)]
+    pub(super) horizon: Option<Timestamp>,
     /// The starts and commits of the cells from a backup.
     #[serde(default)]
     restored: BTreeSet<(Timestamp, Timestamp)>,
@@ -54,6 +57,7 @@ impl Bigtable {
             CommitPrimary | CommitSecondary | RollForward => {
                 self.committed.extend(operation.timestamp);
             }
+            ListVersions => self.horizon = self.horizon.max(operation.timestamp),
             Abort | RollBackPrimary | RollBack => self.rolled_back.extend(operation.timestamp),
             _ => {}
         }

@@ -43,6 +43,9 @@ fn check_record(bigtable: &Bigtable, record: &Cell, values: &[Cell]) -> Result<(
 
 fn check_lock(bigtable: &Bigtable, cell: &LockedCell) -> Result<(), String> {
     let Some(commit) = bigtable.commits().get(&cell.start) else { return Ok(()) };
+    if Some(*commit) <= bigtable.horizon {
+        return Err(format!("A collection deletes versions while {} is locked.", cell.address));
+    }
     let primary = &cell.lock.primary;
     let rows = bigtable.rows(&primary.table);
     let row = rows.iter().find(|row| row.key == primary.row);

@@ -48,6 +48,8 @@ pub enum Indication {
     Decided(Timestamp, Timestamp),
     /// Bigtable has restarted with these starts and commits.
     Recovered(Vec<(Timestamp, Timestamp)>),
+    /// The cells were inconsistent when a collection began to delete versions.
+    Damaged(String),
     /// Bigtable has these cells from a backup of another database.
     Restored(Vec<Place>),
 }
@@ -156,6 +158,7 @@ impl Display for Indication {
             Indication::Finished(number, commit) => write!(f, "#{number} committed @{commit}"),
             Indication::Decided(start, commit) => write!(f, "@{start} commits @{commit}"),
             Indication::Recovered(commits) => write!(f, "recovered {} commits", commits.len()),
+            Indication::Damaged(why) => f.write_str(why),
             Indication::Restored(places) => write!(f, "restored {} cells", places.len()),
             Indication::Observed(row, commit) => {
                 write!(f, "observed {}", row.escape_ascii())?;

@@ -55,7 +55,7 @@ parameters! {
     /// The settings of the clients.
     pub struct Settings {
         /// The milliseconds for which a lock lives. With 0, any client may roll it back at once.
-        ttl: u64 = 0 => [20, 700],
+        ttl: u64 = 0 => [20, 700, 700, 2_000],
         /// How often a client repeats a request before it takes the outcome for unknown.
         resends: u8 = 1 => [0, 0, 4],
         /// Whether each append deletes its list's row, and writes another one.
@@ -87,8 +87,8 @@ impl Exhibit for Node {
     };
     const PINNED: Pinned = Pinned {
         states: &[
-            state_space!(nodes = 3, settings = "timeouts=0", states = 3_096),
-            state_space!(nodes = 3, settings = "timeouts=0 scenario=conflict", states = 10_306),
+            state_space!(nodes = 3, settings = "timeouts=0", states = 4_352),
+            state_space!(nodes = 3, settings = "timeouts=0 scenario=conflict", states = 10_868),
         ],
         steps: &[shortest!(
             mutant = "trusts-expiry",

@@ -78,7 +78,12 @@ impl Process for Node {
                     out.indicate(Indication::Decided(start, commit));
                 }
                 let response = Message::Response(tag, operation.purpose, result);
-                if !operation.request.is_read_only() {
+                if operation.purpose == Purpose::ListVersions
+                    && let Err(why) = follows_primaries(bigtable)
+                {
+                    out.indicate(Indication::Damaged(why));
+                }
+                if !operation.request.is_read_only() || operation.purpose == Purpose::ListVersions {
                     out.save(Record::Executed(operation));
                 }
                 out.send_durable(from, response);

@@ -61,6 +61,7 @@ impl Monitor<Request, Indication> for Snapshots {
             | Indication::Finished(number, _)
             | Indication::Aborted(number, _)
                 if !self.scripts.contains_key(number) => {}
+            Indication::Damaged(why) => return Err(why.clone()),
             Indication::Restored(places) => self.restored.extend(places),
             Indication::Began(number, start) => return self.begin(*number, *start),
             Indication::Scanned(number, statement, cells) => {
