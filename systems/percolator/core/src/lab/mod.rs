@@ -5,6 +5,7 @@ mod backup;
 mod bigtable;
 mod checks;
 mod client;
+mod costs;
 mod interface;
 mod interpreter;
 mod monitor;
@@ -13,6 +14,7 @@ mod script;
 mod snapshots;
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{
     Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, shortest, state_space,
 };
@@ -181,5 +183,12 @@ impl Exhibit for Node {
 
     fn scale() -> Scale {
         Scale { faults: 3_000_000_000, operations: 80, ..Scale::default() }
+    }
+
+    /// Further clients do not change the cost of a transaction.
+    const THEORY_SIZES: &'static [usize] = &[2];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

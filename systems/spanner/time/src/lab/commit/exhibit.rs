@@ -14,8 +14,8 @@ use super::monitor::StrictSerializability;
 use super::range::{Lock, Range};
 use super::{Clock, CommitNode, Role};
 
-/// The largest error of a clock, in milliseconds. The true time begins above it.
-const MAX_ERROR: u8 = 9;
+/// The true time at the beginning, in milliseconds, unless a clock's error is as large.
+const BEGINNING: u64 = 10;
 
 parameters! {
     /// The clocks of all nodes, in milliseconds.
@@ -135,21 +135,16 @@ impl Exhibit for CommitNode {
         CommitNode { role }
     }
 
-    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
-        match lab.own.epsilon.saturating_add(lab.own.excess) <= MAX_ERROR {
-            true => Ok(()),
-            false => Err(format!("epsilon and excess take at most {MAX_ERROR} together")),
-        }
-    }
-
     /// Returns the synchronous model, the only one in which the lab's clocks show the true time.
     /// An exploration delays messages without a bound.
     fn model(lab: &Lab<Self>) -> SystemModel {
         SystemModel { timing: Timing::Synchronous, ..SystemModel::faultless(lab.nodes) }
     }
 
-    fn time_of_day(_: &Lab<Self>, _: NodeId) -> Option<Moment> {
-        Some(Moment(10 * MILLIS))
+    /// The true time begins above the error, so that no clock shows less than 1.
+    fn time_of_day(lab: &Lab<Self>, _: NodeId) -> Option<Moment> {
+        let error = u64::from(lab.own.epsilon) + u64::from(lab.own.excess);
+        Some(Moment(BEGINNING.max(error + 1) * MILLIS))
     }
 
     /// Three ticks let the longest commit wait end.
