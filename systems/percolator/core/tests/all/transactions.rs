@@ -239,3 +239,10 @@ fn the_largest_names_and_wide_rows_commit_and_pages_show_own_writes() {
     }
     assert_eq!(sizes, [99, 101, 201]);
 }
+
+#[test]
+fn the_measured_costs_are_those_of_the_formulas() {
+    let measures = (percolator::lab::entries()[0].runs().unwrap().theory)(2);
+    assert!(!measures.is_empty());
+    measures.iter().for_each(|measure| assert!(measure.holds(), "{measure}"));
+}

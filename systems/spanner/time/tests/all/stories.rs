@@ -30,3 +30,16 @@ fn every_story_has_its_written_effects() {
         assert_eq!(replayed.matches(point).count(), 1, "{name}:\n{replayed}");
     }
 }
+
+#[test]
+fn a_commit_waits_for_twice_an_exercises_own_error() {
+    let replay = |millis: u64| {
+        let story = format!(
+            "nodes spanner-commit 3 auto-flush epsilon=10\nrequest C #1 write x\n\
+             deliver C A Prepare\nwait {millis}ms\nfire A commit wait\ndeliver A C\n"
+        );
+        COMMIT.runs().unwrap().story(&Settings::default(), &story)
+    };
+    assert!(replay(21).unwrap().contains("outputs #1 done"));
+    assert!(replay(15).is_err());
+}
