@@ -122,7 +122,7 @@ impl Protocol for Server {
     }
 
     /// Without requests, every key has one range, and every range has its number of equal replicas.
-    /// No call, lock, prepared transaction or decision is left.
+    /// No call, lock, prepared transaction, decision or belief in a former leader is left.
     fn check_at_rest(servers: &[&Self]) -> Result<(), String> {
         let nodes = Vec::from_iter(servers.iter().filter_map(|server| server.running()));
         Member::check_at_rest(&Vec::from_iter(nodes.iter().map(|node| &node.member)))?;
@@ -135,6 +135,7 @@ impl Protocol for Server {
             for (id, _, range) in node.replicas() {
                 let (first, holders) = ranges.entry(id).or_insert((range, Vec::new()));
                 holders.push(me);
+                check_claimant(&nodes, node, id)?;
                 if *first != range {
                     return Err(format!("The replicas of {id} at {holders:?} still differ."));
                 }
@@ -160,6 +161,15 @@ impl Protocol for Server {
     fn epoch(&self) -> Option<Epoch> {
         self.running()?.member.epoch()
     }
+}
+
+/// Checks that the peer whose beats keep a node from an election leads that range.
+fn check_claimant(nodes: &[&Node], node: &Node, id: RangeId) -> Result<(), String> {
+    let Some((claimant, _)) = node.groups.claimant(id) else { return Ok(()) };
+    if nodes.iter().any(|it| it.member.id() == claimant && !it.leaders.contains_key(&id)) {
+        return Err(format!("{} still takes {claimant} for the leader of {id}.", node.member.id()));
+    }
+    Ok(())
 }
 
 /// Returns whether a count has grown since the last flush.
