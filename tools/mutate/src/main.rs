@@ -106,10 +106,14 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     let root = arguments.source.clone().unwrap_or_else(|| own_folder().join("../.."));
     let root = root.canonicalize().map_err(|error| format!("{}: {error}", root.display()))?;
     let targets = targets::read(&root)?;
-    let mut built_in = targets.clone();
-    built_in.retain(|_, target| target.system.is_none());
-    let built_in = mutants::find(&root, &built_in)?;
     let selected = targets::select(&targets, &arguments.targets)?;
+    // Finding the mutants of all protocols takes seconds, and a system needs none of them.
+    let mut built_in = Vec::new();
+    if arguments.planted.is_none() && selected.iter().any(|target| target.system.is_none()) {
+        let mut protocols = targets.clone();
+        protocols.retain(|_, target| target.system.is_none());
+        built_in = mutants::find(&root, &protocols)?;
+    }
     if arguments.planted.is_some() && selected.len() > 1 {
         return Err(String::from("--planted takes one target, which judges the whole list"));
     }
