@@ -6,7 +6,8 @@
 //! writes a file of its own, and the master lets one attempt of a task commit. A last task then
 //! [publishes](publication) the committed files by one rename.
 //!
-//! [`streaming`] has the rules by which lines become records, and records are ordered.
+//! [`shuffle`] decides how a reduce gets its input. [`streaming`] has the rules by which lines
+//! become records, and records are ordered.
 
 #![cfg_attr(not(feature = "lab"), no_std)]
 
@@ -19,6 +20,7 @@ pub mod master;
 mod mutant;
 pub mod names;
 pub mod publication;
+pub mod shuffle;
 pub mod status;
 pub mod streaming;
 mod worker;

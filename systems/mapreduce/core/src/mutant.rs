@@ -17,5 +17,11 @@ named! {
         KillsPublisher,
         /// An attempt that writes after the clean-up of its job creates the job's folder again.
         RecreatesFolder,
+        /// A reduce goes on after the map at which its connection has failed.
+        SkipsBrokenMap,
+        /// A reduce merges the outputs of maps in the order in which it has fetched them.
+        MergesAsFetched,
+        /// A publisher takes any output that exists for that of its job.
+        AdoptsOutput,
     }
 }

@@ -29,7 +29,17 @@ pub type Counts = BTreeMap<char, u32>;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Content {
     pub counts: Counts,
+    /// The splits in the order in which their values have reached the program.
+    pub splits: Vec<u32>,
     pub signature: u32,
+}
+
+/// One partition of the output of a map.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Run {
+    pub split: u32,
+    pub counts: Counts,
+    pub is_damaged: bool,
 }
 
 /// The parts in a folder.
@@ -43,6 +53,10 @@ pub struct Files {
     pub attempts: Option<BTreeMap<AttemptId, Content>>,
     pub staged: Option<Parts>,
     pub output: Option<Parts>,
+    /// Whether somebody else has created something under the name of the output.
+    pub is_occupied: bool,
+    /// Whether a call has failed with an error that counts against its task.
+    pub has_failed: bool,
 }
 
 /// The files of all jobs.
@@ -70,27 +84,49 @@ impl Shape {
         counts
     }
 
-    /// Returns the parts of a sequential run.
-    pub fn reference(self) -> Vec<Counts> {
+    /// Returns the parts of a sequential run, each with the order of its splits.
+    pub fn reference(self) -> Vec<(Counts, Vec<u32>)> {
         let maps = 0..u32::from(self.maps);
+        let reduce = |part| (self.count(maps.clone(), Some(part)), maps.clone().collect());
         match self.reduces {
-            0 => maps.map(|map| self.count(map..=map, None)).collect(),
-            parts => (0..parts.into()).map(|part| self.count(maps.clone(), Some(part))).collect(),
+            0 => maps.clone().map(|map| (self.count(map..=map, None), vec![map])).collect(),
+            parts => (0..parts.into()).map(reduce).collect(),
         }
+    }
+}
+
+impl Content {
+    /// Returns what the reducer makes of these runs.
+    pub fn reduce(runs: impl Iterator<Item = Run>, signature: u32) -> Content {
+        let mut content = Content { counts: Counts::new(), splits: Vec::new(), signature };
+        for run in runs {
+            content.splits.push(run.split);
+            for (word, count) in run.counts {
+                *content.counts.entry(word).or_default() += count;
+            }
+        }
+        content
     }
 }
 
 impl Files {
     /// Returns the folders that a client creates before it submits a job.
     pub fn new(shape: Shape) -> Files {
-        Files { shape, attempts: Some(BTreeMap::new()), staged: Some(Parts::new()), output: None }
+        Files {
+            shape,
+            attempts: Some(BTreeMap::new()),
+            staged: Some(Parts::new()),
+            output: None,
+            is_occupied: false,
+            has_failed: false,
+        }
     }
 
     fn places(&self) -> BTreeSet<Place> {
         let attempts = self.attempts.iter().flatten().map(|(id, _)| Place::Attempt(*id));
         let parts = self.staged.iter().flatten().map(|(index, _)| Place::Part(*index));
         let staged = self.staged.is_some().then_some(Place::Staged);
-        let output = self.output.is_some().then_some(Place::Output);
+        let output = (self.output.is_some() || self.is_occupied).then_some(Place::Output);
         attempts.chain(parts).chain(staged).chain(output).collect()
     }
 }

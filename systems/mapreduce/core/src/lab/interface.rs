@@ -5,10 +5,11 @@ use std::fmt::{self, Display};
 use model::named;
 use serde::{Deserialize, Serialize};
 
-use super::files::{Content, Counts, FileSystem, Parts, Shape};
+use super::files::{Content, FileSystem, Parts, Run, Shape};
 use crate::interface::{Command, Heartbeat, Orders};
 use crate::master::Part;
 use crate::names::{AttemptId, JobId};
+use crate::publication::{Call, Place};
 use crate::status::{Counters, Verdict};
 
 /// The group of the programs' counters.
@@ -28,6 +29,29 @@ pub enum Request {
     Submit(Shape),
     /// Kills the latest job.
     Kill,
+    /// Creates something under the name of the latest job's output.
+    Occupy,
+    /// Damages the outputs of maps on this worker's disk.
+    Damage,
+    /// Makes a call of the file system fail.
+    Fail(Fault),
+}
+
+/// An error of the file system.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum FileError {
+    Unavailable,
+    Failed,
+}
+
+/// A planned error of the file system.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Fault {
+    /// The number of calls that succeed before it.
+    pub after: u8,
+    pub error: FileError,
+    /// Whether the call takes effect nevertheless.
+    pub takes_effect: bool,
 }
 
 /// A job that has ended, as its client sees it.
@@ -38,6 +62,8 @@ pub struct Ending {
     pub verdict: Verdict,
     pub counters: Counters,
     pub output: Option<Parts>,
+    /// Whether its output was occupied, or a call of the file system has failed for good.
+    pub is_hindered: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -49,19 +75,18 @@ pub enum Message {
     /// A reduce asks for its partition of the output of a map.
     Fetch(AttemptId, AttemptId),
     /// The response, unless the worker lacks that output.
-    Fetched(AttemptId, AttemptId, Option<Counts>),
-    /// An attempt calls the file system.
-    Call(AttemptId, Operation),
-    /// The result of the operation with this step.
-    Returned(AttemptId, usize, Result<(), String>),
+    Fetched(AttemptId, AttemptId, Option<Run>),
+    /// An attempt makes its call with this number to the file system.
+    Call(AttemptId, usize, Operation),
+    /// The result of that call.
+    Returned(AttemptId, usize, Result<bool, FileError>),
 }
 
 /// An atomic operation of the file system.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Operation {
     Write(Content),
-    /// One step of a publication.
-    Rename(Vec<AttemptId>, usize),
+    Publish(Call),
     Remove,
 }
 
@@ -84,12 +109,6 @@ named! {
     }
 }
 
-impl Operation {
-    pub fn step(&self) -> usize {
-        if let Operation::Rename(_, step) = self { *step } else { 0 }
-    }
-}
-
 impl Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -100,6 +119,11 @@ impl Display for Request {
                 write!(f, "submit maps={maps} reduces={reduces} failures={failures}")
             }
             Request::Kill => f.write_str("kill"),
+            Request::Occupy => f.write_str("occupy"),
+            Request::Damage => f.write_str("damage"),
+            Request::Fail(Fault { after, error, takes_effect }) => {
+                write!(f, "fail after={after} error={error:?} effect={takes_effect}")
+            }
         }
     }
 }
@@ -120,13 +144,15 @@ impl Display for Message {
             Message::Fetch(reduce, map) => write!(f, "Fetch {map} for {reduce}"),
             Message::Fetched(reduce, map, Some(_)) => write!(f, "Fetched {map} for {reduce}"),
             Message::Fetched(reduce, map, None) => write!(f, "Missing {map} for {reduce}"),
-            Message::Call(id, Operation::Write(content)) => write!(f, "Write {id} {content}"),
-            Message::Call(id, Operation::Rename(parts, step)) => match parts.get(*step) {
-                Some(part) => write!(f, "Rename {id} {part} to part{step}"),
-                None => write!(f, "Rename {id} staged to output"),
+            Message::Call(id, _, Operation::Write(content)) => write!(f, "Write {id} {content}"),
+            Message::Call(id, _, Operation::Publish(call)) => match *call {
+                Call::Rename(from, to) => write!(f, "Rename {id} {} to {}", name(from), name(to)),
+                Call::Exists(place) => write!(f, "Exists {id} {}", name(place)),
+                Call::HasOwnOutput => write!(f, "Identify {id} output"),
             },
-            Message::Call(id, Operation::Remove) => write!(f, "Remove {id} staging"),
-            Message::Returned(id, step, Ok(())) => write!(f, "Ok {id} step={step}"),
+            Message::Call(id, _, Operation::Remove) => write!(f, "Remove {id} staging"),
+            Message::Returned(id, step, Ok(true)) => write!(f, "Ok {id} step={step}"),
+            Message::Returned(id, step, Ok(false)) => write!(f, "No {id} step={step}"),
             Message::Returned(id, step, Err(_)) => write!(f, "Error {id} step={step}"),
         }
     }
@@ -140,5 +166,14 @@ impl Display for Record {
             Record::Files(_) => f.write_str("files"),
             Record::Starts(count) => write!(f, "start {count}"),
         }
+    }
+}
+
+fn name(place: Place) -> String {
+    match place {
+        Place::Attempt(id) => id.to_string(),
+        Place::Part(index) => format!("part{index}"),
+        Place::Staged => "staged".into(),
+        Place::Output => "output".into(),
     }
 }

@@ -1,4 +1,5 @@
-//! MapReduce in the lab: the served master, workers and publisher, with jobs that count words.
+//! MapReduce in the lab: the served master, workers, shuffle and publisher, with jobs that count
+//! words.
 
 mod files;
 mod interface;
@@ -15,7 +16,7 @@ use simulator::{Scale, SystemModel};
 
 use crate::status::Verdict;
 use files::{Shape, WORDS_PER_SPLIT};
-use interface::{Ending, GROUP, MAX_FAILURES, Request, SIGNATURES, WORDS};
+use interface::{Ending, Fault, FileError, GROUP, MAX_FAILURES, Request, SIGNATURES, WORDS};
 use node::Node;
 use runner::SERVER;
 
@@ -47,9 +48,11 @@ pub struct Results;
 
 impl Monitor<Request, Ending> for Results {
     fn indicated(&mut self, _: NodeId, ending: &Ending) -> Result<(), String> {
-        let Ending { job, shape, verdict, counters, output } = ending;
+        let Ending { job, shape, verdict, counters, output, is_hindered } = ending;
         let parts = match (verdict, output) {
-            (Verdict::Failed(why), _) if shape.failures < MAX_FAILURES => {
+            (Verdict::Failed(why) | Verdict::Unknown(why), _)
+                if shape.failures < MAX_FAILURES && !is_hindered =>
+            {
                 return Err(format!("The programs of {job} work, but it fails: {why}."));
             }
             (Verdict::Succeeded, Some(parts)) => parts,
@@ -81,10 +84,11 @@ impl Exhibit for Node {
         sizes: (2, 9),
         ..Card::USUAL
     };
+    const AIMS_FAULTS: bool = true;
     const PINNED: Pinned = Pinned {
         states: &[
             state_space!(nodes = 3, settings = "timeouts=0", states = 3_638),
-            state_space!(nodes = 2, settings = "crashes=1", states = 124_419),
+            state_space!(nodes = 2, settings = "crashes=1", states = 197_419),
         ],
         steps: &[shortest!(mutant = "both-commit", nodes = 3, settings = "timeouts=0", steps = 38)],
         runs: &[("*", 200)],
@@ -114,10 +118,23 @@ impl Exhibit for Node {
     }
 
     fn request(_: &Lab<Self>, node: NodeId, _: u64, random: &mut Random) -> Option<Request> {
-        let failures = if random.chance(1, 4) { 1 + random.below(6) as u8 } else { 0 };
-        let (maps, reduces) = (1 + random.below(3) as u8, random.below(3) as u8);
-        let submit = Request::Submit(Shape { maps, reduces, failures });
-        (node == SERVER).then(|| if random.chance(1, 3) { Request::Kill } else { submit })
+        if node != SERVER {
+            return random.chance(1, 2).then_some(Request::Damage);
+        }
+        Some(match random.below(12) {
+            0..=2 => Request::Kill,
+            3 => Request::Occupy,
+            4..=5 => Request::Fail(Fault {
+                after: random.below(6) as u8,
+                error: [FileError::Unavailable, FileError::Failed][random.below(2) as usize],
+                takes_effect: random.chance(1, 2),
+            }),
+            _ => Request::Submit(Shape {
+                maps: 1 + random.below(4) as u8,
+                reduces: random.below(3) as u8,
+                failures: if random.chance(1, 4) { 1 + random.below(6) as u8 } else { 0 },
+            }),
+        })
     }
 
     fn bounds(_: &Lab<Self>) -> Bounds {

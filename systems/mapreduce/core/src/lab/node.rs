@@ -6,16 +6,19 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{Invariant, Mark, NodeId, Out, Process, Protocol};
+use model::{Event, Invariant, Mark, NodeId, Out, Process, Protocol};
 use replica::Machine;
 
 use super::files::{FileSystem, Files, Shape};
-use super::interface::{Ending, MAX_FAILURES, Message, Operation, Record, Request, Timer};
+use super::interface::{
+    Ending, Fault, FileError, MAX_FAILURES, Message, Operation, Record, Request, Timer,
+};
 use super::runner::{Outbox, Runner, SERVER};
 use crate::interface::{Command, Policy, Query, Reply, Split, Submission};
 use crate::names::{AttemptId, JobId};
+use crate::publication::Call;
 use crate::status::{JobState, Status, Summary, Verdict};
-use crate::{Master, Mutant, publication};
+use crate::{Master, Mutant};
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -30,6 +33,7 @@ pub struct Node {
     backup_after: Option<u64>,
     master: Master,
     files: FileSystem,
+    fault: Option<Fault>,
     /// The time of the log, and the node's own clock when that was last advanced.
     time: (u64, u64),
     starts: u64,
@@ -39,7 +43,17 @@ pub struct Node {
 impl Node {
     pub(super) fn new(me: NodeId, backup_after: Option<u64>, mutant: Option<Mutant>) -> Node {
         let (master, files) = (Master::with_mutant(mutant), FileSystem::new());
-        Node { me, mutant, backup_after, master, files, time: (0, 0), starts: 0, runner: None }
+        Node {
+            me,
+            mutant,
+            backup_after,
+            master,
+            files,
+            fault: None,
+            time: (0, 0),
+            starts: 0,
+            runner: None,
+        }
     }
 
     fn apply(&mut self, command: Command, out: &mut Out<Self>) -> Reply {
@@ -52,7 +66,8 @@ impl Node {
             if let JobState::Ended(verdict) = summary.state {
                 let (job, files) = (summary.job, &self.files[&summary.job]);
                 let (counters, output) = (self.status(job).counters, files.output.clone());
-                out.indicate(Ending { job, shape: files.shape, verdict, counters, output });
+                let (shape, is_hindered) = (files.shape, files.is_occupied || files.has_failed);
+                out.indicate(Ending { job, shape, verdict, counters, output, is_hindered });
             }
         }
         self.await_expiry(out);
@@ -87,22 +102,50 @@ impl Node {
         }
     }
 
-    fn call(&mut self, id: AttemptId, operation: Operation) -> Result<(), String> {
-        let files = self.files.get_mut(&id.job).expect("Orders follow the job's record.");
+    fn occupy(&mut self, out: &mut Out<Self>) {
+        if let Some(files) = self.files.values_mut().next_back()
+            && files.output.is_none()
+        {
+            files.is_occupied = true;
+            out.save(Record::Files(self.files.clone()));
+        }
+    }
+
+    fn call(&mut self, id: AttemptId, operation: Operation) -> Result<bool, FileError> {
+        let Some(fault) = self.fault.take() else { return Ok(self.execute(id, operation)) };
+        if fault.after > 0 {
+            self.fault = Some(Fault { after: fault.after - 1, ..fault });
+            return Ok(self.execute(id, operation));
+        }
+        if fault.takes_effect {
+            self.execute(id, operation);
+        }
+        self.files_of(id).has_failed |= fault.error == FileError::Failed;
+        Err(fault.error)
+    }
+
+    fn execute(&mut self, id: AttemptId, operation: Operation) -> bool {
+        let mutant = self.mutant;
+        let files = self.files_of(id);
         match operation {
             Operation::Write(content) => {
-                if self.mutant == Some(Mutant::RecreatesFolder) {
+                if mutant == Some(Mutant::RecreatesFolder) {
                     files.attempts.get_or_insert_default();
                 }
-                files.attempts.as_mut().ok_or("no such folder")?.insert(id, content);
+                let Some(attempts) = &mut files.attempts else { return false };
+                attempts.insert(id, content);
             }
-            Operation::Rename(parts, step) => {
-                let Ok(obstacle) = publication::take_step(files, &parts, step, self.mutant);
-                obstacle.map_or(Ok(()), |it| Err(it.to_string()))?;
+            Operation::Publish(call) => return call.execute(files) == Ok(true),
+            Operation::Remove => {
+                files.attempts = None;
+                files.staged = None;
             }
-            Operation::Remove => (files.attempts, files.staged) = (None, None),
         }
-        Ok(())
+        true
+    }
+
+    fn files_of(&mut self, id: AttemptId) -> &mut Files {
+        self.files.get_mut(&id.job).expect("Orders follow the job's record.")
     }
 
     /// Lets the worker act. Its messages wait for the record of its start, so that no later worker
@@ -171,13 +214,16 @@ impl Process for Node {
         }
         self.starts += 1;
         out.save(Record::Starts(self.starts));
-        self.runner = Some(Runner::new(self.me, self.starts, WORKER_TIMEOUT));
+        self.runner = Some(Runner::new(self.me, self.starts, WORKER_TIMEOUT, self.mutant));
         self.timer(Timer::Heartbeat, out);
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
         match request {
+            Request::Damage => self.work(out, |it, _| it.damage()),
             _ if self.me != SERVER => {}
+            Request::Occupy => self.occupy(out),
+            Request::Fail(fault) => self.fault = Some(fault),
             Request::Submit(shape) => self.submit(shape, out),
             Request::Kill => _ = self.apply(Command::Kill(JobId(self.files.len() as u64)), out),
         }
@@ -196,8 +242,8 @@ impl Process for Node {
                     self.message(from, Message::Heartbeat(heartbeat), out);
                 }
             }
-            Message::Call(id, operation) => {
-                let (step, result) = (operation.step(), self.call(id, operation));
+            Message::Call(id, step, operation) => {
+                let result = self.call(id, operation);
                 out.save(Record::Files(self.files.clone()));
                 out.send_durable(from, Message::Returned(id, step, result));
             }
@@ -205,8 +251,8 @@ impl Process for Node {
             Message::Fetch(id, map) => self.work(out, |it, outbox| {
                 outbox.push((from, Message::Fetched(id, map, it.serve(map, id.task.index))));
             }),
-            Message::Fetched(id, map, counts) => {
-                self.work(out, |it, outbox| it.fetched(id, map, counts, outbox));
+            Message::Fetched(id, map, run) => {
+                self.work(out, |it, outbox| it.fetched(id, map, run, outbox));
             }
             Message::Returned(id, step, result) => {
                 self.work(out, |it, outbox| it.returned(id, step, result, outbox));
@@ -247,6 +293,35 @@ impl Protocol for Node {
                 it.jobs().iter().any(|it| it.state == JobState::Ended(Verdict::Succeeded))
             },
         },
+        Mark {
+            name: "a reduce connects again",
+            seen: |event, it| {
+                matches!(event, Event::Timer(_))
+                    && it.runner.as_ref().is_some_and(Runner::is_fetching)
+            },
+        },
+        Mark {
+            name: "a reduce fetches a damaged output",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Fetched(_, _, Some(run))) => run.is_damaged,
+                _ => false,
+            },
+        },
+        Mark {
+            name: "a publisher finds the staged directory gone",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Call(_, _, operation)) => {
+                    *operation == Operation::Publish(Call::HasOwnOutput)
+                }
+                _ => false,
+            },
+        },
+        Mark {
+            name: "a job ends as unknown",
+            seen: |_, it| {
+                it.jobs().iter().any(|it| matches!(it.state, JobState::Ended(Verdict::Unknown(_))))
+            },
+        },
     ];
 
     fn is_periodic(message: &Message) -> bool {
@@ -274,21 +349,24 @@ impl Protocol for Node {
 fn output_is_whole(nodes: &[&Node]) -> Result<(), String> {
     for (job, files) in &nodes[0].files {
         let Some(parts) = &files.output else { continue };
-        if !parts.values().map(|part| &part.counts).eq(&files.shape.reference()) {
+        let found = parts.values().map(|part| (part.counts.clone(), part.splits.clone()));
+        if !found.eq(files.shape.reference()) {
             return Err(format!("The output of {job} differs from that of a sequential run."));
         }
     }
     Ok(())
 }
 
-/// A job that has ended has no staging folder, and has an output exactly if it has succeeded.
+/// A job that has ended has no staging folder, and has an output exactly if it has succeeded. Only
+/// an error of the file system can leave the folder, or the verdict open.
 fn end_is_final(nodes: &[&Node]) -> Result<(), String> {
     for Summary { job, state, .. } in nodes[0].jobs() {
         let (JobState::Ended(verdict), files) = (state, &nodes[0].files[&job]) else { continue };
-        if files.attempts.is_some() {
+        if files.attempts.is_some() && !files.has_failed {
             return Err(format!("The staging folder of {job} exists after its clean-up."));
         }
-        if files.output.is_some() != (verdict == Verdict::Succeeded) {
+        let is_open = matches!(verdict, Verdict::Unknown(_)) && files.has_failed;
+        if !is_open && files.output.is_some() != (verdict == Verdict::Succeeded) {
             let has = if files.output.is_some() { "an" } else { "no" };
             return Err(format!("The verdict of {job} is \"{verdict}\", but it has {has} output."));
         }

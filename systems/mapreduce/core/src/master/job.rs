@@ -192,8 +192,11 @@ impl Job {
 
     /// Adds an attempt of a task.
     pub(super) fn start(&mut self, id: TaskId, worker: &Profile, now: u64) {
+        assert_eq!(Some(id.stage), self.stage(), "Only tasks of the present stage start.");
         let started = now - self.submitted;
         let task = self.task_mut(id);
+        assert!(task.winner.is_none(), "A committed task does not run again.");
+        assert!(task.count(None) < 2, "A task has at most one backup.");
         let (number, is_backup) = (task.attempts.len() as u32, task.count(None) > 0);
         let is_near = task.split.hosts.contains(&worker.host);
         let (address, progress) = (worker.address.clone(), Progress::default());
@@ -287,6 +290,7 @@ impl Job {
     fn commit(&mut self, id: AttemptId, counters: &Counters, context: Context) {
         let (now, stage) = (context.now, id.task.stage);
         let task = self.task_mut(id.task);
+        assert!(task.winner.is_none(), "At most one attempt of a task is committed.");
         task.winner = Some(id.number);
         let was_counted = core::mem::replace(&mut task.is_counted, true);
         if !was_counted || context.mutant == Some(Mutant::CountsTwice) {
@@ -368,12 +372,15 @@ impl Job {
 
     /// Fixes the result. Only the clean-up runs from now on.
     pub(super) fn decide(&mut self, verdict: Verdict, now: u64) {
+        assert!(self.verdict.is_none(), "The verdict of a job is final.");
         self.verdict = Some(verdict);
         self.stop(|_| true, now);
     }
 
     /// Ends the job, and drops what only its tasks have needed.
     fn close(&mut self, now: u64) {
+        assert!(self.verdict.is_some(), "The clean-up follows the verdict.");
+        assert!(self.running.is_empty(), "No attempt outlives its job.");
         self.ended = Some(now - self.submitted);
         self.tasks.iter_mut().for_each(|task| task.split = Split::default());
         (self.plan, self.nearby) = Default::default();
@@ -447,7 +454,10 @@ impl Job {
             let number = self.task(TaskId { stage, index }).winner?;
             Some(AttemptId::new(self.id, stage, index, number))
         };
-        (0..self.sizes[side(stage)]).filter_map(winner).collect()
+        let winners = Vec::from_iter((0..self.sizes[side(stage)]).filter_map(winner));
+        let committed = self.committed[side(stage)] as usize;
+        assert_eq!(winners.len(), committed, "Each committed task is counted once.");
+        winners
     }
 
     /// Returns the place of a task in `tasks`.

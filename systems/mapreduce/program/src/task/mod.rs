@@ -14,7 +14,7 @@ use std::io;
 
 use mapreduce::interface::{Report, Work};
 use mapreduce::names::AttemptId;
-use mapreduce::publication::{self, Folders, Obstacle, Place};
+use mapreduce::publication::{Folders, Obstacle, Place, Publisher, Step};
 use spans::Span;
 
 use crate::plan::MARKER;
@@ -61,17 +61,17 @@ fn publish(
     tracker: &Tracker,
 ) -> io::Result<Option<Obstacle>> {
     let (plan, storage) = (&job.plan, &job.storage);
-    for step in 0..=parts.len() {
-        tracker.advance()?;
-        if step == parts.len() {
-            // After a power cut, an output that exists must have all its parts.
-            storage.sync_folder(&plan.locate(Place::Staged))?;
-        }
-        if let Some(obstacle) = publication::take_step(&mut job, parts, step, None)? {
-            return Ok(Some(obstacle));
-        }
+    let mut publisher = Publisher::new(parts.into(), None);
+    loop {
+        let answer = match publisher.step() {
+            Step::Call(call) => tracker.advance().and_then(|()| call.execute(&mut job))?,
+            Step::SyncStaged => storage.sync_folder(&plan.locate(Place::Staged)).map(|()| true)?,
+            Step::SyncParent => storage.sync_folder(&plan.output.parent()).map(|()| true)?,
+            Step::Published => return Ok(None),
+            Step::Obstructed(obstacle) => return Ok(Some(obstacle)),
+        };
+        publisher.returned(answer);
     }
-    storage.sync_folder(&plan.output.parent()).map(|()| None)
 }
 
 impl Folders for &LocalJob {

@@ -1,10 +1,11 @@
-//! The shuffle: a reduce copies its partition from the workers of all maps.
+//! The I/O of the shuffle: a reduce copies its partition from the workers of all maps.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::time::Duration;
 
 use mapreduce::names::AttemptId;
+use mapreduce::shuffle::{Next, Outcome, Shuffle, Source};
 use net::Backoff;
 use node::request_queue::lock;
 
@@ -16,10 +17,7 @@ use crate::net::wire::Request;
 /// The bytes that are copied at once.
 const BLOCK: usize = 128 << 10;
 
-/// The number of connections in a row that must bring no map before the rest counts as lost.
-const TRIES: u32 = 3;
-
-/// The pauses between them.
+/// The pauses between connections to one worker.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(300), Duration::from_millis(500));
 
 /// How a worker reaches the others.
@@ -31,6 +29,19 @@ pub struct Peers {
     pub timeout: Duration,
 }
 
+/// A connection to a worker, and the file into which its runs are copied.
+struct Transfer {
+    connection: Connection,
+    writer: RunWriter,
+    block: Vec<u8>,
+}
+
+enum CopyError {
+    Connection(io::Error),
+    /// This worker's disk has failed, or the attempt was stopped.
+    Local(io::Error),
+}
+
 /// Returns the runs of the attempt's partition in the order of their maps. It reads those of its
 /// own worker in place.
 pub fn fetch(
@@ -38,88 +49,83 @@ pub fn fetch(
     sources: &[(String, Vec<AttemptId>)],
     peers: &Peers,
 ) -> io::Result<Vec<Run>> {
-    let (partition, mut runs) = (context.id.task.index, Vec::new());
-    // Each reduce begins with another worker, so that they do not all wait for the same disk.
-    let (early, late) = sources.split_at(partition as usize % sources.len().max(1));
-    for (address, maps) in late.iter().chain(early) {
-        if *address != peers.own {
-            fetch_from(context, address, maps, peers, &mut runs)?;
-            continue;
-        }
-        for &map in maps {
-            let own = own_runs(context.job, map, partition).ok_or_else(|| lost(&[map]))?;
-            runs.extend(own.into_iter().map(|run| (map, run)));
-        }
-    }
-    runs.sort_by_key(|(map, _)| *map);
-    Ok(runs.into_iter().map(|(_, run)| run).collect())
-}
-
-/// Copies runs from one worker. A new connection goes on at the map at which the last one failed.
-fn fetch_from(
-    context: &Context<'_>,
-    address: &str,
-    mut maps: &[AttemptId],
-    peers: &Peers,
-    runs: &mut Vec<(AttemptId, Run)>,
-) -> io::Result<()> {
-    let mut failures = 0;
+    let partition = context.id.task.index;
+    let mut shuffle = Shuffle::new(partition, sources, &peers.own, None);
+    let mut transfer = None;
     let mut backoff = BACKOFF;
-    loop {
-        let before = maps.len();
-        let Err(error) = fetch_once(context, address, &mut maps, peers, runs)? else {
-            return Ok(());
+    while let Some(source) = shuffle.source() {
+        let outcome = if source.is_own {
+            own_runs(context.job, source.maps[0], partition)
+                .map_or(Outcome::Missing, Outcome::Fetched)
+        } else {
+            match copy_next(context, source, peers, &mut transfer) {
+                Ok(outcome) => outcome,
+                Err(CopyError::Local(error)) => return Err(error),
+                Err(CopyError::Connection(error)) => {
+                    tracing::warn!("{} cannot fetch from {}: {error}", context.id, source.address);
+                    Outcome::Disconnected
+                }
+            }
         };
-        tracing::warn!("{} cannot fetch from {address}: {error}", context.id);
-        failures = if maps.len() < before { 0 } else { failures + 1 };
-        if failures == TRIES {
-            return Err(lost(maps));
+        match shuffle.record(outcome) {
+            Next::Continue => {}
+            Next::NextSource => {
+                transfer = None;
+                backoff.reset();
+            }
+            Next::Retry => {
+                transfer = None;
+                std::thread::park_timeout(backoff.pause());
+                context.tracker.advance()?;
+            }
+            Next::GiveUp(maps) => return Err(io::Error::other(LostMaps(maps))),
         }
-        std::thread::park_timeout(backoff.pause());
-        context.tracker.advance()?;
     }
+    Ok(shuffle.into_runs().flatten().collect())
 }
 
-/// Copies runs over one connection, and removes each complete map from `maps`. The inner error is
-/// that of the connection.
-fn fetch_once(
+/// Copies the first pending map of a worker, and opens a connection for that if there is none.
+fn copy_next(
     context: &Context<'_>,
-    address: &str,
-    maps: &mut &[AttemptId],
+    source: &Source,
     peers: &Peers,
-    runs: &mut Vec<(AttemptId, Run)>,
-) -> io::Result<io::Result<()>> {
-    let request = Request::Fetch { maps: (*maps).into(), partition: context.id.task.index };
-    let opened = peers.dialer.connect(address, peers.timeout);
-    let mut connection = match opened.and_then(|(mut it, _)| it.send(&request).map(|()| it)) {
-        Ok(connection) => connection,
-        Err(error) => return Ok(Err(error)),
+    transfer: &mut Option<Transfer>,
+) -> Result<Outcome<Vec<Run>>, CopyError> {
+    let Transfer { connection, writer, block } = match transfer {
+        Some(open) => open,
+        None => transfer.insert(Transfer::open(context, source, peers)?),
     };
-    let (mut writer, mut block) = (RunWriter::new(context.job.folder())?, vec![0; BLOCK]);
-    while let [map, ref rest @ ..] = **maps {
-        let extents = match connection.receive::<Option<Vec<Extent>>>() {
-            Ok(extents) => extents.ok_or_else(|| lost(maps))?,
-            Err(error) => return Ok(Err(error)),
-        };
-        let mut copies = Vec::new();
-        for sent in extents {
-            for start in (0..sent.length).step_by(BLOCK) {
-                let block = &mut block[..(sent.length - start).min(BLOCK as u64) as usize];
-                if let Err(error) = connection.stream.read_exact(block) {
-                    return Ok(Err(error));
-                }
-                writer.write(block).and_then(|()| context.tracker.advance())?;
-            }
-            let extent = writer.end_run()?;
-            if extent.checksum != sent.checksum {
-                return Err(lost(&[map]));
-            }
-            copies.push((map, Run { file: writer.file(), extent, origin: None }));
+    let extents = connection.receive::<Option<Vec<Extent>>>().map_err(CopyError::Connection)?;
+    let Some(extents) = extents else { return Ok(Outcome::Missing) };
+    let mut runs = Vec::new();
+    for sent in extents {
+        for start in (0..sent.length).step_by(BLOCK) {
+            let block = &mut block[..(sent.length - start).min(BLOCK as u64) as usize];
+            connection.stream.read_exact(block).map_err(CopyError::Connection)?;
+            writer
+                .write(block)
+                .and_then(|()| context.tracker.advance())
+                .map_err(CopyError::Local)?;
         }
-        runs.append(&mut copies);
-        *maps = rest;
+        let extent = writer.end_run().map_err(CopyError::Local)?;
+        if extent.checksum != sent.checksum {
+            return Ok(Outcome::Damaged);
+        }
+        runs.push(Run { file: writer.file(), extent, origin: None });
     }
-    Ok(Ok(()))
+    Ok(Outcome::Fetched(runs))
+}
+
+impl Transfer {
+    /// Asks a worker for all its pending maps.
+    fn open(context: &Context<'_>, source: &Source, peers: &Peers) -> Result<Transfer, CopyError> {
+        let (maps, partition) = (source.maps.clone().into(), context.id.task.index);
+        let (mut connection, _) =
+            peers.dialer.connect(&source.address, peers.timeout).map_err(CopyError::Connection)?;
+        connection.send(&Request::Fetch { maps, partition }).map_err(CopyError::Connection)?;
+        let writer = RunWriter::new(context.job.folder()).map_err(CopyError::Local)?;
+        Ok(Transfer { connection, writer, block: vec![0; BLOCK] })
+    }
 }
 
 /// Sends one partition of a map: the list of its runs, if this worker has them, and their bytes.
@@ -144,8 +150,4 @@ pub fn serve(
 
 fn own_runs(job: &LocalJob, map: AttemptId, partition: u32) -> Option<Vec<Run>> {
     Some(lock(&job.outputs).get(&map)?.runs(map, partition).collect())
-}
-
-fn lost(maps: &[AttemptId]) -> io::Error {
-    io::Error::other(LostMaps(maps.into()))
 }
