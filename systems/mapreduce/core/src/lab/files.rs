@@ -1,10 +1,11 @@
-//! The simulated jobs, and the file system that all nodes share.
+//! The simulated jobs, and their files in the model of GFS.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt::{self, Display};
 
 use bytes::Bytes;
+use gfs_model::{FileId, FileSystem};
 use serde::{Deserialize, Serialize};
 
 use crate::names::{AttemptId, JobId};
@@ -12,6 +13,9 @@ use crate::publication::{Folders, Place};
 
 /// The number of words in a split.
 pub const WORDS_PER_SPLIT: u32 = 3;
+
+/// The file by which a job recognises its output.
+const MARKER: &str = "_SUCCESS";
 
 /// A job that counts words.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -45,14 +49,11 @@ pub struct Run {
 /// The parts in a folder.
 pub type Parts = BTreeMap<u32, Content>;
 
-/// The files of one job.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct Files {
+/// What the lab knows of a job.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Job {
     pub shape: Shape,
-    /// The files of attempts in the staging folder, if that exists.
-    pub attempts: Option<BTreeMap<AttemptId, Content>>,
-    pub staged: Option<Parts>,
-    pub output: Option<Parts>,
+    marker: FileId,
     /// Whether somebody else has created something under the name of the output.
     pub is_occupied: bool,
     /// Whether a call has failed with an error that counts against its task.
@@ -60,7 +61,14 @@ pub struct Files {
 }
 
 /// The files of all jobs.
-pub type FileSystem = BTreeMap<JobId, Files>;
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Files {
+    pub gfs: FileSystem,
+    pub jobs: BTreeMap<JobId, Job>,
+}
+
+/// The files as an attempt of one job sees them.
+pub struct JobFiles<'a>(pub &'a mut Files, pub JobId);
 
 impl Shape {
     pub fn plan(self) -> Bytes {
@@ -110,50 +118,73 @@ impl Content {
 }
 
 impl Files {
-    /// Returns the folders that a client creates before it submits a job.
-    pub fn new(shape: Shape) -> Files {
-        Files {
-            shape,
-            attempts: Some(BTreeMap::new()),
-            staged: Some(Parts::new()),
-            output: None,
-            is_occupied: false,
-            has_failed: false,
+    /// Creates what a client does before it submits a job.
+    pub fn stage(&mut self, job: JobId, shape: Shape) {
+        let marker = self.gfs.create(&format!("{}/{MARKER}", locate(job, Place::Staged)));
+        let marker = marker.expect("The number of a job is new.");
+        self.jobs.insert(job, Job { shape, marker, is_occupied: false, has_failed: false });
+    }
+
+    /// Creates a directory under the name of the latest job's output, unless that exists.
+    pub fn occupy(&mut self) {
+        let Some((id, job)) = self.jobs.iter_mut().next_back() else { return };
+        let path = locate(*id, Place::Output);
+        if self.gfs.status(&path).is_none() {
+            job.is_occupied = self.gfs.make_directories(&path).is_ok();
         }
     }
 
-    fn places(&self) -> BTreeSet<Place> {
-        let attempts = self.attempts.iter().flatten().map(|(id, _)| Place::Attempt(*id));
-        let parts = self.staged.iter().flatten().map(|(index, _)| Place::Part(*index));
-        let staged = self.staged.is_some().then_some(Place::Staged);
-        let output = (self.output.is_some() || self.is_occupied).then_some(Place::Output);
-        attempts.chain(parts).chain(staged).chain(output).collect()
+    /// Writes the file of an attempt, and creates missing directories. A duplicate has no effect.
+    pub fn write(&mut self, id: AttemptId, content: &Content) {
+        if let Ok(file) = self.gfs.create(&locate(id.job, Place::Attempt(id))) {
+            let bytes = postcard::to_allocvec(content).expect("A part has an encoding.");
+            self.gfs.stream(file, bytes.into()).expect("A new file has no other writer.");
+        }
+    }
+
+    pub fn has_staging(&self, job: JobId) -> bool {
+        self.gfs.status(&staging(job)).is_some()
+    }
+
+    pub fn remove_staging(&mut self, job: JobId) {
+        self.gfs.purge(&staging(job));
+    }
+
+    pub fn has_output(&self, job: JobId) -> bool {
+        let marker = self.gfs.status(&format!("{}/{MARKER}", locate(job, Place::Output)));
+        marker.is_some_and(|it| it.file == self.jobs[&job].marker)
+    }
+
+    /// Returns the parts of a job's own output.
+    pub fn output(&self, job: JobId) -> Option<Parts> {
+        if !self.has_output(job) {
+            return None;
+        }
+        let mut parts = Parts::new();
+        for entry in self.gfs.list(&locate(job, Place::Output))? {
+            let Some(index) = entry.name.strip_prefix("part-") else { continue };
+            let file = self.gfs.contents(entry.file).expect("A part is a regular file.");
+            let content = postcard::from_bytes(&file.read(0..file.length(), Default::default()));
+            parts.insert(index.parse().ok()?, content.expect("A part is whole."));
+        }
+        Some(parts)
     }
 }
 
-impl Folders for Files {
+impl Folders for JobFiles<'_> {
     type Error = Infallible;
 
     fn rename(&mut self, from: Place, to: Place) -> Result<bool, Infallible> {
-        if !self.exists(from)? || self.exists(to)? {
-            return Ok(false);
-        }
-        match (from, to, &mut self.attempts, &mut self.staged) {
-            (Place::Attempt(id), Place::Part(index), Some(attempts), Some(staged)) => {
-                staged.extend(attempts.remove(&id).map(|content| (index, content)));
-            }
-            (Place::Staged, Place::Output, _, staged) => self.output = staged.take(),
-            _ => return Ok(false),
-        }
-        Ok(true)
+        let (from, to) = (locate(self.1, from), locate(self.1, to));
+        Ok(self.0.gfs.rename(&from, &to, Default::default()).is_ok())
     }
 
     fn exists(&mut self, place: Place) -> Result<bool, Infallible> {
-        Ok(self.places().contains(&place))
+        Ok(self.0.gfs.status(&locate(self.1, place)).is_some())
     }
 
     fn has_own_output(&mut self) -> Result<bool, Infallible> {
-        Ok(self.output.is_some())
+        Ok(self.0.has_output(self.1))
     }
 }
 
@@ -161,5 +192,18 @@ impl Display for Content {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let counts = Vec::from_iter(self.counts.iter().map(|(word, n)| format!("{word}={n}")));
         write!(f, "[{}]#{}", counts.join(" "), self.signature)
+    }
+}
+
+fn staging(job: JobId) -> String {
+    format!("/_staging-{}", job.0)
+}
+
+fn locate(job: JobId, place: Place) -> String {
+    match place {
+        Place::Attempt(id) => format!("{}/{}-{}", staging(job), id.task, id.number),
+        Place::Part(index) => format!("{}/output/part-{index}", staging(job)),
+        Place::Staged => format!("{}/output", staging(job)),
+        Place::Output => format!("/output-{}", job.0),
     }
 }

@@ -1,11 +1,12 @@
 //! The requests, indications, messages, records and timers of the simulated nodes.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use model::named;
 use serde::{Deserialize, Serialize};
 
-use super::files::{Content, FileSystem, Parts, Run, Shape};
+use super::files::{Content, Job, Parts, Run, Shape};
 use crate::interface::{Command, Heartbeat, Orders};
 use crate::master::Part;
 use crate::names::{AttemptId, JobId};
@@ -95,7 +96,8 @@ pub enum Record {
     /// The master has applied a command at this time.
     Applied(u64, Command),
     Part(Part),
-    Files(FileSystem),
+    /// Changes of the file system, and all jobs after them.
+    Files(Vec<gfs_model::Change>, BTreeMap<JobId, Job>),
     /// A worker has started this often.
     Starts(u64),
 }
@@ -163,7 +165,7 @@ impl Display for Record {
         match self {
             Record::Applied(_, command) => command.fmt(f),
             Record::Part(part) => part.fmt(f),
-            Record::Files(_) => f.write_str("files"),
+            Record::Files(..) => f.write_str("files"),
             Record::Starts(count) => write!(f, "start {count}"),
         }
     }

@@ -87,8 +87,8 @@ impl Exhibit for Node {
     const AIMS_FAULTS: bool = true;
     const PINNED: Pinned = Pinned {
         states: &[
-            state_space!(nodes = 3, settings = "timeouts=0", states = 3_638),
-            state_space!(nodes = 2, settings = "crashes=1", states = 197_419),
+            state_space!(nodes = 3, settings = "timeouts=0", states = 5_102),
+            state_space!(nodes = 2, settings = "crashes=1", states = 202_329),
         ],
         steps: &[shortest!(mutant = "both-commit", nodes = 3, settings = "timeouts=0", steps = 38)],
         runs: &[("*", 200)],

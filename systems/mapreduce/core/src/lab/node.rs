@@ -9,7 +9,7 @@ use bytes::Bytes;
 use model::{Event, Invariant, Mark, NodeId, Out, Process, Protocol};
 use replica::Machine;
 
-use super::files::{FileSystem, Files, Shape};
+use super::files::{Files, Job, JobFiles, Shape};
 use super::interface::{
     Ending, Fault, FileError, MAX_FAILURES, Message, Operation, Record, Request, Timer,
 };
@@ -32,7 +32,7 @@ pub struct Node {
     mutant: Option<Mutant>,
     backup_after: Option<u64>,
     master: Master,
-    files: FileSystem,
+    files: Files,
     fault: Option<Fault>,
     /// The time of the log, and the node's own clock when that was last advanced.
     time: (u64, u64),
@@ -42,7 +42,7 @@ pub struct Node {
 
 impl Node {
     pub(super) fn new(me: NodeId, backup_after: Option<u64>, mutant: Option<Mutant>) -> Node {
-        let (master, files) = (Master::with_mutant(mutant), FileSystem::new());
+        let (master, files) = (Master::with_mutant(mutant), Files::default());
         Node {
             me,
             mutant,
@@ -64,9 +64,9 @@ impl Node {
         let reply = self.master.apply(command, self.time.0);
         for summary in self.jobs().into_iter().filter(|it| !before.contains(it)) {
             if let JobState::Ended(verdict) = summary.state {
-                let (job, files) = (summary.job, &self.files[&summary.job]);
-                let (counters, output) = (self.status(job).counters, files.output.clone());
-                let (shape, is_hindered) = (files.shape, files.is_occupied || files.has_failed);
+                let (job, known) = (summary.job, &self.files.jobs[&summary.job]);
+                let (counters, output) = (self.status(job).counters, self.files.output(job));
+                let (shape, is_hindered) = (known.shape, known.is_occupied || known.has_failed);
                 out.indicate(Ending { job, shape, verdict, counters, output, is_hindered });
             }
         }
@@ -84,7 +84,7 @@ impl Node {
     fn submit(&mut self, shape: Shape, out: &mut Out<Self>) {
         let split = |map: u8| Split { place: Bytes::new(), hosts: vec![format!("n{}", map + 1)] };
         let submission = Submission {
-            nonce: self.files.len() as u64,
+            nonce: self.files.jobs.len() as u64,
             name: String::new(),
             plan: shape.plan(),
             splits: (0..shape.maps).map(split).collect(),
@@ -97,18 +97,13 @@ impl Node {
             },
         };
         if let Reply::Submitted(job) = self.apply(Command::Submit(submission), out) {
-            self.files.insert(job, Files::new(shape));
-            out.save(Record::Files(self.files.clone()));
+            self.files.stage(job, shape);
+            self.save_files(out);
         }
     }
 
-    fn occupy(&mut self, out: &mut Out<Self>) {
-        if let Some(files) = self.files.values_mut().next_back()
-            && files.output.is_none()
-        {
-            files.is_occupied = true;
-            out.save(Record::Files(self.files.clone()));
-        }
+    fn save_files(&mut self, out: &mut Out<Self>) {
+        out.save(Record::Files(self.files.gfs.take_changes(), self.files.jobs.clone()));
     }
 
     fn call(&mut self, id: AttemptId, operation: Operation) -> Result<bool, FileError> {
@@ -120,32 +115,26 @@ impl Node {
         if fault.takes_effect {
             self.execute(id, operation);
         }
-        self.files_of(id).has_failed |= fault.error == FileError::Failed;
+        let job = self.files.jobs.get_mut(&id.job).expect("Orders follow the job's record.");
+        job.has_failed |= fault.error == FileError::Failed;
         Err(fault.error)
     }
 
     fn execute(&mut self, id: AttemptId, operation: Operation) -> bool {
-        let mutant = self.mutant;
-        let files = self.files_of(id);
         match operation {
             Operation::Write(content) => {
-                if mutant == Some(Mutant::RecreatesFolder) {
-                    files.attempts.get_or_insert_default();
+                let needs_parent = self.mutant != Some(Mutant::RecreatesFolder);
+                if needs_parent && !self.files.has_staging(id.job) {
+                    return false;
                 }
-                let Some(attempts) = &mut files.attempts else { return false };
-                attempts.insert(id, content);
+                self.files.write(id, &content);
             }
-            Operation::Publish(call) => return call.execute(files) == Ok(true),
-            Operation::Remove => {
-                files.attempts = None;
-                files.staged = None;
+            Operation::Publish(call) => {
+                return call.execute(&mut JobFiles(&mut self.files, id.job)) == Ok(true);
             }
+            Operation::Remove => self.files.remove_staging(id.job),
         }
         true
-    }
-
-    fn files_of(&mut self, id: AttemptId) -> &mut Files {
-        self.files.get_mut(&id.job).expect("Orders follow the job's record.")
     }
 
     /// Lets the worker act. Its messages wait for the record of its start, so that no later worker
@@ -168,7 +157,7 @@ impl Node {
 
     fn has_counted(&self, name: &str) -> bool {
         let count = |job: &JobId| self.status(*job).counters.get(crate::master::SCHEDULING, name);
-        self.files.keys().next_back().is_some_and(|job| count(job) > 0)
+        self.files.jobs.keys().next_back().is_some_and(|job| count(job) > 0)
     }
 }
 
@@ -183,7 +172,10 @@ impl Process for Node {
         match record {
             Record::Applied(time, command) => _ = self.master.apply(command, time),
             Record::Part(part) => self.master.add_part(part),
-            Record::Files(files) => self.files = files,
+            Record::Files(changes, jobs) => {
+                changes.into_iter().for_each(|change| self.files.gfs.replay(change));
+                self.files.jobs = jobs;
+            }
             Record::Starts(starts) => self.starts = starts,
         }
     }
@@ -192,7 +184,8 @@ impl Process for Node {
         if self.me != SERVER {
             return vec![Record::Starts(self.starts)];
         }
-        let (mut records, mut next) = (vec![Record::Files(self.files.clone())], Some(Bytes::new()));
+        let mut records = vec![Record::Files(self.files.gfs.checkpoint(), self.files.jobs.clone())];
+        let mut next = Some(Bytes::new());
         while let Some(place) = next {
             let (part, after) = self.master.part(&place);
             records.push(Record::Part(part));
@@ -222,10 +215,15 @@ impl Process for Node {
         match request {
             Request::Damage => self.work(out, |it, _| it.damage()),
             _ if self.me != SERVER => {}
-            Request::Occupy => self.occupy(out),
+            Request::Occupy => {
+                self.files.occupy();
+                self.save_files(out);
+            }
             Request::Fail(fault) => self.fault = Some(fault),
             Request::Submit(shape) => self.submit(shape, out),
-            Request::Kill => _ = self.apply(Command::Kill(JobId(self.files.len() as u64)), out),
+            Request::Kill => {
+                _ = self.apply(Command::Kill(JobId(self.files.jobs.len() as u64)), out)
+            }
         }
     }
 
@@ -244,7 +242,7 @@ impl Process for Node {
             }
             Message::Call(id, step, operation) => {
                 let result = self.call(id, operation);
-                out.save(Record::Files(self.files.clone()));
+                self.save_files(out);
                 out.send_durable(from, Message::Returned(id, step, result));
             }
             Message::Orders(orders) => self.work(out, |it, outbox| it.obey(orders, outbox)),
@@ -347,10 +345,10 @@ impl Protocol for Node {
 
 /// An output that exists is that of a sequential run.
 fn output_is_whole(nodes: &[&Node]) -> Result<(), String> {
-    for (job, files) in &nodes[0].files {
-        let Some(parts) = &files.output else { continue };
+    for (job, Job { shape, .. }) in &nodes[0].files.jobs {
+        let Some(parts) = nodes[0].files.output(*job) else { continue };
         let found = parts.values().map(|part| (part.counts.clone(), part.splits.clone()));
-        if !found.eq(files.shape.reference()) {
+        if !found.eq(shape.reference()) {
             return Err(format!("The output of {job} differs from that of a sequential run."));
         }
     }
@@ -361,13 +359,15 @@ fn output_is_whole(nodes: &[&Node]) -> Result<(), String> {
 /// an error of the file system can leave the folder, or the verdict open.
 fn end_is_final(nodes: &[&Node]) -> Result<(), String> {
     for Summary { job, state, .. } in nodes[0].jobs() {
-        let (JobState::Ended(verdict), files) = (state, &nodes[0].files[&job]) else { continue };
-        if files.attempts.is_some() && !files.has_failed {
+        let JobState::Ended(verdict) = state else { continue };
+        let files = &nodes[0].files;
+        let (has_failed, has_output) = (files.jobs[&job].has_failed, files.has_output(job));
+        if files.has_staging(job) && !has_failed {
             return Err(format!("The staging folder of {job} exists after its clean-up."));
         }
-        let is_open = matches!(verdict, Verdict::Unknown(_)) && files.has_failed;
-        if !is_open && files.output.is_some() != (verdict == Verdict::Succeeded) {
-            let has = if files.output.is_some() { "an" } else { "no" };
+        let is_open = matches!(verdict, Verdict::Unknown(_)) && has_failed;
+        if !is_open && has_output != (verdict == Verdict::Succeeded) {
+            let has = if has_output { "an" } else { "no" };
             return Err(format!("The verdict of {job} is \"{verdict}\", but it has {has} output."));
         }
     }
