@@ -15,7 +15,7 @@ const NO_SPANS: &str = "The export has no spans, but unknown fields. Spans belon
     resourceSpans[].scopeSpans[].spans[].";
 
 /// The spans of an export.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Batch {
     /// The blocks with the valid spans.
     pub blocks: Vec<Block>,

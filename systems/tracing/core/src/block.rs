@@ -29,7 +29,7 @@ pub const HEADER_BYTES: usize = 44;
 const MAGIC: &[u8] = b"span";
 
 /// What the index needs to know of a block.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Summary {
     /// The [keys](crate::index::Key) of its spans, sorted and each once.
     pub keys: Vec<u32>,
@@ -44,7 +44,7 @@ pub struct Summary {
 }
 
 /// A block that has no place yet.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Block {
     /// The summary, which the body has too.
     pub summary: Summary,

@@ -14,7 +14,7 @@ use crate::schema::{KINDS, STATUS_CODES};
 use crate::wire::{last, repeated};
 
 /// The conditions on a span.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Filter {
     /// The name of its service.
     pub service: Option<String>,
@@ -31,7 +31,7 @@ pub struct Filter {
 }
 
 /// An attribute as a person types it, who does not say which type it has.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Attribute {
     /// The key.
     pub key: String,

@@ -118,6 +118,7 @@ impl Index {
 
     /// Seals the active segment, and makes another one active.
     pub(crate) fn push(&mut self, next: Segment) {
+        assert!(self.active.number < next.number, "Segments have rising numbers.");
         self.sealed_totals = self.totals();
         Arc::make_mut(&mut self.sealed).push(Arc::new(core::mem::replace(&mut self.active, next)));
     }

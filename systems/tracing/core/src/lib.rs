@@ -10,7 +10,9 @@
 //! | [`wire`], [`schema`], [`otlp`] | protobuf, the messages of OTLP, and views of them |
 //! | [`batch`], [`block`] | an export as compressed blocks, and their format |
 //! | [`store`], [`index`] | segments with a bound, their recovery, and their Bloom filters |
+//! | [`commit`] | group commit, and what readers see |
 //! | [`question`], [`filter`] | what one collector answers |
+//! | [`fan_out`] | the answers of all, and their warnings |
 //! | [`trace`], [`critical_path`] | the tree of one trace |
 //! | [`search`] | the traces of one page of a search |
 //! | [`overview`] | the results of a search, and the map of services |
@@ -22,8 +24,10 @@ extern crate alloc;
 pub mod batch;
 pub mod block;
 mod clocks;
+pub mod commit;
 pub mod critical_path;
 pub mod draft;
+pub mod fan_out;
 pub mod filter;
 mod id;
 pub mod index;

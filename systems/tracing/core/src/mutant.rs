@@ -23,5 +23,15 @@ named! {
         DeletesNewest,
         /// A collector deletes after it has written, so a power cut can leave too much.
         DeletesLate,
+        /// A collector acknowledges the exports of a commit that has found the disk full.
+        AcknowledgesWhenFull,
+        /// Readers see a commit only after the next one.
+        PublishesLate,
+        /// A reader says that no collector has a trace, although one is silent.
+        SilenceMeansNone,
+        /// A search warns only of the collectors that fail at its last question.
+        ForgetsSilence,
+        /// A search drops a trace whose anchor arrives between two of its questions.
+        DropsMovedTrace,
     }
 }

@@ -20,7 +20,7 @@ use crate::otlp::{self, Encoder, Origin, Span};
 use crate::store::file_name;
 
 /// A question to a collector. All are answered from the newest spans to the oldest.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Question {
     /// Asks for the spans of a trace, as an export in [`Answer::bytes`].
     Spans(TraceId),
@@ -44,7 +44,7 @@ pub enum Question {
 
 /// The place of a trace in the results of a search, which list the highest first. Its *anchor*
 /// decides: the root if that matches, and otherwise the earliest matching span.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Rank {
     /// The start of the anchor.
@@ -54,11 +54,11 @@ pub struct Rank {
 }
 
 /// The place of a span: its segment, the offset of its block, and its index in the block.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Position(pub u64, pub u64, pub u64);
 
 /// The answer to a question. Each question fills only its own fields.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Answer {
     /// An export, or blocks.
     pub bytes: Vec<u8>,
@@ -77,7 +77,7 @@ pub struct Answer {
 }
 
 /// A span that matches a filter.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Match {
     /// Its trace.
     pub trace: TraceId,
@@ -88,7 +88,7 @@ pub struct Match {
 }
 
 /// A span without its attributes. Repeats of a span are equal.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Outline {
     /// Its trace.
     pub trace: TraceId,

@@ -3,11 +3,13 @@
 //! Spans arrive when they end, and at any collector, so no collector knows a trace's [`Rank`]. A
 //! round therefore asks twice. Each collector names the highest ranks that traces may have. Then
 //! all look for the anchors of those traces. A candidate counts only if it is the true rank, so the
-//! last step of a long job does not lift that job above newer traces.
+//! last step of a long job does not lift that job above newer traces. An anchor that arrives between
+//! the two questions gives its trace a rank that nobody has named, which counts as well.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use crate::Mutant;
 use crate::filter::Filter;
 use crate::id::TraceId;
 use crate::limits::MAX_RESULTS;
@@ -22,10 +24,12 @@ const GROWTH: usize = 4;
 /// A page that is being filled.
 ///
 /// Invariant: `traces` has every matching trace from the page's first rank down to `next`.
-#[derive(Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Page {
     filter: Filter,
     limit: usize,
+    /// The rank below which the page begins.
+    below: Rank,
     traces: Vec<TraceId>,
     next: Option<Rank>,
     /// The number of candidates in the next round.
@@ -35,6 +39,7 @@ pub struct Page {
     candidates: Vec<Rank>,
     /// The rank down to which they are complete, unless there are no others.
     horizon: Option<Rank>,
+    mutant: Option<Mutant>,
 }
 
 impl Page {
@@ -43,13 +48,19 @@ impl Page {
         Page {
             filter,
             limit,
+            below,
             traces: Vec::new(),
             next: Some(below),
             batch: limit.saturating_mul(2).clamp(1, MAX_RESULTS),
             rounds_left: MAX_ROUNDS,
             candidates: Vec::new(),
             horizon: None,
+            mutant: None,
         }
+    }
+
+    pub(crate) fn with_mutant(self, mutant: Option<Mutant>) -> Page {
+        Page { mutant, ..self }
     }
 
     /// Returns the next question for all collectors, unless the page is finished.
@@ -104,15 +115,21 @@ impl Page {
         anchors.sort_by_key(|span| (span.trace, anchor_key(span.parent, span.start)));
         anchors.dedup_by_key(|span| span.trace);
         let ranks = BTreeSet::from_iter(anchors.iter().map(|it| Rank::new(it.start, it.trace)));
-        for candidate in core::mem::take(&mut self.candidates) {
-            if ranks.contains(&candidate) {
+        let mut candidates = BTreeSet::from_iter(core::mem::take(&mut self.candidates));
+        if self.mutant != Some(Mutant::DropsMovedTrace) {
+            let is_covered = |rank: &&Rank| **rank < self.below && Some(**rank) >= self.horizon;
+            candidates.extend(ranks.iter().filter(is_covered));
+        }
+        let listed = BTreeSet::from_iter(self.traces.iter().copied());
+        for candidate in candidates.into_iter().rev() {
+            if ranks.contains(&candidate) && !listed.contains(&candidate.trace) {
                 if self.traces.len() == self.limit {
                     self.rounds_left = 0;
                     return;
                 }
                 self.traces.push(candidate.trace);
             }
-            self.next = Some(candidate);
+            self.next = self.next.min(Some(candidate));
         }
         self.next = self.horizon;
     }

@@ -126,6 +126,10 @@ impl Store {
         &self.index
     }
 
+    pub(crate) fn mutant(&self) -> Option<Mutant> {
+        self.mutant
+    }
+
     /// Makes blocks durable, with one sync for each segment that they reach.
     ///
     /// # Errors
@@ -168,6 +172,8 @@ impl Store {
             files.sync(&name)?;
         }
         blocks.iter().for_each(|block| self.index.active.add(&block.summary, block.length()));
+        let end = commit + bytes.len() as u64;
+        assert_eq!(self.index.active.totals.bytes, end, "The index ends where the segment does.");
         self.make_room(files, 0)
     }
 

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
-use dapper::question::{Answer, Question};
+use dapper::fan_out::Answers;
+use dapper::question::Question;
 use futures_util::future::join_all;
 use hyper::{Request, StatusCode};
 use node::Url;
@@ -50,16 +51,6 @@ pub struct Peers {
     pub template: Remote,
 }
 
-/// The answers to one question.
-#[derive(Default)]
-pub struct Answers {
-    /// The name of each collector that has answered.
-    pub names: Vec<String>,
-    pub answers: Vec<Answer>,
-    /// Why the others have not.
-    pub failures: Vec<String>,
-}
-
 impl Cluster {
     pub fn new(own: Collector, peers: Peers) -> Cluster {
         Cluster {
@@ -85,10 +76,7 @@ impl Cluster {
         let all = [None].into_iter().chain(self.remotes()?.into_iter().map(Some));
         let mut found = Answers::default();
         for (name, answer) in join_all(Vec::from_iter(all.map(ask))).await.into_iter().flatten() {
-            match answer {
-                Ok(answer) => _ = (found.names.push(name), found.answers.push(answer)),
-                Err(why) => found.failures.push(format!("The spans of {name} are missing: {why}")),
-            }
+            found.record(name, answer);
         }
         Ok(found)
     }
@@ -137,28 +125,6 @@ impl Peers {
             return Err(format!("The peer {url} has no TLS, but this collector has: write https."));
         }
         Ok(urls.into_values().map(|url| Remote { url, ..self.template.clone() }).collect())
-    }
-}
-
-impl Answers {
-    /// Adds the failures and the damage that an earlier question of the same read has met.
-    pub fn keep_warnings_of(&mut self, earlier: &Answers) {
-        self.failures.extend_from_slice(&earlier.failures);
-        for (name, own) in self.names.iter().zip(&mut self.answers) {
-            let other = earlier.names.iter().zip(&earlier.answers).find(|it| it.0 == name);
-            own.damaged = own.damaged.max(other.map_or(0, |it| it.1.damaged));
-        }
-    }
-
-    /// Returns the reasons why the answers may be incomplete. `cut` describes their limit.
-    pub fn warnings(&self, cut: &str) -> Vec<String> {
-        let mut warnings = self.failures.clone();
-        for (name, Answer { damaged, .. }) in self.names.iter().zip(&self.answers) {
-            let text = format!("The disk of {name} has {damaged} damaged bytes of spans.");
-            warnings.extend((*damaged > 0).then_some(text));
-        }
-        warnings.extend(self.answers.iter().any(|it| it.is_cut).then(|| cut.into()));
-        warnings
     }
 }
 

@@ -1,5 +1,5 @@
-//! A store on real files. One thread writes, and commits all waiting exports with one sync. Readers
-//! take a copy of the index, and never wait for that thread.
+//! A store on real files. One thread drives the [`Committer`]. Readers take its latest [`View`], and
+//! never wait for that thread.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -13,7 +13,7 @@ use commands::print::print_notice;
 use commands::watch::ProgressLine;
 use dapper::batch::Batch;
 use dapper::block::VERSION;
-use dapper::index::Index;
+use dapper::commit::{Committer, Effect, View};
 use dapper::question::{Answer, Question};
 use dapper::store::{Bounds, OpenError, Store};
 use files::{Error, Files};
@@ -35,8 +35,8 @@ const QUEUE_BYTES: u32 = 32 << 20;
 /// The questions that are answered at a time. Each may hold a trace of 64 MiB.
 const READERS: usize = 2;
 
-/// Exports that wait for a commit, each with the way to its response.
-type Waiting = (Batch, Box<dyn FnOnce(bool) + Send>);
+/// Tells an exporter whether its spans are stored.
+type Respond = Box<dyn FnOnce(bool) + Send>;
 
 /// The problem of a collector without room.
 pub const DISK_IS_FULL: &str = "the disk is full";
@@ -46,12 +46,10 @@ pub struct Collector {
     path: PathBuf,
     gate: Option<Arc<Gate>>,
     bounds: Bounds,
-    queue: mpsc::Sender<Waiting>,
+    queue: mpsc::Sender<(Batch, Respond)>,
     room: Arc<Semaphore>,
     readers: Workers,
     shared: Arc<Shared>,
-    /// The bytes that this start has cut off, although they may have been acknowledged.
-    suspect: u64,
     /// The spans that were invalid.
     pub rejected: AtomicU64,
     /// The exports that were refused as a whole.
@@ -80,7 +78,7 @@ pub struct Status {
 
 #[derive(Default)]
 struct Shared {
-    index: Mutex<Arc<Index>>,
+    view: Mutex<Arc<View>>,
     /// When the running commit began.
     committing: Mutex<Option<Instant>>,
     is_full: AtomicBool,
@@ -106,7 +104,7 @@ impl Collector {
             progress.show(format_args!("{}: {read} of {all} segments read", path.display()));
         });
         progress.clear();
-        let mut store = opened.map_err(|error| match error {
+        let store = opened.map_err(|error| match error {
             OpenError::Files(error) => file::fail(path, describe(&error)),
             OpenError::Version(name, found) => file::fail(
                 &path.join(name),
@@ -114,12 +112,12 @@ impl Collector {
             ),
         })?;
         report_recovery(path, &store);
-        let suspect = store.suspect;
+        let mut committer = Committer::new(store);
         let (shared, (queue, waiting)) = (Arc::<Shared>::default(), mpsc::channel());
-        *lock(&shared.index) = Arc::new(store.index().clone());
+        *lock(&shared.view) = Arc::new(committer.view());
         let (own, own_path) = (shared.clone(), path.to_owned());
         thread::spawn(move || {
-            if let Err(error) = own.write(&mut store, &mut folder, &waiting) {
+            if let Err(error) = own.write(&mut committer, &mut folder, &waiting) {
                 let why = format!("the disk has failed: {}", describe(&error));
                 _ = failed.send(file::fail(&own_path, why));
             }
@@ -128,18 +126,7 @@ impl Collector {
         let (room, readers) =
             (Arc::new(Semaphore::new(QUEUE_BYTES as usize)), Workers::new(READERS));
         let (path, rejected, refused) = (path.into(), 0.into(), 0.into());
-        Ok(Collector {
-            path,
-            gate,
-            bounds,
-            queue,
-            room,
-            readers,
-            shared,
-            rejected,
-            refused,
-            suspect,
-        })
+        Ok(Collector { path, gate, bounds, queue, room, readers, shared, rejected, refused })
     }
 
     /// Returns once the spans are durable. After an error they may be stored, or not.
@@ -169,9 +156,8 @@ impl Collector {
 
     /// Answers from the spans that are durable now.
     pub async fn answer(&self, question: Question) -> Result<Answer> {
-        let (index, folder) = (lock(&self.shared.index).clone(), DiskFiles::new(&self.path, None));
-        let answer = self.readers.run(move || question.answer(&index, &folder)).await?;
-        let answer = answer.map(|it| Answer { damaged: it.damaged + self.suspect, ..it });
+        let (view, folder) = (lock(&self.shared.view).clone(), DiskFiles::new(&self.path, None));
+        let answer = self.readers.run(move || view.answer(&question, &folder)).await?;
         answer.map_err(|why| Refusal::unavailable(format!("A read fails: {}.", describe(&why))))
     }
 
@@ -184,7 +170,7 @@ impl Collector {
     }
 
     pub fn status(&self) -> Status {
-        let (shared, totals) = (&self.shared, lock(&self.shared.index).totals());
+        let (shared, totals) = (&self.shared, lock(&self.shared.view).index().totals());
         let is_stalled = lock(&shared.committing).is_some_and(|it| it.elapsed() > COMMIT_TIMEOUT);
         let free_bytes =
             DiskFiles::new(&self.path, self.gate.clone()).space().unwrap_or_default().free;
@@ -211,30 +197,38 @@ impl Collector {
 impl Shared {
     fn write(
         &self,
-        store: &mut Store,
+        committer: &mut Committer<Respond>,
         folder: &mut DiskFiles,
-        waiting: &mpsc::Receiver<Waiting>,
+        waiting: &mpsc::Receiver<(Batch, Respond)>,
     ) -> std::result::Result<(), Error> {
         for first in waiting {
-            let (batches, responses): (Vec<_>, Vec<_>) =
-                [first].into_iter().chain(waiting.try_iter()).unzip();
-            let spans: u64 = batches.iter().map(|batch| batch.accepted).sum();
-            let blocks = Vec::from_iter(batches.into_iter().flat_map(|batch| batch.blocks));
-            *lock(&self.committing) = Some(Instant::now());
-            let is_stored = match store.append(folder, &blocks) {
-                Err(Error::Full) => false,
-                result => result.map(|()| true)?,
-            };
-            *lock(&self.committing) = None;
-            *lock(&self.index) = Arc::new(store.index().clone());
-            if !self.is_full.swap(!is_stored, Relaxed) && !is_stored {
-                print_notice("the disk is full: make room, or lower --max-disk-mib");
+            for (batch, respond) in [first].into_iter().chain(waiting.try_iter()) {
+                committer.enqueue(batch, respond);
             }
-            self.accepted.fetch_add(if is_stored { spans } else { 0 }, Relaxed);
+            *lock(&self.committing) = Some(Instant::now());
+            let effects = committer.commit(folder)?;
+            *lock(&self.committing) = None;
             self.commits.fetch_add(1, Relaxed);
-            responses.into_iter().for_each(|respond| respond(is_stored));
+            effects.into_iter().for_each(|effect| self.carry_out(effect));
         }
         Ok(())
+    }
+
+    fn carry_out(&self, effect: Effect<Respond>) {
+        match effect {
+            Effect::Publish(view) => *lock(&self.view) = Arc::new(view),
+            Effect::Acknowledge(respond, spans) => {
+                self.is_full.store(false, Relaxed);
+                self.accepted.fetch_add(spans, Relaxed);
+                respond(true);
+            }
+            Effect::Refuse(respond) => {
+                if !self.is_full.swap(true, Relaxed) {
+                    print_notice("the disk is full: make room, or lower --max-disk-mib");
+                }
+                respond(false);
+            }
+        }
     }
 }
 

@@ -4,6 +4,7 @@ mod collector;
 mod interface;
 mod monitor;
 mod node;
+mod reader;
 mod service;
 
 use checker::{Bounds, Flushing};
@@ -55,12 +56,13 @@ impl Exhibit for Node {
         sizes: (2, 9),
         ..Card::USUAL
     };
+    const AIMS_FAULTS: bool = true;
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 2, settings = "cuts=1", states = 2_635)],
+        states: &[state_space!(nodes = 2, settings = "cuts=1", states = 1_588)],
         steps: &[shortest!(mutant = "shows-repeats", nodes = 2, settings = "cuts=0", steps = 7)],
-        runs: &[("*", 60)],
+        runs: &[("*", 200)],
         sizes: &[4],
-        sound: 20,
+        sound: 80,
         ..Pinned::USUAL
     };
 
@@ -75,7 +77,7 @@ impl Exhibit for Node {
         }
     }
 
-    /// A reader of the lab waits for all collectors, so they must return in the end.
+    /// Spans have no replicas, so all collectors must return in the end.
     fn model(lab: &Lab<Self>) -> SystemModel {
         SystemModel { core: lab.nodes, ..SystemModel::consensus(lab.nodes) }
     }
@@ -87,11 +89,19 @@ impl Exhibit for Node {
     }
 
     fn request(lab: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
-        let earlier = count.saturating_sub(random.below(12)) + 1;
-        let is_read = random.chance(1, 2);
-        let request =
-            if is_read { Request::Show(count, earlier) } else { Request::Serve(count + 1) };
-        (node.0 >= count_collectors(lab)).then_some(request)
+        if node.0 < count_collectors(lab) {
+            return match random.below(8) {
+                0..=1 => Some(Request::Fill),
+                2 => Some(Request::Rot(random.below(1 << 10))),
+                _ => None,
+            };
+        }
+        Some(match random.below(7) {
+            0..=1 => Request::Show(count, count.saturating_sub(random.below(12)) + 1),
+            2 => Request::Search(count, if random.chance(1, 2) { 3 } else { 100 }),
+            3 => Request::ServeSlowly(count + 1),
+            _ => Request::Serve(count + 1),
+        })
     }
 
     fn bounds(_: &Lab<Self>) -> Bounds {
@@ -109,6 +119,6 @@ impl Exhibit for Node {
     }
 
     fn scale() -> Scale {
-        Scale { faults: 3_000_000_000, operations: 60, ..Scale::default() }
+        Scale { faults: 3_000_000_000, operations: 120, ..Scale::default() }
     }
 }

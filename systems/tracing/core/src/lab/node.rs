@@ -43,8 +43,16 @@ impl Process for Node {
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
         match (self, request) {
             (Node::Service(service), Request::Serve(trace)) => service.serve(trace, out),
+            (Node::Service(service), Request::ServeSlowly(trace)) => {
+                service.serve_slowly(trace, out)
+            }
             (Node::Service(service), Request::Show(read, trace)) => service.show(read, trace, out),
-            (Node::Collector(_), _) => {}
+            (Node::Service(service), Request::Search(read, limit)) => {
+                service.search(read, limit, out)
+            }
+            (Node::Collector(collector), Request::Fill) => collector.is_full = true,
+            (Node::Collector(collector), Request::Rot(place)) => collector.rot(place, out),
+            _ => {}
         }
     }
 
@@ -85,11 +93,23 @@ impl Protocol for Node {
         Mark {
             name: "a read finds several spans",
             seen: |event, _| match event {
-                Event::Message(_, Message::Answer(_, export, _)) => {
-                    crate::otlp::spans(export).count() > 1
+                Event::Message(_, Message::Answer(_, _, answer, _)) => {
+                    crate::otlp::spans(&answer.bytes).count() > 1
                 }
                 _ => false,
             },
+        },
+        Mark {
+            name: "several exports share a commit",
+            seen: |_, node| matches!(node, Node::Collector(it) if it.count_committing() > 1),
+        },
+        Mark {
+            name: "a commit finds the disk full",
+            seen: |_, node| matches!(node, Node::Collector(it) if it.was_full()),
+        },
+        Mark {
+            name: "a read meets damage",
+            seen: |event, _| matches!(event, Event::Message(_, Message::Answer(_, _, it, _)) if it.damaged > 0),
         },
     ];
 
@@ -104,6 +124,6 @@ impl Protocol for Node {
 impl Node {
     fn has(&self, is_wanted: fn(&Store) -> bool) -> bool {
         let Node::Collector(collector) = self else { return false };
-        collector.running.as_ref().is_some_and(|(store, _)| is_wanted(store))
+        collector.store().is_some_and(is_wanted)
     }
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use model::{NodeId, Out};
 
-use super::interface::{Context, Indication, Message, Receipt, Row, Timer};
+use super::interface::{Context, Indication, Message, Receipt, Timer};
 use super::node::Node;
+use super::reader::{Goal, Read};
 use crate::Mutant;
 use crate::draft::{Draft, export};
-use crate::trace::{self, Trace};
 
 const RETRY: Duration = Duration::from_millis(200);
 
@@ -25,13 +25,9 @@ pub struct Service {
     target: u16,
     /// The exports without an acknowledgement, by their traces.
     exports: BTreeMap<u64, Vec<u8>>,
+    /// The traces whose root spans have not ended.
+    running: Vec<Context>,
     reads: BTreeMap<u64, Read>,
-}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Read {
-    trace: u64,
-    answers: BTreeMap<NodeId, (Vec<u8>, u64)>,
 }
 
 impl Service {
@@ -43,40 +39,58 @@ impl Service {
         mutant: Option<Mutant>,
     ) -> Service {
         let (exports, reads, target) = (BTreeMap::new(), BTreeMap::new(), me.0 % collectors);
-        Service { me, next, collectors, sampling: sampling.max(1), mutant, target, exports, reads }
+        Service {
+            me,
+            next,
+            collectors,
+            sampling: sampling.max(1),
+            mutant,
+            target,
+            exports,
+            running: Vec::new(),
+            reads,
+        }
     }
 
     pub fn is_idle(&self) -> bool {
         self.exports.is_empty() && self.reads.is_empty()
     }
 
-    /// Begins a trace. Only the root decides whether it is recorded (Dapper §2.4).
     pub fn serve(&mut self, trace: u64, out: &mut Out<Node>) {
-        let is_sampled = trace.is_multiple_of(self.sampling);
-        self.handle(None, Context { trace, parent: None, is_sampled }, out);
+        let context = self.begin_trace(trace, out);
+        self.end_span(context, out);
+    }
+
+    pub fn serve_slowly(&mut self, trace: u64, out: &mut Out<Node>) {
+        let context = self.begin_trace(trace, out);
+        self.running.push(context);
     }
 
     pub fn show(&mut self, read: u64, trace: u64, out: &mut Out<Node>) {
-        self.reads.insert(read, Read { trace, answers: BTreeMap::new() });
-        NodeId::first(self.collectors.into())
-            .for_each(|to| out.send(to, Message::Ask(read, trace)));
-        out.set(Timer::Retry, RETRY..2 * RETRY);
+        self.read(read, Goal::Trace(trace), out);
+    }
+
+    pub fn search(&mut self, read: u64, limit: usize, out: &mut Out<Node>) {
+        self.read(read, Goal::search(limit, self.mutant), out);
+        for context in std::mem::take(&mut self.running) {
+            self.end_span(context, out);
+        }
     }
 
     pub fn receive(&mut self, from: NodeId, message: Message, out: &mut Out<Node>) {
         match message {
-            Message::Call(context) => self.handle(Some(from), context, out),
+            Message::Call(context) => {
+                let context = self.begin_span(Some(from), context, out);
+                self.end_span(context, out);
+            }
             Message::Acknowledge(trace, bytes) if self.exports.contains_key(&trace) => {
                 self.exports.remove(&trace);
                 out.indicate(Indication::Exported(trace, Receipt(from, bytes)));
             }
-            Message::Answer(number, export, horizon) => {
+            Message::Answer(number, round, answer, horizon) => {
                 let Some(read) = self.reads.get_mut(&number) else { return };
-                read.answers.insert(from, (export, horizon));
-                if read.answers.len() == usize::from(self.collectors) {
-                    out.indicate(read.finish(number, self.mutant));
-                    self.reads.remove(&number);
-                }
+                read.receive(from, round, answer, horizon, out);
+                self.reads.retain(|_, read| !read.is_finished());
             }
             _ => {}
         }
@@ -90,15 +104,25 @@ impl Service {
         for (trace, export) in &self.exports {
             out.send(NodeId(self.target), Message::Export(*trace, export.clone()));
         }
-        for (number, read) in &self.reads {
-            let silent = NodeId::first(self.collectors.into());
-            let silent = silent.filter(|it| !read.answers.contains_key(it));
-            silent.for_each(|to| out.send(to, Message::Ask(*number, read.trace)));
+        self.reads.values_mut().for_each(|read| read.time_out(out));
+        self.reads.retain(|_, read| !read.is_finished());
+        if !self.is_idle() {
+            out.set(Timer::Retry, RETRY..2 * RETRY);
         }
+    }
+
+    fn read(&mut self, number: u64, goal: Goal, out: &mut Out<Node>) {
+        self.reads.insert(number, Read::begin(number, goal, self.collectors, self.mutant, out));
         out.set(Timer::Retry, RETRY..2 * RETRY);
     }
 
-    fn handle(&mut self, caller: Option<NodeId>, context: Context, out: &mut Out<Node>) {
+    /// Begins a root span. Only the root decides whether a trace is recorded (Dapper §2.4).
+    fn begin_trace(&self, trace: u64, out: &mut Out<Node>) -> Context {
+        let is_sampled = trace.is_multiple_of(self.sampling);
+        self.begin_span(None, Context { trace, parent: None, is_sampled }, out)
+    }
+
+    fn begin_span(&self, caller: Option<NodeId>, context: Context, out: &mut Out<Node>) -> Context {
         let Context { trace, mut is_sampled, .. } = context;
         if self.mutant == Some(Mutant::SamplesAtEachHop) && caller.is_some() {
             is_sampled = (trace ^ u64::from(self.me.0 / 2)).is_multiple_of(self.sampling);
@@ -108,6 +132,11 @@ impl Service {
         if let Some(next) = self.next {
             out.send(next, Message::Call(Context { trace, parent, is_sampled }));
         }
+        Context { is_sampled, ..context }
+    }
+
+    fn end_span(&mut self, context: Context, out: &mut Out<Node>) {
+        let Context { trace, is_sampled, .. } = context;
         if is_sampled {
             let export = self.record(context);
             out.send(NodeId(self.target), Message::Export(trace, export.clone()));
@@ -129,20 +158,5 @@ impl Service {
             times: (zero + 5 * id, zero + 100 - 5 * id),
             ..Draft::default()
         }])
-    }
-}
-
-impl Read {
-    fn finish(&self, number: u64, mutant: Option<Mutant>) -> Indication {
-        let exports = Vec::from_iter(self.answers.values().map(|(export, _)| &export[..]));
-        let Trace { nodes, .. } = Trace::assemble(&exports, true, mutant);
-        let service = |node: &trace::Node| NodeId(node.span.id.0 as u16);
-        let rows = nodes.iter().map(|node| Row {
-            service: service(node),
-            parent: node.parent.map(|parent| service(&nodes[parent])),
-            times: (node.start(), node.end()),
-        });
-        let horizons = self.answers.iter().map(|(from, (_, bytes))| Receipt(*from, *bytes));
-        Indication::Shown(number, rows.collect(), horizons.collect())
     }
 }

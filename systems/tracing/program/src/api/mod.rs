@@ -5,12 +5,13 @@ mod parameters;
 mod search;
 mod trace;
 
+use dapper::fan_out::Answers;
 use dapper::overview::{ServiceMap, Traffic};
 use dapper::question::Question;
 use hyper::StatusCode;
 use serde_json::{Value, json};
 
-use crate::cluster::{Answers, Cluster};
+use crate::cluster::Cluster;
 use crate::collector::Workers;
 use crate::http::export::JSON;
 use crate::refusal::{Refusal, Result};

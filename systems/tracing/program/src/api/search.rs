@@ -1,24 +1,20 @@
 //! A search: each collector finds matching spans, and then all outline the chosen traces.
 
 use dapper::TraceId;
+use dapper::fan_out::{self, Results};
 use dapper::filter::{Attribute, Filter};
 use dapper::limits::MAX_RESULTS;
 use dapper::overview::{Found, summarize};
-use dapper::question::{Question, Rank};
-use dapper::search::Page;
+use dapper::question::Rank;
 use serde_json::{Value, json};
 
 use super::parameters::Parameters;
 use super::{Document, Reader};
-use crate::cluster::Answers;
 use crate::refusal::{Refusal, Result};
 use crate::units::parse_duration;
 
 /// The attributes of a search. Each costs a pass over every span.
 const MAX_ATTRIBUTES: usize = 32;
-
-const UNORDERED: &str = "Too many spans have arrived out of order, so newer traces may be \
-    missing. Narrow the search by service or name.";
 
 /// The parameters of a search.
 pub struct Search {
@@ -53,39 +49,19 @@ impl Search {
 
 impl Reader<'_> {
     pub(super) async fn search(&self, search: Search) -> Result<Document> {
-        let mut page = Page::new(search.filter, search.below, search.limit);
-        let mut earlier = None;
-        let mut is_cut = false;
-        while let Some(question) = page.question() {
-            let all = self.ask_again(question, earlier).await?;
-            page.receive(&all.answers);
-            is_cut |= all.answers.iter().any(|answer| answer.is_cut);
-            earlier = Some(all);
+        let mut search = fan_out::Search::new(search.filter, search.below, search.limit, None);
+        while let Some(question) = search.question() {
+            let all = self.cluster.ask(|name| search.asks(name).then(|| question.clone())).await?;
+            search.receive(all);
         }
-        let (traces, next) = page.finish();
-        let next = next.map(|rank| format!("{:x}.{:x}", rank.start, rank.trace.0));
-        let all = self.ask_again(Question::Outlines(traces), earlier).await?;
         let render = move || {
-            let mut warnings = all.warnings("Some traces have more spans than are counted here.");
-            if is_cut {
-                warnings.push(UNORDERED.into());
-            }
-            let found = summarize(all.answers.into_iter().flat_map(|it| it.outlines).collect());
+            let Results { answers, next, warnings, .. } = search.finish();
+            let next = next.map(|rank| format!("{:x}.{:x}", rank.start, rank.trace.0));
+            let found = summarize(answers.into_iter().flat_map(|it| it.outlines).collect());
             let traces = Vec::from_iter(found.iter().map(describe));
             Document::json(&json!({ "traces": traces, "next": next, "warnings": warnings }))
         };
         self.workers.run(render).await
-    }
-
-    /// Asks the collectors that have answered so far. A silent one would delay each question.
-    async fn ask_again(&self, question: Question, earlier: Option<Answers>) -> Result<Answers> {
-        let Some(earlier) = earlier else {
-            return self.cluster.ask(|_| Some(question.clone())).await;
-        };
-        let has_answered = |name: &str| earlier.names.iter().any(|it| it == name);
-        let mut all = self.cluster.ask(|name| has_answered(name).then(|| question.clone())).await?;
-        all.keep_warnings_of(&earlier);
-        Ok(all)
     }
 }
 

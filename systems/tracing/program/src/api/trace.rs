@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use dapper::fan_out::Presence;
 use dapper::limits::MAX_DEPTH;
 use dapper::otlp::{self, Value};
 use dapper::question::Question;
@@ -36,15 +37,14 @@ impl Reader<'_> {
         parameters.finish()?;
         let all = self.cluster.ask(|_| Some(Question::Spans(id))).await?;
         let warnings = all.warnings("A collector returns only 200,000 spans or 64 MiB of a trace.");
-        let is_missing = all.answers.iter().all(|answer| answer.bytes.is_empty());
         // A program that passes an export on would not look at a warning.
-        if let Some(failure) = all.failures.first().filter(|_| is_missing || as_otlp == Some(true))
-        {
-            return Err(Refusal::unavailable(failure));
-        }
-        if is_missing {
-            let why = format!("No collector has the trace {id}. {}", warnings.join(" "));
-            return Err(Refusal::new(StatusCode::NOT_FOUND, why.trim_end()));
+        match all.presence(as_otlp == Some(true), None) {
+            Presence::Found => {}
+            Presence::Unknown(why) => return Err(Refusal::unavailable(why)),
+            Presence::Absent => {
+                let why = format!("No collector has the trace {id}. {}", warnings.join(" "));
+                return Err(Refusal::new(StatusCode::NOT_FOUND, why.trim_end()));
+            }
         }
         let render = move || {
             let exports = Vec::from_iter(all.answers.iter().map(|answer| &answer.bytes[..]));
