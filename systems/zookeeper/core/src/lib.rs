@@ -3,11 +3,13 @@
 //!
 //! [`Database`] is the replicated state: the znodes and the sessions. [`Server`] is what one node
 //! runs. It adds what only that node knows: its connections, the order of their requests, and their
-//! watches.
+//! watches. Its client port drives a [`window`] for each connection, and a [`carrier`] for each
+//! `reconfig`.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
 pub mod acl;
+pub mod carrier;
 pub mod database;
 #[cfg(feature = "lab")]
 pub mod lab;
@@ -16,6 +18,7 @@ pub mod reconfiguration;
 pub mod request;
 pub mod response;
 pub mod server;
+pub mod window;
 
 pub use database::Database;
 pub use server::Server;

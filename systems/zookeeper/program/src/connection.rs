@@ -1,9 +1,6 @@
 //! One connection of a client: its frames become calls, and the replies become frames.
-//!
-//! A client may send requests without waiting for responses. Each takes shares of the connection's
-//! window until its response is written, so a client that never reads holds bounded memory.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -12,13 +9,14 @@ use std::time::{Duration, Instant, SystemTime};
 
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::sync::Semaphore;
+use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use zookeeper::acl::{Id, Identity};
 use zookeeper::reconfiguration::Reconfiguration;
 use zookeeper::request::Request;
 use zookeeper::response::Error;
 use zookeeper::server::{Call, ConnectionId, Greeting, Reason, Reply};
+use zookeeper::window::{self, Window};
 
 use crate::flags::ZooKeeper;
 use crate::front::{BYTES_PER_SHARE, Front, SHARES};
@@ -26,18 +24,6 @@ use crate::outbox::{Item, Outbox};
 use crate::sasl::Exchange;
 use crate::wire::{self, Body, Header, Hello, opcode as op};
 use crate::{full_disk, reconfig, words};
-
-/// The shares of a connection: so many small requests may be without a response. ZooKeeper allows
-/// 1000 for a whole server.
-const WINDOW: u32 = 1024;
-
-/// The shares of a request whose response can be large and is not shared with the database.
-const LISTING_SHARES: u32 = WINDOW / 32;
-
-/// The shares of a write that follows a read. It needs a commit of its own, and the last request of
-/// a full window must not time out behind the others: 64 commits take 7 s only if each takes 110
-/// ms.
-const TURN_SHARES: u32 = WINDOW / 64;
 
 /// The bytes that are read or written at once, unless one frame has more.
 const CHUNK: usize = 16 << 10;
@@ -74,9 +60,9 @@ where
     let hello = Hello::decode(timeout(HANDSHAKE_TIMEOUT, frames.next()).await??);
     let hello = hello.map_err(|_| ErrorKind::InvalidData)?;
     let (id, outbox) = front.register(remote);
-    let (window, is_active) = (Semaphore::new(WINDOW as usize), Cell::new(true));
-    let connection =
-        Connection { system, front, id, outbox, window, is_active, has_written: Cell::new(true) };
+    let window = RefCell::new(Window::new(window::SHARES, None));
+    let (has_room, is_active) = (Notify::new(), Cell::new(true));
+    let connection = Connection { system, front, id, outbox, window, has_room, is_active };
     let served = connection.run(hello, identity, &mut frames, &mut writer).await;
     front.unregister(id).await;
     served.and(frames.linger(writer).await)
@@ -140,11 +126,11 @@ struct Connection<'a> {
     front: &'a Front,
     id: ConnectionId,
     outbox: Arc<Outbox>,
-    window: Semaphore,
+    window: RefCell<Window>,
+    /// Wakes the reader after responses have left the window.
+    has_room: Notify,
     /// Whether a request has arrived since the last check.
     is_active: Cell<bool>,
-    /// Whether the last request was a transaction.
-    has_written: Cell<bool>,
 }
 
 impl Connection<'_> {
@@ -228,17 +214,24 @@ impl Connection<'_> {
                 break;
             }
         }
-        _ = self.window.acquire_many(WINDOW).await; // Nothing closes the semaphore.
+        while !self.window.borrow().is_empty() {
+            self.has_room.notified().await;
+        }
+    }
+
+    /// Waits until the window takes a request.
+    async fn admit(&self, request: &Request, weight: u32) {
+        while !self.window.borrow_mut().admit(request, weight) {
+            self.has_room.notified().await;
+        }
     }
 
     /// Executes a `reconfig` after all earlier requests. Returns whether the connection goes on.
     async fn reconfigure(&self, header: Header, wanted: Box<Reconfiguration>) -> bool {
-        if let Ok(permit) = self.window.acquire().await {
-            permit.forget();
-        }
+        self.admit(&Request::Reconfigure(wanted.clone()), 1).await;
         self.is_active.set(true);
         self.front.traffic.received.update(|count| count + 1);
-        let taken = (1, Instant::now());
+        let taken = Instant::now();
         let Some(done) = reconfig::reconfigure(self.front, self.id, wanted).await else {
             self.outbox.push(Item::End);
             return false;
@@ -250,19 +243,7 @@ impl Connection<'_> {
     async fn submit(&self, header: Header, mut request: Request, bytes: usize) {
         let of_node = (1 + bytes / BYTES_PER_SHARE).min(SHARES) as u32;
         let is_write = matches!(request, Request::Transaction(_));
-        let least = match header.opcode {
-            op::GET_CHILDREN | op::GET_CHILDREN2 | op::GET_ACL | op::GET_EPHEMERALS => {
-                LISTING_SHARES
-            }
-            op::MULTI_READ => LISTING_SHARES,
-            _ if is_write && !self.has_written.get() => TURN_SHARES,
-            _ => 1,
-        };
-        self.has_written.set(is_write);
-        let shares = of_node.clamp(least, WINDOW);
-        if let Ok(permit) = self.window.acquire_many(shares).await {
-            permit.forget();
-        }
+        self.admit(&request, of_node).await;
         let room = self.front.room.clone().acquire_many_owned(of_node).await;
         self.is_active.set(true);
         self.front.traffic.received.update(|count| count + 1);
@@ -270,7 +251,7 @@ impl Connection<'_> {
             full_disk::refuse_additions(&mut request);
         }
         let time = if is_write { time_of_day() } else { 0 };
-        let (outbox, taken) = (self.outbox.clone(), (shares, Instant::now()));
+        let (outbox, taken) = (self.outbox.clone(), Instant::now());
         self.front.node.queue().submit(
             Call::Request(self.id, time, request),
             bytes,
@@ -288,7 +269,7 @@ impl Connection<'_> {
 
     /// Writes responses and events until the server ends the connection.
     async fn write(&self, writer: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
-        let (mut items, mut bytes, mut shares) = (VecDeque::new(), Vec::new(), 0);
+        let (mut items, mut bytes, mut responses) = (VecDeque::new(), Vec::new(), 0);
         loop {
             self.outbox.take(&mut items).await;
             let now = Instant::now();
@@ -296,10 +277,10 @@ impl Connection<'_> {
                 && let Some(item) = items.pop_front()
             {
                 match item {
-                    Item::Response(header, zxid, outcome, (taken, since)) => {
+                    Item::Response(header, zxid, outcome, since) => {
                         self.front.traffic.add_latency(now.saturating_duration_since(since));
                         wire::encode_response(&header, zxid, &outcome, &mut bytes);
-                        shares += taken as usize;
+                        responses += 1;
                     }
                     Item::Event(event) => wire::encode_event(&event, &mut bytes),
                     Item::End => return writer.write_all(&bytes).await,
@@ -308,7 +289,8 @@ impl Connection<'_> {
             }
             writer.write_all(&bytes).await?;
             writer.flush().await?;
-            self.window.add_permits(std::mem::take(&mut shares));
+            self.window.borrow_mut().release(std::mem::take(&mut responses));
+            self.has_room.notify_one();
             bytes.clear();
             bytes.shrink_to(8 * CHUNK);
         }

@@ -16,8 +16,8 @@ const MAX_EVENT_BYTES: usize = 64 << 20;
 
 /// The next thing to write.
 pub enum Item {
-    /// A response, with the shares of the window that its request has taken, and when it did.
-    Response(Header, Zxid, Outcome, (u32, Instant)),
+    /// A response, with the time at which its request was read.
+    Response(Header, Zxid, Outcome, Instant),
     Event(Arc<Event>),
     /// The end of the connection.
     End,

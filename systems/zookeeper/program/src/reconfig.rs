@@ -1,4 +1,4 @@
-//! Carries a client's `reconfig` to the leader, and waits for its result. The servers decide.
+//! The I/O of a client's `reconfig`: the calls that its [`Carrier`] makes to this node and to others.
 
 use std::time::Duration;
 
@@ -7,8 +7,8 @@ use model::NodeId;
 use node::{Config, Handle, Url};
 use replica::joiner;
 use tokio::time::{sleep, timeout};
+use zookeeper::carrier::{CHECK_INTERVAL, Carrier, Step, TIMEOUT};
 use zookeeper::reconfiguration::{Plan, Reconfiguration};
-use zookeeper::request::Request;
 use zookeeper::response::{Error, Outcome, Response, Zxid};
 use zookeeper::server::{Call, ConnectionId, Reply};
 
@@ -17,10 +17,6 @@ use crate::front::{Front, Process};
 /// The first bytes of the questions at the peer port. A plan follows.
 const BEGIN: u8 = 3;
 const RESULT: u8 = 4;
-
-/// The time within which a plan must complete, and the interval of the checks.
-const TIMEOUT: Duration = Duration::from_secs(20);
-const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The time that another node has for its answer: that of a client's request.
 const PEER_TIMEOUT: Duration = Duration::from_secs(7);
@@ -39,22 +35,22 @@ pub async fn reconfigure(
     id: ConnectionId,
     wanted: Box<Reconfiguration>,
 ) -> Option<Reconfigured> {
-    let is_conditional = wanted.version != -1;
-    let (zxid, planned) =
-        call(&front.node, Call::Request(id, 0, Request::Reconfigure(wanted))).await?;
-    let refuse = |error| Some(Reconfigured { zxid, outcome: Err(error), is_node_removed: false });
-    let Ok(Response::Plan(plan)) = planned else { return refuse(planned.err()?) };
-    match ask(front, front.node.status().leader()?, BEGIN, &plan).await? {
-        Err(Error::BadVersion) if !is_conditional => return refuse(Error::ReconfigInProgress),
-        Err(error) => return refuse(error),
-        Ok(_) => {}
+    let (mut carrier, mut step) = Carrier::start(front.config.me, id, wanted, None);
+    loop {
+        let result = match step {
+            Step::Call(own) => call(&front.node, own).await,
+            Step::Begin(plan) => begin(front, &plan).await.map(|outcome| (0, outcome)),
+            Step::Await(plan) => {
+                let response = timeout(TIMEOUT, wait_for_result(front, &carrier, &plan)).await;
+                response.ok().flatten().map(|response| (0, Ok(response)))
+            }
+            Step::Respond(zxid, outcome, is_node_removed) => {
+                return Some(Reconfigured { zxid, outcome, is_node_removed });
+            }
+            Step::Disconnect => return None,
+        };
+        step = carrier.advance(result);
     }
-    let response = timeout(TIMEOUT, wait_for_result(front, &plan)).await.ok()??;
-    let is_node_removed = plan.removes(front.config.me);
-    if is_node_removed {
-        call(&front.node, Call::AnnounceRemoval(id)).await?.1.ok()?;
-    }
-    Some(Reconfigured { zxid, outcome: Ok(response), is_node_removed })
 }
 
 /// Answers a question at the peer port, if it is about a plan.
@@ -72,12 +68,13 @@ pub async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) ->
     Some(serde_json::to_vec(&outcome).expect("An outcome is valid JSON."))
 }
 
-async fn wait_for_result(front: &Front, plan: &Plan) -> Option<Response> {
-    let mut witnesses = vec![front.config.me];
-    if plan.removes(front.config.me) {
-        let members = front.node.report().await?.members;
-        witnesses = members.iter().map(|it| it.number).filter(|it| !plan.removes(*it)).collect();
-    }
+async fn begin(front: &Front, plan: &Plan) -> Option<Outcome> {
+    ask(front, front.node.status().leader()?, BEGIN, plan).await
+}
+
+async fn wait_for_result(front: &Front, carrier: &Carrier, plan: &Plan) -> Option<Response> {
+    let members = front.node.report().await?.members;
+    let witnesses = carrier.witnesses(plan, members.iter().map(|it| it.number));
     let watch = |witness| async move {
         loop {
             if let Some(Ok(response)) = ask(front, witness, RESULT, plan).await {

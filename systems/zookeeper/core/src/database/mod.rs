@@ -168,6 +168,8 @@ impl Database {
         self.totals.znodes += 1;
         self.totals.quotas += u64::from(quota::is_limit(path));
         if znode.owner != 0 {
+            let session = self.entry(&keys::session(znode.owner));
+            assert!(session.is_some(), "An ephemeral znode belongs to a live session.");
             self.totals.ephemerals += 1;
             self.insert(&keys::ephemeral(znode.owner, path), &[], &[]);
         }

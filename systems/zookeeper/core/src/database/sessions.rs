@@ -129,7 +129,14 @@ impl Database {
             };
             self.totals.zxid += 1;
             match ending {
-                Ending::Session(id) => self.end_session(id, time),
+                Ending::Session(id) => {
+                    let deadline = self.session(id).map(|it| it.deadline);
+                    assert!(
+                        deadline.is_some_and(|it| it <= time),
+                        "A session expires once, and never early."
+                    );
+                    self.end_session(id, time);
+                }
                 Ending::Znode(path) => {
                     _ = self.znode(&path).map(|it| self.unlink(&path, &it, time))
                 }
@@ -151,6 +158,7 @@ impl Database {
         for path in self.ephemerals(id, "") {
             self.znode(&path).inspect(|znode| self.unlink(&path, znode, time));
         }
+        assert!(self.ephemerals(id, "").is_empty(), "Ephemeral znodes end with their session.");
         let key = keys::session(id);
         self.remove(&key);
         self.reschedule(&key, Some(session.deadline), None);

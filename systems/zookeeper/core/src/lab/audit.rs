@@ -30,8 +30,9 @@ struct Audit<'a> {
     goals: Vec<(&'a Plan, Roles)>,
 }
 
-/// Checks a run as far as its clients have fetched the journal.
-pub fn check(events: &[(u64, Event)]) -> Result<(), String> {
+/// Checks a run as far as its clients have fetched the journal. `refused` has the calls that have
+/// taken a plan to a leader, for a client that has then got an error.
+pub fn check(events: &[(u64, Event)], refused: &[u64]) -> Result<(), String> {
     let journal = journal(events)?;
     let (connections, first_seen, goals) = Default::default();
     let mut audit = Audit { timeline: Timeline::of(&journal)?, connections, first_seen, goals };
@@ -41,7 +42,9 @@ pub fn check(events: &[(u64, Event)]) -> Result<(), String> {
         match event {
             InterfaceEvent::Request(node, Input::Call { id, call }) => {
                 calls.insert((node, id), (*now, call));
-                if let Call::BeginPlan(plan, _) = call {
+                if let Call::BeginPlan(plan, _) = call
+                    && !refused.contains(id)
+                {
                     begun.insert(id, &**plan);
                 }
             }

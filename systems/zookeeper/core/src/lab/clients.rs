@@ -1,7 +1,7 @@
 //! Simulated clients. They behave like ZooKeeper's libraries: they ping, give up on a silent node,
 //! resume their sessions elsewhere, and restore their watches there.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use model::{NodeId, NodeSet, Random};
 use served::{Input, Output};
@@ -11,15 +11,19 @@ use simulator::{
     operation_random,
 };
 
+use super::client::{Client, Link};
 use super::history::History;
 use super::operator::Operator;
-use super::{Event, Indication, REGISTERS, WRONG_PASSWORD, audit, connect, requests};
+use super::port::{Port, watched_znode};
+use super::{Event, Indication, WRONG_PASSWORD, audit, connect, requests};
 use crate::acl::Id;
+use crate::carrier::Step;
 use crate::database::Handshake;
 use crate::path::CONFIG;
-use crate::request::{ANY_VERSION, Create, Lifetime, Read, Request, Transaction, WatchKind, Write};
-use crate::response::{Response, SessionId, Zxid};
-use crate::server::{Call, ConnectionId, Reason, Reply};
+use crate::request::{Read, Request, Transaction, WatchKind};
+use crate::response::{Outcome, Response, Zxid};
+use crate::server::{Call, ConnectionId, Mutant, Reason, Reply};
+use crate::window;
 
 /// The timeout of each client's sessions, in milliseconds.
 const TIMEOUTS: [u32; 5] = [900, 1_800, 2_700, 900, 900];
@@ -27,9 +31,6 @@ const TIMEOUTS: [u32; 5] = [900, 1_800, 2_700, 900, 900];
 /// The number of clients that make requests. The others only ping, and are slow to leave their
 /// nodes, so that they still ask one that is cut off.
 const BUSY_CLIENTS: usize = 3;
-
-/// The pause before a client connects again.
-const BACKOFF: u64 = 20 * MILLIS;
 
 /// The usual limit for the time between two steps of an operation: about a round trip.
 const STEP_PAUSE: u64 = 12 * MILLIS;
@@ -40,11 +41,32 @@ const STEPS: u64 = 100;
 /// The time between two requests for the journal, while clients are active.
 const JOURNAL_INTERVAL: u64 = 200 * MILLIS;
 
+/// The sizes of windows. Clients seldom fill the served one.
+const WINDOWS: [u32; 4] = [window::SHARES, window::SHARES, 64, 4];
+
 /// Clients with sessions and watches.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SessionClients;
 
+/// The same clients, at ports that may have a bug.
+#[derive(Clone, Copy, Debug)]
+pub struct MutatedPorts(pub Option<Mutant>);
+
 impl Workload<Input<Call>, Indication> for SessionClients {
+    fn clients<'a>(
+        &self,
+        plan: &Plan,
+        draw: DrawRequest<'a, Input<Call>>,
+    ) -> Box<dyn Clients<Input<Call>, Indication> + 'a> {
+        MutatedPorts(None).clients(plan, draw)
+    }
+
+    fn check_history(&self, events: &[(u64, Event)]) -> HistoryVerdict {
+        MutatedPorts(None).check_history(events)
+    }
+}
+
+impl Workload<Input<Call>, Indication> for MutatedPorts {
     fn clients<'a>(
         &self,
         plan: &Plan,
@@ -53,6 +75,9 @@ impl Workload<Input<Call>, Indication> for SessionClients {
         Box::new(Run {
             seed: plan.seed,
             settle: plan.settle,
+            mutant: self.0,
+            window: WINDOWS
+                [Random::child(plan.seed, "window").below(WINDOWS.len() as u64) as usize],
             is_quiet: plan.quiet,
             operations: steps(plan).into(),
             // A removed node that is never told so would not come to rest.
@@ -64,11 +89,18 @@ impl Workload<Input<Call>, Indication> for SessionClients {
     }
 
     fn check_history(&self, events: &[(u64, Event)]) -> HistoryVerdict {
-        let mut history = History::default();
-        events.iter().for_each(|(time, event)| history.record(*time, event));
-        let checked = history.check().and_then(|()| audit::check(events));
-        checked.map_or_else(HistoryVerdict::Violated, |()| HistoryVerdict::Holds)
+        verdict(check(events, &[]))
     }
+}
+
+fn check(events: &[(u64, Event)], refused: &[u64]) -> Result<(), String> {
+    let mut history = History::default();
+    events.iter().for_each(|(time, event)| history.record(*time, event));
+    history.check().and_then(|()| audit::check(events, refused))
+}
+
+fn verdict(checked: Result<(), String>) -> HistoryVerdict {
+    checked.map_or_else(HistoryVerdict::Violated, |()| HistoryVerdict::Holds)
 }
 
 /// Divides each operation of a plan into steps that follow each other closely.
@@ -92,6 +124,8 @@ fn steps(plan: &Plan) -> Vec<Operation> {
 struct Run {
     seed: u64,
     settle: u64,
+    mutant: Option<Mutant>,
+    window: u32,
     is_quiet: bool,
     operations: VecDeque<Operation>,
     probes: Option<Probes>,
@@ -106,36 +140,18 @@ struct Run {
     journal_asked: u64,
     reconfigures: bool,
     operator: Operator,
+    /// The leader that each node knows.
+    leaders: BTreeMap<NodeId, NodeId>,
+    /// The calls that have begun a plan whose client has got an error.
+    refused: Vec<u64>,
+    /// The first violation at a port.
+    violation: Option<String>,
     /// The nodes that are up and not removed.
     up: NodeSet,
     /// The removed nodes that were told to stop since their last crash.
     stopped: NodeSet,
     is_healed: bool,
     has_written_since_healing: bool,
-}
-
-#[derive(Default)]
-struct Client {
-    timeout: u32,
-    session: SessionId,
-    seen: Zxid,
-    /// The version of the last znode that it has read.
-    version: i32,
-    watches: BTreeSet<String>,
-    link: Option<Link>,
-    /// The time at which it next pings, gives up or connects. It has none while it is idle.
-    wakes_at: Option<u64>,
-}
-
-/// The connection of a client.
-struct Link {
-    node: NodeId,
-    id: ConnectionId,
-    is_open: bool,
-    /// The time of the last response.
-    heard: u64,
-    /// The calls without a response, each with the znode for which it leaves a watch.
-    calls: VecDeque<(u64, Option<String>)>,
 }
 
 impl Run {
@@ -146,21 +162,27 @@ impl Run {
     }
 
     fn send(&mut self, client: usize, request: Request) {
-        let Some(&Link { node, id, is_open: true, .. }) = self.clients[client].link.as_ref() else {
-            return;
-        };
-        let watched = match &request {
-            Request::Read(Read::GetData(path, true)) if !requests::is_contended(path) => {
-                Some(path.clone())
-            }
-            _ => None,
-        };
+        if let Some(link) = &mut self.clients[client].link
+            && link.is_open
+        {
+            link.port.write(request);
+            self.read_requests(client);
+        }
+    }
+
+    /// Passes as many requests of a client to its node as the port takes.
+    fn read_requests(&mut self, client: usize) {
+        let Some(link) = &mut self.clients[client].link else { return };
         // The time of day sometimes goes back, as between two nodes.
-        let call = self.call(node, |call| Call::Request(id, (call ^ 0x1f) as i64, request));
-        self.clients[client]
-            .link
-            .iter_mut()
-            .for_each(|it| it.calls.push_back((call, watched.clone())));
+        while let Some(call) = link.port.read(((self.last_id + 1) ^ 0x1f) as i64) {
+            self.last_id += 1;
+            match &mut link.port.reconfig {
+                Some(reconfig) => _ = reconfig.awaited.insert(self.last_id),
+                None => link.calls.push_back((self.last_id, watched_znode(&call))),
+            }
+            self.queue.push_back((link.node, Input::Call { id: self.last_id, call }));
+        }
+        self.violation = self.violation.take().or(link.port.check_flow().err());
     }
 
     /// Connects a client to a node. Its old node may learn of that, or not.
@@ -180,7 +202,9 @@ impl Run {
         }
         let id = self.call(node, |id| connect(id, handshake));
         let calls = VecDeque::from([(id, None)]);
-        self.clients[client].link = Some(Link { node, id, is_open: false, heard: now, calls });
+        let port = Port::new(node, id, self.window, self.mutant);
+        self.clients[client].link =
+            Some(Link { node, id, is_open: false, heard: now, calls, port });
     }
 
     /// Pings, or tries another node after two thirds of the timeout without a response.
@@ -237,23 +261,84 @@ impl Run {
     fn reconfigure(&mut self, client: usize, random: &mut Random) {
         if let Some(request) = self.operator.draw(random) {
             self.send(client, Request::Login(vec![Id::Super]));
+            self.send(client, Request::Read(Read::GetData(CONFIG.into(), true)));
             self.send(client, Request::Reconfigure(request.into()));
         }
         self.send(client, Request::Read(Read::GetData(CONFIG.into(), true)));
     }
 
-    /// Fetches the journal and carries plans, after any reply of a node.
+    /// Passes a reply to the `reconfig` that waits for it, if there is one.
+    fn carry(&mut self, now: u64, id: u64, reply: &Reply) {
+        let awaits = |it: &Client| it.reconfig().is_some_and(|it| it.awaited.contains(&id));
+        let Some(client) = self.clients.iter().position(awaits) else { return };
+        let Some(reconfig) = self.clients[client].reconfig() else { return };
+        let is_lost = reconfig.begun == Some(id) && operation_random(self.seed, id).chance(1, 4);
+        let result = match reply {
+            Reply::Response(zxid, outcome) if !is_lost => Some((*zxid, outcome.clone())),
+            _ => None,
+        };
+        // A witness that has not seen the end is asked again.
+        if reconfig.polls_at.is_none() || matches!(result, Some((_, Ok(_)))) {
+            self.advance(now, client, result);
+        }
+    }
+
+    /// Takes the next step of a client's `reconfig`.
+    fn advance(&mut self, now: u64, client: usize, result: Option<(Zxid, Outcome)>) {
+        let Some(link) = &mut self.clients[client].link else { return };
+        let Some(reconfig) = &mut link.port.reconfig else { return };
+        let (to, call) = match reconfig.advance(result, now) {
+            Step::Call(call) => (link.node, call),
+            Step::Begin(plan) => match self.leaders.get(&link.node) {
+                Some(leader) if self.up.contains(*leader) => {
+                    reconfig.begun = Some(self.last_id + 1);
+                    (*leader, Call::BeginPlan(plan.into(), self.up.iter().collect()))
+                }
+                _ => return self.advance(now, client, None),
+            },
+            Step::Await(_) => return,
+            Step::Respond(zxid, outcome, is_last) => {
+                let checked =
+                    self.clients[client].end_reconfig(now, zxid, &outcome, &mut self.refused);
+                self.violation = self.violation.take().or(checked.err());
+                return if is_last {
+                    self.disconnect(now, client)
+                } else {
+                    self.read_requests(client)
+                };
+            }
+            Step::Disconnect => return self.disconnect(now, client),
+        };
+        reconfig.awaited.insert(self.last_id + 1);
+        self.call(to, |_| call);
+    }
+
+    fn ask_witnesses(&mut self, now: u64, client: usize) {
+        let link = self.clients[client].link.as_mut();
+        let Some(reconfig) = link.and_then(|it| it.port.reconfig.as_mut()) else { return };
+        for (witness, call) in reconfig.poll(now, self.up) {
+            self.last_id += 1;
+            reconfig.awaited.insert(self.last_id);
+            self.queue.push_back((witness, Input::Call { id: self.last_id, call }));
+        }
+    }
+
+    /// Ends a connection at its port.
+    fn disconnect(&mut self, now: u64, client: usize) {
+        if let Some(&Link { node, id, .. }) = self.clients[client].link.as_ref() {
+            self.call(node, |_| Call::Disconnect(id));
+        }
+        self.clients[client].lose_link(now);
+    }
+
+    /// Fetches the journal, after any reply of a node.
     fn follow(&mut self, now: u64, node: NodeId, reply: &Reply) {
         match reply {
             Reply::Journal(first, entries) => {
                 self.journal_length = self.journal_length.max(first + entries.len() as u64);
             }
             Reply::Response(_, outcome) => {
-                if let Some(begin) = self.operator.observe(outcome, self.up) {
-                    for leader in self.operator.leaders.iter() {
-                        self.call(leader, |_| begin.clone());
-                    }
-                }
+                self.operator.observe(outcome);
                 if now >= self.journal_asked + JOURNAL_INTERVAL {
                     self.journal_asked = now;
                     self.poll(node);
@@ -294,13 +379,19 @@ impl Run {
             }
             Reply::Response(zxid, outcome) => {
                 client.seen = *zxid;
-                client.watches.extend(watched.filter(|_| outcome.is_ok()));
+                link.port.respond();
+                match watched {
+                    Some(path) if path == CONFIG => link.port.watches_config = outcome.is_ok(),
+                    Some(path) if outcome.is_ok() => _ = client.watches.insert(path),
+                    _ => {}
+                }
                 if let Ok(Response::Data(_, stat)) = outcome {
                     client.version = stat.version;
                 }
                 if let Ok(Response::Stat(stat) | Response::Created(_, stat)) = outcome {
                     self.has_written_since_healing |= stat.mzxid == *zxid && self.is_healed;
                 }
+                self.read_requests(index);
             }
             _ => {}
         }
@@ -316,45 +407,19 @@ impl Run {
     }
 }
 
-impl Client {
-    /// Draws a request. No other one has this name.
-    fn draw(&self, name: String, random: &mut Random) -> Request {
-        let path = REGISTERS[random.below(REGISTERS.len() as u64) as usize].to_string();
-        let data = Some(name.clone().into());
-        match random.below(16) {
-            0 => Write::Create(Create::new(path, data)).into(),
-            1..5 => Write::SetData(path, data, ANY_VERSION).into(),
-            5 => Write::SetData(path, data, self.version).into(),
-            6 => {
-                let create = Create::new(format!("/e{name}"), None);
-                Write::Create(Create { lifetime: Lifetime::Ephemeral, ..create }).into()
-            }
-            7 | 8 => Request::Sync,
-            9 | 10 => Request::Read(Read::GetChildren("/".into(), false)),
-            number => Request::Read(Read::GetData(path, number > 12)),
-        }
-    }
-
-    fn forget_session(&mut self) {
-        *self = Client { timeout: self.timeout, ..Client::default() };
-    }
-
-    fn lose_link(&mut self, now: u64) {
-        self.link = None;
-        self.wakes_at = self.wakes_at.and(Some(now + BACKOFF));
-    }
-}
-
 impl Clients<Input<Call>, Indication> for Run {
     fn next(&self) -> Option<u64> {
         let operation = self.operations.front().map(|operation| operation.at);
-        let wakes = self.clients.iter().map(|client| client.wakes_at);
+        let wakes = self.clients.iter().flat_map(|client| [client.wakes_at, client.polls_at()]);
         let queued = (!self.queue.is_empty()).then_some(0);
         wakes.chain([operation, self.probes.as_ref().map(Probes::next), queued]).flatten().min()
     }
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Input<Call>)> {
-        self.up = up.iter().filter(|node| !self.operator.is_removed(*node)).collect();
+        // A removed server is stopped once it has responded to the `reconfig` of its own client.
+        let is_carrying = |node| self.clients.iter().any(|it| it.reconfigures_at(node));
+        self.up =
+            up.iter().filter(|it| !self.operator.is_removed(*it) || is_carrying(*it)).collect();
         if let Some(node) =
             up.iter().find(|it| !self.up.contains(*it) && !self.stopped.contains(*it))
         {
@@ -364,6 +429,7 @@ impl Clients<Input<Call>, Indication> for Run {
         let up = self.up;
         loop {
             let is_due = |client: &Client| client.wakes_at.is_some_and(|time| time <= now);
+            let must_poll = |client: &Client| client.polls_at().is_some_and(|time| time <= now);
             if let Some((node, input)) = self.queue.pop_front() {
                 if up.contains(node) {
                     self.events.push((now, InterfaceEvent::Request(node, input.clone())));
@@ -371,6 +437,8 @@ impl Clients<Input<Call>, Indication> for Run {
                 }
             } else if let Some(client) = self.clients.iter().position(is_due) {
                 self.wake(now, client, up);
+            } else if let Some(client) = self.clients.iter().position(must_poll) {
+                self.ask_witnesses(now, client);
             } else if let Some(operation) = self.operations.pop_front_if(|next| next.at <= now) {
                 self.operate(now, up, operation.count);
             } else {
@@ -390,18 +458,17 @@ impl Clients<Input<Call>, Indication> for Run {
             InterfaceEvent::Indication(node, Output::Reply { id, reply }) => {
                 self.follow(now, node, &reply);
                 self.receive(now, node, id, &reply);
+                self.carry(now, id, &reply);
             }
             InterfaceEvent::Indication(node, Output::Leader { leader, .. }) => {
-                self.operator.leaders.remove(node);
-                if leader == Some(node) {
-                    self.operator.leaders.insert(node);
-                }
+                self.leaders.remove(&node);
+                self.leaders.extend(leader.map(|leader| (node, leader)));
             }
             InterfaceEvent::Indication(node, Output::Notice(Reply::Event(ids, event))) => {
                 if event.path == CONFIG {
                     self.poll(node);
                 }
-                self.clients_at(node, &ids).for_each(|it| _ = it.watches.remove(&event.path));
+                self.clients_at(node, &ids).for_each(|it| it.fire_watch(&event.path));
             }
             InterfaceEvent::Indication(node, Output::Notice(Reply::Closed(id, reason))) => {
                 self.clients_at(node, &[id]).for_each(|client| match reason {
@@ -438,6 +505,6 @@ impl Clients<Input<Call>, Indication> for Run {
     }
 
     fn check_history(&self) -> HistoryVerdict {
-        SessionClients.check_history(&self.events)
+        verdict(self.violation.clone().map_or_else(|| check(&self.events, &self.refused), Err))
     }
 }

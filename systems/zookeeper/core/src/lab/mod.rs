@@ -2,6 +2,7 @@
 //! operator.
 
 mod audit;
+mod client;
 mod clients;
 mod connection_model;
 mod history;
@@ -9,6 +10,7 @@ mod members;
 mod members_model;
 mod operator;
 mod order;
+mod port;
 mod requests;
 mod timeline;
 mod tree_model;
@@ -21,13 +23,14 @@ use protocols_order::zab::{self, Zab};
 use replica::{KEPT_WEIGHT, Limits, Machine, Member, Membership, Replica, Replicated, Setup};
 use served::{Input, Output};
 use simulator::timed::SECONDS;
-use simulator::{Clocks, InterfaceEvent, Scale, SystemModel};
+use simulator::{AnySubject, Clocks, InterfaceEvent, Scale, SystemModel};
 
 use crate::acl::Identity;
 use crate::database::{Handshake, Password};
 use crate::request::{ANY_VERSION, Create, Lifetime, Read, Request, Transaction, Write};
 use crate::server::{Call, Greeting, Ordered, Reply, Settings};
 use crate::{Database, Server};
+use clients::MutatedPorts;
 pub use clients::SessionClients;
 pub use order::ResponseOrder;
 
@@ -173,6 +176,9 @@ impl Exhibit for Server<Engine> {
             ("keeps-watches", 200),
             ("forgets-missed", 200),
             ("no-intent", 0),
+            ("refuses-unknown-plan", 200),
+            ("silent-removal", 200),
+            ("starves-large-request", 200),
         ],
         sizes: &[1, 3, 5],
         sound: 24,
@@ -211,6 +217,11 @@ impl Exhibit for Server<Engine> {
             ..Settings::default()
         };
         Server::new(Membership::new(setup, replica), settings).with_mutant(lab.mutant)
+    }
+
+    fn with_clients(lab: Lab<Self>) -> AnySubject {
+        let clients = MutatedPorts(lab.mutant);
+        AnySubject::new(lab, clients)
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {

@@ -1,4 +1,4 @@
-//! The client that sends `reconfig`, with the part of the program that carries its plan.
+//! The client that sends `reconfig`, and stops the servers that are removed.
 
 use std::collections::BTreeMap;
 
@@ -20,8 +20,6 @@ pub struct Operator {
     known: (Zxid, Roles),
     /// The last plan.
     plan: Option<Plan>,
-    /// The nodes that have said that they lead, and have not taken it back.
-    pub leaders: NodeSet,
 }
 
 /// Parses the lines of servers.
@@ -73,6 +71,10 @@ impl Operator {
         if random.chance(1, 2) {
             request.members = std::mem::take(&mut request.joining);
             request.leaving.clear();
+            // A whole list keeps its majority, whatever the configuration is by now.
+            if random.chance(1, 2) {
+                request.version = -1;
+            }
         }
         let lasting = voters.iter().filter(|it| self.core.contains(*it)).count();
         (2 * lasting > voters.len()).then_some(request)
@@ -83,21 +85,17 @@ impl Operator {
         self.plan.clone().map(|plan| Call::PlanResult(plan.into()))
     }
 
-    /// Learns from any response. Returns the call for the leaders if it has a plan.
-    pub fn observe(&mut self, outcome: &Outcome, up: NodeSet) -> Option<Call> {
+    /// Learns from any response.
+    pub fn observe(&mut self, outcome: &Outcome) {
         match outcome {
             Ok(Response::Data(Some(data), stat))
                 if data.starts_with(b"server.") && stat.mzxid > self.known.0 =>
             {
                 self.known = (stat.mzxid, roles(&String::from_utf8_lossy(data)));
                 self.plan = None;
-                None
             }
-            Ok(Response::Plan(plan)) => {
-                self.plan = Some(plan.clone());
-                Some(Call::BeginPlan(plan.clone().into(), up.iter().collect()))
-            }
-            _ => None,
+            Ok(Response::Plan(plan)) => self.plan = Some(plan.clone()),
+            _ => {}
         }
     }
 }

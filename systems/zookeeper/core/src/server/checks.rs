@@ -31,6 +31,12 @@ named! {
         ForgetsMissed,
         /// The leader proposes the changes of a `reconfig` one by one, without an intent.
         NoIntent,
+        /// A `reconfig` fails if the leader does not answer, although it may take effect.
+        RefusesUnknownPlan,
+        /// A node responds to the `reconfig` that has removed it without firing the client's watch.
+        SilentRemoval,
+        /// A request that is larger than the window of its connection waits for ever.
+        StarvesLargeRequest,
     }
 }
 
@@ -62,6 +68,7 @@ impl<O: Protocol + Order<Command = Ordered>> Protocol for Server<O> {
             name: "a leader changes several members",
             seen: |_, server| server.configuring.len() > 1,
         },
+        Mark { name: "a client removes its own node", seen: |_, server| server.owes_response() },
         Mark { name: "a node is isolated", seen: |_, server| server.contact == Contact::Isolated },
         Mark {
             name: "a node receives a state",

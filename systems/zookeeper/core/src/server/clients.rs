@@ -214,7 +214,8 @@ impl<O: Order<Command = Ordered>> Server<O> {
             None => self.close(id, Reason::Expired, out),
             Some(it) if it.generation != owner.generation => self.close(id, Reason::Moved, out),
             Some(_) => {
-                self.by_session.insert(owner.session, id);
+                let other = self.by_session.insert(owner.session, id);
+                assert!(other.is_none(), "A session has at most one open connection.");
                 self.welcome(id, State::Open(owner), out);
                 self.answer(id, out);
             }
