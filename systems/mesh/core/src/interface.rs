@@ -174,6 +174,10 @@ named! {
         IgnoresFailures,
         /// A snapshot of the catalogue removes nothing.
         MergesSnapshot,
+        /// A silent watch counts as proof that nothing has changed.
+        TrustsSilence,
+        /// The agent keeps asking a node of the store that has failed.
+        NoFailover,
     }
 }
 

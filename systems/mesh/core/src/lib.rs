@@ -29,6 +29,7 @@ mod interface;
 pub mod lab;
 mod publisher;
 mod registry;
+pub mod store;
 
 pub use agent::{Agent, Located, Settings};
 pub use catalog::Catalog;

@@ -130,6 +130,7 @@ impl Publisher {
             let guard = Some(guard).filter(|_| self.mutant != Some(Mutant::NoGuard));
             out.indicate(Output::Store(StoreRequest::Write { guard, changes }));
         } else if self.departure == Some(Departure::Due) {
+            assert!(self.changed.is_empty(), "The store has every change before the departure.");
             self.departure = Some(Departure::InFlight);
             self.in_flight = Some(Pending::new());
             out.indicate(Output::Store(StoreRequest::Leave(guard)));
@@ -142,7 +143,7 @@ impl Publisher {
         if self.departure == Some(Departure::InFlight) {
             self.departure = Some(Departure::Stored);
         }
-        let batch = self.in_flight.take().unwrap_or_default();
+        let batch = self.in_flight.take().expect("Each request has one response.");
         if !batch.is_empty() && mem::take(&mut self.is_timer_set) {
             self.is_timer_set = self.changed.values().any(|waiting| !waiting.is_empty());
             match self.is_timer_set {

@@ -125,5 +125,9 @@ named! {
         LateSuccess,
         /// Open breakers refuse requests without `fail_fast`, so one bad path closes a service.
         ClosesService,
+        /// A request takes a pooled connection however long that has been idle.
+        IgnoresIdleTime,
+        /// A request whose pooled connection ends is sent again over a new one, as if it had not left.
+        RedialsStale,
     }
 }

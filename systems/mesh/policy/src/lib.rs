@@ -10,6 +10,8 @@
 //! 4. [`release`](Upstream::release) returns the place. It may follow any of the other steps,
 //!    because a client can leave at any moment.
 //!
+//! [`IdleConnections`] and [`Dialing`] choose the connection of an attempt.
+//!
 //! A request that may have reached an instance is repeated only if it is idempotent, and only
 //! within the budget. So a service executes any other request at most once.
 #![cfg_attr(not(feature = "lab"), no_std)]
@@ -22,10 +24,12 @@ mod interface;
 #[cfg(feature = "lab")]
 pub mod lab;
 mod policy;
+mod pool;
 mod upstream;
 
 pub use breaker::BreakerState;
 pub use failures::Failures;
 pub use interface::{Attempt, Counters, InstanceStatus, Mutant, Outcome, Refusal};
 pub use policy::{MAX_ATTEMPTS, MAX_IDLE, Policy, UNLIMITED, is_idempotent};
+pub use pool::{Dialing, IdleConnections, SendError};
 pub use upstream::{Call, Upstream};

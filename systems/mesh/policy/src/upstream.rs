@@ -280,6 +280,8 @@ impl<A: Clone + Ord> Upstream<A> {
     }
 
     fn begin(&mut self, call: &mut Call, index: usize, delay: Duration, now: Moment) -> Attempt<A> {
+        assert!(call.tried.len() < MAX_ATTEMPTS, "A request has a bounded number of attempts.");
+        assert!(call.retries <= self.policy.retries, "A request has a bounded number of retries.");
         let instance = &mut self.instances[index];
         instance.in_flight += 1;
         call.instance = Some(instance.number);
@@ -333,6 +335,7 @@ impl<A: Clone + Ord> Upstream<A> {
         let (number, permit) = (call.instance.take(), call.permit.take());
         let Some(index) = number.and_then(|number| self.index_of(number)) else { return };
         let instance = &mut self.instances[index];
+        assert!(instance.in_flight > 0, "An instance counts each call that it serves.");
         instance.in_flight -= 1;
         if let Some(permit) = permit {
             instance.breaker.abandon(permit);

@@ -2,7 +2,6 @@
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
@@ -11,7 +10,7 @@ use hyper::header::{CONNECTION, CONTENT_LENGTH, HeaderValue, TE, TRAILER, UPGRAD
 use hyper::http::response::Parts;
 use hyper::upgrade::OnUpgrade;
 use hyper::{Method, Request, Response, StatusCode, Version};
-use mesh_policy::{Attempt, Outcome, UNLIMITED, is_idempotent};
+use mesh_policy::{Attempt, Dialing, Outcome, UNLIMITED, is_idempotent};
 use spans::Span;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -26,9 +25,6 @@ use crate::{trace, tunnel};
 
 /// The largest body that [`Route::fetch`] reads.
 const MAX_FETCHED: usize = 16 << 20;
-
-/// The retired connections that one attempt may meet. An instance that drains retires every one.
-const MAX_RECONNECTS: u32 = 4;
 
 /// A request on its way through a route.
 pub struct Exchange<'a> {
@@ -186,9 +182,9 @@ impl Exchange<'_> {
     }
 
     async fn send(&self, at: &Attempt<Arc<Pool>>) -> Result<(Response<Incoming>, Lease), Problem> {
-        let mut max_idle = at.max_idle;
-        let mut reconnects = 0;
+        let mut dialing = Dialing::new(at.max_idle, None);
         loop {
+            let max_idle = dialing.max_idle();
             let mut lease = at.to.lease(&self.route.settings, self.head.is_http2, max_idle).await?;
             let mut request = self.head.request();
             let awaits_continue = self.head.awaits_continue;
@@ -198,18 +194,9 @@ impl Exchange<'_> {
             }
             match lease.send(request).await {
                 Ok(response) => return Ok((response, lease)),
-                // The instance has closed a pooled connection in good order, which is no failure.
-                Err(Problem { outcome: Some(Outcome::Unsent), .. })
-                    if lease.is_reused && !max_idle.is_zero() && self.can_replay() =>
-                {
-                    max_idle = Duration::ZERO;
-                }
-                // A limit on the age or the requests of a connection can also end a new one.
-                Err(Problem { outcome: Some(Outcome::Unsent), .. })
-                    if lease.is_retired() && reconnects < MAX_RECONNECTS && self.can_replay() =>
-                {
-                    reconnects += 1;
-                }
+                Err(Problem { outcome: Some(outcome), .. })
+                    if self.can_replay()
+                        && dialing.redials(outcome, lease.is_reused, lease.is_retired()) => {}
                 Err(problem) => return Err(problem),
             }
         }

@@ -13,7 +13,8 @@ use hyper::body::Incoming;
 use hyper::client::conn::{TrySendError, http1, http2};
 use hyper::{Request, Response};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use mesh_policy::{MAX_IDLE, Outcome};
+use mesh_policy::{IdleConnections, MAX_IDLE, Outcome, SendError};
+use model::Moment;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::{TlsConnector, TlsStream};
@@ -32,8 +33,10 @@ const MAX_STREAMS: usize = 100;
 /// The connections to one instance. Pools are equal if their addresses are.
 pub struct Pool {
     pub address: SocketAddr,
-    /// The idle connections of HTTP/1.1, the most recently used one last.
-    idle: Mutex<Vec<(Http1Sender, Instant)>>,
+    /// The idle connections of HTTP/1.1.
+    idle: Mutex<IdleConnections<Http1Sender>>,
+    /// The origin of their times.
+    created: Instant,
     /// The connections of HTTP/2. Each lease holds a clone of the `Arc`.
     shared: Mutex<Vec<Arc<Http2Sender>>>,
     /// Held while such a connection is opened, so that a burst of requests opens few.
@@ -70,8 +73,9 @@ enum Sender {
 
 impl Pool {
     pub fn new(address: SocketAddr) -> Pool {
-        let (idle, shared, opening) = Default::default();
-        Pool { address, idle, shared, opening }
+        let (shared, opening) = Default::default();
+        let idle = Mutex::new(IdleConnections::new(None));
+        Pool { address, idle, created: Instant::now(), shared, opening }
     }
 
     /// Returns a connection of HTTP/2, or one of HTTP/1.1 that has been idle for less than this.
@@ -101,22 +105,18 @@ impl Pool {
     }
 
     pub fn close_idle(&self) {
-        lock(&self.idle)
-            .retain(|(sender, since)| !sender.requests.is_closed() && since.elapsed() < MAX_IDLE);
+        lock(&self.idle).expire(self.now(), |it| it.requests.is_closed());
         // One connection stays open, and those for a past peak of load do not.
         let mut is_first = true;
         lock(&self.shared).retain(|it| std::mem::take(&mut is_first) || Arc::strong_count(it) > 1);
     }
 
     fn take_idle(&self, max_idle: Duration) -> Option<Sender> {
-        let mut idle = lock(&self.idle);
-        loop {
-            // One that is too old is closed, so the pool does not grow when it is replaced.
-            let (sender, since) = idle.pop()?;
-            if !sender.requests.is_closed() {
-                return (since.elapsed() < max_idle).then_some(Sender::Http1(sender));
-            }
-        }
+        lock(&self.idle).take(max_idle, self.now(), |it| it.requests.is_closed()).map(Sender::Http1)
+    }
+
+    fn now(&self) -> Moment {
+        Moment::ZERO + self.created.elapsed()
     }
 
     fn find_shared(&self) -> Option<Sender> {
@@ -243,12 +243,12 @@ impl Lease {
     pub fn recycle(self) {
         let Lease { pool, sender: Sender::Http1(mut sender), .. } = self else { return };
         if sender.requests.is_ready() {
-            lock(&pool.idle).push((sender, Instant::now()));
+            lock(&pool.idle).put(sender, pool.now());
         } else if !sender.requests.is_closed() {
             // The response has overtaken the end of its request.
             tokio::spawn(async move {
                 if let Ok(Ok(())) = timeout(MAX_IDLE, sender.requests.ready()).await {
-                    lock(&pool.idle).push((sender, Instant::now()));
+                    lock(&pool.idle).put(sender, pool.now());
                 }
             });
         }
@@ -268,16 +268,15 @@ impl Lease {
         if let (Sender::Http2(used), false) = (&self.sender, is_invalid) {
             lock(&self.pool.shared).retain(|sender| !Arc::ptr_eq(sender, used));
         }
-        let (outcome, name) = match () {
-            () if failure.message().is_some() || is_unprocessed => {
-                (Outcome::Unsent, "connection_terminated")
-            }
-            () if is_invalid => (Outcome::Broken, "http_protocol_error"),
-            () if self.is_reused => (Outcome::Stale, "connection_terminated"),
-            () => (Outcome::Broken, "connection_terminated"),
+        let (kind, name) = if failure.message().is_some() || is_unprocessed {
+            (SendError::Unprocessed, "connection_terminated")
+        } else if is_invalid {
+            (SendError::Invalid, "http_protocol_error")
+        } else {
+            (SendError::Closed, "connection_terminated")
         };
         let why = format!("no response from {}: {}", self.pool.address, cause(error));
-        Problem::of_instance(outcome, name, why)
+        Problem::of_instance(kind.outcome(self.is_reused), name, why)
     }
 }
 

@@ -7,10 +7,11 @@ use alloc::vec::Vec;
 
 use model::{Event, Invariant, Mark, Protocol};
 
-use super::interface::Message;
+use super::interface::{Message, Topic, instance_of};
 use super::{Behaviour, Node, SERVICE};
 use crate::gossip::State;
-use crate::{Agent, Health, Mutant, StoreResponse};
+use crate::store::Answer;
+use crate::{Agent, Health, Mutant};
 
 impl Protocol for Node {
     type Mutant = Mutant;
@@ -21,9 +22,23 @@ impl Protocol for Node {
     const MARKS: &'static [Mark<Self>] = &[
         Mark {
             name: "an agent reads an instance back",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Response(_, Topic::Claim, Answer::Committed(_, it))) => {
+                    it.len() > 1
+                }
+                _ => false,
+            },
+        },
+        Mark {
+            name: "the store ends a watch",
             seen: |event, _| {
-                matches!(event, Event::Message(_, Message::Response(_, response))
-                    if matches!(response, StoreResponse::Claimed(_, found) if !found.is_empty()))
+                matches!(event, Event::Message(_, Message::Response(_, _, Answer::Failed(_))))
+            },
+        },
+        Mark {
+            name: "an operator removes an agent",
+            seen: |event, _| {
+                matches!(event, Event::Message(_, Message::Response(_, Topic::Remove, _)))
             },
         },
         Mark {
@@ -46,7 +61,7 @@ impl Protocol for Node {
         for agent in agents(nodes) {
             let own = Vec::from_iter(agent.catalog().of_agent(agent.name()));
             let stored = store.current().filter(|it| it.agent == agent.name());
-            if !stored.filter_map(|it| it.instance.as_ref()).eq(own.iter().copied()) {
+            if !stored.filter_map(instance_of).eq(own.iter().copied()) {
                 return Err(format!("The store differs from the instances of {}.", agent.name()));
             }
             let working = own.iter().filter(|it| Behaviour::of(it.port) != Behaviour::Broken);

@@ -1,4 +1,4 @@
-//! What the program does for an agent: its network, its client of the store, and its probes.
+//! What the program does for an agent: its network, its links to the store, and its probes.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -7,25 +7,21 @@ use core::time::Duration;
 
 use model::{Never, NodeId, Out, Process};
 
-use super::interface::{Indication, Message, Record, Request, RequestId, Timer};
+use super::interface::{Indication, Message, Record, Request, Timer};
+use super::link::{Links, Queue};
 use super::{Behaviour, Node, SERVICE, STORE};
 use crate::gossip::Member;
 use crate::{Agent, Check, CheckDefinition, Command, Health, Input, Instance, Kind, Mutant};
-use crate::{Output, Settings, StoreRequest, StoreResponse, Target};
+use crate::{Output, Settings, StoreResponse, Target};
 
 const PERIOD: Duration = Duration::from_millis(20);
 const PROBE_INTERVAL: Duration = Duration::from_millis(200);
-const STORE_TIMEOUT: Duration = Duration::from_millis(150);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Computer {
     pub agent: Agent,
     pub starts: u32,
-    /// Whether requests for the catalogue reach the store.
-    follows: bool,
-    requests: u32,
-    /// The requests in flight: the claim or write, and the one for the catalogue.
-    in_flight: [Option<RequestId>; 2],
+    links: Links,
 }
 
 impl Computer {
@@ -39,21 +35,35 @@ impl Computer {
             retention: 20,
         };
         let agent = Agent::new(settings, mutant);
-        Computer { agent, starts: 0, follows, requests: 0, in_flight: [None, None] }
+        Computer { agent, starts: 0, links: Links::new(me, follows, mutant) }
     }
 
     pub fn start(&mut self, out: &mut Out<Node>) {
         self.starts += 1;
+        self.links.last_id = (self.starts, 0);
         out.save(Record::Start(self.starts));
         self.run(out, |agent, out| agent.start(out));
     }
 
-    pub fn request(&mut self, Request { call, id, registers }: Request, out: &mut Out<Node>) {
-        let command = match registers {
-            true => Command::Register { instance: instance(id, call), keeps_checks: false },
-            false => Command::Deregister(id.into()),
-        };
-        self.input(Input::Call(call.into(), command), out);
+    pub fn request(&mut self, request: Request, out: &mut Out<Node>) {
+        match request {
+            Request::Change { call, id, registers } => {
+                let command = match registers {
+                    true => Command::Register { instance: instance(id, call), keeps_checks: false },
+                    false => Command::Deregister(id.into()),
+                };
+                self.input(Input::Call(call.into(), command), out);
+            }
+            Request::Remove(other) => {
+                if self.agent.obstacle().is_none()
+                    && let Ok(guard) = self.agent.guard_for_removal(&other.to_string())
+                    && self.links.remove(other.to_string(), guard, out)
+                {
+                    out.indicate(Indication::Removing(other));
+                }
+            }
+            Request::Isolate(_) | Request::Compact => {}
+        }
     }
 
     pub fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Node>) {
@@ -64,11 +74,9 @@ impl Computer {
                 out.send(from, Message::Pull(self.agent.gossip().list()));
             }
             Message::Pull(list) => self.input(Input::List(list), out),
-            Message::Response(id, response) => {
-                if let Some(index) = self.in_flight.iter().position(|it| *it == Some(id)) {
-                    out.cancel([Timer::Write, Timer::Follow][index]);
-                    self.respond(index, response, out);
-                }
+            Message::Response(id, _, answer) => {
+                let response = self.links.receive(id, answer, out);
+                self.respond(response, out);
             }
             Message::Request(..) => {}
         }
@@ -82,15 +90,21 @@ impl Computer {
                 let health = if works { Health::Passing } else { Health::Critical };
                 self.input(Input::Probed(number, health, String::new()), out);
             }
-            Timer::Write => self.respond(0, StoreResponse::Failed("timeout".into()), out),
-            Timer::Follow => self.respond(1, StoreResponse::Interrupted("timeout".into()), out),
-            Timer::Progress => {}
+            Timer::Write => self.time_out(Queue::Writes, out),
+            Timer::Follow => self.time_out(Queue::Reads, out),
+            Timer::Remove => self.time_out(Queue::Removals, out),
         }
     }
 
-    fn respond(&mut self, index: usize, response: StoreResponse, out: &mut Out<Node>) {
-        self.in_flight[index] = None;
-        self.input(Input::Store(response), out);
+    fn time_out(&mut self, queue: Queue, out: &mut Out<Node>) {
+        let response = self.links.time_out(queue, out);
+        self.respond(response, out);
+    }
+
+    fn respond(&mut self, response: Option<StoreResponse>, out: &mut Out<Node>) {
+        if let Some(response) = response {
+            self.input(Input::Store(response), out);
+        }
     }
 
     fn input(&mut self, input: Input, out: &mut Out<Node>) {
@@ -111,7 +125,7 @@ impl Computer {
                     let port = port.parse().expect("A target of the lab is a port.");
                     out.set(Timer::Probe(number, port), Duration::from_millis(1)..timeout);
                 }
-                Output::Store(request) => self.call_store(request, out),
+                Output::Store(request) => self.links.begin(request, out),
                 Output::Recovered => {
                     let own = self.agent.catalog().of_agent(self.agent.name());
                     let own = own.map(|it| (it.id.clone(), it.port));
@@ -119,17 +133,6 @@ impl Computer {
                 }
                 _ => {}
             }
-        }
-    }
-
-    fn call_store(&mut self, request: StoreRequest, out: &mut Out<Node>) {
-        let index = usize::from(matches!(request, StoreRequest::Follow(_)));
-        if index == 0 || self.follows {
-            self.requests += 1;
-            let id = (self.starts, self.requests);
-            assert!(self.in_flight[index].replace(id).is_none(), "One is in flight at a time.");
-            out.send_durable(STORE, Message::Request(id, request));
-            out.set([Timer::Write, Timer::Follow][index], STORE_TIMEOUT..STORE_TIMEOUT);
         }
     }
 }

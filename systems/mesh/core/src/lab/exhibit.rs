@@ -14,7 +14,7 @@ use simulator::{Scale, SystemModel};
 use super::computer::{Computer, node};
 use super::interface::Request;
 use super::monitor::Durability;
-use super::store::Store;
+use super::store::{NODES, Store};
 use super::{Node, STORE, checks};
 
 parameters! {
@@ -53,14 +53,24 @@ impl Family<Node> for Registries {
     fn requests(lab: &Lab<Node>, node: NodeId) -> Vec<Request> {
         let registrations = if lab.usage.probes { vec![1, 2] } else { vec![3] };
         let calls = registrations.into_iter().chain(4..4 + u16::from(lab.usage.removals));
-        let requests = calls.map(|call| Request { call, id: 'a', registers: call < 4 });
+        let requests = calls.map(|call| Request::Change { call, id: 'a', registers: call < 4 });
         requests.filter(|_| node == NodeId(1)).collect()
     }
 
-    fn request(_: &Lab<Node>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+    fn request(lab: &Lab<Node>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+        if node == STORE {
+            return match random.below(8) {
+                0 if lab.own.follow => Some(Request::Isolate(random.below(NODES as u64) as usize)),
+                1..4 => Some(Request::Compact),
+                _ => None,
+            };
+        }
+        if random.chance(1, 8) {
+            return Some(Request::Remove(NodeId(1 + random.below(lab.nodes as u64 - 1) as u16)));
+        }
         let (id, registers) = (if random.chance(1, 4) { 'b' } else { 'a' }, random.chance(1, 2));
-        let call = u16::try_from(count + 1).ok().filter(|_| node != STORE)?;
-        Some(Request { call, id, registers })
+        let call = u16::try_from(count + 1).ok()?;
+        Some(Request::Change { call, id, registers })
     }
 }
 
@@ -101,10 +111,12 @@ impl Exhibit for Node {
             ("early-not-found", 400),
             ("stale-probe", 100),
             ("ignores-failures", 100),
-            ("merges-snapshot", 100),
+            ("merges-snapshot", 200),
+            ("trusts-silence", 100),
+            ("no-failover", 100),
         ],
         sizes: &[2, 4],
-        sound: 15,
+        sound: 30,
         marks_from: 4,
         ..Pinned::USUAL
     };

@@ -4,17 +4,23 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
+use model::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::gossip::{self, Entry};
-use crate::{Change, Instance, Reply, StoreRequest, StoreResponse};
+use crate::store::{Answer, Operation, Pair, Transaction, Value};
+use crate::{Instance, Reply};
 
-/// A client registers or deregisters an instance.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub(super) struct Request {
-    pub call: u16,
-    pub id: char,
-    pub registers: bool,
+pub(super) enum Request {
+    /// A client registers or deregisters an instance.
+    Change { call: u16, id: char, registers: bool },
+    /// An operator removes another agent, if this one takes it for failed.
+    Remove(NodeId),
+    /// This node of the store is cut off, unless another one is.
+    Isolate(usize),
+    /// The store forgets its history.
+    Compact,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -22,6 +28,8 @@ pub(super) enum Indication {
     Reply(u16, Reply),
     /// The IDs and ports of the instances that an agent has found after its start.
     Recovered(Vec<(String, u16)>),
+    /// The agent begins to remove the keys of another one.
+    Removing(NodeId),
 }
 
 /// The number of a request for the store: the start of its agent, and its count since then. A real
@@ -33,8 +41,27 @@ pub(super) enum Message {
     Packet(Vec<gossip::Message>),
     Push(Vec<Entry>),
     Pull(Vec<Entry>),
-    Request(RequestId, StoreRequest),
-    Response(RequestId, StoreResponse),
+    /// A call for the node of the store with this index.
+    Request(RequestId, usize, Call),
+    Response(RequestId, Topic, Answer),
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub(super) enum Call {
+    Transact(Transaction),
+    /// Waits for the changes from this revision on.
+    Watch(u64),
+}
+
+/// The purpose of a call.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub(super) enum Topic {
+    Probe,
+    Claim,
+    Write,
+    Read,
+    Remove,
+    Watch,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -46,21 +73,39 @@ pub(super) enum Timer {
     Write,
     /// A request for changes has no response.
     Follow,
-    /// The store tells its watchers that nothing has changed.
-    Progress,
+    /// A removal has no response.
+    Remove,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "Most records are changes.")]
+#[expect(clippy::large_enum_variant, reason = "Most records are pairs.")]
 pub(super) enum Record {
-    Change(Change),
+    Pair(Pair),
     Start(u32),
+}
+
+impl Call {
+    pub fn topic(&self) -> Topic {
+        let Call::Transact(transaction) = self else { return Topic::Watch };
+        match transaction.operations.last() {
+            Some(Operation::Probe) => Topic::Probe,
+            Some(Operation::ReadOwn) => Topic::Claim,
+            Some(Operation::ReadCatalog) => Topic::Read,
+            Some(Operation::RemoveAll) => Topic::Remove,
+            _ => Topic::Write,
+        }
+    }
 }
 
 impl Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let verb = if self.registers { "register" } else { "deregister" };
-        write!(f, "#{} {verb} {}", self.call, self.id)
+        match self {
+            Request::Change { call, id, registers: true } => write!(f, "#{call} register {id}"),
+            Request::Change { call, id, .. } => write!(f, "#{call} deregister {id}"),
+            Request::Remove(agent) => write!(f, "remove {agent}"),
+            Request::Isolate(node) => write!(f, "isolate {node}"),
+            Request::Compact => f.write_str("compact"),
+        }
     }
 }
 
@@ -68,6 +113,7 @@ impl Display for Indication {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Indication::Reply(call, reply) => write!(f, "#{call} {reply:?}"),
+            Indication::Removing(agent) => write!(f, "removing {agent}"),
             Indication::Recovered(instances) => {
                 f.write_str("recovered")?;
                 instances.iter().try_for_each(|(id, port)| write!(f, " {id}:{port}"))
@@ -85,22 +131,29 @@ impl Display for Message {
             }
             Message::Push(list) => write!(f, "Push {} members", list.len()),
             Message::Pull(list) => write!(f, "Pull {} members", list.len()),
-            Message::Request(_, StoreRequest::Claim) => f.write_str("Claim"),
-            Message::Request(_, StoreRequest::Write { guard, changes }) => {
-                f.write_str("Write")?;
-                changes.iter().try_for_each(|(id, it)| write_instance(f, id, it.as_ref()))?;
-                guard.iter().try_for_each(|guard| write!(f, " if guard={guard}"))
+            Message::Request(_, _, Call::Watch(start)) => write!(f, "Follow {}", start - 1),
+            Message::Request(_, _, call @ Call::Transact(transaction)) => {
+                write!(f, "{:?}", call.topic())?;
+                for operation in &transaction.operations {
+                    if let Operation::Set(id, instance) = operation {
+                        write_instance(f, id, instance.as_ref())?;
+                    }
+                }
+                transaction.guard.iter().try_for_each(|guard| write!(f, " if guard={guard}"))
             }
-            Message::Request(_, StoreRequest::Leave(at)) => write!(f, "Leave if guard={at}"),
-            Message::Request(_, StoreRequest::Follow(None)) => f.write_str("Read"),
-            Message::Request(_, StoreRequest::Follow(Some(at))) => write!(f, "Follow {at}"),
-            Message::Response(_, StoreResponse::Claimed(guard, instances)) => {
+            Message::Response(_, Topic::Claim, Answer::Committed(guard, pairs)) => {
                 write!(f, "Claimed guard={guard}")?;
-                instances.iter().try_for_each(|it| write_instance(f, &it.id, Some(it)))
+                let mut instances = pairs.iter().filter_map(instance_of);
+                instances.try_for_each(|it| write_instance(f, &it.id, Some(it)))
             }
-            Message::Response(_, StoreResponse::Written(at)) => write!(f, "Written guard={at}"),
-            Message::Response(_, StoreResponse::Snapshot(at, _)) => write!(f, "Snapshot {at}"),
-            Message::Response(_, StoreResponse::Changes(at, _)) => write!(f, "Changes {at}"),
+            Message::Response(_, topic, Answer::Committed(at, _)) => match topic {
+                Topic::Write => write!(f, "Written guard={at}"),
+                Topic::Read => write!(f, "Snapshot {at}"),
+                _ => write!(f, "Committed {at}"),
+            },
+            Message::Response(_, _, Answer::Events(pairs)) => {
+                write!(f, "Changes {}", pairs.last().map_or(0, |pair| pair.revision))
+            }
             Message::Response(..) => f.write_str("Refused"),
         }
     }
@@ -113,7 +166,7 @@ impl Display for Timer {
             Timer::Probe(_, port) => write!(f, "probe :{port}"),
             Timer::Write => f.write_str("write"),
             Timer::Follow => f.write_str("follow"),
-            Timer::Progress => f.write_str("progress"),
+            Timer::Remove => f.write_str("remove"),
         }
     }
 }
@@ -122,15 +175,20 @@ impl Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Record::Start(starts) => write!(f, "start {starts}"),
-            Record::Change(it) if it.id.is_empty() => {
-                write!(f, "{} guard={}", it.agent, it.revision)
+            Record::Pair(Pair { agent, revision, value: Value::Guard(_), .. }) => {
+                write!(f, "{agent} guard={revision}")
             }
-            Record::Change(Change { agent, id, instance, .. }) => {
-                f.write_str(agent)?;
-                write_instance(f, id, instance.as_ref())
+            Record::Pair(pair) if pair.id.is_empty() => write!(f, "{} removed", pair.agent),
+            Record::Pair(pair) => {
+                f.write_str(&pair.agent)?;
+                write_instance(f, &pair.id, instance_of(pair))
             }
         }
     }
+}
+
+pub(super) fn instance_of(pair: &Pair) -> Option<&Instance> {
+    if let Value::Instance(instance) = &pair.value { Some(instance) } else { None }
 }
 
 fn write_instance(

@@ -8,6 +8,7 @@ mod checks;
 mod computer;
 mod exhibit;
 mod interface;
+mod link;
 mod monitor;
 mod store;
 
@@ -60,7 +61,7 @@ impl Process for Node {
 
     fn recover(&mut self, record: Record) {
         match (self, record) {
-            (Node::Store(store), Record::Change(change)) => store.log.push(change),
+            (Node::Store(store), Record::Pair(pair)) => store.log.push(pair),
             (Node::Agent(computer), Record::Start(starts)) => computer.starts = starts,
             _ => {}
         }
@@ -68,7 +69,7 @@ impl Process for Node {
 
     fn records(&self) -> Vec<Record> {
         match self {
-            Node::Store(store) => store.log.iter().cloned().map(Record::Change).collect(),
+            Node::Store(store) => store.log.iter().cloned().map(Record::Pair).collect(),
             Node::Agent(it) => {
                 (it.starts > 0).then_some(Record::Start(it.starts)).into_iter().collect()
             }
@@ -82,23 +83,27 @@ impl Process for Node {
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
-        if let Node::Agent(computer) = self {
-            computer.request(request, out);
+        match (self, request) {
+            (Node::Agent(computer), request) => computer.request(request, out),
+            (Node::Store(store), Request::Isolate(node)) => _ = store.isolated.get_or_insert(node),
+            (Node::Store(store), Request::Compact) => store.compact(out),
+            (Node::Store(_), _) => {}
         }
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
         match (self, message) {
-            (Node::Store(store), Message::Request(id, it)) => store.serve(from, id, it, out),
+            (Node::Store(store), Message::Request(id, at, it)) => {
+                store.serve(from, id, at, it, out)
+            }
             (Node::Store(_), _) => {}
             (Node::Agent(computer), message) => computer.message(from, message, out),
         }
     }
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
-        match self {
-            Node::Store(store) => store.answer_watchers(out),
-            Node::Agent(computer) => computer.timer(timer, out),
+        if let Node::Agent(computer) = self {
+            computer.timer(timer, out);
         }
     }
 }

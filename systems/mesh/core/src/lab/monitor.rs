@@ -11,7 +11,7 @@ use super::interface::{Indication, Request};
 use crate::Reply;
 
 /// *Durability*: after a restart, an agent has each instance as the last acknowledged command has
-/// left it, or as a later command has.
+/// left it, or as a later command has. An operator may have removed it after that command.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Durability {
     /// For each agent and ID, the calls whose result the store may have.
@@ -21,15 +21,21 @@ pub(super) struct Durability {
 /// The number of a call, and the port that the instance has after it.
 type Outcome = (u16, Option<u16>);
 
+/// The number that stands for a removal of the agent. No call has it.
+const REMOVAL: u16 = u16::MAX;
+
 impl Monitor<Request, Indication> for Durability {
-    fn requested(&mut self, node: NodeId, &Request { call, id, registers }: &Request) {
+    fn requested(&mut self, node: NodeId, request: &Request) {
+        let &Request::Change { call, id, registers } = request else { return };
         let possible = self.possible.entry((node, id.into())).or_insert_with(|| vec![(0, None)]);
         possible.push((call, registers.then_some(call)));
     }
 
     fn indicated(&mut self, node: NodeId, indication: &Indication) -> Result<(), String> {
+        let node = if let Indication::Removing(other) = indication { *other } else { node };
         for ((_, id), possible) in self.possible.iter_mut().filter(|(key, _)| key.0 == node) {
             match indication {
+                Indication::Removing(_) => possible.push((REMOVAL, None)),
                 Indication::Reply(call, Reply::Done | Reply::NotFound) => {
                     possible.drain(..possible.iter().position(|it| it.0 == *call).unwrap_or(0));
                 }
@@ -44,7 +50,9 @@ impl Monitor<Request, Indication> for Durability {
                              told that it is {known}."
                         ));
                     }
-                    *possible = vec![(0, found)];
+                    // A removal may name the guard of this very claim.
+                    possible.retain(|it| it.0 == REMOVAL);
+                    possible.insert(0, (0, found));
                 }
             }
         }

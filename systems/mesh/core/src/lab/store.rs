@@ -1,96 +1,117 @@
-//! A model of the store: one durable log of changes, with transactions and watchers.
+//! A model of the store: one durable log of keys, with transactions and watches. Clients reach it
+//! through [`NODES`] nodes, of which one may be cut off from the others.
 
 use alloc::collections::BTreeMap;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
-use core::time::Duration;
 
 use model::{NodeId, Out};
 
 use super::Node;
-use super::interface::{Message, Record, RequestId, Timer};
-use crate::{Change, Instance, StoreRequest, StoreResponse};
+use super::interface::{Call, Message, Record, RequestId, Topic};
+use crate::store::{Answer, Operation, Pair, Transaction, Value};
 
-/// The time after which a watcher gets a response without changes.
-const PROGRESS: Duration = Duration::from_millis(60);
+/// The number of nodes of the store.
+pub(super) const NODES: usize = 3;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Store {
-    pub log: Vec<Change>,
-    /// The request of each agent that waits for changes, and the revision that it has.
-    watchers: BTreeMap<NodeId, (RequestId, u64)>,
+    pub log: Vec<Pair>,
+    /// The node that answers no transaction, and whose watches stay open and silent.
+    pub isolated: Option<usize>,
+    /// The revision before which no watch can begin.
+    compacted: u64,
+    /// The request of each agent that waits for changes, its node, and the first revision.
+    watchers: BTreeMap<NodeId, (RequestId, usize, u64)>,
 }
 
 impl Store {
     /// Every response waits for the disk, as one of the real store waits for its commit.
-    pub fn serve(&mut self, from: NodeId, id: RequestId, it: StoreRequest, out: &mut Out<Node>) {
-        let agent = from.to_string();
-        let response = match it {
-            StoreRequest::Claim => {
-                let own = self.current().filter(|it| it.agent == agent);
-                let instances = own.filter_map(|it| it.instance.clone()).collect();
-                StoreResponse::Claimed(self.commit(&agent, Vec::new(), out), instances)
-            }
-            StoreRequest::Write { guard, changes } => {
-                let found = self.log.iter().rfind(|it| it.agent == agent).map(|it| it.revision);
-                match guard.is_none() || guard == found {
-                    true => StoreResponse::Written(self.commit(&agent, changes, out)),
-                    false => StoreResponse::Failed("the guard has changed".into()),
-                }
-            }
-            StoreRequest::Leave(_) => unreachable!("Agents of the lab end only by crashing."),
-            StoreRequest::Follow(None) => {
-                StoreResponse::Snapshot(self.revision(), self.current().cloned().collect())
-            }
-            StoreRequest::Follow(Some(after)) => {
-                if self.watchers.is_empty() {
-                    out.set(Timer::Progress, PROGRESS..PROGRESS);
-                }
-                self.watchers.insert(from, (id, after));
-                if after < self.revision() {
-                    self.answer_watchers(out);
-                }
-                return;
+    pub fn serve(&mut self, from: NodeId, id: RequestId, at: usize, it: Call, out: &mut Out<Node>) {
+        if self.isolated == Some(at) {
+            return;
+        }
+        let topic = it.topic();
+        let answer = match it {
+            Call::Transact(transaction) => self.transact(transaction, out),
+            Call::Watch(start) if start < self.compacted => Answer::Failed("compacted".into()),
+            Call::Watch(start) => {
+                self.watchers.insert(from, (id, at, start));
+                return self.answer_watchers(out);
             }
         };
-        out.send_durable(from, Message::Response(id, response));
+        out.send_durable(from, Message::Response(id, topic, answer));
     }
 
-    pub fn answer_watchers(&mut self, out: &mut Out<Node>) {
-        if !self.watchers.is_empty() {
-            out.cancel(Timer::Progress);
-        }
-        for (agent, (id, after)) in core::mem::take(&mut self.watchers) {
-            let changes = self.log[self.log.partition_point(|it| it.revision <= after)..].to_vec();
-            let response = StoreResponse::Changes(self.revision(), changes);
-            out.send_durable(agent, Message::Response(id, response));
+    /// Forgets the history, and ends the open watches as it would those that lag.
+    pub fn compact(&mut self, out: &mut Out<Node>) {
+        self.compacted = self.revision();
+        let isolated = self.isolated;
+        for (agent, (id, ..)) in self.watchers.extract_if(.., |_, it| isolated != Some(it.1)) {
+            out.send(
+                agent,
+                Message::Response(id, Topic::Watch, Answer::Failed("compacted".into())),
+            );
         }
     }
 
     /// Iterates over the keys that exist.
-    pub fn current(&self) -> impl Iterator<Item = &Change> {
+    pub fn current(&self) -> impl Iterator<Item = &Pair> {
         let last = BTreeMap::from_iter(self.log.iter().map(|it| ((&it.agent, &it.id), it)));
-        last.into_values().filter(|it| it.id.is_empty() || it.instance.is_some())
+        last.into_values().filter(|it| it.value != Value::Removed)
     }
 
     fn revision(&self) -> u64 {
-        self.log.last().map_or(0, |change| change.revision)
+        self.log.last().map_or(0, |pair| pair.revision)
     }
 
-    /// Changes an agent's guard and some of its instances, and returns the new revision.
-    fn commit(
-        &mut self,
-        agent: &str,
-        changes: Vec<(String, Option<Instance>)>,
-        out: &mut Out<Node>,
-    ) -> u64 {
+    fn transact(&mut self, transaction: Transaction, out: &mut Out<Node>) -> Answer {
+        let Transaction { agent, guard, operations } = transaction;
+        let last = self.log.iter().rfind(|it| it.agent == agent && it.id.is_empty());
+        let found = last.filter(|it| it.value != Value::Removed).map_or(0, |it| it.revision);
+        if guard.is_some_and(|guard| guard != found) {
+            return Answer::Refused;
+        }
+        let read = operations.last().cloned();
+        let mut writes = BTreeMap::new();
+        for operation in operations {
+            match operation {
+                Operation::Set(id, it) => {
+                    writes.insert(id, it.map_or(Value::Removed, Value::Instance));
+                }
+                Operation::SetGuard(has_left) => {
+                    writes.insert(String::new(), Value::Guard(has_left));
+                }
+                Operation::RemoveAll => {
+                    let own = self.current().filter(|it| it.agent == agent);
+                    writes.extend(own.map(|it| (it.id.clone(), Value::Removed)));
+                }
+                Operation::ReadOwn | Operation::ReadCatalog | Operation::Probe => {}
+            }
+        }
         let revision = self.revision() + 1;
-        for (id, instance) in [(String::new(), None)].into_iter().chain(changes) {
-            let change = Change { agent: agent.into(), id, instance, revision, has_left: false };
-            out.save(Record::Change(change.clone()));
-            self.log.push(change);
+        for (id, value) in writes {
+            let pair = Pair { agent: agent.clone(), id, revision, value };
+            out.save(Record::Pair(pair.clone()));
+            self.log.push(pair);
         }
         self.answer_watchers(out);
-        revision
+        let pairs = match read {
+            Some(Operation::ReadOwn) => {
+                self.current().filter(|it| it.agent == agent).cloned().collect()
+            }
+            Some(Operation::ReadCatalog) => self.current().cloned().collect(),
+            _ => Vec::new(),
+        };
+        Answer::Committed(self.revision(), pairs)
+    }
+
+    fn answer_watchers(&mut self, out: &mut Out<Node>) {
+        let (revision, isolated) = (self.revision(), self.isolated);
+        let due = self.watchers.extract_if(.., |_, it| it.2 <= revision && isolated != Some(it.1));
+        for (agent, (id, _, start)) in due {
+            let pairs = self.log[self.log.partition_point(|it| it.revision < start)..].to_vec();
+            out.send_durable(agent, Message::Response(id, Topic::Watch, Answer::Events(pairs)));
+        }
     }
 }

@@ -4,6 +4,7 @@ mod catalog;
 mod checks;
 mod dns;
 mod gossip;
+mod store;
 mod support;
 
 pinned::tests!(&[mesh::lab::MESH]);

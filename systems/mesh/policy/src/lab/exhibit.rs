@@ -10,6 +10,7 @@ use model::{NodeId, Random};
 use simulator::timed::{MILLIS, SECONDS};
 use simulator::{Clocks, Faults, Scale, SystemModel};
 
+use super::connections::Pools;
 use super::front::Front;
 use super::interface::{FRONT, Request, Service};
 use super::monitor::Guarantees;
@@ -33,6 +34,8 @@ parameters! {
         behaviours: u8 = 4,
         /// Whether a request is refused while every breaker is open.
         fail_fast: bool = true => [false],
+        /// Whether attempts reuse connections, which instances close after 2 s of idle time.
+        pools: bool = false => [true],
     }
 }
 
@@ -138,7 +141,7 @@ impl Exhibit for Node {
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Settings { bulkhead, failures, pause, retries, reserve, behaviours, fail_fast } =
+        let Settings { bulkhead, failures, pause, retries, reserve, behaviours, fail_fast, pools } =
             lab.own;
         let policy = Policy {
             timeout: Duration::from_millis(100),
@@ -152,7 +155,11 @@ impl Exhibit for Node {
             ..Policy::default()
         };
         let workers = usize::from(bulkhead) + 1;
-        let front = (node == FRONT).then(|| Front::new(lab.nodes, workers, &policy, lab.mutant));
+        let mut front =
+            (node == FRONT).then(|| Front::new(lab.nodes, workers, &policy, lab.mutant));
+        if pools && let Some(front) = &mut front {
+            front.pools = Some(Pools::new(lab.mutant));
+        }
         Node { front, behaviours: behaviours.into() }
     }
 

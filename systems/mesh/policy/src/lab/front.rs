@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use model::{NodeId, NodeSet, Out};
 
 use super::Node;
+use super::connections::{Lease, Pools};
 use super::interface::{CATALOG, Indication, Message, Request, Service, Timeout};
 use crate::{Attempt, Call, Mutant, Outcome, Policy, Upstream};
 
@@ -19,6 +20,8 @@ pub struct Front {
     pub upstreams: [Upstream<NodeId>; 2],
     /// The instances of `reviews` that discovery reports.
     reviews: NodeSet,
+    /// Without pools, an instance chooses the outcome of an attempt itself.
+    pub pools: Option<Pools>,
     /// For each service, the requests and the retries that were sent. Only the checks read them.
     pub sent: [(u64, u64); 2],
 }
@@ -35,6 +38,7 @@ pub struct Running {
     pub job: Job,
     pub call: Call,
     pub attempt: u8,
+    lease: Option<Lease>,
 }
 
 impl Front {
@@ -44,7 +48,7 @@ impl Front {
         upstreams[Service::Catalog as usize].set_instances([CATALOG]);
         upstreams[Service::Reviews as usize].set_instances(reviews.iter());
         let (waiting, running, sent) = Default::default();
-        Front { workers, waiting, running, upstreams, reviews, sent }
+        Front { workers, waiting, running, upstreams, reviews, pools: None, sent }
     }
 
     pub fn request(&mut self, request: Request, out: &mut Out<Node>) {
@@ -76,10 +80,18 @@ impl Front {
         let is_current = |running: &&mut Running| attempt.is_none_or(|it| it == running.attempt);
         let Some(running) = self.running.get_mut(&id).filter(is_current) else { return };
         let service = running.job.service as usize;
+        let mut outcome = outcome;
+        if let (Some(pools), Some(lease)) = (&mut self.pools, &mut running.lease) {
+            let Some(concluded) = pools.conclude(lease, outcome, out.now()) else {
+                let to = lease.to;
+                return running.transmit(to, out);
+            };
+            outcome = concluded;
+        }
         match self.upstreams[service].conclude(&mut running.call, outcome, true, out.now()) {
             Some(next) => {
                 self.sent[service].1 += u64::from(outcome != Outcome::Unsent);
-                running.send(&next, out);
+                running.send(&next, self.pools.as_mut(), out);
             }
             None => self.finish(id, Indication::Responded(id, outcome), out),
         }
@@ -92,7 +104,7 @@ impl Front {
         {
             let upstream = &mut self.upstreams[job.service as usize];
             let mut running = match upstream.admit(job.is_idempotent, out.now()) {
-                Ok(call) => Running { job, call, attempt: 0 },
+                Ok(call) => Running { job, call, attempt: 0, lease: None },
                 Err(refusal) => {
                     out.indicate(Indication::Refused(job.id, refusal));
                     continue;
@@ -101,7 +113,7 @@ impl Front {
             self.sent[job.service as usize].0 += 1;
             match upstream.attempt(&mut running.call, out.now()) {
                 Ok(attempt) => {
-                    running.send(&attempt, out);
+                    running.send(&attempt, self.pools.as_mut(), out);
                     self.running.insert(job.id, running);
                 }
                 Err(refusal) => {
@@ -122,10 +134,17 @@ impl Front {
 
 impl Running {
     /// Sends an attempt. The network's own delays stand for the pause before it.
-    fn send(&mut self, attempt: &Attempt<NodeId>, out: &mut Out<Node>) {
+    fn send(&mut self, attempt: &Attempt<NodeId>, pools: Option<&mut Pools>, out: &mut Out<Node>) {
+        self.lease = pools.map(|pools| pools.lease(attempt, out.now()));
+        self.transmit(attempt.to, out);
+        let left = attempt.deadline - out.now();
+        out.set(Timeout(self.job.id), left..left);
+    }
+
+    fn transmit(&mut self, to: NodeId, out: &mut Out<Node>) {
         self.attempt += 1;
-        let (Job { id, is_idempotent, .. }, left) = (self.job, attempt.deadline - out.now());
-        out.send(attempt.to, Message::Call { id, attempt: self.attempt, is_idempotent });
-        out.set(Timeout(id), left..left);
+        let Job { id, is_idempotent, .. } = self.job;
+        let meets_close = self.lease.as_ref().is_some_and(|lease| lease.meets_close);
+        out.send(to, Message::Call { id, attempt: self.attempt, is_idempotent, meets_close });
     }
 }

@@ -36,6 +36,8 @@ pub enum Indication {
     Waits(u64),
     /// An instance executes a request that is not idempotent.
     Executed(u64),
+    /// Such a request is lost, because the instance has closed its idle connection.
+    Raced(u64),
     Responded(u64, Outcome),
     Refused(u64, Refusal),
     Cancelled(u64),
@@ -43,7 +45,7 @@ pub enum Indication {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Message {
-    Call { id: u64, attempt: u8, is_idempotent: bool },
+    Call { id: u64, attempt: u8, is_idempotent: bool, meets_close: bool },
     Reply { id: u64, attempt: u8, outcome: Outcome },
 }
 
@@ -72,6 +74,7 @@ impl Display for Indication {
         match self {
             Indication::Waits(id) => write!(f, "#{id} waits for a worker"),
             Indication::Executed(id) => write!(f, "#{id} executed"),
+            Indication::Raced(id) => write!(f, "#{id} meets the close of an idle connection"),
             Indication::Responded(id, outcome) => write!(f, "#{id} {outcome}"),
             Indication::Refused(id, refusal) => write!(f, "#{id} refused: {refusal}"),
             Indication::Cancelled(id) => write!(f, "#{id} cancelled"),
@@ -82,7 +85,7 @@ impl Display for Indication {
 impl Display for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
-            Message::Call { id, attempt, is_idempotent } => {
+            Message::Call { id, attempt, is_idempotent, .. } => {
                 write!(f, "{} #{id}.{attempt}", method(is_idempotent))
             }
             Message::Reply { id, attempt, outcome } => write!(f, "Reply #{id}.{attempt} {outcome}"),

@@ -6,6 +6,7 @@
 //! ways. It is slow while its messages are in flight.
 
 mod checks;
+mod connections;
 mod exhibit;
 mod front;
 mod interface;
@@ -49,7 +50,13 @@ impl Process for Node {
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
         match (message, &mut self.front) {
-            (Message::Call { id, attempt, is_idempotent }, None) => {
+            (Message::Call { id, attempt, is_idempotent, meets_close: true }, None) => {
+                if !is_idempotent {
+                    out.indicate(Indication::Raced(id));
+                }
+                out.send(from, Message::Reply { id, attempt, outcome: Outcome::Stale });
+            }
+            (Message::Call { id, attempt, is_idempotent, .. }, None) => {
                 let outcome = BEHAVIOURS[out.choose(self.behaviours) as usize];
                 if outcome != Outcome::Unsent && !is_idempotent {
                     out.indicate(Indication::Executed(id));

@@ -9,8 +9,8 @@ use super::interface::{FRONT, Indication, Request};
 use crate::Refusal;
 use crate::policy::MAX_PROBE;
 
-/// Checks that a POST is executed at most once, that every request gets one response, and that no
-/// breaker stays shut.
+/// Checks that a POST is executed at most once and is not lost to the close of an idle connection,
+/// that every request gets one response, and that no breaker stays shut.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Guarantees {
     pending: BTreeSet<u64>,
@@ -36,6 +36,9 @@ impl Monitor<Request, Indication> for Guarantees {
         match *indication {
             Indication::Executed(id) if !self.executed.insert(id) => {
                 Err(format!("{node} executes #{id} a second time, and it is not idempotent."))
+            }
+            Indication::Raced(id) => {
+                Err(format!("#{id} cannot be repeated, and meets the close of an idle connection."))
             }
             Indication::Refused(id, Refusal::Open(_)) if !self.fail_fast => {
                 Err(format!("#{id} is refused, although an instance might serve it."))

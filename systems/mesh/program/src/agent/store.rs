@@ -1,4 +1,4 @@
-//! The agent's client of the store, and the format of its keys there.
+//! The connections to the store, for the core's [`Client`], and the format of its keys there.
 //!
 //! | key | value |
 //! |---|---|
@@ -16,7 +16,8 @@ use clap::Args;
 use commands::failure::Failure;
 use commands::file;
 use load::{Access, Connection, Stream};
-use mesh::{Change, Input, Instance, StoreRequest, StoreResponse};
+use mesh::store::{Answer, Client, Operation, Pair, Removal, Step, Transaction, Value};
+use mesh::{Input, Instance, StoreRequest};
 use net::Backoff;
 use pb::request_op::Request::{self, RequestDeleteRange, RequestPut, RequestRange};
 use prost::Message;
@@ -89,10 +90,10 @@ struct Stored<T> {
     instance: T,
 }
 
-/// A connection to one node at a time. After a failure, the next node has its turn.
+/// A connection to one node, which is opened when it is needed.
 struct Link<'a> {
     store: &'a Store,
-    turn: usize,
+    node: &'a str,
     connection: Option<Connection>,
     watch: Option<Stream>,
 }
@@ -117,81 +118,110 @@ pub async fn serve(
     mut requests: UnboundedReceiver<(StoreRequest, Option<Context>)>,
 ) {
     let name = running.read(|agent| agent.name().to_string());
-    let mut link = Link::new(&running.store, model::Fingerprint::of(&name) as u16);
+    let mut client = Client::new(name, running.store.nodes.len(), None);
+    let mut link = Link::new(&running.store, client.node());
     let mut backoff = BACKOFF;
     while let Some((request, context)) = requests.recv().await {
-        let is_read = matches!(request, StoreRequest::Follow(_));
-        let result = match request {
-            StoreRequest::Claim => link.claim(&name).await,
-            StoreRequest::Write { guard, changes } => {
-                let mut span = Span::below(context, "write to the store", Kind::Client);
-                let written = span.around(pin!(link.write(&name, guard, changes))).await;
-                written.inspect_err(|why| span.fail(why))
-            }
-            StoreRequest::Leave(guard) => {
-                let mark = put(running.store.guard(&name), LEFT.into());
-                link.commit(&name, Some(guard), vec![mark]).await
-            }
-            StoreRequest::Follow(None) => link.read_all().await,
-            StoreRequest::Follow(Some(after)) => link.follow(after).await,
-        };
-        if result.is_err() {
-            link.move_on();
-            sleep(backoff.pause()).await;
-        } else {
-            backoff.reset();
+        if request == StoreRequest::Claim {
+            sleep(PAUSE).await;
         }
-        let fail = if is_read { StoreResponse::Interrupted } else { StoreResponse::Failed };
-        running.input(Input::Store(result.unwrap_or_else(fail)));
+        let mut step = client.begin(request);
+        let response = loop {
+            let answer = match step {
+                Step::Transact(transaction) if context.is_some() => {
+                    let mut span = Span::below(context, "write to the store", Kind::Client);
+                    let answer = span.around(pin!(link.transact(transaction))).await;
+                    match &answer {
+                        Ok(Answer::Refused) => span.fail("the guard has changed"),
+                        Ok(_) => {}
+                        Err(why) => span.fail(why),
+                    }
+                    answer
+                }
+                Step::Transact(transaction) => link.transact(transaction).await,
+                Step::Watch(start) => link.watch(start).await,
+                Step::Receive => link.receive().await,
+                Step::Respond(response) => {
+                    backoff.reset();
+                    break response;
+                }
+                Step::Fail(response) => {
+                    link = Link::new(&running.store, client.node());
+                    sleep(backoff.pause()).await;
+                    break response;
+                }
+            };
+            step = client.advance(answer.unwrap_or_else(Answer::Failed));
+        };
+        running.input(Input::Store(response));
     }
 }
 
 impl Store {
     /// Removes all keys of an agent, unless its guard has changed. Returns whether it has.
     pub async fn remove(&self, agent: &str, guard: u64) -> Result<bool, String> {
-        let (key, range_end) = range(&self.guard(agent));
-        let delete = RequestDeleteRange(pb::DeleteRangeRequest { key, range_end, prev_kv: false });
-        let (mut link, mut result) = (Link::new(self, 0), Ok(false));
-        for _ in &self.nodes {
-            let response = link.transact(Some((agent, guard)), vec![delete.clone()], TIMEOUT).await;
-            result = response.map(|response| response.succeeded);
-            if result.is_ok() {
-                break;
+        let mut removal = Removal::new(agent.into(), guard, self.nodes.len());
+        loop {
+            let (node, transaction) = removal.transaction();
+            let answer = Link::new(self, node).transact(transaction).await;
+            if let Some(result) = removal.advance(answer.unwrap_or_else(Answer::Failed)) {
+                return result;
             }
-            link.move_on();
         }
-        result
     }
 
     fn guard(&self, agent: &str) -> String {
         format!("{}{agent}/", self.root)
     }
 
-    /// Returns what a key says, and why its value is unreadable. A removed key has the version 0.
-    fn decode(&self, pair: &KeyValue) -> (Change, Option<String>) {
-        let key = String::from_utf8_lossy(&pair.key);
-        let own = key.strip_prefix(&self.root).unwrap_or_default();
-        let (agent, id) = own.split_once('/').unwrap_or((own, ""));
-        let revision =
-            if id.is_empty() && pair.version == 0 { 0 } else { pair.mod_revision as u64 };
-        let has_left = id.is_empty() && pair.value == LEFT;
-        let change =
-            Change { agent: agent.into(), id: id.into(), instance: None, revision, has_left };
-        if id.is_empty() || pair.version == 0 {
-            return (change, None);
-        }
-        match decode_instance(&pair.value) {
-            Ok(it) if it.id == id => (Change { instance: Some(it), ..change }, None),
-            Ok(_) => (change, Some(format!("the key {key:?} has an instance with another ID"))),
-            Err(why) => (change, Some(format!("the key {key:?} cannot be read: {why}"))),
+    fn encode(&self, agent: &str, operation: Operation) -> Request {
+        let guard = self.guard(agent);
+        match operation {
+            Operation::Set(id, Some(instance)) => {
+                let value = serde_json::to_vec(&Stored { format: FORMAT, instance });
+                put(guard + &id, value.expect("An instance is valid JSON."))
+            }
+            Operation::Set(id, None) => {
+                let key = (guard + &id).into();
+                RequestDeleteRange(pb::DeleteRangeRequest { key, ..Default::default() })
+            }
+            Operation::SetGuard(has_left) => {
+                put(guard, if has_left { LEFT.into() } else { vec![] })
+            }
+            Operation::RemoveAll => {
+                let (key, range_end) = range(&guard);
+                RequestDeleteRange(pb::DeleteRangeRequest { key, range_end, prev_kv: false })
+            }
+            Operation::ReadOwn => get(&guard),
+            Operation::ReadCatalog => get(&self.root),
+            Operation::Probe => {
+                RequestRange(pb::RangeRequest { key: self.root.clone().into(), ..<_>::default() })
+            }
         }
     }
 
-    /// Does the same, but counts an unreadable instance as removed.
-    fn decode_or_skip(&self, pair: &KeyValue) -> Change {
-        let (change, problem) = self.decode(pair);
-        problem.iter().for_each(|why| tracing::warn!(event = "store", "{why}"));
-        change
+    /// Returns what a key says, and logs an unreadable value if asked to.
+    fn decode(&self, pair: &KeyValue, warns: bool) -> Pair {
+        let key = String::from_utf8_lossy(&pair.key);
+        let own = key.strip_prefix(&self.root).unwrap_or_default();
+        let (agent, id) = own.split_once('/').unwrap_or((own, ""));
+        let value = if pair.version == 0 {
+            Value::Removed
+        } else if id.is_empty() {
+            Value::Guard(pair.value == LEFT)
+        } else {
+            match decode_instance(&pair.value) {
+                Ok(it) if it.id == id => Value::Instance(it),
+                Ok(_) => {
+                    Value::Unreadable(format!("the key {key:?} has an instance with another ID"))
+                }
+                Err(why) => Value::Unreadable(format!("the key {key:?} cannot be read: {why}")),
+            }
+        };
+        if warns && let Value::Unreadable(why) = &value {
+            tracing::warn!(event = "store", "{why}");
+        }
+        Pair { agent: agent.into(), id: id.into(), revision: pair.mod_revision as u64, value }
     }
 }
 
@@ -210,129 +240,66 @@ pub fn decode_instance(value: &[u8]) -> Result<Instance, String> {
 }
 
 impl<'a> Link<'a> {
-    fn new(store: &'a Store, turn: u16) -> Link<'a> {
-        Link { store, turn: turn.into(), connection: None, watch: None }
+    fn new(store: &'a Store, node: usize) -> Link<'a> {
+        Link { store, node: &store.nodes[node], connection: None, watch: None }
     }
 
-    fn move_on(&mut self) {
-        (self.turn, self.connection, self.watch) = (self.turn + 1, None, None);
+    async fn watch(&mut self, start: u64) -> Result<Answer, String> {
+        let ((key, range_end), start_revision) = (range(&self.store.root), start as i64);
+        let create = pb::WatchCreateRequest { key, range_end, start_revision, ..<_>::default() };
+        let request_union = Some(pb::watch_request::RequestUnion::CreateRequest(create));
+        let (connection, request) = (self.connect().await?, pb::WatchRequest { request_union });
+        let opened = self.limit(TIMEOUT, connection.open_stream("Watch", "Watch", &request));
+        self.watch = Some(opened.await?);
+        self.receive().await
     }
 
-    async fn claim(&mut self, agent: &str) -> Result<StoreResponse, String> {
-        sleep(PAUSE).await;
-        self.check_quorum().await?;
-        let guard = self.store.guard(agent);
-        let operations = vec![put(guard.clone(), Vec::new()), get(&guard)];
-        let (revision, pairs) = contents(self.transact(None, operations, LONG_TIMEOUT).await?);
-        let instances = pairs.iter().filter_map(|pair| match self.store.decode(pair) {
-            (change, None) => change.instance.map(Ok),
-            (_, Some(why)) => Some(Err(why)),
-        });
-        Ok(StoreResponse::Claimed(revision, instances.collect::<Result<_, _>>()?))
-    }
-
-    async fn write(
-        &mut self,
-        agent: &str,
-        guard: Option<u64>,
-        changes: Vec<(String, Option<Instance>)>,
-    ) -> Result<StoreResponse, String> {
-        let prefix = self.store.guard(agent);
-        let operation = |(id, instance): (String, Option<Instance>)| match instance {
-            Some(instance) => {
-                let value = serde_json::to_vec(&Stored { format: FORMAT, instance });
-                put(prefix.clone() + &id, value.expect("An instance is valid JSON."))
-            }
-            None => {
-                let key = (prefix.clone() + &id).into();
-                RequestDeleteRange(pb::DeleteRangeRequest { key, ..Default::default() })
-            }
-        };
-        let operations = changes.into_iter().map(operation).chain([put(prefix.clone(), vec![])]);
-        self.commit(agent, guard, operations.collect()).await
-    }
-
-    async fn commit(
-        &mut self,
-        agent: &str,
-        guard: Option<u64>,
-        operations: Vec<Request>,
-    ) -> Result<StoreResponse, String> {
-        let prefix = self.store.guard(agent);
-        let guard = guard.map(|revision| (agent, revision));
-        match self.transact(guard, operations, TIMEOUT).await? {
-            response if response.succeeded => Ok(StoreResponse::Written(contents(response).0)),
-            _ => Err(format!("another writer has changed {prefix}. Has another agent this name?")),
-        }
-    }
-
-    async fn read_all(&mut self) -> Result<StoreResponse, String> {
-        self.check_quorum().await?;
-        let read = vec![get(&self.store.root)];
-        let (revision, pairs) = contents(self.transact(None, read, LONG_TIMEOUT).await?);
-        let changes = pairs.iter().map(|pair| self.store.decode_or_skip(pair));
-        Ok(StoreResponse::Snapshot(revision, changes.collect()))
-    }
-
-    /// Returns the next changes. An open watch is always at the revision that the core has.
-    async fn follow(&mut self, after: u64) -> Result<StoreResponse, String> {
-        if self.watch.is_none() {
-            let ((key, range_end), start_revision) = (range(&self.store.root), after as i64 + 1);
-            let create =
-                pb::WatchCreateRequest { key, range_end, start_revision, ..<_>::default() };
-            let request_union = Some(pb::watch_request::RequestUnion::CreateRequest(create));
-            let (connection, request) = (self.connect().await?, pb::WatchRequest { request_union });
-            let opened = self.limit(TIMEOUT, connection.open_stream("Watch", "Watch", &request));
-            self.watch = Some(opened.await?);
-        }
-        let watch = self.watch.as_mut().expect("It was just opened.");
+    async fn receive(&mut self) -> Result<Answer, String> {
+        let watch = self.watch.as_mut().expect("The client opens a watch first.");
         let Ok(response) = timeout(SILENCE, watch.receive::<pb::WatchResponse>()).await else {
-            return self.check_quorum().await.map(|()| StoreResponse::Changes(after, Vec::new()));
+            return Ok(Answer::Silence);
         };
         let response = response.map_err(describe)?;
         if response.canceled {
             return Err(format!("the store has ended the watch: {}", response.cancel_reason));
         }
         let pairs = response.events.iter().filter_map(|event| event.kv.as_ref());
-        let revision = pairs.clone().next_back().map_or(after, |pair| pair.mod_revision as u64);
-        Ok(StoreResponse::Changes(
-            revision,
-            pairs.map(|it| self.store.decode_or_skip(it)).collect(),
-        ))
+        Ok(Answer::Events(pairs.map(|it| self.store.decode(it, true)).collect()))
     }
 
-    /// Fails unless the node answers a linearizable read soon. A node that is cut off keeps its
-    /// watches open, and sends nothing.
-    async fn check_quorum(&mut self) -> Result<(), String> {
-        let read = pb::RangeRequest { key: self.store.root.clone().into(), ..Default::default() };
-        self.transact(None, vec![RequestRange(read)], TIMEOUT).await.map(drop)
-    }
-
-    /// Runs operations, if an agent's guard has this revision.
-    async fn transact(
-        &mut self,
-        guard: Option<(&str, u64)>,
-        operations: Vec<Request>,
-        limit: Duration,
-    ) -> Result<pb::TxnResponse, String> {
-        let compare = guard.map(|(agent, revision)| pb::Compare {
-            key: self.store.guard(agent).into(),
+    async fn transact(&mut self, transaction: Transaction) -> Result<Answer, String> {
+        let limit = if transaction.is_long() { LONG_TIMEOUT } else { TIMEOUT };
+        let Transaction { agent, guard, operations, .. } = transaction;
+        // A claim fails at an unreadable value, which the agent then logs.
+        let warns = operations.last() == Some(&Operation::ReadCatalog);
+        let compare = guard.map(|revision| pb::Compare {
+            key: self.store.guard(&agent).into(),
             target: pb::compare::CompareTarget::Mod.into(),
             target_union: Some(pb::compare::TargetUnion::ModRevision(revision as i64)),
             ..Default::default()
         });
-        let success = operations.into_iter().map(|it| pb::RequestOp { request: Some(it) });
-        let (compare, success) = (compare.into_iter().collect(), success.collect());
+        let encode = |it| pb::RequestOp { request: Some(self.store.encode(&agent, it)) };
+        let success = operations.into_iter().map(encode).collect();
+        let compare = compare.into_iter().collect();
         let request = pb::TxnRequest { compare, success, failure: Vec::new() }.encode_to_vec();
         let connection = self.connect().await?;
-        self.limit(limit, connection.request("KV", "Txn", &request)).await
+        let response: pb::TxnResponse =
+            self.limit(limit, connection.request("KV", "Txn", &request)).await?;
+        if !response.succeeded {
+            return Ok(Answer::Refused);
+        }
+        let (revision, pairs) = contents(response);
+        Ok(Answer::Committed(
+            revision,
+            pairs.iter().map(|it| self.store.decode(it, warns)).collect(),
+        ))
     }
 
     async fn connect(&mut self) -> Result<Connection, String> {
         if let Some(connection) = &self.connection {
             return Ok(connection.clone());
         }
-        let opened = self.limit(2 * TIMEOUT, Connection::open(self.node(), &self.store.access));
+        let opened = self.limit(2 * TIMEOUT, Connection::open(self.node, &self.store.access));
         Ok(self.connection.insert(opened.await?).clone())
     }
 
@@ -341,15 +308,11 @@ impl<'a> Link<'a> {
         time: Duration,
         request: F,
     ) -> impl Future<Output = Result<T, String>> + use<'a, T, F> {
-        let node = self.node();
+        let node = self.node;
         async move {
             let silent = |_| format!("{node} has not answered in {time:?}");
             timeout(time, request).await.map_err(silent)?.map_err(describe)
         }
-    }
-
-    fn node(&self) -> &'a str {
-        &self.store.nodes[self.turn % self.store.nodes.len()]
     }
 }
 
