@@ -175,8 +175,8 @@ impl Publisher {
     }
 }
 
-/// Takes one of the steps from 0 to `parts.len()`: one rename of a [`Publisher`], without its syncs.
-/// They must be taken in order.
+/// Takes one of the steps from 0 to `parts.len()`: one rename of a [`Publisher`], without its
+/// syncs. They must be taken in order.
 ///
 /// # Errors
 /// Fails if the file system does.

@@ -127,7 +127,7 @@ named! {
         ClosesService,
         /// A request takes a pooled connection however long that has been idle.
         IgnoresIdleTime,
-        /// A request whose pooled connection ends is sent again over a new one, as if it had not left.
+        /// A request whose pooled connection ends is sent again, as if it had not left.
         RedialsStale,
     }
 }

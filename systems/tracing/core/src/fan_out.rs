@@ -1,5 +1,6 @@
 //! A read asks all collectors, and says what it could not learn. It never takes silence for "none".
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -51,7 +52,7 @@ pub struct Search {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Phase {
-    Choosing(Page),
+    Choosing(Box<Page>),
     Outlining { traces: Vec<TraceId>, next: Option<Rank> },
     Finished { next: Option<Rank> },
 }
@@ -124,7 +125,7 @@ impl Answers {
 impl Search {
     /// Begins a page of at most `limit` traces below a rank.
     pub fn new(filter: Filter, below: Rank, limit: usize, mutant: Option<Mutant>) -> Search {
-        let phase = Phase::Choosing(Page::new(filter, below, limit).with_mutant(mutant));
+        let phase = Phase::Choosing(Page::new(filter, below, limit).with_mutant(mutant).into());
         Search { phase, latest: None, is_unordered: false, mutant }
     }
 

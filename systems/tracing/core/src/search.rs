@@ -3,8 +3,8 @@
 //! Spans arrive when they end, and at any collector, so no collector knows a trace's [`Rank`]. A
 //! round therefore asks twice. Each collector names the highest ranks that traces may have. Then
 //! all look for the anchors of those traces. A candidate counts only if it is the true rank, so the
-//! last step of a long job does not lift that job above newer traces. An anchor that arrives between
-//! the two questions gives its trace a rank that nobody has named, which counts as well.
+//! last step of a long job does not lift that job above newer traces. An anchor that arrives
+//! between the two questions gives its trace a rank that nobody has named, which counts as well.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;

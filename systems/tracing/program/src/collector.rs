@@ -1,5 +1,5 @@
-//! A store on real files. One thread drives the [`Committer`]. Readers take its latest [`View`], and
-//! never wait for that thread.
+//! A store on real files. One thread drives the [`Committer`]. Readers take its latest [`View`],
+//! and never wait for that thread.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};

@@ -1,4 +1,4 @@
-//! The I/O of a client's `reconfig`: the calls that its [`Carrier`] makes to this node and to others.
+//! The I/O of a client's `reconfig`: the calls that its [`Carrier`] makes here and at other nodes.
 
 use std::time::Duration;
 

@@ -63,7 +63,7 @@ impl Runner {
         }
     }
 
-    /// Sends a heartbeat. Connections time out, and the client of the file system repeats its calls.
+    /// Sends a heartbeat. Connections time out, and calls of the file system are repeated.
     pub fn tick(&mut self, outbox: &mut Outbox) {
         for (id, activity) in std::mem::take(&mut self.attempts) {
             match activity {

@@ -28,7 +28,6 @@ pub struct Transaction {
 
 /// A part of a transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "Most operations store an instance.")]
 pub enum Operation {
     /// Stores an instance under an ID, or removes it.
     Set(String, Option<Instance>),
@@ -59,7 +58,6 @@ pub struct Pair {
 
 /// The value of a key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "Most keys have an instance.")]
 pub enum Value {
     /// The key is removed.
     Removed,
@@ -74,7 +72,7 @@ pub enum Value {
 /// What a node of the store has answered, or its driver has observed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Answer {
-    /// A transaction has taken effect. The store then had this revision, and it has read these keys.
+    /// A transaction has left the store at this revision, and has read these keys.
     Committed(u64, Vec<Pair>),
     /// A transaction has found another revision of the guard, and has had no effect.
     Refused,

@@ -105,7 +105,7 @@ impl Collector {
         }
     }
 
-    /// Flips a bit in the newest sealed segment. In the last commit, that could pass for a torn write.
+    /// Flips a bit in the newest sealed segment. In the last commit, it would look torn.
     pub fn rot(&mut self, place: u64, out: &mut Out<Node>) {
         let Some((committer, files)) = &mut self.running else { return };
         let Some(segment) = committer.store().index().segments().rev().nth(1) else { return };

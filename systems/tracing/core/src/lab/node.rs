@@ -109,7 +109,10 @@ impl Protocol for Node {
         },
         Mark {
             name: "a read meets damage",
-            seen: |event, _| matches!(event, Event::Message(_, Message::Answer(_, _, it, _)) if it.damaged > 0),
+            seen: |event, _| match event {
+                Event::Message(_, Message::Answer(_, _, answer, _)) => answer.damaged > 0,
+                _ => false,
+            },
         },
     ];
 
