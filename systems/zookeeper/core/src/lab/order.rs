@@ -6,8 +6,8 @@ use model::NodeId;
 use monitors::Monitor;
 use served::{Input, Output};
 
-use super::Indication;
 use super::requests::is_contended;
+use super::{Indication, WRONG_PASSWORD};
 use crate::request::{Read, Request, Transaction, Write};
 use crate::response::{Error, Outcome, Response, SessionId, Zxid};
 use crate::server::{Call, ConnectionId, Reply};
@@ -24,7 +24,7 @@ pub struct ResponseOrder {
     /// The highest zxid of each session, and of all.
     seen: BTreeMap<SessionId, Zxid>,
     highest: Zxid,
-    /// The connection that each session has opened last. Its client no longer reads the others.
+    /// The connection that each session has begun last. Its client no longer reads the others.
     current: BTreeMap<SessionId, (NodeId, ConnectionId)>,
 }
 
@@ -71,6 +71,11 @@ impl ResponseOrder {
 impl Monitor<Input<Call>, Indication> for ResponseOrder {
     fn requested(&mut self, node: NodeId, input: &Input<Call>) {
         let Input::Call { id, call } = input else { return };
+        if let Call::Connect(connection, greeting) = call
+            && greeting.handshake.password != WRONG_PASSWORD
+        {
+            self.current.insert(greeting.handshake.session, (node, *connection));
+        }
         let (connection, is_sync) = match call {
             Call::Connect(connection, _) => (*connection, false),
             Call::Request(connection, _, Request::Sync) => (*connection, true),
@@ -111,13 +116,14 @@ impl Monitor<Input<Call>, Indication> for ResponseOrder {
         match reply {
             Reply::Connected(welcome) => {
                 connection.session = welcome.session;
-                self.current.insert(welcome.session, (node, number));
+                self.current.entry(welcome.session).or_insert((node, number));
             }
             Reply::Response(zxid, outcome) => {
                 znode.map_or(Ok(()), |znode| connection.check_watch(znode, *zxid, outcome))?;
                 let session = connection.session;
                 let seen = self.seen.entry(session).or_default();
-                if zxid < seen && self.current.get(&session) == Some(&(node, number)) {
+                let is_current = self.current.get(&session) == Some(&(node, number));
+                if zxid < seen && is_current {
                     return Err(format!(
                         "{node} answers session {session:#x} at zxid {zxid:#x}, but that has seen \
                          {seen:#x}."
@@ -129,7 +135,11 @@ impl Monitor<Input<Call>, Indication> for ResponseOrder {
                          before that request."
                     ));
                 }
-                (*seen, self.highest) = (*zxid.max(seen), self.highest.max(*zxid));
+                // A plan stays at the port, which may end the connection without a response.
+                if is_current && !matches!(outcome, Ok(Response::Plan(_))) {
+                    *seen = *zxid;
+                }
+                self.highest = self.highest.max(*zxid);
             }
             _ => {}
         }
