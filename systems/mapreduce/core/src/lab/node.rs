@@ -6,16 +6,19 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{Invariant, Mark, NodeId, Out, Process, Protocol};
+use model::{Event, Invariant, Mark, NodeId, Out, Process, Protocol};
 use replica::Machine;
 
-use super::files::{FileSystem, Files, Shape};
-use super::interface::{Ending, MAX_FAILURES, Message, Operation, Record, Request, Timer};
+use super::files::{Files, Job, JobFiles, Shape};
+use super::interface::{
+    Ending, Fault, FileError, MAX_FAILURES, Message, Operation, Record, Request, Timer,
+};
 use super::runner::{Outbox, Runner, SERVER};
 use crate::interface::{Command, Policy, Query, Reply, Split, Submission};
 use crate::names::{AttemptId, JobId};
+use crate::publication::Call;
 use crate::status::{JobState, Status, Summary, Verdict};
-use crate::{Master, Mutant, publication};
+use crate::{Master, Mutant};
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -29,7 +32,8 @@ pub struct Node {
     mutant: Option<Mutant>,
     backup_after: Option<u64>,
     master: Master,
-    files: FileSystem,
+    files: Files,
+    fault: Option<Fault>,
     /// The time of the log, and the node's own clock when that was last advanced.
     time: (u64, u64),
     starts: u64,
@@ -38,8 +42,18 @@ pub struct Node {
 
 impl Node {
     pub(super) fn new(me: NodeId, backup_after: Option<u64>, mutant: Option<Mutant>) -> Node {
-        let (master, files) = (Master::with_mutant(mutant), FileSystem::new());
-        Node { me, mutant, backup_after, master, files, time: (0, 0), starts: 0, runner: None }
+        let (master, files) = (Master::with_mutant(mutant), Files::default());
+        Node {
+            me,
+            mutant,
+            backup_after,
+            master,
+            files,
+            fault: None,
+            time: (0, 0),
+            starts: 0,
+            runner: None,
+        }
     }
 
     fn apply(&mut self, command: Command, out: &mut Out<Self>) -> Reply {
@@ -50,9 +64,10 @@ impl Node {
         let reply = self.master.apply(command, self.time.0);
         for summary in self.jobs().into_iter().filter(|it| !before.contains(it)) {
             if let JobState::Ended(verdict) = summary.state {
-                let (job, files) = (summary.job, &self.files[&summary.job]);
-                let (counters, output) = (self.status(job).counters, files.output.clone());
-                out.indicate(Ending { job, shape: files.shape, verdict, counters, output });
+                let (job, known) = (summary.job, &self.files.jobs[&summary.job]);
+                let (counters, output) = (self.status(job).counters, self.files.output(job));
+                let (shape, is_hindered) = (known.shape, known.is_occupied || known.has_failed);
+                out.indicate(Ending { job, shape, verdict, counters, output, is_hindered });
             }
         }
         self.await_expiry(out);
@@ -69,7 +84,7 @@ impl Node {
     fn submit(&mut self, shape: Shape, out: &mut Out<Self>) {
         let split = |map: u8| Split { place: Bytes::new(), hosts: vec![format!("n{}", map + 1)] };
         let submission = Submission {
-            nonce: self.files.len() as u64,
+            nonce: self.files.jobs.len() as u64,
             name: String::new(),
             plan: shape.plan(),
             splits: (0..shape.maps).map(split).collect(),
@@ -82,27 +97,44 @@ impl Node {
             },
         };
         if let Reply::Submitted(job) = self.apply(Command::Submit(submission), out) {
-            self.files.insert(job, Files::new(shape));
-            out.save(Record::Files(self.files.clone()));
+            self.files.stage(job, shape);
+            self.save_files(out);
         }
     }
 
-    fn call(&mut self, id: AttemptId, operation: Operation) -> Result<(), String> {
-        let files = self.files.get_mut(&id.job).expect("Orders follow the job's record.");
+    fn save_files(&mut self, out: &mut Out<Self>) {
+        out.save(Record::Files(self.files.gfs.take_changes(), self.files.jobs.clone()));
+    }
+
+    fn call(&mut self, id: AttemptId, operation: Operation) -> Result<bool, FileError> {
+        let Some(fault) = self.fault.take() else { return Ok(self.execute(id, operation)) };
+        if fault.after > 0 {
+            self.fault = Some(Fault { after: fault.after - 1, ..fault });
+            return Ok(self.execute(id, operation));
+        }
+        if fault.takes_effect {
+            self.execute(id, operation);
+        }
+        let job = self.files.jobs.get_mut(&id.job).expect("Orders follow the job's record.");
+        job.has_failed |= fault.error == FileError::Failed;
+        Err(fault.error)
+    }
+
+    fn execute(&mut self, id: AttemptId, operation: Operation) -> bool {
         match operation {
             Operation::Write(content) => {
-                if self.mutant == Some(Mutant::RecreatesFolder) {
-                    files.attempts.get_or_insert_default();
+                let needs_parent = self.mutant != Some(Mutant::RecreatesFolder);
+                if needs_parent && !self.files.has_staging(id.job) {
+                    return false;
                 }
-                files.attempts.as_mut().ok_or("no such folder")?.insert(id, content);
+                self.files.write(id, &content);
             }
-            Operation::Rename(parts, step) => {
-                let Ok(obstacle) = publication::take_step(files, &parts, step, self.mutant);
-                obstacle.map_or(Ok(()), |it| Err(it.to_string()))?;
+            Operation::Publish(call) => {
+                return call.execute(&mut JobFiles(&mut self.files, id.job)) == Ok(true);
             }
-            Operation::Remove => (files.attempts, files.staged) = (None, None),
+            Operation::Remove => self.files.remove_staging(id.job),
         }
-        Ok(())
+        true
     }
 
     /// Lets the worker act. Its messages wait for the record of its start, so that no later worker
@@ -125,7 +157,7 @@ impl Node {
 
     fn has_counted(&self, name: &str) -> bool {
         let count = |job: &JobId| self.status(*job).counters.get(crate::master::SCHEDULING, name);
-        self.files.keys().next_back().is_some_and(|job| count(job) > 0)
+        self.files.jobs.keys().next_back().is_some_and(|job| count(job) > 0)
     }
 }
 
@@ -140,7 +172,10 @@ impl Process for Node {
         match record {
             Record::Applied(time, command) => _ = self.master.apply(command, time),
             Record::Part(part) => self.master.add_part(part),
-            Record::Files(files) => self.files = files,
+            Record::Files(changes, jobs) => {
+                changes.into_iter().for_each(|change| self.files.gfs.replay(change));
+                self.files.jobs = jobs;
+            }
             Record::Starts(starts) => self.starts = starts,
         }
     }
@@ -149,7 +184,8 @@ impl Process for Node {
         if self.me != SERVER {
             return vec![Record::Starts(self.starts)];
         }
-        let (mut records, mut next) = (vec![Record::Files(self.files.clone())], Some(Bytes::new()));
+        let mut records = vec![Record::Files(self.files.gfs.checkpoint(), self.files.jobs.clone())];
+        let mut next = Some(Bytes::new());
         while let Some(place) = next {
             let (part, after) = self.master.part(&place);
             records.push(Record::Part(part));
@@ -171,15 +207,23 @@ impl Process for Node {
         }
         self.starts += 1;
         out.save(Record::Starts(self.starts));
-        self.runner = Some(Runner::new(self.me, self.starts, WORKER_TIMEOUT));
+        self.runner = Some(Runner::new(self.me, self.starts, WORKER_TIMEOUT, self.mutant));
         self.timer(Timer::Heartbeat, out);
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
         match request {
+            Request::Damage => self.work(out, |it, _| it.damage()),
             _ if self.me != SERVER => {}
+            Request::Occupy => {
+                self.files.occupy();
+                self.save_files(out);
+            }
+            Request::Fail(fault) => self.fault = Some(fault),
             Request::Submit(shape) => self.submit(shape, out),
-            Request::Kill => _ = self.apply(Command::Kill(JobId(self.files.len() as u64)), out),
+            Request::Kill => {
+                _ = self.apply(Command::Kill(JobId(self.files.jobs.len() as u64)), out)
+            }
         }
     }
 
@@ -196,17 +240,17 @@ impl Process for Node {
                     self.message(from, Message::Heartbeat(heartbeat), out);
                 }
             }
-            Message::Call(id, operation) => {
-                let (step, result) = (operation.step(), self.call(id, operation));
-                out.save(Record::Files(self.files.clone()));
+            Message::Call(id, step, operation) => {
+                let result = self.call(id, operation);
+                self.save_files(out);
                 out.send_durable(from, Message::Returned(id, step, result));
             }
             Message::Orders(orders) => self.work(out, |it, outbox| it.obey(orders, outbox)),
             Message::Fetch(id, map) => self.work(out, |it, outbox| {
                 outbox.push((from, Message::Fetched(id, map, it.serve(map, id.task.index))));
             }),
-            Message::Fetched(id, map, counts) => {
-                self.work(out, |it, outbox| it.fetched(id, map, counts, outbox));
+            Message::Fetched(id, map, run) => {
+                self.work(out, |it, outbox| it.fetched(id, map, run, outbox));
             }
             Message::Returned(id, step, result) => {
                 self.work(out, |it, outbox| it.returned(id, step, result, outbox));
@@ -247,6 +291,35 @@ impl Protocol for Node {
                 it.jobs().iter().any(|it| it.state == JobState::Ended(Verdict::Succeeded))
             },
         },
+        Mark {
+            name: "a reduce connects again",
+            seen: |event, it| {
+                matches!(event, Event::Timer(_))
+                    && it.runner.as_ref().is_some_and(Runner::is_fetching)
+            },
+        },
+        Mark {
+            name: "a reduce fetches a damaged output",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Fetched(_, _, Some(run))) => run.is_damaged,
+                _ => false,
+            },
+        },
+        Mark {
+            name: "a publisher finds the staged directory gone",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Call(_, _, operation)) => {
+                    *operation == Operation::Publish(Call::HasOwnOutput)
+                }
+                _ => false,
+            },
+        },
+        Mark {
+            name: "a job ends as unknown",
+            seen: |_, it| {
+                it.jobs().iter().any(|it| matches!(it.state, JobState::Ended(Verdict::Unknown(_))))
+            },
+        },
     ];
 
     fn is_periodic(message: &Message) -> bool {
@@ -272,24 +345,29 @@ impl Protocol for Node {
 
 /// An output that exists is that of a sequential run.
 fn output_is_whole(nodes: &[&Node]) -> Result<(), String> {
-    for (job, files) in &nodes[0].files {
-        let Some(parts) = &files.output else { continue };
-        if !parts.values().map(|part| &part.counts).eq(&files.shape.reference()) {
+    for (job, Job { shape, .. }) in &nodes[0].files.jobs {
+        let Some(parts) = nodes[0].files.output(*job) else { continue };
+        let found = parts.values().map(|part| (part.counts.clone(), part.splits.clone()));
+        if !found.eq(shape.reference()) {
             return Err(format!("The output of {job} differs from that of a sequential run."));
         }
     }
     Ok(())
 }
 
-/// A job that has ended has no staging folder, and has an output exactly if it has succeeded.
+/// A job that has ended has no staging folder, and has an output exactly if it has succeeded. Only
+/// an error of the file system can leave the folder, or the verdict open.
 fn end_is_final(nodes: &[&Node]) -> Result<(), String> {
     for Summary { job, state, .. } in nodes[0].jobs() {
-        let (JobState::Ended(verdict), files) = (state, &nodes[0].files[&job]) else { continue };
-        if files.attempts.is_some() {
+        let JobState::Ended(verdict) = state else { continue };
+        let files = &nodes[0].files;
+        let (has_failed, has_output) = (files.jobs[&job].has_failed, files.has_output(job));
+        if files.has_staging(job) && !has_failed {
             return Err(format!("The staging folder of {job} exists after its clean-up."));
         }
-        if files.output.is_some() != (verdict == Verdict::Succeeded) {
-            let has = if files.output.is_some() { "an" } else { "no" };
+        let is_open = matches!(verdict, Verdict::Unknown(_)) && has_failed;
+        if !is_open && has_output != (verdict == Verdict::Succeeded) {
+            let has = if has_output { "an" } else { "no" };
             return Err(format!("The verdict of {job} is \"{verdict}\", but it has {has} output."));
         }
     }
