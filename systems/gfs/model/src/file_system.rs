@@ -39,6 +39,11 @@ impl FileSystem {
         &self.names
     }
 
+    /// Exchanges the namespace, for a caller that keeps it between calls. It notes no change.
+    pub fn swap_names(&mut self, names: &mut Namespace) {
+        mem::swap(&mut self.names, names);
+    }
+
     /// Executes a command by path.
     pub fn apply(&mut self, command: Command) -> Reply {
         let reply = self.names.apply(command.clone(), TIME, &mut self.files);

@@ -8,6 +8,8 @@
 //! 3. An unstable write is answered once a node of GFS has its bytes in memory. COMMIT waits until
 //!    they are durable. If they may be lost, the *write verifier* changes, and the client sends
 //!    them again. Every start of every gateway has another verifier.
+//!
+//! A [`router::Router`] chooses the node of GFS for each request, and decides on its retries.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
@@ -24,6 +26,7 @@ pub mod names;
 mod read_ahead;
 mod requests;
 mod results;
+pub mod router;
 mod settings;
 
 /// The types of `nfs3.x`.

@@ -103,6 +103,11 @@ impl ReadAhead {
 impl Block {
     /// Returns the time of change, and the bytes of a read within the block.
     pub fn slice(&self, offset: u64, count: u32) -> Option<(u64, Bytes)> {
+        let end = offset.saturating_add(count.into());
+        assert!(
+            self.range.start <= offset && end <= self.range.end,
+            "The block has all of a read."
+        );
         let (changed, bytes) = self.content.as_ref()?;
         let start = ((offset - self.range.start) as usize).min(bytes.len());
         Some((*changed, bytes.slice(start..bytes.len().min(start + count as usize))))

@@ -1,66 +1,53 @@
-//! Sends requests to the nodes of GFS, and repeats them until one answers.
-//!
-//! All gateways send the requests for a file to the same node, its *home*. That node keeps them in
-//! order, so a gateway sees the unstable writes of one that has just been killed.
+//! Sends requests to the nodes of GFS, in the steps that the core's router chooses.
 
 use std::io::{self, Read};
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::Bytes;
 use data_encoding::BASE64URL_NOPAD;
 use gfs_client::{Client, Config, Error, Method};
 use gfs_names::inodes::{self, Operation, Outcome, Reply, Request, Scope};
-use net::Backoff;
+use model::Random;
+use nfs::router::{Router, Step, Timing};
 use nfs::{MAX_TRANSFER, Response};
 use node::request_queue::lock;
-
-/// The time for which a request is repeated. Linux repeats a call after the same time.
-const PATIENCE: Duration = Duration::from_secs(60);
-
-/// The silence after which a request moves to another node. A node fails a command after 7 s.
-const TIMEOUT: Duration = Duration::from_secs(15);
-
-/// The time for which a node that has failed is asked last.
-const SUSPICION: Duration = Duration::from_secs(5);
-
-/// The pauses after every node has failed once.
-const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
 
 /// The bytes of a reply: 1,000 entries, each with three names and the target of a link.
 const MAX_REPLY: usize = 1000 * (5 << 10);
 
 pub struct Link {
     client: Client,
-    /// The time of the last failure of each node.
-    failures: Mutex<Vec<Option<Instant>>>,
+    router: Mutex<Router>,
+    /// The zero of the router's clock.
+    started: Instant,
+}
+
+/// How often a request may ask each node.
+#[derive(Clone, Copy, PartialEq)]
+enum Rounds {
+    One,
+    Many,
 }
 
 /// Returns a client whose nodes have the same order at every gateway.
 pub fn client(gfs: &Client) -> Result<Client, String> {
-    let mut config = Config { timeout: TIMEOUT, ..gfs.config().clone() };
+    let mut config = Config { timeout: Timing::default().timeout, ..gfs.config().clone() };
     config.nodes.sort();
     gfs.with_config(config).map_err(|error| error.to_string())
 }
 
 impl Link {
     pub fn new(client: Client) -> Link {
-        Link { failures: Mutex::new(vec![None; client.config().nodes.len()]), client }
+        let router = Mutex::new(Router::new(client.config().nodes.len(), Timing::default()));
+        Link { client, router, started: Instant::now() }
     }
 
     /// Executes a request, and passes on its responses. It blocks.
     pub fn execute(&self, request: &Request, data: &[u8], mut respond: impl FnMut(Response)) {
-        let began = Instant::now();
-        let mut backoff = BACKOFF;
-        loop {
-            match self.try_all(request, data, &mut respond) {
-                Ok(()) => return,
-                Err(why) if began.elapsed() >= PATIENCE => {
-                    tracing::warn!(event = "gfs", "GFS has not executed `{request}`: {why}");
-                    return respond(Response::Failed);
-                }
-                Err(_) => std::thread::park_timeout(backoff.pause()),
-            }
+        if let Err(why) = self.follow_route(request, data, Rounds::Many, &mut respond) {
+            tracing::warn!(event = "gfs", "GFS has not executed `{request}`: {why}");
+            respond(Response::Failed);
         }
     }
 
@@ -68,30 +55,38 @@ impl Link {
     pub fn probe(&self) -> Result<(), Error> {
         let scope = Scope { caller: gfs_names::Caller::superuser(), top: "/".into(), volume: 0 };
         let operation = Operation::Query(inodes::Read::Attributes);
-        self.try_all(&Request { scope, file: 0, operation }, &[], &mut drop)
+        self.follow_route(&Request { scope, file: 0, operation }, &[], Rounds::One, &mut drop)
     }
 
-    /// Tries each node once, from the home of the file on.
-    fn try_all(
+    /// Takes the router's steps until a node answers. Otherwise it returns the last error.
+    fn follow_route(
         &self,
         request: &Request,
         data: &[u8],
+        rounds: Rounds,
         respond: &mut impl FnMut(Response),
     ) -> Result<(), Error> {
-        let nodes = &self.client.config().nodes;
-        let mut order = Vec::from_iter(0..nodes.len());
-        order.rotate_left((request.file % nodes.len() as u64) as usize);
-        let failures = lock(&self.failures).clone();
-        order.sort_by_key(|node| failures[*node].is_some_and(|since| since.elapsed() < SUSPICION));
+        let mut route = lock(&self.router).begin(request.file, self.started.elapsed());
         let mut result = Ok(());
-        for node in order {
-            result = self.try_node(&nodes[node], request, data, respond);
-            lock(&self.failures)[node] = result.is_err().then(Instant::now);
-            if result.is_ok() {
-                break;
+        loop {
+            let step = lock(&self.router).next(&mut route, self.started.elapsed());
+            match step {
+                Step::Ask(node) => {
+                    let address = &self.client.config().nodes[node];
+                    result = self.try_node(address, request, data, respond);
+                    if result.is_ok() {
+                        lock(&self.router).note_success(node);
+                        return result;
+                    }
+                    lock(&self.router).note_failure(node, self.started.elapsed());
+                }
+                Step::Pause(range) if rounds == Rounds::Many => {
+                    let mut random = Random::new(getrandom::u64().unwrap_or_default());
+                    std::thread::park_timeout(random.duration(&range));
+                }
+                Step::Pause(_) | Step::GiveUp => return result,
             }
         }
-        result
     }
 
     fn try_node(

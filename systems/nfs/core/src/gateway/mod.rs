@@ -1,6 +1,7 @@
 //! The gateway: the calls in progress, and their requests to GFS.
 
 mod interface;
+mod invariants;
 mod reads;
 mod writes;
 
@@ -178,6 +179,7 @@ impl Gateway {
 
     /// Returns the effects since the last call of this function.
     pub fn take_effects(&mut self) -> Vec<Effect> {
+        self.assert_invariants();
         core::mem::take(&mut self.effects)
     }
 
@@ -260,6 +262,7 @@ impl Gateway {
     fn send(&mut self, ticket: u64) {
         let Some(Pending::Task(task)) = self.pending.get(&ticket) else { return };
         let mut request = task.plan.request.clone();
+        self.assert_in_order(ticket, &request);
         let data = match (&task.call.0, &request.operation) {
             (NfsV3Call::Write(it), Operation::Write(.., count)) => it.data.slice(..*count as usize),
             _ => Bytes::new(),

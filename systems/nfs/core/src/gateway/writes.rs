@@ -22,7 +22,7 @@ const MAX_ERRORS: usize = 4096;
 pub(super) struct WriteError {
     status: Status,
     /// The COMMIT that has reported it. Its client may miss the reply, and repeat the call.
-    reporter: Option<RequestId>,
+    pub reporter: Option<RequestId>,
 }
 
 impl Gateway {

@@ -1,28 +1,25 @@
 //! A client as a kernel has one: it caches files, and repeats a call at the next gateway.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Duration;
 
 use bytes::Bytes;
 use model::{NodeId, Out};
-use xdr::Xdr;
 
+use super::identity::{Identity, ROOT, handle};
 use super::interface::{
-    Action, Indication, Message, Request, Timer, cells, file_name, procedure_name,
+    Action, Header, Indication, Message, Request, Timer, cells, file_name, procedure_name,
 };
-use super::storage::VOLUME;
-use super::{CELL, Node};
+use super::session::{Session, bytes, opaque};
+use super::{CELL, CLIENT_TIMEOUT, Node};
 use crate::Mutant;
-use crate::exports::Exports;
-use crate::handle::Handle;
-use crate::results::encode;
 use crate::wire::*;
 
-/// The time after which a call is repeated.
-const TIMEOUT: Duration = Duration::from_millis(500);
+/// The numbers of calls that one start of a client has, for its steps and for its session each.
+const CALLS_PER_START: u32 = 100_000;
 
-/// The number of the root in GFS. The files of the lab follow it.
-const ROOT: u64 = 16385;
+/// The first number of the calls of sessions, and the numbers that each client has for them. The
+/// first call names the session's directory.
+const SESSION_CALLS: u32 = 400_000_000;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Client {
@@ -31,7 +28,8 @@ pub struct Client {
     pub gateways: u16,
     /// The gateway that it calls, counted from 0.
     pub gateway: u16,
-    pub xid: u32,
+    xid: u32,
+    session: Session,
     request: Option<Request>,
     /// The calls that the request still needs. The first is in flight.
     steps: VecDeque<Step>,
@@ -56,6 +54,14 @@ enum Step {
 }
 
 impl Client {
+    /// Prepares a client that has started so many times before.
+    pub fn start(&mut self, me: NodeId, starts: u32) {
+        self.xid = starts * CALLS_PER_START;
+        self.session.serial = u32::from(me.0) * SESSION_CALLS + self.xid;
+        self.session.gateways = self.gateways;
+        self.session.gateway = self.gateway;
+    }
+
     pub fn begin(&mut self, request: Request, out: &mut Out<Node>) {
         if self.request.is_some() {
             return;
@@ -76,6 +82,12 @@ impl Client {
                     .into()
             }
             Action::Rename(file) => [Step::Rename(file, false), Step::Rename(file, true)].into(),
+            Action::Work(seed) => {
+                self.request = Some(request);
+                out.indicate(Indication::Begun(request));
+                return self.session.begin(seed, out);
+            }
+            Action::Fail(_) => return,
         };
         self.request = Some(request);
         out.indicate(Indication::Begun(request));
@@ -84,23 +96,42 @@ impl Client {
 
     /// Repeats the call at the next gateway, with the same xid.
     pub fn retry(&mut self, out: &mut Out<Node>) {
+        if !self.session.is_idle() {
+            return self.session.retry(out);
+        }
         self.gateway = (self.gateway + 1) % self.gateways;
         self.send(out);
     }
 
-    pub fn take(&mut self, xid: u32, result: &Bytes, out: &mut Out<Node>) {
+    pub fn take(&mut self, from: NodeId, header: Header, result: Bytes, out: &mut Out<Node>) {
+        let Some(Request { id, action: Action::Work(_) }) = self.request else {
+            return self.take_step(header.serial, &result, out);
+        };
+        let indication = match self.session.take(from, header, result, out) {
+            Ok(()) if !self.session.is_idle() => return,
+            Ok(()) => Indication::Done(id),
+            Err(why) => Indication::Failed(id, why),
+        };
+        out.cancel(Timer::Retry);
+        out.indicate(indication);
+        self.request = None;
+    }
+
+    fn take_step(&mut self, xid: u32, result: &Bytes, out: &mut Out<Node>) {
         let (Some(request), Some(&step), true) =
             (self.request, self.steps.front(), xid == self.xid)
         else {
             return;
         };
         let status = xdr::decode(result.clone()).unwrap_or(Status::ServerFault);
-        if status == Status::TryLater {
+        // The program waits for room.
+        let lacks_room = status == Status::NoSpace && matches!(step, Step::Write(..));
+        if status == Status::TryLater || lacks_room {
             return;
         }
         self.steps.pop_front();
         match (step, status) {
-            (Step::Commit(file), Status::Ok | Status::Io) => {
+            (Step::Commit(file), Status::Ok | Status::Io | Status::NoSpace) => {
                 self.close(request.id, file, result, out)
             }
             (Step::Lookup(expected), _) if status == expected => {}
@@ -201,15 +232,15 @@ impl Client {
     fn send(&self, out: &mut Out<Node>) {
         let (Some(request), Some(&step)) = (self.request, self.steps.front()) else { return };
         let (procedure, arguments) = self.call(step, request.id);
-        out.set(Timer::Retry, TIMEOUT..TIMEOUT);
+        let (xid, identity) = (self.xid, Identity::Root);
+        let header = Header { serial: xid, xid, program: NFS_PROGRAM, procedure, identity };
+        out.set(Timer::Retry, CLIENT_TIMEOUT..CLIENT_TIMEOUT);
         // The xid must not be used again after a crash, so the record of this start comes first.
-        out.send_durable(NodeId(1 + self.gateway), Message::Call(self.xid, procedure, arguments));
+        out.send_durable(NodeId(1 + self.gateway), Message::Call(header, arguments));
     }
 
     /// Returns the procedure and the arguments of a step.
     fn call(&self, step: Step, id: u64) -> (u32, Bytes) {
-        let export = Exports::default().all()[0].key;
-        let handle = |file| Handle { export, volume: VOLUME, file }.to_bytes();
         let of = |file: u8| handle(ROOT + 1 + u64::from(file));
         let span = |file, cell: u8| Span {
             file: of(file),
@@ -224,11 +255,7 @@ impl Client {
                 (NFSPROC3_WRITE, bytes(&WriteArguments { span, stability, data }))
             }
             Step::Commit(file) => (NFSPROC3_COMMIT, bytes(&Span { count: 0, ..span(file, 0) })),
-            Step::Open(file) => {
-                let mut output = xdr::Encoder::default();
-                output.opaque(&of(file), u32::MAX);
-                (NFSPROC3_GETATTR, output.finish().unwrap_or_default().to_vec().into())
-            }
+            Step::Open(file) => (NFSPROC3_GETATTR, opaque(&of(file))),
             Step::Read(file, cell) => (NFSPROC3_READ, bytes(&span(file, cell))),
             Step::Mkdir => {
                 let attributes = NewAttributes::default();
@@ -243,8 +270,4 @@ impl Client {
             }
         }
     }
-}
-
-fn bytes(arguments: &impl Xdr) -> Bytes {
-    encode(arguments).to_vec().into()
 }

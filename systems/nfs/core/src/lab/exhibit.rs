@@ -4,16 +4,17 @@ use checker::{Bounds, Flushing};
 use exhibit::{
     Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, shortest, state_space,
 };
-use model::{Event, Mark, NodeId, Protocol, Random};
+use model::{Moment, NodeId, Random};
 use simulator::timed::SECONDS;
-use simulator::{Scale, SystemModel};
+use simulator::{Probes, Scale, SystemModel};
 
 use super::client::Client;
-use super::interface::{Action, Message, Request, Timer};
+use super::identity::exports;
+use super::interface::{Action, Fault, Request};
 use super::monitor::CloseToOpen;
 use super::storage::Storage;
-use super::{CELL, FILES, GFS, Node, Role};
-use crate::{Mutant, Settings};
+use super::{CELL, FILES, GFS, Node, Role, SERVERS};
+use crate::{MAX_TRANSFER, Settings};
 
 /// Returns the exhibits of NFS.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -28,6 +29,8 @@ parameters! {
         cells: u8 = 1 => [3, 8, 8],
         /// The number of writes that a gateway answers before they are durable.
         unstable: usize = 32 => [1, 2],
+        /// The bytes of a block that a gateway reads ahead.
+        block: u32 = 2 * CELL => [CELL, 4 * CELL, MAX_TRANSFER],
         /// Whether a read of a file that is still open must be current too.
         linearizable: bool = false,
         /// The number of saves of the first client.
@@ -41,45 +44,20 @@ parameters! {
     }
 }
 
-impl Protocol for Node {
-    type Mutant = Mutant;
-
-    const MARKS: &'static [Mark<Self>] = &[
-        Mark {
-            name: "a write is answered before it is durable",
-            seen: |_, node| match &node.role {
-                Role::Gateway(host) => host.gateway.counts().unstable_writes > 0,
-                _ => false,
-            },
-        },
-        Mark {
-            name: "a client repeats a call",
-            seen: |event, node| {
-                matches!((event, &node.role), (Event::Timer(Timer::Retry), Role::Client(_)))
-            },
-        },
-        Mark {
-            name: "a gateway that has restarted takes a call",
-            seen: |event, node| {
-                matches!(event, Event::Message(_, Message::Call(..))) && node.journal.len() > 1
-            },
-        },
-    ];
-}
-
 impl Exhibit for Node {
     type Family = Standalone<CloseToOpen>;
     type Parameters = Usage;
 
     const CARD: Card = Card {
         name: "nfs",
-        what: "the served gateways and the namespace of GFS, between clients that cache files",
+        what: "the served gateways on a model of GFS, between clients that cache files",
         file: "systems/nfs/core/src/lib.rs",
         source: "Sandberg et al. 1985; RFC 1813",
         nodes: 5,
         sizes: (3, 9),
         ..Card::USUAL
     };
+    const AIMS_FAULTS: bool = true;
     const GROWING: &'static [&'static str] = &["saves", "loads", "mkdirs"];
     const PINNED: Pinned = Pinned {
         states: &[state_space!(nodes = 3, states = 9_685, depth = 29)],
@@ -92,6 +70,7 @@ impl Exhibit for Node {
         runs: &[("*", 400)],
         sizes: &[3, 5],
         sound: 12,
+        marks_from: 5,
         ..Pinned::USUAL
     };
 
@@ -100,8 +79,9 @@ impl Exhibit for Node {
         let role = match client(lab, me) {
             _ if me == GFS => Role::Storage(Storage::new(cells, mutant).into()),
             None => {
+                let (exports, block) = (exports(), lab.own.block);
                 let settings =
-                    Settings { max_unstable: unstable, block: 2 * CELL, ..Settings::default() };
+                    Settings { exports, max_unstable: unstable, block, ..Settings::default() };
                 Role::Stopped(settings.into(), mutant)
             }
             Some(index) => {
@@ -115,7 +95,18 @@ impl Exhibit for Node {
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
-        if lab.own.cells == 0 { Err("cells takes a number above 0".into()) } else { Ok(()) }
+        if lab.own.cells == 0 {
+            Err("cells takes a number above 0".into())
+        } else if !(1..=MAX_TRANSFER).contains(&lab.own.block) {
+            Err(format!("block takes a number from 1 to {MAX_TRANSFER}"))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Returns a second clock, so that the one of the router is monotonic, as in the program.
+    fn time_of_day(_: &Lab<Self>, _: NodeId) -> Option<Moment> {
+        Some(Moment::ZERO)
     }
 
     fn monitor(lab: &Lab<Self>) -> CloseToOpen {
@@ -146,14 +137,19 @@ impl Exhibit for Node {
     }
 
     fn request(lab: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+        if node == GFS {
+            let fails = count < Probes::FIRST && random.chance(1, 16);
+            return fails.then(|| Request { id: count + 1, action: Action::Fail(fault(random)) });
+        }
         let own = u8::try_from(client(lab, node)?).ok().filter(|index| *index < FILES);
         let (file, first) =
             (random.below(FILES.into()) as u8, random.below(lab.own.cells.into()) as u8);
-        let action = match (random.below(12), own) {
+        let action = match (random.below(18), own) {
             (0..4, Some(own)) => Action::Save(own),
             (4, Some(own)) => Action::Rename(own),
             (5, _) => Action::Reread(file),
             (6, _) => Action::Cycle,
+            (12.., _) => Action::Work(random.bits() >> 32),
             _ => Action::Load { file, first, count: (lab.own.cells - first).min(3) },
         };
         // A cell that nobody has written holds 0.
@@ -174,6 +170,17 @@ impl Exhibit for Node {
 
     fn scale() -> Scale {
         Scale { faults: 20 * SECONDS, settle: 20 * SECONDS, operations: 600, ..Scale::default() }
+    }
+}
+
+fn fault(random: &mut Random) -> Fault {
+    let server = random.below(SERVERS as u64) as usize;
+    match random.below(8) {
+        0 | 1 => Fault::Crash(server),
+        2 | 3 => Fault::Stall(server),
+        4 | 5 => Fault::Outage,
+        6 => Fault::Full,
+        _ => Fault::Stream,
     }
 }
 

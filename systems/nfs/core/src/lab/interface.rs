@@ -3,11 +3,13 @@
 use std::fmt::{self, Display};
 
 use bytes::Bytes;
-use gfs_names::{FileId, inodes};
+use gfs_model::{Change, Reach};
+use gfs_names::inodes;
 use model::named;
 use serde::{Deserialize, Serialize};
 
 use super::CELL;
+use super::identity::Identity;
 use crate::wire::{self, CommitResult, ReadResult, Status, WriteResult};
 
 /// What a program asks of its client, under a number.
@@ -32,6 +34,36 @@ pub enum Action {
     Cycle,
     /// Renames a file, and renames it back.
     Rename(u8),
+    /// Makes random calls of every kind in the client's own directory, drawn from this seed.
+    Work(u64),
+    /// GFS has a fault for a while.
+    Fail(Fault),
+}
+
+/// A fault of GFS.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Fault {
+    /// A server loses its requests, and refuses connections.
+    Crash(usize),
+    /// All servers do.
+    Outage,
+    /// A server is silent, and executes its accepted writes afterwards.
+    Stall(usize),
+    /// Writes fail for lack of room.
+    Full,
+    /// A stream of WebHDFS takes the next file that is written.
+    Stream,
+}
+
+/// The head of a call, which its result repeats.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Header {
+    /// The number by which the client finds its call. It stands for the xid and the connection.
+    pub serial: u32,
+    pub xid: u32,
+    pub program: u32,
+    pub procedure: u32,
+    pub identity: Identity,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -48,18 +80,27 @@ pub enum Indication {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Message {
-    /// A call of NFS: its xid, its procedure and its arguments.
-    Call(u32, u32, Bytes),
-    /// Its result, with the same two numbers.
-    Result(u32, u32, Bytes),
+    /// A call with its arguments.
+    Call(Header, Bytes),
+    Result(Header, Bytes),
     /// A request to GFS, with the bytes of a write.
     Request(Tag, Box<inodes::Request>, Bytes),
     /// Its reply, with the bytes of a read.
     Reply(Tag, Box<inodes::Reply>, Bytes),
+    /// A server refuses or closes the connection of a request.
+    Reset(Tag),
 }
 
-/// The start of a gateway, and a ticket of that start.
-pub type Tag = (u64, u64);
+/// The connection of one attempt of a request.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Tag {
+    /// The start of the gateway.
+    pub boot: u64,
+    pub ticket: u64,
+    /// The number of the attempt, from 1.
+    pub attempt: u32,
+    pub server: usize,
+}
 
 named! {
     /// The timers of all roles.
@@ -68,6 +109,8 @@ named! {
         Retry,
         /// The oldest write that GFS has accepted becomes durable.
         Disk,
+        /// A fault of GFS ends.
+        Recovery,
     }
 }
 
@@ -75,8 +118,7 @@ named! {
 pub enum Record {
     /// A client or a gateway has started. The count stands for the random number of a real one.
     Start,
-    Change(Box<inodes::Command>),
-    Bytes(FileId, u64, Bytes),
+    Files(Change),
 }
 
 const PROCEDURES: &str = "NULL GETATTR SETATTR LOOKUP ACCESS READLINK READ WRITE CREATE MKDIR \
@@ -109,6 +151,29 @@ impl Display for Request {
             Action::MakeDirectory => f.write_str("mkdir"),
             Action::Cycle => f.write_str("mkdir and rmdir"),
             Action::Rename(file) => write!(f, "rename {}", file_name(file)),
+            Action::Work(seed) => write!(f, "work {seed}"),
+            Action::Fail(Fault::Crash(server)) => write!(f, "crash server {server}"),
+            Action::Fail(Fault::Outage) => f.write_str("crash all servers"),
+            Action::Fail(Fault::Stall(server)) => write!(f, "stall server {server}"),
+            Action::Fail(Fault::Full) => f.write_str("fill the disks"),
+            Action::Fail(Fault::Stream) => f.write_str("open a stream"),
+        }
+    }
+}
+
+impl Display for Header {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let is_mount = self.program == wire::MOUNT_PROGRAM;
+        let name = if is_mount { "MNT" } else { procedure_name(self.procedure) };
+        write!(f, "{name} x{}", self.serial)
+    }
+}
+
+impl Display for Tag {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.attempt {
+            1 => write!(f, "{}", self.ticket),
+            attempt => write!(f, "{}, attempt {attempt} at server {}", self.ticket, self.server),
         }
     }
 }
@@ -128,12 +193,13 @@ impl Display for Indication {
 impl Display for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Message::Call(xid, procedure, _) => write!(f, "{} x{xid}", procedure_name(*procedure)),
-            Message::Result(xid, procedure, bytes) => {
-                write!(f, "Result x{xid} {}", describe(*procedure, bytes).unwrap_or_default())
+            Message::Call(header, _) => header.fmt(f),
+            Message::Result(Header { serial, procedure, .. }, bytes) => {
+                write!(f, "Result x{serial} {}", describe(*procedure, bytes).unwrap_or_default())
             }
-            Message::Request((_, ticket), request, _) => write!(f, "Request {ticket}: {request}"),
-            Message::Reply((_, ticket), reply, _) => write!(f, "Reply {ticket}: {reply}"),
+            Message::Request(tag, request, _) => write!(f, "Request {tag}: {request}"),
+            Message::Reply(tag, reply, _) => write!(f, "Reply {tag}: {reply}"),
+            Message::Reset(tag) => write!(f, "Reset {tag}"),
         }
     }
 }
@@ -142,11 +208,22 @@ impl Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Record::Start => f.write_str("start"),
-            Record::Change(command) => write!(f, "{} f{}", command.change, command.file),
-            Record::Bytes(file, offset, bytes) => {
-                write!(f, "{:?} at {offset} of f{file}", cells(bytes))
+            Record::Files(Change::Write(file, offset, bytes, Reach::All)) => {
+                write!(f, "{} at {offset} of f{file}", show(bytes))
             }
+            Record::Files(change) => change.fmt(f),
         }
+    }
+}
+
+/// Returns the letters that a session has written, or else the cells.
+fn show(bytes: &Bytes) -> String {
+    let is_text = bytes.iter().all(|byte| *byte == 0 || byte.is_ascii_lowercase());
+    let letters = bytes.iter().filter(|byte| **byte != 0).count();
+    if is_text && letters > bytes.len() / CELL as usize {
+        format!("{:?}", String::from_utf8_lossy(bytes).replace('\0', "."))
+    } else {
+        format!("{:?}", cells(bytes))
     }
 }
 
@@ -164,7 +241,7 @@ fn describe(procedure: u32, bytes: &Bytes) -> Option<String> {
             CommitResult::Default(..) => return None,
         },
         wire::NFSPROC3_READ => match xdr::decode(bytes.clone()).ok()? {
-            ReadResult::Ok(it) => format!("{:?}", cells(&it.data)),
+            ReadResult::Ok(it) => show(&it.data),
             ReadResult::Default(..) => return None,
         },
         _ => "Ok".into(),

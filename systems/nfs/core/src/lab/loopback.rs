@@ -6,7 +6,8 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use gfs_names::inodes::Request;
 
-use super::storage::Volume;
+use super::session::opaque;
+use super::volume::Volume;
 use crate::exports::Exports;
 use crate::ids::Ids;
 use crate::wire::{MOUNT_PROGRAM, MOUNTPROC3_MNT, MountResult, NFS_PROGRAM};
@@ -76,9 +77,7 @@ impl Loopback {
 
     /// Mounts a path.
     pub fn mount(&mut self, path: &str) -> MountResult {
-        let mut output = xdr::Encoder::default();
-        output.opaque(&Bytes::copy_from_slice(path.as_bytes()), u32::MAX);
-        let arguments = output.finish().unwrap_or_default().to_vec().into();
+        let arguments = opaque(&Bytes::copy_from_slice(path.as_bytes()));
         let result = self.call(MOUNT_PROGRAM, MOUNTPROC3_MNT, arguments).unwrap_or_default();
         xdr::decode(result).expect("The path is short enough.")
     }

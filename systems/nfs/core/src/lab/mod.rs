@@ -1,17 +1,22 @@
-//! NFS in the lab: the served gateway and the real namespace of GFS, between caching clients.
+//! NFS in the lab: the served gateway and router on the model of GFS, between caching clients.
 //!
 //! Node 0 is `G`, which stands for GFS. Half of the others are the gateways `N1`, `N2` and so on,
 //! and the rest are the clients `C1`, `C2` and so on. Any of them may crash at any time.
 
+mod checks;
 mod client;
 mod exhibit;
 mod host;
+mod identity;
 mod interface;
 mod loopback;
 mod monitor;
+mod session;
 mod storage;
+mod volume;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use model::{NodeId, Out, Process};
 
@@ -20,12 +25,31 @@ use client::Client;
 pub use exhibit::entries;
 use host::Host;
 pub use interface::procedure_name;
-use interface::{Indication, Message, Record, Request, Timer};
+use interface::{Action, Indication, Message, Record, Request, Timer};
 pub use loopback::{Loopback, fuzz};
-use storage::Storage;
-pub use storage::Volume;
+use storage::{Job, Storage};
+pub use volume::Volume;
 
 const GFS: NodeId = NodeId(0);
+
+/// The number of servers that `G` stands for.
+const SERVERS: usize = 3;
+
+/// The time after which a client repeats a call.
+const CLIENT_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The low bits of a write verifier that count losses. The others name the start of a gateway.
+const BOOT_SHIFT: u32 = 16;
+
+/// Returns an error with a formatted text, unless a condition holds.
+macro_rules! ensure {
+    ($condition:expr, $($why:tt)*) => {
+        if !$condition {
+            return Err(format!($($why)*));
+        }
+    };
+}
+use ensure;
 
 /// The number of files.
 const FILES: u8 = 2;
@@ -56,6 +80,14 @@ impl Node {
         records.iter().for_each(|record| out.save(record.clone()));
         self.journal.extend(records);
     }
+
+    /// Saves what a step has changed in GFS.
+    fn save_files(&mut self, out: &mut Out<Self>) {
+        if let Role::Storage(storage) = &mut self.role {
+            let records = storage.take_records();
+            self.save(records, out);
+        }
+    }
 }
 
 impl Process for Node {
@@ -66,8 +98,8 @@ impl Process for Node {
     type Record = Record;
 
     fn recover(&mut self, record: Record) {
-        if let Role::Storage(storage) = &mut self.role {
-            storage.replay(&record);
+        if let (Role::Storage(storage), Record::Files(change)) = (&mut self.role, &record) {
+            storage.replay(change.clone());
         }
         self.journal.push(record);
     }
@@ -80,50 +112,57 @@ impl Process for Node {
         let starts = self.journal.len() as u64;
         match &mut self.role {
             Role::Stopped(settings, mutant) => {
-                let boot = starts << 32 | u64::from(self.me.0) << 16;
+                let boot = starts << 32 | u64::from(self.me.0) << BOOT_SHIFT;
                 let gateway = Gateway::new(settings.clone(), boot, *mutant);
                 self.role = Role::Gateway(Host::new(gateway, boot).into());
             }
-            Role::Client(client) => client.xid = 10_000 * starts as u32,
-            Role::Storage(_) | Role::Gateway(_) => return,
+            Role::Client(client) => client.start(self.me, starts as u32),
+            Role::Storage(storage) => {
+                storage.heal(out);
+                return self.save_files(out);
+            }
+            Role::Gateway(_) => return,
         }
         self.save(vec![Record::Start], out);
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
-        if let Role::Client(client) = &mut self.role {
-            client.begin(request, out);
+        match (&mut self.role, request.action) {
+            (Role::Storage(storage), Action::Fail(fault)) => storage.inject(fault, out),
+            (Role::Client(client), _) => client.begin(request, out),
+            _ => {}
         }
+        self.save_files(out);
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
         match (&mut self.role, message) {
-            (Role::Gateway(host), Message::Call(xid, procedure, arguments)) => {
-                host.call(from, (xid, procedure), arguments, out);
+            (Role::Gateway(host), Message::Call(header, arguments)) => {
+                host.call(from, header, arguments, out);
             }
             (Role::Gateway(host), Message::Reply(tag, reply, data)) => {
                 host.reply(tag, reply, data, out)
             }
-            (Role::Client(client), Message::Result(xid, _, result)) => {
-                client.take(xid, &result, out)
+            (Role::Gateway(host), Message::Reset(tag)) => host.reset(tag, out),
+            (Role::Client(client), Message::Result(header, result)) => {
+                client.take(from, header, result, out)
             }
             (Role::Storage(storage), Message::Request(tag, request, data)) => {
-                let records = storage.take((from, tag, *request, data), out);
-                self.save(records, out);
+                storage.take(Job { gateway: from, tag, request: *request, data }, out);
             }
             _ => {}
         }
+        self.save_files(out);
     }
 
-    fn timer(&mut self, _: Timer, out: &mut Out<Self>) {
-        match &mut self.role {
-            Role::Storage(storage) => {
-                let records = storage.store(out);
-                self.save(records, out);
-            }
-            Role::Gateway(host) => host.retry(out),
-            Role::Client(client) => client.retry(out),
-            Role::Stopped(..) => {}
+    fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
+        match (&mut self.role, timer) {
+            (Role::Storage(storage), Timer::Recovery) => storage.heal(out),
+            (Role::Storage(storage), _) => storage.store(out),
+            (Role::Gateway(host), _) => host.time_out(out),
+            (Role::Client(client), _) => client.retry(out),
+            (Role::Stopped(..), _) => {}
         }
+        self.save_files(out);
     }
 }

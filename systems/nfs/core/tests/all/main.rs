@@ -3,6 +3,7 @@
 
 mod exports;
 mod names;
+mod router;
 mod support;
 mod transfers;
 

@@ -1,0 +1,124 @@
+//! What a node of GFS does with the requests of gateways, on the model of GFS.
+//!
+//! The clock stands still, which is the hardest case for the times by which clients notice changes.
+
+use bytes::Bytes;
+use gfs_model::{FileSystem, LAYOUT, Reach, Replicas};
+use gfs_names::Namespace;
+use gfs_names::inodes::{
+    Change, Command, Error, Operation, Outcome, Query, Read, Reply, Request, RequestId,
+};
+
+/// A GFS that executes each request at once.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Volume {
+    /// The names.
+    pub names: Namespace,
+    /// The bytes. Each call lends it the names.
+    files: FileSystem,
+}
+
+impl Volume {
+    /// Executes a command by path, as WebHDFS does.
+    pub fn apply(&mut self, command: gfs_names::Command) -> gfs_names::Reply {
+        self.with_files(|files| files.apply(command))
+    }
+
+    /// Executes a request at once, and returns its last reply with the bytes of a read.
+    pub fn execute(&mut self, request: &Request, data: &Bytes) -> (Reply, Bytes) {
+        self.with_files(|files| {
+            upgrade(files);
+            match begin(files, request, Replicas::FEWEST) {
+                (reply, _) if reply.result == Ok(Outcome::Accepted) => {
+                    (finish_write(files, request, data), Bytes::new())
+                }
+                last => last,
+            }
+        })
+    }
+
+    /// Executes the part of a request that changes nothing.
+    pub fn check(&self, request: &Request) -> (Reply, Bytes) {
+        self.clone().with_files(|files| query(files, request, Replicas::FEWEST))
+    }
+
+    fn with_files<T>(&mut self, run: impl FnOnce(&mut FileSystem) -> T) -> T {
+        self.files.swap_names(&mut self.names);
+        let result = run(&mut self.files);
+        self.files.take_changes();
+        self.files.swap_names(&mut self.names);
+        result
+    }
+}
+
+/// Brings the namespace to the format that gateways need.
+pub fn upgrade(files: &mut FileSystem) {
+    files.apply(gfs_names::Command::new("/", gfs_names::Change::Upgrade));
+}
+
+/// Returns the first reply to a request, with the bytes of a read.
+pub fn begin(files: &mut FileSystem, request: &Request, replicas: Replicas) -> (Reply, Bytes) {
+    if let Operation::Change(id, change) = &request.operation {
+        return (apply(files, request, *id, change.clone()), Bytes::new());
+    }
+    let (reply, bytes) = query(files, request, replicas);
+    match request.operation {
+        Operation::Write(id, offset, _) if reply.result == Ok(Outcome::NeedsPreparation) => {
+            (apply(files, request, id, Change::Prepare(offset)), bytes)
+        }
+        _ => (reply, bytes),
+    }
+}
+
+/// Makes an accepted write durable, and returns its last reply.
+pub fn finish_write(files: &mut FileSystem, request: &Request, data: &Bytes) -> Reply {
+    match (write(files, request, data, Reach::All), &request.operation) {
+        (Ok(()), Operation::Write(id, ..)) => apply(files, request, *id, Change::Wrote),
+        (Err(gfs_model::Error::Busy), _) => Error::Busy.into(),
+        (Err(gfs_model::Error::TooLarge), _) => Error::TooLarge.into(),
+        _ => Error::Stale.into(),
+    }
+}
+
+/// Writes the bytes of a request, unless a retry of it has finished first.
+pub fn write(
+    files: &mut FileSystem,
+    request: &Request,
+    data: &Bytes,
+    reach: Reach,
+) -> Result<(), gfs_model::Error> {
+    match request.operation {
+        Operation::Write(_, offset, 1..) if !is_overtaken(files, request) => {
+            files.write(request.file, offset, data.clone(), reach)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns whether a request is a write that has a recorded result.
+pub fn is_overtaken(files: &FileSystem, request: &Request) -> bool {
+    matches!(&request.operation, Operation::Write(id, ..) if files.names().has_result(id))
+}
+
+fn query(files: &FileSystem, request: &Request, replicas: Replicas) -> (Reply, Bytes) {
+    let Request { scope, file, operation } = request;
+    let read = match operation {
+        Operation::Query(read) => read.clone(),
+        Operation::Change(..) => Read::Attributes,
+        Operation::Read(..) => Read::MayRead,
+        Operation::Write(id, offset, _) => Read::MayWrite(*id, *offset),
+    };
+    let reply = files.read_inode(&Query { scope: scope.clone(), file: *file, read });
+    if let Operation::Read(offset, count) = *operation
+        && reply.result.is_ok()
+        && let Some(contents) = files.contents(*file)
+    {
+        return (reply, contents.read(offset..offset.saturating_add(count.into()), replicas));
+    }
+    (reply, Bytes::new())
+}
+
+fn apply(files: &mut FileSystem, request: &Request, id: RequestId, change: Change) -> Reply {
+    let (scope, file) = (request.scope.clone(), request.file);
+    files.change_inode(Command { scope, file, id, now: 0, layout: LAYOUT, change })
+}
