@@ -5,6 +5,7 @@
 //! serves every call from the local disk and logs what it changes. Whenever it reaches the servers,
 //! it reintegrates: the volume merges the log in one step, and keeps both sides of each conflict.
 //! A callback tells a client that the volume has changed, and the client then pulls the changes.
+//! A [`server::Server`] decides on callbacks, and on what GFS stores and deletes.
 
 #![cfg_attr(not(feature = "lab"), no_std)]
 
@@ -19,6 +20,7 @@ mod mutant;
 mod namespace;
 pub mod object;
 mod rows;
+pub mod server;
 pub mod transaction;
 pub mod venus;
 pub mod version;

@@ -406,6 +406,12 @@ impl Machine for Volume {
                 Ok(Reply::Done)
             }
         };
+        let Header { version, horizon, garbage, released, collected, .. } = self.header;
+        assert!(horizon <= version, "The volume forgets only removals that have happened.");
+        assert!(
+            collected <= released && released <= garbage,
+            "Garbage is deleted only after its grace."
+        );
         reply.unwrap_or_else(Reply::Refused)
     }
 

@@ -1,6 +1,6 @@
 //! The requests, messages and records of the simulated nodes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
 use files::Image;
@@ -10,18 +10,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::conflict::Side;
 use crate::interface::{BlobPair, Command, Query, Reply};
-use crate::object::{Blob, Piece};
+use crate::object::{Blob, Kind, Piece, Time};
 use crate::transaction::TransactionId;
 use crate::version::Id;
 use crate::volume::Part;
-
-/// The files in GFS. Simulated files have one piece.
-pub type Blobs = BTreeMap<Blob, Vec<u8>>;
 
 /// The number that any client may write, so that contents are equal.
 pub const COMMON: u64 = 0;
 
 /// Something that a program or a user does at a client. Only [`COMMON`] is written twice.
+///
+/// A path may begin with `%N` for some directory, or with `@N` for some other object.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Request {
     /// Creates or replaces a file, and closes it.
@@ -51,13 +50,63 @@ pub enum Request {
     Hoard(String),
     /// Removes the open file if a newer version has arrived, as a save by rename does.
     RemoveOutdated,
+    /// The program that has read files replaces one.
+    Save(String, u64),
+    /// That program writes at an offset, without reading first.
+    Patch(String, u64, u64),
+    /// Cuts a file, or adds zeros.
+    Resize(String, u64),
+    /// Empties a file and keeps it open, as a shell does for `program > file`.
+    Redirect(String),
+    /// Writes at an offset of the open file.
+    Put(u64, u64),
+    /// Gives the open file a size.
+    Cut(u64),
+    /// Closes a copy of its descriptor.
+    Flush,
+    /// Opens a file for reading, and keeps it open.
+    View(String),
+    /// Closes that file.
+    Release,
+    /// Looks a name up.
+    Stat(String),
+    Mknod(String, Kind),
+    /// Renames, unless the new name exists.
+    MoveToNew(String, String),
+    Exchange(String, String),
+    Chown(String, u32, u32),
+    Touch(String, Time),
+    /// Repairs the conflict of a directory by a merge.
+    MergeFolders,
+    Unhoard,
+    /// Makes a request while a sync runs: before its work on the disk, or after it.
+    DuringSync {
+        request: Box<Request>,
+        is_early: bool,
+    },
+    /// At the servers: some of their next calls of GFS and of the volume are slow, or fail.
+    Disturb(u64),
+}
+
+impl Request {
+    /// Returns the path of a request that needs the contents of a file.
+    pub fn path(&self) -> Option<&str> {
+        use Request::*;
+        match self {
+            Append(path, _) | Patch(path, ..) | Resize(path, _) => Some(path),
+            Read(path) | Open(path) | View(path) => Some(path),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Message {
     /// A request with a number that the response repeats.
     Call(u64, Operation<Command, Query>),
-    Upload(u64, TransactionId, Piece, Vec<u8>),
+    /// Stores a piece. Without bytes, it asks whether GFS has it.
+    Upload(u64, TransactionId, Piece, Option<Vec<u8>>),
+    Missing(u64, TransactionId, Piece),
     Reply(u64, Reply),
     Uploaded(u64, Piece),
     /// Asks for a callback if the volume has a version after this one.
@@ -72,7 +121,7 @@ pub enum Message {
 /// The whole disk of a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Record {
-    Server { parts: Vec<Part>, blobs: Blobs, time: u64 },
+    Server { parts: Vec<Part>, files: Vec<gfs_model::Change>, time: u64 },
     Client { image: Image, ledger: Ledger, starts: u64 },
 }
 
@@ -93,6 +142,8 @@ named! {
         Connect,
         /// The servers forget tombstones and delete garbage.
         Collect,
+        /// A slow step of a server ends.
+        Resume,
     }
 }
 
@@ -113,6 +164,31 @@ impl Display for Request {
             Request::Repair(None) => f.write_str("repair both"),
             Request::Hoard(path) => write!(f, "hoard {path}"),
             Request::RemoveOutdated => f.write_str("remove-outdated"),
+            Request::Save(path, number) => write!(f, "save {path} {number}"),
+            Request::Patch(path, offset, number) => write!(f, "patch {path} {number} at {offset}"),
+            Request::Resize(path, size) => write!(f, "resize {path} to {size}"),
+            Request::Redirect(path) => write!(f, "redirect {path}"),
+            Request::Put(offset, number) => write!(f, "put {number} at {offset}"),
+            Request::Cut(size) => write!(f, "truncate to {size}"),
+            Request::Flush => f.write_str("flush"),
+            Request::View(path) => write!(f, "view {path}"),
+            Request::Release => f.write_str("release"),
+            Request::Stat(path) => write!(f, "stat {path}"),
+            Request::Mknod(path, Kind::Symlink(to)) => {
+                write!(f, "symlink {path} {}", to.escape_ascii())
+            }
+            Request::Mknod(path, kind) => write!(f, "mknod {path} {kind:?}"),
+            Request::MoveToNew(from, to) => write!(f, "move-to-new {from} {to}"),
+            Request::Exchange(one, other) => write!(f, "exchange {one} {other}"),
+            Request::Chown(path, owner, group) => write!(f, "chown {path} {owner}:{group}"),
+            Request::Touch(path, time) => write!(f, "touch {path} {time}"),
+            Request::MergeFolders => f.write_str("repair merged"),
+            Request::Unhoard => f.write_str("unhoard"),
+            Request::DuringSync { request, is_early: true } => {
+                write!(f, "{request} early in a sync")
+            }
+            Request::DuringSync { request, .. } => write!(f, "{request} late in a sync"),
+            Request::Disturb(seed) => write!(f, "disturb seed={seed}"),
             Request::List => f.write_str("list"),
             Request::Fsync => f.write_str("fsync"),
             Request::Disconnect => f.write_str("disconnect"),
@@ -126,6 +202,8 @@ impl Display for Message {
         match self {
             Message::Call(_, Operation::Update(command)) => command.fmt(f),
             Message::Call(_, Operation::Read(query) | Operation::LocalRead(query)) => query.fmt(f),
+            Message::Upload(_, _, piece, None) => write!(f, "Offer {}", piece.blob.id),
+            Message::Missing(_, _, piece) => write!(f, "Missing {}", piece.blob.id),
             Message::Upload(_, _, piece, _) => write!(f, "Upload {}", piece.blob.id),
             Message::Reply(_, reply) => reply.fmt(f),
             Message::Uploaded(_, piece) => write!(f, "Uploaded {}", piece.blob.id),
@@ -142,7 +220,10 @@ impl Display for Message {
 impl Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Record::Server { parts, blobs, .. } => write!(f, "{} blobs={}", parts[0], blobs.len()),
+            Record::Server { parts, files, .. } => {
+                let blobs = files.iter().filter(|it| matches!(it, gfs_model::Change::File(..)));
+                write!(f, "{} blobs={}", parts[0], blobs.count())
+            }
             Record::Client { .. } => f.write_str("cache"),
         }
     }

@@ -1,28 +1,34 @@
-//! Coda in the lab: the served volume and cache managers, with programs that use a few names.
+//! Coda in the lab: the served volume, server and cache managers on the model of GFS, with
+//! programs that use a few names.
 
 mod checks;
 mod client;
 mod interface;
+mod merges;
 mod node;
+mod requests;
 mod server;
+#[doc(hidden)] // The tests of the server use it too.
+pub mod storage;
 
 use checker::{Bounds, Flushing};
 use exhibit::{Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, state_space};
 use model::{NodeId, Random, named};
 use monitors::Monitor;
-use simulator::{Scale, SystemModel};
+use simulator::{Probes, Scale, SystemModel};
 
 use crate::conflict::Side;
+use crate::transaction::PART_BYTES;
 use crate::venus::Settings;
 use crate::volume::Policy;
 use client::Client;
 use interface::{COMMON, Request};
 use node::{Node, SERVER};
+use requests::Focus;
 use server::{Server, TICK};
 
-/// The paths of random runs. They are few, so that clients meet.
-const FILES: [&str; 8] = ["f", "f", "g", "d/f", "d/g", "e/f", "d/e/f", "e/d/f"];
-const FOLDERS: [&str; 5] = ["d", "e", "d/e", "e/d", "g"];
+/// The number of the volume.
+const VOLUME: u64 = 1;
 
 /// Returns the exhibits of Coda.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -54,11 +60,17 @@ parameters! {
         /// Whether these also list and repair.
         repairs: bool = false,
         /// The bytes of contents in a cache.
-        cache: u64 = 1000 => [12, 30],
+        cache: u64 = 1000 => [12, 30, 10 << 30],
         /// The bytes of a part of a transaction, and of a page of changes.
-        part: usize = 1000 => [1, 100],
+        part: usize = 1000 => [1, 100, PART_BYTES],
         /// The milliseconds for which the volume remembers a removal.
-        retention: u64 = 2000 => [0],
+        retention: u64 = 2000 => [0, 0, Policy::default().retention],
+        /// The bytes by which a journal may exceed twice its snapshot.
+        slack: u64 = 0 => [Settings::new(0).journal_slack],
+        /// The nanoseconds by which each request moves the clock of its client.
+        tick: u32 = 0 => [1],
+        /// The kind of requests that random runs make most.
+        focus: Focus = Focus::Everything => [Focus::Directories, Focus::Handles, Focus::Hoard, Focus::Twins],
     }
 }
 
@@ -96,26 +108,28 @@ impl Exhibit for Node {
 
     /// Returns a node of a volume with the folders d and e, and the file f in every cache.
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let (Tuning { cache, part, retention, .. }, mutant) = (lab.own.clone(), lab.mutant);
+        let (Tuning { cache, part, retention, slack, tick, .. }, mutant) =
+            (lab.own.clone(), lab.mutant);
         let mut server = Server::new(Policy { grace: TICK, retention, page_bytes: part, mutant });
-        let settings = Settings { limit: cache, part_bytes: part, journal_slack: 0, mutant };
+        let settings = Settings { limit: cache, part_bytes: part, journal_slack: slack, mutant };
         let mut own = None;
         for index in 1..lab.nodes {
-            let mut client = Client::new(settings);
+            let mut client = Client::new(settings, tick.into());
             client.start();
             let (d, e, f) = ("d".into(), "e".into(), String::from("f"));
             let first = [Request::Mkdir(d), Request::Mkdir(e), Request::Write(f.clone(), COMMON)];
             let requests = first.into_iter().filter(|_| index == 1).chain([Request::Read(f)]);
             for request in [Request::Fsync].into_iter().chain(requests).chain([Request::Fsync]) {
-                let mut next = client.serve(&request).1.or_else(|| client.next_message());
-                while let Some(response) = next.and_then(|message| server.handle(message)) {
-                    next = client.handle(response);
+                let mut next = client.serve(&request).1.pop().or_else(|| client.next_message());
+                while let Some(message) = next {
+                    server.track(|server| server.handle(NodeId(index as u16), message));
+                    next = server.outbox.pop().and_then(|(_, response)| client.handle(response));
                 }
             }
             own = own.or((index == node.index()).then(|| client.record()));
         }
         let Some(record) = own else { return Node::Server(server.into()) };
-        let mut client = Client::new(settings);
+        let mut client = Client::new(settings, tick.into());
         client.recover(record);
         Node::Client(client.into())
     }
@@ -138,44 +152,12 @@ impl Exhibit for Node {
         [change].into_iter().chain(further.into_iter().filter(|_| lab.own.repairs)).collect()
     }
 
-    fn request(_: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
-        let mut pick =
-            |paths: &[&str]| paths[random.below(paths.len() as u64) as usize].to_string();
-        let [file, other, folder, target] = [&FILES[..], &FILES, &FOLDERS, &FOLDERS].map(&mut pick);
-        let number = count + 1;
-        let request = match random.below(58) {
-            0..=7 => Request::Write(file, number),
-            8..=10 => Request::Append(file, number),
-            11..=12 => Request::Read(file),
-            13..=15 => Request::Open(file),
-            16..=17 => Request::Finish(number),
-            18..=19 => Request::Mkdir(folder),
-            20..=22 => Request::Remove(file),
-            23 => Request::Remove(folder),
-            24..=25 => Request::Move(file, other),
-            26..=27 => Request::Move(folder, target),
-            28 => Request::Move("d".into(), "e/d".into()),
-            29 => Request::Move("e".into(), "d/e".into()),
-            30 => Request::Link(file, other),
-            31 => Request::Chmod(file, 0o700 | random.below(4) as u16),
-            32..=33 => Request::Repair(
-                [None, Some(Side::Earlier), Some(Side::Later)][random.below(3) as usize],
-            ),
-            34 => Request::Fsync,
-            35..=36 => Request::Disconnect,
-            37..=39 => Request::Write(file, COMMON),
-            40 => Request::Hoard(folder),
-            41..=42 => Request::Open("f".into()),
-            43..=46 => Request::RemoveOutdated,
-            47..=49 => Request::Read("f".into()),
-            50..=52 => Request::Move(file, "f".into()),
-            53..=54 => Request::Hoard("f".into()),
-            _ => Request::PowerCut {
-                syncs: random.below(8).saturating_sub(2) as u32,
-                seed: random.below(1000),
-            },
-        };
-        (node != SERVER).then_some(request)
+    fn request(lab: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+        if node != SERVER {
+            return Some(requests::draw(lab.own.focus, count + 1, random));
+        }
+        let disturbs = count < Probes::FIRST && random.chance(1, 4);
+        disturbs.then(|| Request::Disturb(random.below(1 << 20)))
     }
 
     fn bounds(_: &Lab<Self>) -> Bounds {

@@ -1,10 +1,12 @@
 //! A simulated node: n0 has the servers, and each other node is a client.
+//!
+//! A step saves the whole disk if it has changed. All messages wait for that: a client's own syncs
+//! and power cuts happen inside a step.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use model::{NodeId, Out, Process};
-use replica::Machine;
 
 use super::client::Client;
 use super::interface::{Message, Record, Request, Timer};
@@ -16,43 +18,14 @@ pub const SERVER: NodeId = NodeId(0);
 const PAUSE: Range<Duration> = Duration::from_millis(100)..Duration::from_millis(500);
 const ABSENCE: Range<Duration> = Duration::from_secs(1)..Duration::from_secs(3);
 
+/// The time of a slow step of a server. A client may have asked again by then.
+const DELAY: Range<Duration> = Duration::from_millis(1)..Duration::from_millis(400);
+
 /// A node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Node {
     Server(Box<Server>),
     Client(Box<Client>),
-}
-
-impl Node {
-    /// Runs a handler, and saves the disk if that has changed it. All messages wait for it: the
-    /// client's own syncs and power cuts happen inside a step.
-    fn step(
-        &mut self,
-        to: NodeId,
-        out: &mut Out<Self>,
-        handle: impl FnOnce(&mut Node) -> Option<Message>,
-    ) {
-        let before = self.record();
-        let message = handle(self);
-        let after = self.record();
-        if after != before {
-            out.save(after);
-        }
-        message.into_iter().for_each(|message| out.send_durable(to, message));
-    }
-
-    fn record(&self) -> Record {
-        match self {
-            Node::Server(server) => server.record(),
-            Node::Client(client) => client.record(),
-        }
-    }
-
-    fn await_garbage(&self, out: &mut Out<Self>) {
-        if matches!(self, Node::Server(server) if server.volume.due().is_some()) {
-            out.set(Timer::Collect, Duration::from_millis(TICK)..Duration::from_millis(TICK));
-        }
-    }
 }
 
 impl Process for Node {
@@ -70,56 +43,99 @@ impl Process for Node {
     }
 
     fn records(&self) -> Vec<Record> {
-        vec![self.record()]
+        match self {
+            Node::Server(server) => vec![server.record()],
+            Node::Client(client) => vec![client.record()],
+        }
     }
 
     fn start(&mut self, out: &mut Out<Self>) {
-        self.await_garbage(out);
-        if let Node::Client(client) = self {
-            client.start();
-            out.save(client.record());
-            out.set(Timer::Connect, PAUSE);
+        match self {
+            Node::Server(server) => await_garbage(server, out),
+            Node::Client(client) => {
+                client.start();
+                out.save(client.record());
+                out.set(Timer::Connect, PAUSE);
+            }
         }
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
-        let mut seen = None;
-        self.step(SERVER, out, |node| {
-            let Node::Client(client) = node else { return None };
-            let download;
-            (seen, download) = client.serve(&request);
-            download
-        });
-        seen.into_iter().for_each(|seen| out.indicate(seen));
-        if request == Request::Disconnect {
-            out.set(Timer::Connect, ABSENCE);
+        match (self, &request) {
+            (Node::Server(server), Request::Disturb(seed)) => server.disturb(*seed),
+            (Node::Server(_), _) => {}
+            (Node::Client(client), _) => {
+                let mut seen = None;
+                step_client(client, out, |client| {
+                    let downloads;
+                    (seen, downloads) = client.serve(&request);
+                    downloads
+                });
+                seen.into_iter().for_each(|seen| out.indicate(seen));
+                if request == Request::Disconnect {
+                    out.set(Timer::Connect, ABSENCE);
+                }
+            }
         }
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
-        let was_idle = matches!(self, Node::Server(server) if server.volume.due().is_none());
-        self.step(from, out, |node| match node {
-            Node::Server(server) => server.handle(message),
-            Node::Client(client) => client.handle(message),
-        });
-        if was_idle {
-            self.await_garbage(out);
+        match self {
+            Node::Server(server) => step_server(server, out, |it| it.handle(from, message)),
+            Node::Client(client) => step_client(client, out, |it| it.handle(message)),
         }
     }
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
-        self.step(SERVER, out, |node| match node {
-            Node::Server(server) => {
-                server.collect();
-                None
+        match (self, timer) {
+            (Node::Server(server), Timer::Resume) => {
+                step_server(server, out, Server::resume);
+                if !server.delayed.is_empty() {
+                    out.set(Timer::Resume, DELAY);
+                }
             }
-            Node::Client(client) => {
-                client.retry().or_else(|| Some(Message::Watch(client.venus.as_ref()?.version())))
+            (Node::Server(server), _) => {
+                step_server(server, out, Server::collect);
+                await_garbage(server, out);
             }
-        });
-        match timer {
-            Timer::Connect => out.set(Timer::Connect, PAUSE),
-            Timer::Collect => self.await_garbage(out),
+            (Node::Client(client), _) => {
+                step_client(client, out, Client::retry);
+                out.set(Timer::Connect, PAUSE);
+            }
         }
+    }
+}
+
+fn step_client<M: IntoIterator<Item = Message>>(
+    client: &mut Client,
+    out: &mut Out<Node>,
+    handle: impl FnOnce(&mut Client) -> M,
+) {
+    let before = client.record();
+    let messages = handle(client);
+    let after = client.record();
+    if after != before {
+        out.save(after);
+    }
+    messages.into_iter().for_each(|message| out.send_durable(SERVER, message));
+}
+
+fn step_server(server: &mut Server, out: &mut Out<Node>, handle: impl FnOnce(&mut Server)) {
+    let (expected_garbage, had_delayed) = (server.expects_garbage(), !server.delayed.is_empty());
+    if server.track(handle) {
+        out.save(server.record());
+    }
+    server.outbox.drain(..).for_each(|(client, message)| out.send_durable(client, message));
+    if !expected_garbage {
+        await_garbage(server, out);
+    }
+    if !had_delayed && !server.delayed.is_empty() {
+        out.set(Timer::Resume, DELAY);
+    }
+}
+
+fn await_garbage(server: &Server, out: &mut Out<Node>) {
+    if server.expects_garbage() {
+        out.set(Timer::Collect, Duration::from_millis(TICK)..Duration::from_millis(TICK));
     }
 }

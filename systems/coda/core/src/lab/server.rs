@@ -1,84 +1,152 @@
 //! The servers and GFS as one node. Its log stands for the replicated logs of both, so its crash is
-//! a change of leader.
+//! a change of leader. It drives the jobs of the served [`server::Server`].
+
+use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
+use gfs_model::{FileSystem, Replicas};
+use model::{NodeId, Random};
 use replica::{Machine, Operation};
 
-use super::checks;
-use super::interface::{Blobs, Message, Record};
+use super::interface::{Message, Record};
+use super::{VOLUME, merges, storage};
 use crate::interface::{Command, Query, Reply};
+use crate::object::{Blob, Piece};
+use crate::server::{self, Callbacks, Failure, FailureKind, Job, Outcome, Paths};
+use crate::server::{Request, Response, Step};
 use crate::volume::{Policy, Volume};
 
 /// The milliseconds of the log that pass with each collection.
 pub const TICK: u64 = 100;
 
+/// The milliseconds beyond which a run does not wait for an expiry.
+const PATIENCE: u64 = 10_000;
+
+/// The number of steps of jobs that one disturbance can delay or fail.
+const DISTURBED_STEPS: u8 = 24;
+
+/// The folder in GFS.
+pub const FOLDER: &str = "/coda";
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Server {
     pub volume: Volume,
-    pub blobs: Blobs,
+    pub files: FileSystem,
     /// The first merge that has differed from the reference.
     pub violation: Option<String>,
+    /// The messages that the last input has caused.
+    pub outbox: Vec<(NodeId, Message)>,
+    /// The jobs whose next step is slow.
+    pub delayed: VecDeque<Task>,
+    /// The watch of each client: its ticket, the version that the client knows, and its job.
+    pub watches: BTreeMap<NodeId, (u64, u64, Task)>,
+    server: server::Server,
+    callbacks: Callbacks,
+    /// The seed of a disturbance, and the steps that it still affects.
+    disturbance: Option<(u64, u8)>,
     policy: Policy,
     time: u64,
+}
+
+/// A job with its next step.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Task {
+    /// The client and its message. A collection has none.
+    pub origin: Option<(NodeId, Message)>,
+    job: Job,
+    pub step: Step,
+}
+
+/// What becomes of a step.
+#[derive(Clone, Copy, PartialEq)]
+enum Fate {
+    Succeeds,
+    Waits,
+    Fails(u64),
 }
 
 impl Server {
     pub fn new(policy: Policy) -> Server {
         Server {
             volume: Volume::new(policy),
-            blobs: Blobs::new(),
+            files: FileSystem::default(),
             violation: None,
+            outbox: Vec::new(),
+            delayed: VecDeque::new(),
+            watches: BTreeMap::new(),
+            server: server::Server::new(Paths::new(FOLDER)),
+            callbacks: Callbacks::default(),
+            disturbance: None,
             policy,
             time: 0,
         }
     }
 
-    /// Handles a message, and returns the response.
-    pub fn handle(&mut self, message: Message) -> Option<Message> {
-        match message {
-            Message::Call(call, Operation::Update(command)) => {
-                Some(Message::Reply(call, self.apply(command)))
+    /// Begins the job of a message.
+    pub fn handle(&mut self, from: NodeId, message: Message) {
+        let request = match message.clone() {
+            Message::Call(_, operation) => Request::Call(operation),
+            Message::Upload(_, id, piece, bytes) => {
+                Request::Upload(id, piece, bytes.map(Into::into))
             }
-            Message::Call(call, Operation::Read(query)) => {
-                Some(Message::Reply(call, self.volume.query(&query)))
-            }
-            // An upload that arrives after its commit could bring back a collected blob.
-            Message::Upload(call, id, piece, bytes) => {
-                Some(match self.volume.query(&Query::Progress(id)) {
-                    Reply::Staged(parts) if parts == id.parts => {
-                        self.blobs.insert(piece.blob, bytes);
-                        Message::Uploaded(call, piece)
-                    }
-                    reply => Message::Reply(call, reply),
-                })
-            }
-            Message::Watch(known) => {
-                Some(self.version()).filter(|it| *it > known).map(Message::Callback)
-            }
-            Message::Download(id, blob) => {
-                Some(Message::Contents(id, blob, self.blobs.get(&blob)?.clone()))
-            }
-            Message::Compare(call, pair) => {
-                let [one, other] = pair.map(|blob| self.blobs.get(&blob));
-                Some(Message::Compared(call, pair, one.is_some() && one == other))
-            }
-            _ => None,
-        }
+            Message::Watch(known) => Request::Watch(known),
+            Message::Download(_, blob) => Request::Download(VOLUME, only_piece(blob)),
+            Message::Compare(_, pair) => Request::Compare(VOLUME, pair.map(only_piece)),
+            _ => return,
+        };
+        let nonce = self.disturbance.map_or(0, |(seed, _)| seed);
+        let (job, step) = self.server.begin(request, nonce);
+        self.run(Task { origin: Some((from, message)), job, step });
+        self.call_back();
     }
 
+    /// Lets time pass, and begins a collection.
     pub fn collect(&mut self) {
-        self.time += TICK;
+        // The grace outlasts any request to GFS.
+        if self.delayed.iter().all(|task| task.origin.is_none()) {
+            self.time += TICK;
+        }
         if let Some((_, command)) = self.volume.due().filter(|(at, _)| *at <= self.time) {
             self.apply(command);
         }
-        let Reply::Garbage(_, garbage) = self.volume.query(&Query::Garbage) else { return };
-        self.blobs.retain(|blob, _| garbage.iter().all(|(_, it)| it != blob));
-        garbage.last().iter().for_each(|(last, _)| _ = self.apply(Command::Collected(*last)));
+        let (job, step) = self.server.collect();
+        self.run(Task { origin: None, job, step });
+    }
+
+    /// Returns whether a collection has work, now or soon.
+    pub fn expects_garbage(&self) -> bool {
+        self.volume.due().is_some_and(|(at, _)| at <= self.time + PATIENCE)
+            || matches!(self.volume.query(&Query::Garbage), Reply::Garbage(_, it) if !it.is_empty())
+    }
+
+    /// Makes some of the next steps slow, and lets others fail.
+    pub fn disturb(&mut self, seed: u64) {
+        self.disturbance = Some((seed, DISTURBED_STEPS));
+    }
+
+    /// Continues the job that has waited longest.
+    pub fn resume(&mut self) {
+        if let Some(task) = self.delayed.pop_front() {
+            self.run(task);
+            self.call_back();
+        }
     }
 
     pub fn version(&self) -> u64 {
         let Reply::Version(version) = self.volume.query(&Query::Version) else { unreachable!() };
         version
+    }
+
+    /// Returns the bytes that GFS has of a blob.
+    pub fn read(&self, blob: Blob) -> Option<Bytes> {
+        Some(self.files.open(&path(blob))?.read(0..u64::MAX, Replicas::FEWEST))
+    }
+
+    /// Runs a handler, and returns whether it has changed what [`Server::record`] returns.
+    pub fn track(&mut self, handle: impl FnOnce(&mut Server)) -> bool {
+        let before = (self.time, self.volume.clone());
+        handle(self);
+        !self.files.take_changes().is_empty() || before.0 != self.time || before.1 != self.volume
     }
 
     pub fn record(&self) -> Record {
@@ -87,13 +155,107 @@ impl Server {
             parts.push(part);
             next = after;
         }
-        Record::Server { parts, blobs: self.blobs.clone(), time: self.time }
+        Record::Server { parts, files: self.files.checkpoint(), time: self.time }
     }
 
     pub fn recover(&mut self, record: Record) {
-        let Record::Server { parts, blobs, time } = record else { return };
-        (self.volume, self.blobs, self.time) = (Volume::new(self.policy), blobs, time);
+        let Record::Server { parts, files, time } = record else { return };
+        *self = Server { time, ..Server::new(self.policy) };
         parts.into_iter().for_each(|part| self.volume.add_part(part));
+        files.into_iter().for_each(|change| self.files.replay(change));
+    }
+
+    /// Takes the steps of a job until it ends or waits.
+    fn run(&mut self, mut task: Task) {
+        loop {
+            let result = match (task.step.clone(), self.draw_fate()) {
+                (Step::Respond(response), _) => return self.respond(task.origin, response),
+                (Step::AwaitVersion(known), _) => match self.callbacks.watch(known) {
+                    Some(ticket) => return self.keep_watch(ticket, known, task),
+                    None => Ok(Outcome::Done),
+                },
+                (_, Fate::Waits) => return self.delayed.push_back(task),
+                (Step::Files(call), Fate::Succeeds) => storage::execute(&mut self.files, call),
+                (Step::Files(call), Fate::Fails(seed)) => {
+                    Err(storage::fail(&mut self.files, call, &mut Random::new(seed)))
+                }
+                (Step::Volume(operation), Fate::Succeeds) => {
+                    Ok(Outcome::Reply(self.execute(operation)))
+                }
+                (Step::Volume(operation), Fate::Fails(seed)) => {
+                    if Random::new(seed).chance(1, 2) {
+                        self.execute(operation);
+                    }
+                    Err(Failure { kind: FailureKind::Other, why: "the volume fails".into() })
+                }
+            };
+            task.step = self.server.resume(&mut task.job, result);
+        }
+    }
+
+    fn draw_fate(&mut self) -> Fate {
+        let Some((seed, steps)) = self.disturbance else { return Fate::Succeeds };
+        let mut random = Random::new(seed);
+        self.disturbance = steps.checked_sub(1).map(|rest| (random.bits(), rest));
+        match random.below(4) {
+            0 => Fate::Waits,
+            1 => Fate::Fails(random.bits()),
+            _ => Fate::Succeeds,
+        }
+    }
+
+    /// Keeps a watch in place of the last one of its client, which has given that up.
+    fn keep_watch(&mut self, ticket: u64, known: u64, task: Task) {
+        let (client, _) = task.origin.as_ref().expect("Only clients watch.");
+        if let Some((old, ..)) = self.watches.insert(*client, (ticket, known, task)) {
+            self.callbacks.end(old);
+        }
+    }
+
+    /// Continues the watches whose callbacks are due.
+    fn call_back(&mut self) {
+        if !self.callbacks.is_awaited() {
+            return;
+        }
+        let due = self.callbacks.note_version(self.version());
+        let due = Vec::from_iter(self.watches.extract_if(.., |_, watch| due.contains(&watch.0)));
+        for (_, (ticket, _, mut task)) in due {
+            self.callbacks.end(ticket);
+            task.step = self.server.resume(&mut task.job, Ok(Outcome::Done));
+            self.run(task);
+        }
+    }
+
+    /// Sends a response. After a failure the client asks again by itself.
+    fn respond(&mut self, origin: Option<(NodeId, Message)>, response: Result<Response, String>) {
+        let (Some((client, request)), Ok(response)) = (origin, response) else { return };
+        let message = match (request, response) {
+            (Message::Watch(_), Response::Reply(Reply::Version(it))) => Message::Callback(it),
+            (Message::Call(call, _) | Message::Upload(call, ..), Response::Reply(reply)) => {
+                Message::Reply(call, reply)
+            }
+            (Message::Upload(call, _, piece, _), Response::Stored) => {
+                Message::Uploaded(call, piece)
+            }
+            (Message::Upload(call, id, piece, _), Response::Missing) => {
+                Message::Missing(call, id, piece)
+            }
+            (Message::Download(id, blob), Response::Piece(bytes)) => {
+                Message::Contents(id, blob, bytes.into())
+            }
+            (Message::Compare(call, pair), Response::Compared { is_equal }) => {
+                Message::Compared(call, pair, is_equal)
+            }
+            _ => return,
+        };
+        self.outbox.push((client, message));
+    }
+
+    fn execute(&mut self, operation: Operation<Command, Query>) -> Reply {
+        match operation {
+            Operation::Update(command) => self.apply(command),
+            Operation::Read(query) | Operation::LocalRead(query) => self.volume.query(&query),
+        }
     }
 
     fn apply(&mut self, command: Command) -> Reply {
@@ -103,9 +265,18 @@ impl Server {
         let (before, version) = (self.volume.clone(), self.version());
         let reply = self.volume.apply(command, self.time);
         if self.version() != version && self.violation.is_none() {
-            self.violation =
-                checks::check_merge(&before, id.identity.client, self.volume.names()).err();
+            self.violation = merges::check(&before, id, self.volume.names()).err();
         }
         reply
     }
+}
+
+/// Returns the path of a blob in GFS.
+pub fn path(blob: Blob) -> String {
+    Paths::new(FOLDER).piece(VOLUME, only_piece(blob))
+}
+
+/// Returns the piece of a simulated file, which has only one.
+fn only_piece(blob: Blob) -> Piece {
+    Piece { blob, index: 0 }
 }

@@ -138,6 +138,10 @@ pub fn merge(
         let new = found.remove(&id).filter(|_| mutant != Some(Mutant::SilentConflict));
         let room = MAX_CONFLICTS.saturating_sub(object.conflicts.len());
         object.conflicts.extend(new.into_iter().flatten().take(room));
+        assert!(
+            object.links.iter().all(|link| names.lookup(link).is_none()),
+            "No two objects have one name."
+        );
         names.insert(&object);
     }
     Outcome { former, is_contested, uncompared }

@@ -146,6 +146,7 @@ impl Cache {
 
     pub fn remove(&mut self, blob: Id) {
         if let Some(entry) = self.entries.remove(&blob) {
+            assert!(entry.pins == 0, "A blob stays in the cache while a file is open with it.");
             self.by_use.remove(&entry.used);
             self.release(entry.cached.file);
         }

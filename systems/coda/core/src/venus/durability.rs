@@ -135,6 +135,7 @@ impl<F: Files> Venus<F> {
         let result = self.failure.clone().map_or(result, |why| Err(Error::Disk(why)));
         let result = result.and_then(|()| {
             self.journal.durable = plan.length.unwrap_or(self.journal.durable);
+            assert!(self.journal.durable <= self.journal.length, "Only one sync runs at a time.");
             self.progress.note_durable(self.journal.durable);
             let is_long =
                 self.journal.length > 2 * self.journal.compacted + self.settings.journal_slack;

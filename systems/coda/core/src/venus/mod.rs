@@ -46,7 +46,7 @@ pub use error::Error;
 pub use journal::FORMAT;
 pub use names::{AttributeChange, MAX_LINKS, Replacement};
 pub use open_files::OpenMode;
-pub use readers::Caller;
+pub use readers::{Caller, OpenFlags};
 pub use reintegration::{Invalidations, Step};
 pub use repair::Keep;
 

@@ -11,9 +11,9 @@ use alloc::collections::{BTreeMap, VecDeque};
 
 use files::Files;
 
-use super::Venus;
+use super::{Error, OpenMode, Replacement, Venus};
 use crate::mutant::Mutant;
-use crate::object::{Contents, Link};
+use crate::object::{Contents, Link, Time};
 use crate::version::Id;
 
 /// The number of live threads that one name remembers. At twice as many, it drops the others.
@@ -34,6 +34,17 @@ pub struct Readers {
 struct Reading {
     thread: u32,
     write: Option<Id>,
+}
+
+/// What a program says when it opens a file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct OpenFlags {
+    /// The purpose of the handle.
+    pub mode: OpenMode,
+    /// Whether it may read.
+    pub reads: bool,
+    /// Whether it writes only at the end.
+    pub appends: bool,
 }
 
 /// The thread that makes a call, and what the operating system knows about other threads.
@@ -64,6 +75,47 @@ impl Caller for u32 {
 }
 
 impl<F: Files> Venus<F> {
+    /// Opens a file, and notes what that says about the version which the caller knows. Returns
+    /// whether the kernel must drop its pages.
+    ///
+    /// # Errors
+    /// Fails as [`Venus::open`] does.
+    pub fn open_for(
+        &mut self,
+        id: Id,
+        OpenFlags { mode, reads, appends }: OpenFlags,
+        caller: &impl Caller,
+        now: Time,
+    ) -> Result<bool, Error> {
+        if mode == OpenMode::Truncate {
+            self.note_saver(id, caller);
+        }
+        let is_rewritten = self.open(id, mode, now)?;
+        if mode == OpenMode::Write && !appends && self.note_writer(id, caller) {
+            // The kernel reports a read only if it lacks the page.
+            return Ok(true);
+        }
+        if mode != OpenMode::Truncate && reads {
+            self.note_reader(id, caller);
+        }
+        Ok(is_rewritten)
+    }
+
+    /// Notes that a program is about to take a name from its file, as a save may do.
+    pub fn note_unlink(&mut self, link: &Link, caller: &impl Caller) {
+        if let Some(id) = self.names().lookup(link) {
+            self.note_saver(id, caller);
+        }
+    }
+
+    /// Notes that a program is about to rename an object.
+    pub fn note_rename(&mut self, from: &Link, to: &Link, how: Replacement, caller: &impl Caller) {
+        self.note_unlink(from, caller);
+        if how != Replacement::Refuse {
+            self.note_unlink(to, caller);
+        }
+    }
+
     /// Notes that a thread has just opened a file with the right to read.
     pub fn note_reader(&mut self, id: Id, caller: &impl Caller) {
         let Some(object) = self.names().get(id) else { return };

@@ -248,6 +248,13 @@ impl<F: Files> Venus<F> {
         let Some(transaction) = &self.state.sealed else { return Ok(()) };
         let blobs = Vec::from_iter(transaction.changes().filter_map(Change::new_blob));
         self.record(Record::Acknowledged)?;
+        assert!(
+            self.state
+                .changes()
+                .filter_map(|it| it.new_blob())
+                .all(|it| self.state.is_dirty(it.id)),
+            "The cache must keep the blobs of the log until the servers have them."
+        );
         blobs.iter().for_each(|blob| self.release(blob.id));
         self.progress = Progress::default();
         Ok(())

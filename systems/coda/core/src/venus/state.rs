@@ -109,6 +109,10 @@ impl State {
             Record::Hoard(paths) => self.hoard = paths,
             Record::Disconnected(is_disconnected) => self.is_disconnected = is_disconnected,
         }
+        assert!(
+            self.committed_counter <= self.sealed_counter && self.sealed_counter <= self.counter,
+            "An id is used before it is sealed, and sealed before it is acknowledged."
+        );
     }
 
     /// Returns the log as changes.
@@ -150,6 +154,7 @@ impl State {
     /// Adds the folders above all changes, so that the servers can bring removed ones back.
     fn seal(&mut self, part_bytes: usize) {
         let Some(identity) = self.identity else { return };
+        assert!(self.sealed.is_none(), "A transaction begins only after the last has committed.");
         let (mut changes, mut visited) = (Vec::from_iter(self.changes()), BTreeSet::new());
         let links = changes.iter().flat_map(|it| &it.after).flat_map(|it| &it.links);
         for parent in BTreeSet::from_iter(links.map(|link| link.parent)) {

@@ -5,6 +5,7 @@ mod conflicts;
 mod equal;
 mod handles;
 mod hoard;
+mod server;
 mod support;
 mod truncation;
 mod volume;

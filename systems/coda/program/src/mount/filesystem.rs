@@ -112,7 +112,7 @@ impl Mount {
 
     fn remove(&self, request: &Request, link: &Link, is_folder: bool) -> Result<(), Error> {
         self.unname(link, |venus| {
-            Thread(request.pid()).note_unlink(venus, link);
+            venus.note_unlink(link, &Thread(request.pid()));
             venus.remove(link, is_folder, now())
         })
     }
@@ -301,10 +301,7 @@ impl Filesystem for Mount {
         };
         let (from, to) = (self.name(parent, name), self.name(new_parent, new_name));
         let rename = |venus: &mut Venus<Disk>| {
-            Thread(request.pid()).note_unlink(venus, &from);
-            if how != Replacement::Refuse {
-                Thread(request.pid()).note_unlink(venus, &to);
-            }
+            venus.note_rename(&from, &to, how, &Thread(request.pid()));
             venus.rename(&from, &to, how, now())
         };
         confirm(reply, self.unname(&to, rename));

@@ -1,10 +1,13 @@
-//! The contents of files in GFS. Each piece is one file, which never changes once it is whole.
+//! The calls of GFS that a server makes.
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use coda::object::{Blob, Piece};
+use coda::object::Piece;
+use coda::server::{Failure, FailureKind, FileCall, Outcome, Paths};
 use gfs_client::{Client, Config, CreateOptions, Error};
+
+use crate::remote::in_parallel;
 
 /// The time for which a request tries other nodes of GFS, and that for which one may be silent.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -14,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Clone)]
 pub struct Blobs {
     gfs: Client,
-    folder: String,
+    paths: Paths,
 }
 
 impl Blobs {
@@ -22,7 +25,7 @@ impl Blobs {
         let config = Config { patience: PATIENCE, timeout: TIMEOUT, ..gfs.config().clone() };
         Ok(Blobs {
             gfs: gfs.with_config(config).map_err(|it| it.to_string())?,
-            folder: folder.trim_end_matches('/').into(),
+            paths: Paths::new(folder),
         })
     }
 
@@ -30,50 +33,57 @@ impl Blobs {
         &self.gfs
     }
 
-    /// Returns whether GFS has a whole piece. It shows only lengths that are durable.
-    pub fn has(&self, volume: u64, piece: Piece) -> Result<bool, Error> {
-        match self.gfs.status(&self.path(volume, piece)) {
-            Err(error) if error.is_not_found() => Ok(false),
-            status => Ok(status?.length == piece.size() as u64),
-        }
-    }
-
-    /// Writes a piece. It never empties a file, because a repeated request may arrive after the
-    /// commit. The remains of an attempt that has failed are replaced by a rename.
-    pub fn write(&self, volume: u64, piece: Piece, bytes: &[u8]) -> Result<(), Error> {
-        let path = self.path(volume, piece);
-        match self.gfs.write(&path, bytes, CreateOptions::default()) {
-            Err(Error::Refused { .. } | Error::Unknown(_)) if !self.has(volume, piece)? => {}
-            Err(Error::Refused { .. } | Error::Unknown(_)) => return Ok(()),
-            written => return written,
-        }
-        let other = format!("{path}.{:016x}", u64::from_le_bytes(login::random()));
-        let written = self.gfs.write(&other, bytes, CreateOptions::default());
-        written
-            .and_then(|()| self.gfs.replace(&other, &path))
-            .inspect_err(|_| _ = self.gfs.purge(&other, false))
+    pub fn paths(&self) -> &Paths {
+        &self.paths
     }
 
     pub fn read(&self, volume: u64, piece: Piece) -> Result<Option<Bytes>, Error> {
-        match self.gfs.read_at(&self.path(volume, piece), 0..piece.size() as u64) {
-            Err(error) if error.is_not_found() => Ok(None),
-            read => Ok(Some(read?.into())),
+        self.read_file(&self.paths.piece(volume, piece), piece.size() as u64)
+    }
+
+    pub fn execute(&self, call: FileCall) -> Result<Outcome, Failure> {
+        self.try_execute(call).map_err(|error| {
+            let kind = match &error {
+                _ if error.is_full() => FailureKind::Full,
+                Error::Refused { .. } | Error::Unknown(_) => FailureKind::Other,
+                _ => FailureKind::Unavailable,
+            };
+            Failure { kind, why: format!("GFS fails: {error}") }
+        })
+    }
+
+    fn try_execute(&self, call: FileCall) -> Result<Outcome, Error> {
+        match call {
+            FileCall::Protect(path) => {
+                self.gfs.mkdirs(&path)?;
+                self.gfs.set_permission(&path, 0o700)?;
+            }
+            FileCall::Create(path, bytes) => {
+                self.gfs.write(&path, &bytes, CreateOptions::default())?
+            }
+            FileCall::Length(path) => {
+                let status = if_found(self.gfs.status(&path))?;
+                return Ok(Outcome::Length(status.map(|it| it.length)));
+            }
+            FileCall::Read(path, length) => {
+                return self.read_file(&path, length).map(Outcome::Bytes);
+            }
+            FileCall::Replace(from, to) => self.gfs.replace(&from, &to)?,
+            FileCall::Purge(paths) => {
+                in_parallel(&paths, |path| self.gfs.purge(path, true).map(drop))?
+            }
         }
+        Ok(Outcome::Done)
     }
 
-    pub fn delete(&self, volume: u64, blob: Blob) -> Result<(), Error> {
-        blob.pieces().try_for_each(|it| self.gfs.purge(&self.path(volume, it), false).map(drop))
+    fn read_file(&self, path: &str, length: u64) -> Result<Option<Bytes>, Error> {
+        Ok(if_found(self.gfs.read_at(path, 0..length))?.map(Bytes::from))
     }
+}
 
-    /// Creates the folder of a volume. Only the servers' user may enter it, because GFS does not
-    /// know the permissions of the files.
-    pub fn protect(&self, volume: u64) -> Result<(), Error> {
-        let folder = format!("{}/{volume:016x}", self.folder);
-        self.gfs.mkdirs(&folder).and_then(|()| self.gfs.set_permission(&folder, 0o700))
-    }
-
-    fn path(&self, volume: u64, Piece { blob, index }: Piece) -> String {
-        let (client, write) = (blob.id.client(), blob.id.counter());
-        format!("{}/{volume:016x}/{client}/{write}-{:08x}-{index}", self.folder, blob.checksum)
+fn if_found<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+    match result {
+        Err(error) if error.is_not_found() => Ok(None),
+        result => result.map(Some),
     }
 }

@@ -9,7 +9,7 @@ use simulator::timed::SECONDS;
 use simulator::{Probes, Scale, SystemModel};
 
 use super::client::Client;
-use super::identity::exports;
+use super::identity::{exports, names};
 use super::interface::{Action, Fault, Request};
 use super::monitor::CloseToOpen;
 use super::storage::Storage;
@@ -79,9 +79,15 @@ impl Exhibit for Node {
         let role = match client(lab, me) {
             _ if me == GFS => Role::Storage(Storage::new(cells, mutant).into()),
             None => {
-                let (exports, block) = (exports(), lab.own.block);
-                let settings =
-                    Settings { exports, max_unstable: unstable, block, ..Settings::default() };
+                let (exports, [users, groups], block) = (exports(), names(), lab.own.block);
+                let settings = Settings {
+                    exports,
+                    users,
+                    groups,
+                    max_unstable: unstable,
+                    block,
+                    ..Settings::default()
+                };
                 Role::Stopped(settings.into(), mutant)
             }
             Some(index) => {

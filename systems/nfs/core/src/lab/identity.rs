@@ -9,7 +9,7 @@ use model::{NodeId, named};
 use crate::User;
 use crate::exports::Exports;
 use crate::handle::Handle;
-use crate::ids::NOBODY;
+use crate::ids::{Ids, NOBODY};
 
 /// The usual export, with two narrower networks.
 const EXPORTS: &str = "/ 127.0.0.0/8(rw,no_root_squash,insecure) \
@@ -75,6 +75,12 @@ impl Identity {
 
 pub fn exports() -> Exports {
     Exports::parse(EXPORTS).expect("The export of the lab is valid.")
+}
+
+/// Returns the names that the ordinary user and one of that user's groups have in GFS.
+pub fn names() -> [Ids; 2] {
+    let lines = [format!("alice:x:{UID}"), format!("staff:x:{}", GROUPS[0])];
+    lines.map(|line| Ids::parse(&line).expect("The line is valid."))
 }
 
 /// Returns the handle that a gateway gives out for a file.

@@ -103,7 +103,7 @@ impl Session {
 
     /// Repeats the calls in flight, at the same gateway or at the next.
     pub fn retry(&mut self, out: &mut Out<Node>) {
-        if self.gateways > 1 && self.random().chance(1, 2) {
+        if self.gateways > 1 && self.random().chance(1, 3) {
             self.gateway = (self.gateway + 1) % self.gateways;
             self.judge.note_failover(self.in_flight.values().map(|(_, operation)| operation));
         }

@@ -1,0 +1,283 @@
+//! The programs that read and write files, with a reference for what each open file holds.
+//!
+//! The ledger gets every version that a program has closed, and every version that it may replace.
+//! It may not replace one that has arrived unseen, so the invariants notice if that is lost.
+
+use super::reference::NameCall;
+use super::{ACCESS, Client, EDITOR, OTHER, violation};
+use crate::lab::interface::{COMMON, Request};
+use crate::object::{Kind, Link, Object};
+use crate::venus::{Error, OpenFlags, OpenMode};
+use crate::version::Id;
+
+const READ: OpenFlags = OpenFlags { mode: OpenMode::Read, reads: true, appends: false };
+const APPEND: OpenFlags = OpenFlags { mode: OpenMode::Write, reads: false, appends: true };
+const IN_PLACE: OpenFlags = OpenFlags { appends: false, ..APPEND };
+const REPLACE: OpenFlags = OpenFlags { mode: OpenMode::Truncate, ..IN_PLACE };
+
+/// What all handles of one file must see.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct View {
+    bytes: Vec<u8>,
+    handles: u8,
+    /// The checksum of the version from which the bytes descend.
+    pub version: u32,
+    /// Whether the next store must keep that version, because its program has not seen it.
+    is_blind: bool,
+    writes: Writes,
+    /// Whether this client has removed the file.
+    pub is_unlinked: bool,
+    /// Whether a crash must leave the file empty.
+    pub is_emptied: bool,
+}
+
+/// The changes since the last store.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+enum Writes {
+    #[default]
+    None,
+    /// The ledger cannot tell the bytes from those of other files.
+    Common,
+    Unique,
+}
+
+impl Client {
+    /// Does what a request asks. Returns what its program sees.
+    pub(super) fn use_contents(&mut self, request: &Request) -> Result<Option<String>, Error> {
+        match request {
+            Request::Write(path, number) => self.replace(path, *number, OTHER)?,
+            Request::Save(path, number) => self.replace(path, *number, EDITOR)?,
+            Request::Append(path, number) => {
+                let id = self.open(path, APPEND, OTHER)?;
+                self.write_and_close(id, None, *number)?;
+            }
+            Request::Patch(path, offset, number) => {
+                let id = self.open(path, IN_PLACE, EDITOR)?;
+                self.write_and_close(id, Some(*offset), *number)?;
+            }
+            Request::Resize(path, size) => {
+                let id = self.open(path, if *size == 0 { REPLACE } else { IN_PLACE }, OTHER)?;
+                let cut = self.truncate(id, *size);
+                self.close(id, OpenMode::Write).and(cut)?;
+            }
+            Request::Read(path) => {
+                let id = self.open(path, READ, EDITOR)?;
+                let seen = format!("{path} has {}", self.views[&id].bytes.escape_ascii());
+                return self.close(id, OpenMode::Read).map(|()| Some(seen));
+            }
+            Request::Open(path) if self.writer.is_none() => {
+                self.writer = Some(self.open(path, APPEND, OTHER)?);
+            }
+            Request::Redirect(path) if self.writer.is_none() => {
+                let id = self.open(path, REPLACE, OTHER)?;
+                self.writer = Some(id);
+                self.flush(id)?;
+            }
+            Request::View(path) if self.reader.is_none() => {
+                self.reader = Some(self.open(path, READ, OTHER)?);
+            }
+            Request::Put(offset, number) => {
+                self.write(self.writer.ok_or(Error::Stale)?, Some(*offset), *number)?
+            }
+            Request::Cut(size) => self.truncate(self.writer.ok_or(Error::Stale)?, *size)?,
+            Request::Flush => self.flush(self.writer.ok_or(Error::Stale)?)?,
+            Request::Finish(number) => {
+                let id = self.writer.take().ok_or(Error::Stale)?;
+                let written = self.write(id, None, *number);
+                self.close(id, OpenMode::Write).and(written)?;
+            }
+            Request::Release => {
+                let id = self.reader.take().ok_or(Error::Stale)?;
+                self.close(id, OpenMode::Read)?;
+            }
+            Request::Stat(path) => self.look_up(self.find(path)?)?,
+            _ => self.change_names(request)?,
+        }
+        Ok(None)
+    }
+
+    /// Returns whether another client's version has arrived while its file was open, or since a
+    /// thread has read it.
+    pub(super) fn is_unseen(&self, file: &Object, thread: u32) -> bool {
+        let own = self.venus.as_ref().and_then(|venus| venus.identity()).map(|it| it.client);
+        let is_foreign = file.contents.blob().is_some_and(|blob| Some(blob.id.client()) != own);
+        is_foreign && (self.missed.contains(&file.id) || thread == EDITOR && self.is_unread(file))
+    }
+
+    /// Returns a name of the file that is open for writing, if it has a newer version.
+    pub(super) fn outdated_name(&self) -> Result<Link, Error> {
+        let file = self.names()?.get(self.writer.ok_or(Error::NotFound)?);
+        let file = file.filter(|it| self.is_outdated(it.id));
+        file.and_then(|mut it| it.links.pop_first()).ok_or(Error::NotFound)
+    }
+
+    /// Checks that every open file has its own bytes, whatever has happened to its name.
+    pub(super) fn check_views(&self) -> Result<(), Error> {
+        let Some(venus) = &self.venus else { return Ok(()) };
+        for (id, View { bytes, .. }) in &self.views {
+            let size = venus.attributes(*id).map(|it| it.contents.size);
+            if venus.read(*id, 0, usize::MAX).as_ref() != Ok(bytes)
+                || size != Some(bytes.len() as u64)
+            {
+                return Err(violation(format!("the open file {id} has changed by itself")));
+            }
+        }
+        Ok(())
+    }
+
+    fn is_unread(&self, file: &Object) -> bool {
+        let mut readings = file.links.iter().filter_map(|link| self.last_read.get(link));
+        readings.any(|read| *read != file.contents.checksum)
+    }
+
+    fn is_outdated(&self, id: Id) -> bool {
+        let newest = self.names().ok().and_then(|names| names.get(id));
+        newest
+            .zip(self.views.get(&id))
+            .is_some_and(|(it, view)| it.contents.checksum != view.version)
+    }
+
+    fn replace(&mut self, path: &str, number: u64, thread: u32) -> Result<(), Error> {
+        if self.find(path).is_err() {
+            self.call(NameCall::Create(self.link(path)?, Kind::File, ACCESS))?;
+        }
+        let id = self.open(path, REPLACE, thread)?;
+        self.write_and_close(id, None, number)
+    }
+
+    /// Leaves an old version to its reader, as the mount does when the kernel looks a name up.
+    fn look_up(&mut self, id: Id) -> Result<(), Error> {
+        let is_outdated = self.is_outdated(id);
+        let spare = Id::spare(0);
+        if self.reader != Some(id) {
+            return Ok(());
+        }
+        if self.venus()?.detach_readers(id, spare) {
+            let view = self.views.remove(&id).expect("The reader has a view.");
+            self.views.insert(spare, view);
+            self.reader = Some(spare);
+            self.missed.extend(is_outdated.then_some(id));
+        } else if is_outdated && self.writer != Some(id) && self.views[&id].writes == Writes::None {
+            return Err(violation("a reader hides the newest version from other programs"));
+        }
+        Ok(())
+    }
+
+    fn open(&mut self, path: &str, flags: OpenFlags, thread: u32) -> Result<Id, Error> {
+        let (id, now) = (self.find(path)?, self.now);
+        self.look_up(id)?;
+        let file = self.names()?.get(id).expect("A path has led to it.");
+        let is_blind = match flags {
+            REPLACE => self.is_unseen(&file, thread),
+            IN_PLACE => thread == EDITOR && self.is_unseen(&file, thread) && self.is_unread(&file),
+            _ => false,
+        };
+        self.venus()?.open_for(id, flags, &thread, now)?;
+        self.missed.remove(&id);
+        if !self.views.contains_key(&id) {
+            let bytes = self.venus()?.read(id, 0, usize::MAX)?;
+            let version = file.contents.checksum;
+            if flags != REPLACE && crc32c::crc32c(&bytes) != version {
+                return Err(violation(format!("{path} has bytes that nobody has written")));
+            }
+            self.views.insert(id, View { bytes, version, is_blind, ..View::default() });
+        }
+        let view = self.view(id);
+        view.handles += 1;
+        if flags == REPLACE {
+            view.bytes.clear();
+            view.writes = Writes::Common;
+        }
+        let version = view.version;
+        for link in file.links {
+            // A rename is judged by the last reading of any thread.
+            match (flags.reads, thread) {
+                (true, EDITOR) => _ = self.last_read.insert(link, version),
+                (true, _) => _ = self.last_read.remove(&link),
+                (false, _) => {}
+            }
+        }
+        self.check_views().map(|()| id)
+    }
+
+    /// Writes a number: at an offset, or else at the end.
+    fn write(&mut self, id: Id, offset: Option<u64>, number: u64) -> Result<(), Error> {
+        let (text, now) = (format!("{number};"), self.now);
+        self.venus()?.write(id, offset, text.as_bytes(), now)?;
+        let view = self.view(id);
+        let start = offset.map_or(view.bytes.len(), |offset| offset as usize);
+        view.bytes.resize(view.bytes.len().max(start + text.len()), 0);
+        view.bytes[start..][..text.len()].copy_from_slice(text.as_bytes());
+        view.writes = if number == COMMON { Writes::Common } else { Writes::Unique };
+        self.check_views()
+    }
+
+    fn truncate(&mut self, id: Id, size: u64) -> Result<(), Error> {
+        let now = self.now;
+        self.venus()?.truncate(id, size, now)?;
+        let view = self.view(id);
+        view.bytes.resize(size as usize, 0);
+        view.writes = Writes::Common;
+        self.check_views()
+    }
+
+    fn write_and_close(&mut self, id: Id, offset: Option<u64>, number: u64) -> Result<(), Error> {
+        let written = self.write(id, offset, number);
+        self.flush(id)?;
+        self.close(id, OpenMode::Write).and(written)
+    }
+
+    /// Closes a descriptor, which need not be the last one of its handle.
+    fn flush(&mut self, id: Id) -> Result<(), Error> {
+        let exists = self.names()?.get(id).is_some();
+        self.venus()?.flush(id)?;
+        let view = self.view(id);
+        if !(exists && view.bytes.is_empty() && view.writes != Writes::None) {
+            return self.note_store(id);
+        }
+        view.is_emptied = true;
+        let replaced = (!view.is_blind).then_some(view.version);
+        self.ledger.replaced.extend(replaced);
+        self.emptied.insert(id);
+        Ok(())
+    }
+
+    fn close(&mut self, id: Id, mode: OpenMode) -> Result<(), Error> {
+        self.venus()?.close(id, mode)?;
+        if mode != OpenMode::Read {
+            self.note_store(id)?;
+        }
+        self.view(id).handles -= 1;
+        if self.views[&id].handles == 0 {
+            self.missed.extend(self.is_outdated(id).then_some(id));
+            self.views.remove(&id);
+        }
+        Ok(())
+    }
+
+    /// Notes that the writes of a file must be its next version now.
+    fn note_store(&mut self, id: Id) -> Result<(), Error> {
+        self.note_state();
+        let stored = self.names()?.get(id).map(|it| it.contents.checksum);
+        let view = self.views.get_mut(&id).expect("An open file has a view.");
+        let new = crc32c::crc32c(&view.bytes);
+        if view.writes == Writes::None || (view.is_unlinked && stored.is_none()) {
+            return Ok(());
+        }
+        if stored != Some(new) {
+            return Err(violation(format!("{id} lacks the writes that were closed")));
+        }
+        self.ledger.replaced.extend((!view.is_blind).then_some(view.version));
+        if view.writes == Writes::Unique {
+            self.ledger.closed.insert(new);
+            self.ledger.unsynced.insert(new);
+        }
+        let (bytes, handles) = (std::mem::take(&mut view.bytes), view.handles);
+        *view = View { bytes, handles, version: new, ..View::default() };
+        Ok(())
+    }
+
+    fn view(&mut self, id: Id) -> &mut View {
+        self.views.get_mut(&id).expect("An open file has a view.")
+    }
+}

@@ -1,0 +1,114 @@
+//! Syncs and power cuts, and the checks of what they leave.
+//!
+//! A power cut must leave the state after some call since the last sync, with all its contents.
+
+use std::collections::BTreeSet;
+
+use files::MemoryFiles;
+use model::Random;
+
+use super::{Client, SECTOR, violation};
+use crate::Namespace;
+use crate::lab::interface::Request;
+use crate::object::Object;
+use crate::venus::{Error, Venus};
+
+impl Client {
+    /// Notes a state that a power cut may leave.
+    pub(super) fn note_state(&mut self) {
+        let Some(venus) = &self.venus else { return };
+        if self.history.last() != Some(venus.names()) {
+            self.history.push(venus.names().clone());
+            self.missed.retain(|id| venus.names().get(*id).is_some());
+        }
+    }
+
+    pub(super) fn sync(&mut self) -> Result<(), Error> {
+        self.venus()?.sync()?;
+        self.ledger.unsynced.clear();
+        self.history.clear();
+        self.note_state();
+        Ok(())
+    }
+
+    /// Syncs, and checks that the durable files alone recover everything.
+    pub(super) fn sync_and_check(&mut self) -> Result<(), Error> {
+        self.sync()?;
+        let recovered = self.recover_durable()?;
+        let emptied = self.views.iter().filter(|(_, view)| view.is_emptied);
+        if emptied.filter_map(|(id, _)| recovered.names().get(*id)).any(|it| it.contents.size > 0) {
+            return Err(violation("a power cut would undo a truncation that was synced"));
+        }
+        let summary = |it: &Venus<MemoryFiles>| {
+            (it.version(), it.transactions().0, it.hoard().clone(), it.is_disconnected())
+        };
+        if summary(&recovered) != summary(self.venus()?) {
+            return Err(violation("a power cut would undo a record that was synced"));
+        }
+        Ok(())
+    }
+
+    /// Serves a request while a sync runs on another thread: before its work on the disk, or after.
+    pub(super) fn sync_during(&mut self, request: &Request, is_early: bool) -> Result<(), Error> {
+        let plan = self.venus()?.begin_sync();
+        self.history.clear();
+        self.note_state();
+        let (served, result);
+        if is_early {
+            served = self.use_contents(request);
+            result = plan.run(self.venus()?.files_mut());
+        } else {
+            result = plan.run(self.venus()?.files_mut());
+            served = self.use_contents(request);
+        }
+        self.venus()?.end_sync(plan, result)?;
+        self.recover_durable()?;
+        self.sync_and_check().and(served).map(drop)
+    }
+
+    /// Cuts the power before or inside a sync, and once more inside the recovery.
+    pub(super) fn cut_power(&mut self, syncs: u32, seed: u64) -> Result<(), Error> {
+        let venus = self.venus()?;
+        let mut image = venus.files().after_power_cut(&mut Random::new(seed));
+        if let Some(syncs) = syncs.checked_sub(1) {
+            venus.files_mut().plan_power_cut(syncs, seed);
+            venus.sync()?;
+            image = venus.files_mut().take_power_cut().unwrap_or_else(|| venus.files().durable());
+        }
+        let mut files = MemoryFiles::new(SECTOR, &image);
+        files.plan_power_cut(syncs, seed);
+        let mut first = Venus::recover(files, self.settings)?;
+        self.check_recovery(&first)?;
+        let again = first.files_mut().take_power_cut();
+        let lost = std::mem::take(&mut self.ledger.unsynced);
+        self.start_on(MemoryFiles::new(SECTOR, &again.unwrap_or(image)));
+        let left = BTreeSet::from_iter(self.names()?.objects().map(|it| it.contents.checksum));
+        self.ledger.closed.retain(|it| !lost.contains(it) || left.contains(it));
+        // The changes that replaced these are undone, so they must be kept again.
+        self.ledger.replaced.retain(|it| !left.contains(it) || !self.ledger.closed.contains(it));
+        Ok(())
+    }
+
+    /// Returns what the worst power cut would leave now.
+    fn recover_durable(&mut self) -> Result<Venus<MemoryFiles>, Error> {
+        let files = MemoryFiles::new(SECTOR, &self.venus()?.files().durable());
+        let recovered = Venus::recover(files, self.settings)?;
+        self.check_recovery(&recovered).map(|()| recovered)
+    }
+
+    fn check_recovery(&self, recovered: &Venus<MemoryFiles>) -> Result<(), Error> {
+        let is_emptied = |it: &Object| self.emptied.contains(&it.id) && it.contents.size == 0;
+        let matches = |earlier: &Namespace| {
+            earlier.totals().objects == recovered.names().totals().objects
+                && (earlier.objects().zip(recovered.names().objects()))
+                    .all(|(old, new)| old == new || old.links == new.links && is_emptied(&new))
+        };
+        if !self.history.iter().any(matches) {
+            return Err(violation("a power cut leaves no state since the last sync"));
+        }
+        match super::find_missing_blob(recovered) {
+            Some(blob) => Err(violation(format!("a power cut loses the blob {}", blob.id))),
+            None => Ok(()),
+        }
+    }
+}

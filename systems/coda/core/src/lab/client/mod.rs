@@ -1,0 +1,334 @@
+//! A client: the served cache manager on a simulated disk, and the programs that use it.
+
+mod contents;
+mod durability;
+mod names;
+mod reference;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use files::{Files, Image, MemoryFiles};
+use replica::Operation;
+
+use super::VOLUME;
+use super::interface::{Ledger, Message, Record, Request};
+use crate::Namespace;
+use crate::interface::{Command, Founding, Refusal, Reply};
+use crate::object::{Access, Blob, Link, Time};
+use crate::venus::{Error, Settings, Step, Venus};
+use crate::version::Id;
+use contents::View;
+
+/// The thread that reads files and saves them later, and that of all other programs.
+const EDITOR: u32 = 0;
+const OTHER: u32 = 1;
+
+/// The size from which a client asks whether GFS has a piece before it sends it.
+const LARGE_PIECE: usize = 8;
+
+/// The size of a sector. The header of the journal fits into one.
+const SECTOR: usize = 256;
+
+const ACCESS: Access = Access { mode: 0o755, owner: 0, group: 0 };
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Client {
+    /// The cache manager, unless the node is down.
+    pub venus: Option<Venus<MemoryFiles>>,
+    pub ledger: Ledger,
+    /// An error that no correct client has.
+    pub failure: Option<String>,
+    /// The files for the next start.
+    image: Image,
+    settings: Settings,
+    starts: u64,
+    /// The number of the latest request since the start.
+    calls: u64,
+    /// The time of day, and what each request adds to it.
+    now: Time,
+    tick: Time,
+    /// Whether a hoarded file has not fit into the cache.
+    has_forgone: bool,
+    /// The files that programs keep open.
+    writer: Option<Id>,
+    pub reader: Option<Id>,
+    views: BTreeMap<Id, View>,
+    /// The checksum that the editor has last read under each name.
+    last_read: BTreeMap<Link, u32>,
+    /// The files that got another version while they were open, and that nobody has opened since.
+    missed: BTreeSet<Id>,
+    /// The states since the last sync.
+    history: Vec<Namespace>,
+    /// The files that a recovery may empty.
+    emptied: BTreeSet<Id>,
+}
+
+impl Client {
+    pub fn new(settings: Settings, tick: Time) -> Client {
+        Client {
+            venus: None,
+            ledger: Ledger::default(),
+            failure: None,
+            image: Image::new(),
+            settings,
+            starts: 0,
+            calls: 0,
+            now: 0,
+            tick,
+            has_forgone: false,
+            writer: None,
+            reader: None,
+            views: BTreeMap::new(),
+            last_read: BTreeMap::new(),
+            missed: BTreeSet::new(),
+            history: Vec::new(),
+            emptied: BTreeSet::new(),
+        }
+    }
+
+    pub fn start(&mut self) {
+        let files = MemoryFiles::new(SECTOR, &std::mem::take(&mut self.image));
+        self.start_on(files);
+    }
+
+    /// Returns the disk as the end of the process leaves it.
+    pub fn record(&self) -> Record {
+        let image = self.venus.as_ref().map_or(self.image.clone(), |venus| {
+            let read = |name: String| {
+                (name.clone(), venus.files().read(&name, 0, usize::MAX).unwrap_or_default())
+            };
+            venus.files().list().unwrap_or_default().into_iter().map(read).collect()
+        });
+        Record::Client { image, ledger: self.ledger.clone(), starts: self.starts }
+    }
+
+    pub fn recover(&mut self, record: Record) {
+        let Record::Client { image, ledger, starts } = record else { return };
+        *self = Client { image, ledger, starts, ..Client::new(self.settings, self.tick) };
+    }
+
+    /// Gives up on the requests in flight, and returns the next one, or else a watch.
+    pub fn retry(&mut self) -> Option<Message> {
+        let venus = self.venus.as_mut()?;
+        venus.repeat_pull();
+        if venus.is_disconnected()
+            && let Err(error) = venus.set_disconnected(false)
+        {
+            return self.fail(&error);
+        }
+        self.next_message().or_else(|| Some(Message::Watch(self.venus.as_ref()?.version())))
+    }
+
+    /// Returns the next request to the servers, if there is work.
+    pub fn next_message(&mut self) -> Option<Message> {
+        if self.venus.as_ref()?.is_disconnected() {
+            return None;
+        }
+        self.calls += 1;
+        let call = self.starts << 32 | self.calls;
+        let next = |client: &mut Client| loop {
+            let has_forgone = client.has_forgone;
+            let venus = client.venus()?;
+            return Ok(match venus.step(true)? {
+                Step::Sync => {
+                    client.sync()?;
+                    continue;
+                }
+                Step::Register => {
+                    let founding = Founding { volume: VOLUME, access: ACCESS, now: 0 };
+                    Some(Message::Call(call, Operation::Update(Command::Register(founding))))
+                }
+                Step::Call(operation) => Some(Message::Call(call, operation)),
+                Step::Upload(id, pieces) if pieces[0].size() >= LARGE_PIECE => {
+                    Some(Message::Upload(call, id, pieces[0], None))
+                }
+                Step::Upload(id, pieces) => {
+                    Some(Message::Upload(call, id, pieces[0], Some(venus.read_piece(pieces[0])?)))
+                }
+                Step::Compare(_, pairs) => Some(Message::Compare(call, pairs[0])),
+                Step::Wait if venus.holds_pull() => {
+                    let Some((id, blob)) = venus.awaited().next() else {
+                        resume_pull(venus, has_forgone)?;
+                        client.note_pull()?;
+                        continue;
+                    };
+                    Some(Message::Download(id, blob))
+                }
+                Step::Wait => None,
+            });
+        };
+        next(self).unwrap_or_else(|error: Error| self.fail(&error))
+    }
+
+    /// Handles a message, and returns the next request.
+    pub fn handle(&mut self, message: Message) -> Option<Message> {
+        let (latest, venus) = (self.starts << 32 | self.calls, self.venus.as_mut()?);
+        let result = match message {
+            // The client tries again until GFS has room.
+            Message::Reply(_, Reply::Refused(Refusal::Full)) => return None,
+            Message::Reply(call, reply) if call == latest => {
+                keep_hoard(venus, self.has_forgone, |venus| venus.receive(reply).map(drop))
+                    .and_then(|()| self.note_pull())
+            }
+            Message::Missing(call, id, piece) if call == latest => match venus.read_piece(piece) {
+                Ok(bytes) => return Some(Message::Upload(call, id, piece, Some(bytes))),
+                Err(error) => Err(error),
+            },
+            Message::Compared(call, pair, is_equal) if call == latest => {
+                venus.note_compared(pair, is_equal);
+                Ok(())
+            }
+            Message::Uploaded(call, piece) if call == latest => {
+                venus.note_uploaded(piece);
+                Ok(())
+            }
+            // A client that is busy already must not begin a second chain of requests.
+            Message::Callback(version) if venus.is_current() && version > venus.version() => {
+                venus.receive(Reply::Version(version)).map(drop)
+            }
+            Message::Contents(id, blob, bytes) => {
+                let is_awaited = venus.holds_pull() && venus.awaited().any(|it| it.1 == blob);
+                match download(venus, id, blob, &bytes) {
+                    Err(error @ Error::Disk(_)) => Err(error),
+                    _ if !is_awaited => return None,
+                    Ok(()) => Ok(()),
+                    Err(_) if venus.forgo(blob) => {
+                        self.has_forgone = true;
+                        Ok(())
+                    }
+                    // The user hoards less, as the error asks.
+                    Err(_) => {
+                        venus.repeat_pull();
+                        venus.set_hoard(BTreeSet::new())
+                    }
+                }
+            }
+            _ => return None,
+        };
+        match result {
+            Ok(()) => self.next_message(),
+            Err(error) => self.fail(&error),
+        }
+    }
+
+    /// Does what a program asks. Returns what it sees, and the downloads that it needs.
+    pub fn serve(&mut self, request: &Request) -> (Option<String>, Vec<Message>) {
+        self.now += self.tick;
+        let result = self.try_serve(request);
+        match (self.check_views().and(result), request.path()) {
+            (Ok(seen), _) if matches!(request, Request::Hoard(_)) => (seen, self.fill_hoard()),
+            (Ok(seen), _) => (seen, Vec::new()),
+            (Err(Error::NotCached(blob)), Some(path)) => {
+                let download = self.find(path).map(|id| Message::Download(id, blob));
+                (Some(format!("{path} is not cached")), Vec::from_iter(download))
+            }
+            (Err(error @ Error::Disk(_)), _) => (None, Vec::from_iter(self.fail(&error))),
+            (Err(error), _) => (Some(format!("{request}: {error}")), Vec::new()),
+        }
+    }
+
+    fn try_serve(&mut self, request: &Request) -> Result<Option<String>, Error> {
+        match request {
+            Request::List => return self.list().map(Some),
+            Request::Hoard(path) => {
+                let path = self.expand(path)?;
+                self.venus()?.set_hoard([path.into()].into())?;
+            }
+            Request::Unhoard => self.venus()?.set_hoard(BTreeSet::new())?,
+            Request::Disconnect => self.venus()?.set_disconnected(true)?,
+            Request::Fsync => self.sync_and_check()?,
+            Request::DuringSync { request, is_early } => self.sync_during(request, *is_early)?,
+            Request::PowerCut { syncs, seed } => self.cut_power(*syncs, *seed)?,
+            _ => return self.use_contents(request),
+        }
+        Ok(None)
+    }
+
+    /// Returns the downloads of the hoarded files that the cache lacks.
+    fn fill_hoard(&self) -> Vec<Message> {
+        let Some(venus) = &self.venus else { return Vec::new() };
+        let all = venus.names().blobs_below(venus.hoard()).into_iter();
+        let missing = all.filter(|(_, blob)| !venus.is_cached(blob));
+        missing.map(|(id, blob)| Message::Download(id, blob)).collect()
+    }
+
+    fn note_pull(&mut self) -> Result<(), Error> {
+        self.note_state();
+        self.check_views()
+    }
+
+    fn start_on(&mut self, files: MemoryFiles) {
+        *self = Client {
+            ledger: Ledger { unsynced: BTreeSet::new(), ..self.ledger.clone() },
+            failure: self.failure.take(),
+            starts: self.starts + 1,
+            now: self.now,
+            has_forgone: self.has_forgone,
+            ..Client::new(self.settings, self.tick)
+        };
+        self.venus = Venus::recover(files, self.settings).inspect_err(|it| _ = self.fail(it)).ok();
+        self.note_state();
+    }
+
+    fn venus(&mut self) -> Result<&mut Venus<MemoryFiles>, Error> {
+        self.venus.as_mut().ok_or(Error::Stale)
+    }
+
+    fn names(&self) -> Result<&Namespace, Error> {
+        self.venus.as_ref().map(Venus::names).ok_or(Error::Stale)
+    }
+
+    fn fail(&mut self, error: &Error) -> Option<Message> {
+        self.failure.get_or_insert(error.to_string());
+        None
+    }
+}
+
+/// Returns a blob of the log whose bytes the cache lacks.
+pub fn find_missing_blob(venus: &Venus<MemoryFiles>) -> Option<Blob> {
+    let checksum = |blob: &Blob| Some(crc32c::crc32c(&venus.peek(blob.pieces().next()?).ok()?));
+    let mut logged = venus.changes().filter_map(|change| change.new_blob());
+    logged.find(|blob| checksum(blob) != Some(blob.checksum))
+}
+
+/// Returns the error for a result that no correct cache manager gives.
+fn violation(why: impl Into<String>) -> Error {
+    Error::Disk(why.into())
+}
+
+fn download(venus: &mut Venus<MemoryFiles>, id: Id, blob: Blob, bytes: &[u8]) -> Result<(), Error> {
+    let mut download = venus.begin_download(id, blob)?;
+    let added = download.add(venus.files_mut(), bytes);
+    venus.end_download(download).and(added)
+}
+
+/// Resumes a pull, and checks that the cached files of the hoard stay cached.
+fn resume_pull(venus: &mut Venus<MemoryFiles>, lacks_room: bool) -> Result<(), Error> {
+    let hoarded = |venus: &Venus<MemoryFiles>, is_cached| {
+        let all = venus.names().blobs_below(venus.hoard()).into_iter();
+        BTreeSet::from_iter(all.filter(|it| venus.is_cached(&it.1) == is_cached).map(|it| it.0))
+    };
+    let cached = hoarded(venus, true);
+    keep_hoard(venus, lacks_room, |venus| venus.resume_pull().map(drop))?;
+    if !cached.is_disjoint(&hoarded(venus, false)) {
+        return Err(violation("a hoarded file has left the cache"));
+    }
+    Ok(())
+}
+
+/// Makes a call, and checks that a complete hoard stays so if the cache has room.
+fn keep_hoard(
+    venus: &mut Venus<MemoryFiles>,
+    lacks_room: bool,
+    call: impl FnOnce(&mut Venus<MemoryFiles>) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let has_hoard = |venus: &Venus<MemoryFiles>| {
+        venus.names().blobs_below(venus.hoard()).iter().all(|(_, blob)| venus.is_cached(blob))
+    };
+    let had_hoard = has_hoard(venus);
+    call(venus)?;
+    if had_hoard && !lacks_room && !has_hoard(venus) {
+        return Err(violation("a hoarded file is not cached"));
+    }
+    Ok(())
+}

@@ -1,0 +1,164 @@
+//! The programs that change names and attributes.
+
+use std::collections::BTreeSet;
+
+use super::reference::{self, NameCall};
+use super::{ACCESS, Client, EDITOR, violation};
+use crate::Namespace;
+use crate::lab::interface::Request;
+use crate::object::{Kind, Link};
+use crate::venus::{AttributeChange, Error, Keep, Replacement};
+use crate::version::Id;
+
+impl Client {
+    /// Does what a request asks, unless it is about contents.
+    pub(super) fn change_names(&mut self, request: &Request) -> Result<(), Error> {
+        let create = |path, kind| Ok::<_, Error>(NameCall::Create(self.link(path)?, kind, ACCESS));
+        let rename =
+            |from, to, how| Ok::<_, Error>(NameCall::Rename(self.link(from)?, self.link(to)?, how));
+        let set = |path, change| Ok::<_, Error>(NameCall::SetAttributes(self.find(path)?, change));
+        let unchanged = AttributeChange::default();
+        let call = match request {
+            Request::Mkdir(path) => create(path, Kind::Folder)?,
+            Request::Mknod(path, kind) => create(path, kind.clone())?,
+            Request::Remove(path) => {
+                let object = self.names()?.get(self.find(path)?);
+                NameCall::Remove(self.link(path)?, object.is_some_and(|it| it.is_folder()))
+            }
+            Request::RemoveOutdated => NameCall::Remove(self.outdated_name()?, false),
+            Request::Move(from, to) => rename(from, to, Replacement::Replace)?,
+            Request::MoveToNew(from, to) => rename(from, to, Replacement::Refuse)?,
+            Request::Exchange(from, to) => rename(from, to, Replacement::Exchange)?,
+            Request::Link(from, to) => NameCall::Link(self.find(from)?, self.link(to)?),
+            Request::Chmod(path, mode) => {
+                set(path, AttributeChange { mode: Some(*mode), ..unchanged })?
+            }
+            Request::Chown(path, owner, group) => set(
+                path,
+                AttributeChange { owner: Some(*owner), group: Some(*group), ..unchanged },
+            )?,
+            Request::Touch(path, time) => {
+                let (accessed, modified) = (Some(*time), Some(*time + 1));
+                set(path, AttributeChange { accessed, modified, ..unchanged })?
+            }
+            Request::Repair(side) => self.repair(side.map_or(Keep::Both, Keep::Only))?,
+            Request::MergeFolders => self.repair(Keep::Merged)?,
+            _ => return Ok(()),
+        };
+        self.call(call)
+    }
+
+    /// Makes a call as the mount does, and compares it with the reference.
+    pub(super) fn call(&mut self, call: NameCall) -> Result<(), Error> {
+        let (before, now) = (self.names()?.clone(), self.now);
+        let unseen = BTreeSet::from_iter(
+            before.objects().filter(|it| self.is_unseen(it, EDITOR)).map(|it| it.id),
+        );
+        let venus = self.venus()?;
+        let result = match &call {
+            NameCall::Create(link, kind, access) => {
+                venus.create(link.clone(), kind.clone(), *access, now).map(drop)
+            }
+            NameCall::Remove(link, is_folder) => {
+                venus.note_unlink(link, &EDITOR);
+                venus.remove(link, *is_folder, now)
+            }
+            NameCall::Rename(from, to, how) => {
+                venus.note_rename(from, to, *how, &EDITOR);
+                venus.rename(from, to, *how, now)
+            }
+            NameCall::Link(id, link) => venus.link(*id, link.clone(), now),
+            NameCall::SetAttributes(id, change) => venus.set_attributes(*id, *change, now),
+            NameCall::Repair(id, conflict, keep) => {
+                venus.repair(*id, conflict, *keep, now).map(drop)
+            }
+        };
+        let after = self.names()?.clone();
+        reference::check(&call, &result, [&before, &after]).map_err(violation)?;
+        match &call {
+            NameCall::Rename(_, to, _) => _ = self.last_read.remove(to),
+            NameCall::SetAttributes(
+                id,
+                AttributeChange { accessed: Some(accessed), modified, .. },
+            ) => {
+                let times =
+                    self.venus()?.attributes(*id).map(|it| (it.accessed, Some(it.modified)));
+                if times != Some((*accessed, *modified)) {
+                    return Err(violation("a file has other times than were set"));
+                }
+            }
+            _ => {}
+        }
+        let is_repair = matches!(call, NameCall::Repair(..));
+        self.note_lost_names([&before, &after], if is_repair { None } else { Some(&unseen) });
+        self.note_state();
+        result
+    }
+
+    pub(super) fn list(&self) -> Result<String, Error> {
+        let names = self.names()?;
+        let mut paths = BTreeSet::new();
+        for object in names.objects() {
+            let slash = if object.is_folder() { "/" } else { "" };
+            let flag = if object.conflicts.is_empty() { "" } else { "!" };
+            let path = |link| format!("{}{slash}{flag}", names.path(link).escape_ascii());
+            paths.extend(object.links.iter().map(path));
+        }
+        Ok(Vec::from_iter(paths).join(" "))
+    }
+
+    pub(super) fn find(&self, path: &str) -> Result<Id, Error> {
+        self.names()?.resolve(self.expand(path)?.as_bytes()).ok_or(Error::NotFound)
+    }
+
+    pub(super) fn link(&self, path: &str) -> Result<Link, Error> {
+        let path = self.expand(path)?;
+        let (folder, name) = path.rsplit_once('/').unwrap_or(("", &path));
+        Ok(Link::new(self.find(folder)?, name.as_bytes()))
+    }
+
+    /// Replaces `%N` at the beginning of a path by the path of directory N, and `@N` by that of
+    /// another object. Both count round and round.
+    pub(super) fn expand(&self, path: &str) -> Result<String, Error> {
+        let (first, rest) = path.split_at(path.find('/').unwrap_or(path.len()));
+        let Some(Ok(number)) = first.strip_prefix(['%', '@']).map(str::parse::<usize>) else {
+            return Ok(path.into());
+        };
+        let names = self.names()?;
+        let objects = names.objects().filter(|it| it.is_folder() == first.starts_with('%'));
+        let links = Vec::from_iter(objects.flat_map(|it| it.links));
+        let link = &links[number.checked_rem(links.len()).ok_or(Error::NotFound)?];
+        Ok(format!("{}{rest}", String::from_utf8_lossy(&names.path(link))))
+    }
+
+    /// Returns the repair of the first conflict that the choice fits.
+    fn repair(&self, keep: Keep) -> Result<NameCall, Error> {
+        let mut all = self.names()?.in_conflict();
+        let object =
+            all.find(|it| keep != Keep::Merged || it.is_folder()).ok_or(Error::NotFound)?;
+        let conflict = object.conflicts.first().ok_or(Error::NotFound)?;
+        Ok(NameCall::Repair(object.id, conflict.clone(), keep))
+    }
+
+    /// Notes the contents that a call has given up. A program sees the version that is open, and
+    /// none of an `unseen` file. A repair has no such files: it discards a side as it is.
+    fn note_lost_names(&mut self, [before, after]: [&Namespace; 2], unseen: Option<&BTreeSet<Id>>) {
+        for old in before.objects() {
+            let links = after.get(old.id).map_or(0, |new| new.links.len());
+            if links >= old.links.len() {
+                continue;
+            }
+            let view = self.views.get_mut(&old.id);
+            let seen = match (&view, unseen) {
+                (Some(view), Some(_)) if links == 0 => Some(view.version),
+                (None, Some(unseen)) if links == 0 && unseen.contains(&old.id) => None,
+                _ => Some(old.contents.checksum),
+            };
+            self.ledger.replaced.extend(seen);
+            if let (Some(view), 0) = (view, links) {
+                view.is_unlinked = true;
+                view.is_emptied = false;
+            }
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! The reference for merges. It compares checksums and names, and never looks at a version vector.
+
+use std::collections::BTreeSet;
+
+use crate::merge::follow_joins;
+use crate::object::{Kind, Object};
+use crate::transaction::{Change, Transaction, TransactionId};
+use crate::version::{ClientId, Id};
+use crate::{Namespace, Volume};
+
+/// Checks the merge of a transaction into a volume.
+pub fn check(volume: &Volume, id: TransactionId, merged: &Namespace) -> Result<(), String> {
+    let client = id.identity.client;
+    let staged = Transaction::new(id.identity, id.number, volume.staged(client), usize::MAX);
+    if staged.id.checksum != id.checksum {
+        return Err(format!("The volume merges other changes than {client} has sent."));
+    }
+    check_flags(volume, client, merged)?;
+    check_names(volume, client, merged)
+}
+
+/// Checks that a merge frees no name of an object that the client has not touched, and drops no
+/// name that the client has given to a file.
+fn check_names(volume: &Volume, client: ClientId, merged: &Namespace) -> Result<(), String> {
+    let changes = Vec::from_iter(volume.staged(client).map(|it| follow_joins(merged, it)));
+    let touched = BTreeSet::from_iter(changes.iter().filter_map(Change::id));
+    let untouched = volume.names().objects().filter(|it| !touched.contains(&it.id));
+    let mut needed = Vec::from_iter(untouched.flat_map(|it| it.links));
+    for Change { before, after } in changes {
+        if let Some(file) = after.filter(|it| !it.is_folder()) {
+            let old = before.map(|it| it.links).unwrap_or_default();
+            needed.extend(file.links.difference(&old).cloned());
+        }
+    }
+    match needed.iter().find(|link| merged.lookup(link).is_none()) {
+        Some(link) => {
+            let name = link.name.escape_ascii();
+            Err(format!("The name {name} in {} is gone, and nobody has removed it.", link.parent))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Compares a merge with a reference: a change that contradicts the volume must leave a flag, and
+/// a log that nothing contradicts must take effect as it is.
+fn check_flags(volume: &Volume, client: ClientId, merged: &Namespace) -> Result<(), String> {
+    let (names, changes) = (volume.names(), Vec::from_iter(volume.staged(client)));
+    let flags = |names: &Namespace| {
+        let all = names
+            .in_conflict()
+            .flat_map(|it| it.conflicts.into_iter().map(move |flag| (it.id, flag)));
+        BTreeSet::from_iter(all.filter(|(_, flag)| flag.later == client))
+    };
+    // The same contradiction may be flagged from an earlier merge.
+    let (old, new) = (flags(names), flags(merged));
+    let has_flag = |id| new.difference(&old).next().is_some() || new.iter().any(|it| it.0 == id);
+    let mut replayed = names.clone();
+    let restated = Vec::from_iter(changes.iter().map(|it| follow_joins(merged, it.clone())));
+    let sides = Vec::from_iter(
+        names
+            .objects()
+            .chain(merged.objects())
+            .chain(restated.iter().filter_map(|it| it.after.clone())),
+    );
+    for change @ Change { before, after } in &restated {
+        let Some(id) = change.id() else { continue };
+        if !has_flag(id)
+            && !has_twin(id, &sides)
+            && before
+                .as_ref()
+                .is_some_and(|it| contradicts(it, after.as_ref(), names.get(id).as_ref()))
+        {
+            return Err(format!("Two changes of {id} contradict each other, but no flag says so."));
+        }
+    }
+    for gone in restated.iter().filter(|it| it.after.is_none()).flat_map(|it| &it.before) {
+        if gone.kind != Kind::File || names.get(gone.id).is_some() {
+            continue;
+        }
+        for link in &gone.links {
+            let theirs = names.lookup(link);
+            let mut mine = restated.iter().flat_map(|it| &it.after);
+            let mine = mine.find(|it| it.links.contains(link)).map(|it| it.id);
+            // One side has saved another file under the name, and the other has left it empty.
+            if let (Some(id), None) | (None, Some(id)) = (theirs, mine)
+                && let Some(saved) = merged.get(id)
+                && saved.kind == Kind::File
+                && saved.links.contains(link)
+                && saved.conflicts.is_empty()
+                && !has_flag(id)
+                && !has_twin(id, &sides)
+            {
+                return Err(format!("{id} replaces the removed {}, but no flag says so.", gone.id));
+            }
+        }
+    }
+    let is_undisturbed = changes.iter().all(|it| it.id().and_then(|id| names.get(id)) == it.before);
+    replayed.update(changes.iter().filter_map(|it| Some((it.id()?, it.after.as_ref()))));
+    match is_undisturbed && replayed.check().is_ok() && !replayed.objects().eq(merged.objects()) {
+        true => Err(format!("Nothing contradicts the log of {client}, but it has another effect.")),
+        false => Ok(()),
+    }
+}
+
+/// Returns whether another file has had the name and the contents of this one, and stands for it.
+fn has_twin(id: Id, states: &[Object]) -> bool {
+    let names =
+        |id| BTreeSet::from_iter(states.iter().filter(|it| it.id == id).flat_map(|it| &it.links));
+    let files = || states.iter().filter(|it| !it.is_folder());
+    files().filter(|own| own.id == id).any(|own| {
+        files().any(|it| {
+            it.id != id
+                && it.contents.checksum == own.contents.checksum
+                && !names(id).is_disjoint(&names(it.id))
+        })
+    })
+}
+
+/// Returns whether two results of changing one object exclude each other.
+fn contradicts(before: &Object, one: Option<&Object>, other: Option<&Object>) -> bool {
+    let is_written = |it: &Object| it.contents.checksum != before.contents.checksum;
+    let is_moved = |it: &Object| it.links.is_disjoint(&before.links) && !it.links.is_empty();
+    match (one, other) {
+        (Some(one), Some(other)) => {
+            (is_written(one)
+                && is_written(other)
+                && one.contents.checksum != other.contents.checksum)
+                || (is_moved(one) && is_moved(other) && one.links.is_disjoint(&other.links))
+                || BTreeSet::from([before.access, one.access, other.access]).len() == 3
+        }
+        (Some(kept), None) | (None, Some(kept)) => {
+            is_moved(kept) || (is_written(kept) && kept.links.is_subset(&before.links))
+        }
+        (None, None) => false,
+    }
+}
