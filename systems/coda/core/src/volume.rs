@@ -195,7 +195,9 @@ impl Volume {
         }
         let state = Client { open: Some((id, staged + 1)), ..self.client(id.identity)? };
         self.rows().put(&key(Table::Clients, client.0.into()), &state);
-        self.rows().put(&key(Table::Parts, part_number(client, index)), &changes);
+        let row = key(Table::Parts, part_number(client, index));
+        assert!(self.rows().get::<Vec<Change>>(&row).is_none(), "A part counts once.");
+        self.rows().put(&row, &changes);
         Ok(Reply::Staged(staged + 1))
     }
 

@@ -74,6 +74,8 @@ pub enum Request {
     /// Renames, unless the new name exists.
     MoveToNew(String, String),
     Exchange(String, String),
+    /// Moves an object, and removes the directory that it has left.
+    MoveOut(String, String),
     Chown(String, u32, u32),
     Touch(String, Time),
     /// Repairs the conflict of a directory by a merge.
@@ -180,6 +182,7 @@ impl Display for Request {
             Request::Mknod(path, kind) => write!(f, "mknod {path} {kind:?}"),
             Request::MoveToNew(from, to) => write!(f, "move-to-new {from} {to}"),
             Request::Exchange(one, other) => write!(f, "exchange {one} {other}"),
+            Request::MoveOut(from, to) => write!(f, "move-out {from} {to}"),
             Request::Chown(path, owner, group) => write!(f, "chown {path} {owner}:{group}"),
             Request::Touch(path, time) => write!(f, "touch {path} {time}"),
             Request::MergeFolders => f.write_str("repair merged"),

@@ -97,12 +97,16 @@ fn draw_for_file(number: u64, random: &mut Random) -> Request {
 
 fn draw_for_directory(random: &mut Random) -> Request {
     let (old, new) = (path(EXISTING_FOLDERS, random), path(FOLDERS, random));
-    match random.below(12) {
-        0..3 => Request::Mkdir(new),
-        3..6 => Request::Remove(old),
+    let below = format!("{}/{}", path(EXISTING_FOLDERS, random), path(&["d", "e"], random));
+    match random.below(16) {
+        0 | 1 => Request::Mkdir(new),
+        2..4 => Request::Mkdir(below),
+        4 | 5 => Request::Remove(old),
         6 => Request::Move("d".into(), "e/d".into()),
         7 => Request::Move("e".into(), "d/e".into()),
-        _ => Request::Move(old, new),
+        8 => Request::Move(old, new),
+        9..12 => Request::Move(old, below),
+        _ => Request::MoveOut(old, below),
     }
 }
 

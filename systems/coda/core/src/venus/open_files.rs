@@ -223,6 +223,8 @@ impl<F: Files> Venus<F> {
         (object.contents, object.modified) = (contents.clone(), modified);
         edit.written = contents.blob().map(|blob| Cached { blob, file, object: id });
         self.end_edit(edit)?;
+        // The newest version is now this client's own, so no later save or removal hides one.
+        self.last_seen.remove(&id);
         self.cache.end_writing(file);
         self.pin(id, contents.blob().map(|blob| blob.id));
         self.open.entry(id).and_modify(|open| {

@@ -37,6 +37,18 @@ fn a_version_that_a_handle_has_hidden_survives_every_way_to_save() {
 }
 
 #[test]
+fn the_removal_of_a_version_that_this_client_has_written_is_no_conflict() {
+    let (mut servers, mut client, file) = outdated(OpenMode::Write);
+    client.note_reader(file, &READER);
+    client.note_saver(file, &READER);
+    run(&mut client, "mv f h").unwrap();
+    client.write(file, None, b"2", 0).and(client.close(file, OpenMode::Write)).unwrap();
+    servers.sync(&mut client).unwrap();
+    run(&mut client, "rm h").and(servers.sync(&mut client)).unwrap();
+    assert_eq!(servers.describe(), "d/ d/g=g e/ h.conflict-1=new!");
+}
+
+#[test]
 fn a_file_that_has_replaced_an_open_one_survives_a_save() {
     for script in ["write t 2; mv t f", "write f 2"] {
         let (mut servers, mut client, mut other) = two_clients();

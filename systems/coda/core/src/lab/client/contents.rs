@@ -73,7 +73,8 @@ impl Client {
                 self.writer = Some(id);
                 self.flush(id)?;
             }
-            Request::View(path) if self.reader.is_none() => {
+            Request::View(path) => {
+                self.release()?;
                 self.reader = Some(self.open(path, READ, OTHER)?);
             }
             Request::Put(offset, number) => {
@@ -86,10 +87,7 @@ impl Client {
                 let written = self.write(id, None, *number);
                 self.close(id, OpenMode::Write).and(written)?;
             }
-            Request::Release => {
-                let id = self.reader.take().ok_or(Error::Stale)?;
-                self.close(id, OpenMode::Read)?;
-            }
+            Request::Release => self.release()?,
             Request::Stat(path) => self.look_up(self.find(path)?)?,
             _ => self.change_names(request)?,
         }
@@ -135,6 +133,10 @@ impl Client {
         newest
             .zip(self.views.get(&id))
             .is_some_and(|(it, view)| it.contents.checksum != view.version)
+    }
+
+    fn release(&mut self) -> Result<(), Error> {
+        self.reader.take().map_or(Ok(()), |id| self.close(id, OpenMode::Read))
     }
 
     fn replace(&mut self, path: &str, number: u64, thread: u32) -> Result<(), Error> {

@@ -49,6 +49,8 @@ pub struct Client {
     tick: Time,
     /// Whether a hoarded file has not fit into the cache.
     has_forgone: bool,
+    /// The request that waits for the download of a blob.
+    waiting: Option<(Blob, Request)>,
     /// The files that programs keep open.
     writer: Option<Id>,
     pub reader: Option<Id>,
@@ -76,6 +78,7 @@ impl Client {
             now: 0,
             tick,
             has_forgone: false,
+            waiting: None,
             writer: None,
             reader: None,
             views: BTreeMap::new(),
@@ -190,7 +193,13 @@ impl Client {
                 let is_awaited = venus.holds_pull() && venus.awaited().any(|it| it.1 == blob);
                 match download(venus, id, blob, &bytes) {
                     Err(error @ Error::Disk(_)) => Err(error),
-                    _ if !is_awaited => return None,
+                    _ if !is_awaited => {
+                        let (_, request) = self.waiting.take_if(|it| it.0 == blob)?;
+                        // A program tries once more, so a full cache causes no endless downloads.
+                        self.serve(&request);
+                        self.waiting = None;
+                        return None;
+                    }
                     Ok(()) => Ok(()),
                     Err(_) if venus.forgo(blob) => {
                         self.has_forgone = true;
@@ -219,6 +228,7 @@ impl Client {
             (Ok(seen), _) if matches!(request, Request::Hoard(_)) => (seen, self.fill_hoard()),
             (Ok(seen), _) => (seen, Vec::new()),
             (Err(Error::NotCached(blob)), Some(path)) => {
+                self.waiting = Some((blob, request.clone()));
                 let download = self.find(path).map(|id| Message::Download(id, blob));
                 (Some(format!("{path} is not cached")), Vec::from_iter(download))
             }

@@ -27,6 +27,14 @@ impl Client {
             }
             Request::RemoveOutdated => NameCall::Remove(self.outdated_name()?, false),
             Request::Move(from, to) => rename(from, to, Replacement::Replace)?,
+            Request::MoveOut(from, to) => {
+                let left = self.names()?.get(self.link(from)?.parent);
+                self.call(rename(from, to, Replacement::Replace)?)?;
+                NameCall::Remove(
+                    left.and_then(|mut it| it.links.pop_first()).ok_or(Error::Invalid)?,
+                    true,
+                )
+            }
             Request::MoveToNew(from, to) => rename(from, to, Replacement::Refuse)?,
             Request::Exchange(from, to) => rename(from, to, Replacement::Exchange)?,
             Request::Link(from, to) => NameCall::Link(self.find(from)?, self.link(to)?),
