@@ -101,7 +101,7 @@ impl Exhibit for Node {
         states: &[state_space!(nodes = 3, settings = "quick", states = 3_347)],
         runs: &[("*", 400)],
         sizes: &[4],
-        sound: 20,
+        sound: 60,
         marks_from: 4,
         ..Pinned::USUAL
     };
@@ -175,6 +175,6 @@ impl Exhibit for Node {
     }
 
     fn scale() -> Scale {
-        Scale { faults: 5_000_000_000, operations: 240, ..Scale::default() }
+        Scale { faults: 5_000_000_000, operations: 400, ..Scale::default() }
     }
 }

@@ -73,7 +73,7 @@ impl Client {
                 self.writer = Some(id);
                 self.flush(id)?;
             }
-            Request::View(path) => {
+            Request::View(path) if self.reader != Some(self.find(path)?) => {
                 self.release()?;
                 self.reader = Some(self.open(path, READ, OTHER)?);
             }
@@ -88,7 +88,7 @@ impl Client {
                 self.close(id, OpenMode::Write).and(written)?;
             }
             Request::Release => self.release()?,
-            Request::Stat(path) => self.look_up(self.find(path)?)?,
+            Request::Stat(path) | Request::View(path) => self.look_up(self.find(path)?)?,
             _ => self.change_names(request)?,
         }
         Ok(None)
