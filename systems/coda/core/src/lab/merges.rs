@@ -10,6 +10,7 @@ use crate::{Namespace, Volume};
 
 /// Checks the merge of a transaction into a volume.
 pub fn check(volume: &Volume, id: TransactionId, merged: &Namespace) -> Result<(), String> {
+    merged.check()?;
     let client = id.identity.client;
     let staged = Transaction::new(id.identity, id.number, volume.staged(client), usize::MAX);
     if staged.id.checksum != id.checksum {

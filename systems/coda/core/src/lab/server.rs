@@ -230,6 +230,8 @@ impl Server {
     fn respond(&mut self, origin: Option<(NodeId, Message)>, response: Result<Response, String>) {
         let (Some((client, request)), Ok(response)) = (origin, response) else { return };
         let message = match (request, response) {
+            // A cycle would make clients loop before the next check of the invariants.
+            (_, Response::Reply(Reply::Page(_))) if self.violation.is_some() => return,
             (Message::Watch(_), Response::Reply(Reply::Version(it))) => Message::Callback(it),
             (Message::Call(call, _) | Message::Upload(call, ..), Response::Reply(reply)) => {
                 Message::Reply(call, reply)
