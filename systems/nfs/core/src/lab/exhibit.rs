@@ -60,14 +60,14 @@ impl Exhibit for Node {
     const AIMS_FAULTS: bool = true;
     const GROWING: &'static [&'static str] = &["saves", "loads", "mkdirs"];
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 3, states = 9_685, depth = 29)],
+        states: &[state_space!(nodes = 3, states = 10_778, depth = 29)],
         steps: &[shortest!(
             mutant = "no-reply-cache",
             nodes = 3,
             settings = "saves=0 loads=0 mkdirs=1",
             steps = 12
         )],
-        runs: &[("*", 400)],
+        runs: &[("*", 700)],
         sizes: &[3, 5],
         sound: 12,
         marks_from: 5,
