@@ -231,7 +231,7 @@ impl Server {
         let (Some((client, request)), Ok(response)) = (origin, response) else { return };
         let message = match (request, response) {
             // A cycle would make clients loop before the next check of the invariants.
-            (_, Response::Reply(Reply::Page(_))) if self.violation.is_some() => return,
+            (_, Response::Reply(Reply::Page(_))) if self.has_broken_tree() => return,
             (Message::Watch(_), Response::Reply(Reply::Version(it))) => Message::Callback(it),
             (Message::Call(call, _) | Message::Upload(call, ..), Response::Reply(reply)) => {
                 Message::Reply(call, reply)
@@ -251,6 +251,10 @@ impl Server {
             _ => return,
         };
         self.outbox.push((client, message));
+    }
+
+    fn has_broken_tree(&self) -> bool {
+        self.violation.is_some() && self.volume.names().check().is_err()
     }
 
     fn execute(&mut self, operation: Operation<Command, Query>) -> Reply {

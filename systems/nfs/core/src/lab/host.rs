@@ -83,6 +83,9 @@ impl Host {
         } else {
             self.requests.remove(&tag.ticket);
             self.router.note_success(tag.server);
+            if self.requests.is_empty() {
+                self.timer = None;
+            }
         }
         self.gateway.respond(tag.ticket, Response::Reply(reply, data));
         self.carry_out(out);
