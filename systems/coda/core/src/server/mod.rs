@@ -43,6 +43,7 @@ pub struct Server {
 pub struct Job(State);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[allow(clippy::large_enum_variant)] // A job is moved seldom, and each connection has one.
 enum State {
     /// The volume's reply is the response.
     Calling,
