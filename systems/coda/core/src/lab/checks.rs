@@ -58,11 +58,17 @@ impl Protocol for Node {
         },
         Mark {
             name: "a pull waits for the hoard",
-            seen: |_, node| matches!(node, Node::Client(it) if it.venus.as_ref().is_some_and(|it| it.holds_pull())),
+            seen: |_, node| match node {
+                Node::Client(client) => client.venus.as_ref().is_some_and(|it| it.holds_pull()),
+                Node::Server(_) => false,
+            },
         },
         Mark {
             name: "a reader keeps an old version",
-            seen: |_, node| matches!(node, Node::Client(it) if it.reader.is_some_and(|id| id.is_spare())),
+            seen: |_, node| match node {
+                Node::Client(client) => client.reader.is_some_and(|id| id.is_spare()),
+                Node::Server(_) => false,
+            },
         },
         Mark {
             name: "an upload replaces the remains of another",

@@ -70,7 +70,8 @@ parameters! {
         /// The nanoseconds by which each request moves the clock of its client.
         tick: u32 = 0 => [1],
         /// The kind of requests that random runs make most.
-        focus: Focus = Focus::Everything => [Focus::Directories, Focus::Handles, Focus::Hoard, Focus::Twins],
+        focus: Focus = Focus::Everything =>
+            [Focus::Directories, Focus::Handles, Focus::Hoard, Focus::Twins],
     }
 }
 

@@ -9,7 +9,7 @@ use super::{Failure, FileCall, Outcome, Paths, Response, Step};
 use crate::interface::{Command, Query, Reply};
 use crate::object::{Blob, Piece};
 
-/// The number of pieces in one step. A reply can name 262 million, whose paths would not fit into memory.
+/// The number of pieces in one step. A reply can name 262 million, which is too many paths.
 const PIECES_AT_ONCE: usize = 1000;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -46,7 +46,9 @@ impl Gateway {
     }
 
     pub(crate) fn is_awaiting_block(&self) -> bool {
-        let waits = |it: &Pending| matches!(it, Pending::Task(task) if task.block.is_some() && task.first.is_some());
-        self.pending.values().any(waits)
+        self.pending.values().any(|pending| match pending {
+            Pending::Task(task) => task.block.is_some() && task.first.is_some(),
+            Pending::Mount(..) | Pending::Block => false,
+        })
     }
 }
