@@ -42,7 +42,10 @@ impl Protocol for Node {
         },
         Mark {
             name: "a request is retried",
-            seen: |event, _| matches!(event, Event::Message(_, Message::Request(tag, ..)) if tag.attempt > 1),
+            seen: |event, _| match event {
+                Event::Message(_, Message::Request(tag, ..)) => tag.attempt > 1,
+                _ => false,
+            },
         },
         Mark {
             name: "a gateway gives up a request",
