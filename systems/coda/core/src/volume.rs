@@ -195,7 +195,9 @@ impl Volume {
         }
         let state = Client { open: Some((id, staged + 1)), ..self.client(id.identity)? };
         self.rows().put(&key(Table::Clients, client.0.into()), &state);
-        self.rows().put(&key(Table::Parts, part_number(client, index)), &changes);
+        let row = key(Table::Parts, part_number(client, index));
+        assert!(self.rows().get::<Vec<Change>>(&row).is_none(), "A part counts once.");
+        self.rows().put(&row, &changes);
         Ok(Reply::Staged(staged + 1))
     }
 
@@ -406,6 +408,12 @@ impl Machine for Volume {
                 Ok(Reply::Done)
             }
         };
+        let Header { version, horizon, garbage, released, collected, .. } = self.header;
+        assert!(horizon <= version, "The volume forgets only removals that have happened.");
+        assert!(
+            collected <= released && released <= garbage,
+            "Garbage is deleted only after its grace."
+        );
         reply.unwrap_or_else(Reply::Refused)
     }
 
