@@ -185,6 +185,10 @@ impl Job {
             Job::Receive { chunk, offset, data } => {
                 let begin = if offset == 0 { ReplicaFile::create } else { ReplicaFile::open };
                 let mut file = begin(files, format, chunk, file_name(chunk, None))?;
+                // The disk has returned to an earlier state, and zeros would fill the gap.
+                if offset != file.length() {
+                    return Err(Fault::Damaged("its copy has lost a piece".into()));
+                }
                 file.write(files, offset, &data)?;
                 file.write_header(files).map(|()| Done::Length(file.length()))
             }

@@ -139,10 +139,6 @@ impl Master {
         replicas: &[(ChunkId, Replica)],
         cx: &mut Context<'_>,
     ) {
-        let garbage = replicas.iter().filter_map(|(chunk, replica)| {
-            self.garbage_below(*chunk, replica.version, cx).map(|below| (*chunk, below))
-        });
-        let garbage = Vec::from_iter(garbage);
         let is_expected = |server: &&mut Server| {
             server.page.0 == first && server.heartbeat.as_ref().is_some_and(|it| it.boot == boot)
         };
@@ -160,6 +156,12 @@ impl Master {
         }
         gone.into_iter().for_each(|chunk| server.set(chunk, false));
         server.reported = server.reported.max(end);
+        // The report counts first, or a stale replica could vouch for itself.
+        let garbage = replicas.iter().filter_map(|(chunk, replica)| {
+            self.garbage_below(*chunk, replica.version, cx).map(|below| (*chunk, below))
+        });
+        let garbage = Vec::from_iter(garbage);
+        let server = self.servers.get_mut(&from).expect("It has just reported.");
         let pause = if garbage.is_empty() { cx.settings.retry } else { 1 };
         server.page = (next.unwrap_or(0), cx.now + pause);
         server.has_restarted &= next.is_some();

@@ -43,6 +43,9 @@ impl Contents for Editor<'_> {
                 self.table.set_revoked(extent.chunk, true);
                 self.revoked.push(extent.chunk);
             }
+            // Until its first lease, a copy on write has the bytes of its parent.
+            let original = self.table.chunk(extent.chunk).and_then(|it| it.parent);
+            self.revoked.extend(original.filter(|it| self.table.is_revoked(*it)));
             // The source may go on adding bytes to the chunk. They are after the end of this
             // extent.
             self.table.set_extent(

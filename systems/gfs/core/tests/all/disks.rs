@@ -439,3 +439,17 @@ fn only_the_checksum_keeps_a_flipped_bit_from_a_reader() {
         assert_eq!(network.violation.is_some(), mutant.is_some(), "{:?}", network.violation);
     }
 }
+
+#[test]
+fn the_only_replica_stays_on_its_disk_if_that_returns_to_an_earlier_version() {
+    let mut network = Network::new(None);
+    network.call(0, read(None));
+    network.call(0, Action::Replicate { file: 0, replicas: 1 });
+    network.call(2, change(Change::Write(0), b'a'));
+    let earlier = network.files(2);
+    network.run_until(|network| network.files(2).keys().all(|name| !earlier.contains_key(name)));
+    network.run_for(300);
+    network.restart(2, earlier.clone());
+    network.run_for(1000);
+    assert_eq!(network.gauge(2, "replicas"), 1);
+}

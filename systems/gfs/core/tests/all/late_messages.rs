@@ -183,3 +183,38 @@ fn a_node_that_lags_puts_no_record_into_a_hole() {
         assert_eq!(bytes[..3], *b"AA\0");
     }
 }
+
+#[test]
+fn a_snapshot_of_an_unfinished_copy_on_write_waits_for_the_lease_of_its_parent() {
+    let mut network = Network::new(None);
+    network.call(2, write(0, b'a'));
+    network.holds = |packet| packet.contains(" Yield ") || packet.contains(" Advance ");
+    network.begin(0, SNAPSHOT);
+    network.run_for(10);
+    network.begin(0, write(0, b'b'));
+    network.run_for(10);
+    let second = network.begin(0, Action::Snapshot { from: 0, to: 3 });
+    network.run_for(100);
+    assert!(!network.is_answered(second), "n2 can still overwrite the bytes of /3");
+    network.release();
+    assert_eq!(network.finish(second), Answer::Done);
+}
+
+#[test]
+fn a_late_offer_does_not_bring_the_lease_of_a_deleted_replica_back() {
+    let mut network = Network::new(None);
+    network.call(0, read(0, 0));
+    network.call(0, Action::Replicate { file: 0, replicas: 1 });
+    network.holds = |packet| packet.starts_with("n0>n2 Advance") || packet.contains("Granted n1");
+    network.duplicates = true;
+    network.call(2, write(0, b'a'));
+    network.call(1, write(0, b'b'));
+    network.call(0, Action::Drain { server: NodeId(2), drains: true });
+    network.run_for(3000);
+    assert_eq!(network.gauge(2, "replicas"), 0);
+    network.release();
+    network.run_for(10);
+    assert_eq!(network.call(1, write(0, b'c')), Answer::Written(0));
+    let answer = network.call(0, Action::Read { file: 0, offset: 0, only: None });
+    assert_eq!(answer, Answer::Read(b"cc".into()));
+}

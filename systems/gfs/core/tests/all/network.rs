@@ -81,6 +81,10 @@ impl Network {
         self.answers[&id].clone()
     }
 
+    pub fn is_answered(&self, id: u64) -> bool {
+        self.answers.contains_key(&id)
+    }
+
     pub fn call(&mut self, node: u16, action: Action) -> Answer {
         let id = self.begin(node, action);
         self.finish(id)

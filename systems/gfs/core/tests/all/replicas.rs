@@ -108,3 +108,11 @@ fn a_listing_keeps_the_latest_version_and_other_files() {
     assert_eq!(Job::List.run(&mut files, FORMAT), Ok(Done::Listed(vec![(5, new)])));
     assert_eq!(files.list().unwrap(), [ours[1].as_str(), "05/notes.txt"]);
 }
+
+#[test]
+fn a_copy_that_has_lost_a_piece_takes_no_further_one() {
+    let receive = |offset| Job::Receive { chunk: 1, offset, data: "abc".into() };
+    let mut files = MemoryFiles::new(SECTOR, &Image::new());
+    receive(0).run(&mut files, FORMAT).unwrap();
+    assert!(matches!(receive(6).run(&mut files, FORMAT), Err(Fault::Damaged(_))));
+}
