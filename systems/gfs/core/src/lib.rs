@@ -42,6 +42,8 @@ mod readiness;
 mod settings;
 pub mod stream;
 pub mod task;
+#[cfg(feature = "lab")]
+mod witness;
 
 pub use chunk::{ChunkId, Version, Watermark};
 pub use metadata::Metadata;

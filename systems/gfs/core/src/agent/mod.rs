@@ -3,6 +3,8 @@
 //!
 //! Each step of a task has a number of its own, so a late answer finds no task.
 
+#[cfg(feature = "lab")]
+pub(crate) mod checks;
 mod reads;
 mod writes;
 

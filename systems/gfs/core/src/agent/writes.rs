@@ -432,6 +432,7 @@ impl Agent {
             return cx.tell_master(reserve.ask_for_lease(cx.attempt(number), request));
         };
         *used = cx.now;
+        assert!(lease.version > request.failed, "A retry follows the end of the failed lease.");
         let (mut route, data) = (lease.servers.clone(), writing.mutation(slot).1);
         route.sort_by_key(|server| *server != cx.me);
         let step = Step::Pushing(slot, lease.clone());

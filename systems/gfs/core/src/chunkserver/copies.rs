@@ -89,6 +89,7 @@ impl Chunkserver {
             return self.ask_source(chunk, cx);
         }
 
+        assert_eq!(self.changing.get(&chunk), None, "A new version ends the copy of its chunk.");
         let (version, replaces) = (copy.version, self.replicas.get(&chunk).map(|it| it.version));
         self.copies.remove(&chunk);
         self.end_lease(chunk, Refusal::Stale, cx);

@@ -234,6 +234,7 @@ impl Chunkserver {
         if let Err(why) = result {
             return self.end_lease(chunk, why, cx);
         }
+        assert!(session.is_writing && count <= session.ordered, "A lease has one job at a time.");
         let old_length = session.synced_length;
         if let Ok(Done::Length(length)) = result {
             session.synced_length = length;
@@ -284,6 +285,8 @@ impl Chunkserver {
     /// Gives the disk the mutations that have arrived since its last sync began.
     fn write(&mut self, chunk: ChunkId, cx: &mut Context<'_>) {
         let Some(session) = self.sessions.get_mut(&chunk) else { return };
+        let name = self.replicas.get(&chunk).map(|replica| replica.version);
+        assert!(name == Some(session.version), "A lease ends with the version of its replica.");
         session.used = cx.now;
         if !session.is_writing && !session.batch.is_empty() {
             session.is_writing = true;

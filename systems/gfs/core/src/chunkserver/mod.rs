@@ -3,6 +3,8 @@
 //! It holds the version of each replica in memory, and none of its bytes. Only files survive a
 //! restart, so a restart ends every lease.
 
+#[cfg(feature = "lab")]
+pub(crate) mod checks;
 mod copies;
 mod integrity;
 mod leases;
@@ -43,6 +45,10 @@ pub(crate) struct Chunkserver {
     /// The version that a replica's file has once its jobs have run, while that differs.
     changing: BTreeMap<ChunkId, Version>,
     sessions: BTreeMap<ChunkId, Session>,
+    /// The highest version that it has taken since its start.
+    last_taken: Version,
+    /// The highest of those that a deleted replica may have had. It takes none of them again.
+    last_deleted: Version,
     copies: BTreeMap<ChunkId, Transfer>,
     /// The bytes that wait for their place in a primary's order.
     pushed: BTreeMap<Attempt, Pushed>,
@@ -292,6 +298,9 @@ impl Chunkserver {
         let job = match origin {
             // A version opens one lease. After a restart, a second one would apply mutations again.
             _ if own >= Some(version) => None,
+            // A client that still has the old lease would write to a stale replica. An offer for
+            // another chunk is rarely that late, and the master then makes a new one.
+            _ if version <= self.last_deleted => None,
             Origin::Empty => Some(create(None)),
             Origin::Own(least) => self.current((chunk, least), cx).map(|replica| {
                 Job::Advance { replica, to: version }.requiring(self.minimum(replica, cx))
@@ -330,6 +339,7 @@ impl Chunkserver {
         let Ok(Done::Length(length)) = result else {
             return Err(self.note_fault(opened, result.err(), cx));
         };
+        self.last_taken = self.last_taken.max(version);
         let was_damaged = self.replicas.get(&chunk).is_some_and(|replica| replica.is_damaged);
         let is_damaged = was_damaged && matches!(origin, Origin::Own(_));
         self.replicas.insert(chunk, Replica { version, is_damaged });
@@ -344,6 +354,7 @@ impl Chunkserver {
             && !self.changing.contains_key(&chunk)
         {
             self.end_lease(chunk, Refusal::Stale, cx);
+            self.last_deleted = self.last_deleted.max(version.min(self.last_taken));
             self.replicas.remove(&chunk);
             self.end_checks(chunk);
             self.run(Job::Remove { chunk, version: Some(version) }, Work::Remove, cx);

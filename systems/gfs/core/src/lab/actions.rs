@@ -5,13 +5,24 @@ use simulator::Probes;
 
 use super::glitch::{Glitch, JobKind};
 use super::interface::{Action, Change, Detour};
+use super::links::{FETCH, KINDS, LOG};
 use super::{CHUNK_SIZE, FIRST_FILES, Tuning};
+use crate::Settings;
 
 /// The number of requests in a session. They have consecutive numbers.
 pub const SESSION_LENGTH: u64 = 64;
 
-/// The number of mixes of mutations. The number of a session, modulo this, chooses one.
-pub const MIXES: u64 = 6;
+/// The number of mixes of mutations.
+const MUTATION_MIXES: u64 = 6;
+
+/// The shares of the operator, the disks and the links in a session, each out of 40 requests.
+const TROUBLE_MIXES: [[u64; 3]; 5] = [[2, 3, 0], [2, 2, 2], [10, 2, 2], [2, 10, 1], [2, 1, 8]];
+
+/// The number of kinds of sessions. The number of a session, modulo this, chooses one.
+pub const MIXES: u64 = MUTATION_MIXES * TROUBLE_MIXES.len() as u64;
+
+/// The request of a session that is a rehearsal.
+const REHEARSAL: u64 = 5;
 
 /// A snapshot is taken, used and deleted within twice this many requests.
 const REQUESTS_PER_SNAPSHOT: u64 = 16;
@@ -32,7 +43,11 @@ pub fn draw(tuning: &Tuning, nodes: usize, node: NodeId, id: u64, random: &mut R
             _ => read(file, None, random),
         };
     }
-    let mix = id / SESSION_LENGTH % MIXES;
+    if id % SESSION_LENGTH == REHEARSAL {
+        return Action::Rehearse { seed: random.bits() };
+    }
+    let session = id / SESSION_LENGTH % MIXES;
+    let mix = session % MUTATION_MIXES;
     let main = if mix < 2 { OVERWRITTEN } else { GROWING };
     let snapshot = FIRST_FILES + 1 + id / REQUESTS_PER_SNAPSHOT;
     match id % REQUESTS_PER_SNAPSHOT {
@@ -43,13 +58,20 @@ pub fn draw(tuning: &Tuning, nodes: usize, node: NodeId, id: u64, random: &mut R
         _ => {}
     }
     let file = if random.chance(1, 5) { snapshot } else { main };
+    let [operator, disks, links] = TROUBLE_MIXES[(session / MUTATION_MIXES) as usize];
     match random.below(40) {
+        share if share < operator => return operate(tuning, nodes, file, random),
+        share if share < operator + disks => {
+            return disturb(tuning.victim(nodes) == Some(node) && tuning.rots, random);
+        }
+        share if share < operator + disks + links => return interfere(random),
+        _ => {}
+    }
+    match random.below(35) {
         0..4 => read(file, Some(node), random),
         4..6 => read(snapshot, None, random),
         6 => Action::Move { file: snapshot, through: pick(Detour::ALL, random) },
-        7..9 => operate(tuning, nodes, file, random),
-        9..12 => disturb(tuning.victim(nodes) == Some(node) && tuning.rots, random),
-        12..16 if file != OVERWRITTEN => match random.below(3 * CHUNK_SIZE) {
+        7..11 if file != OVERWRITTEN => match random.below(3 * CHUNK_SIZE) {
             length if random.chance(1, 3) => Action::Resize { file, length },
             length => Action::Truncate { file, length },
         },
@@ -99,7 +121,7 @@ fn stream(file: u64, random: &mut Random) -> Action {
 fn operate(tuning: &Tuning, nodes: usize, file: u64, random: &mut Random) -> Action {
     let newest = NodeId(nodes as u16 - 1);
     let has_joiner = tuning.founders(nodes) < nodes;
-    match (random.below(16), tuning.victim(nodes)) {
+    match (random.below(21), tuning.victim(nodes)) {
         (0..4, _) if has_joiner => Action::Add { server: newest, is_learner: random.chance(1, 2) },
         (4, _) if has_joiner => Action::Promote { server: newest },
         (5, Some(server)) if tuning.removes => Action::Remove { server },
@@ -109,18 +131,28 @@ fn operate(tuning: &Tuning, nodes: usize, file: u64, random: &mut Random) -> Act
         (9..11, _) if nodes > 1 && (!tuning.rots || tuning.founders(nodes) > 2) => {
             Action::Drain { server: NodeId(0), drains: random.chance(1, 2) }
         }
+        (11..15, _) => Action::Assess { server: NodeId(random.below(nodes as u64) as u16) },
+        (15, _) if random.chance(1, 2) => Action::Purge { deletion: 1 + random.below(3) },
         _ if tuning.rots => Action::Replicate { file, replicas: pick(&[2, 2, 3, 4], random) },
         _ => Action::Replicate { file, replicas: pick(&[1, 1, 2, 3], random) },
     }
 }
 
 fn disturb(can_rot: bool, random: &mut Random) -> Action {
-    match random.below(20) {
+    let reserve = Settings::default().reserve;
+    match random.below(30) {
         0 if can_rot || random.chance(1, 4) => Action::Fill,
         1 if can_rot => Action::Wipe,
         2 if can_rot => Action::Outage { millis: random.below(400) as u16 },
         3..8 if can_rot => Action::Rollback { millis: random.below(200) as u16 },
         8..16 if can_rot => Action::Rot,
+        16..19 if can_rot => Action::IgnoreSyncs { millis: random.below(2500) as u16 },
+        19..23 => Action::Stall { job: pick(JobKind::ALL, random), millis: duration(random) },
+        23 | 24 => {
+            let level = pick(&[reserve / 2, reserve / 4 * 3, reserve, reserve], random);
+            Action::Crowd { free: level + random.below(200) }
+        }
+        25 | 26 => Action::AllowReserve,
         _ => Action::Glitch(Glitch {
             job: pick(JobKind::ALL, random),
             after: random.below(12) as u8,
@@ -129,10 +161,29 @@ fn disturb(can_rot: bool, random: &mut Random) -> Action {
     }
 }
 
+fn interfere(random: &mut Random) -> Action {
+    let millis = duration(random);
+    match random.below(10) {
+        0..3 => Action::Echo { millis: random.below(2000) as u16 },
+        3 | 4 => Action::Delay { kinds: 1 << LOG, millis },
+        5 => Action::Delay { kinds: 1 << FETCH, millis: random.below(300) as u16 },
+        _ => {
+            let kinds = (0..=random.below(4)).map(|_| 1 << random.below(KINDS.into()));
+            Action::Delay { kinds: kinds.fold(0, |all, kind| all | kind), millis }
+        }
+    }
+}
+
+/// Draws milliseconds: within a retry, within the suspicion, or beyond all timeouts but patience.
+fn duration(random: &mut Random) -> u16 {
+    let longest = pick(&[80, 300, 1200], random);
+    random.below(longest) as u16
+}
+
 fn letter(random: &mut Random) -> u8 {
     pick(b"abcdefghijklmnopqrstuvwxyz0123456789", random)
 }
 
-fn pick<T: Copy>(all: &[T], random: &mut Random) -> T {
+pub fn pick<T: Copy>(all: &[T], random: &mut Random) -> T {
     all[random.below(all.len() as u64) as usize]
 }

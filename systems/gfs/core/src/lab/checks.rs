@@ -2,8 +2,8 @@
 
 use model::{Epoch, Event, Invariant, Mark, Protocol};
 
-use super::Engine;
 use super::server::{Message, Phase, Server, Timer};
+use super::{Engine, jobs, rest};
 use crate::chunk::{ChunkId, Version};
 use crate::chunkserver::Stage;
 use crate::disk::{file_name, parse_name};
@@ -11,9 +11,19 @@ use crate::message::Message::{Agent, Chunkserver, Master};
 use crate::message::{self, CopyProgress, Origin, Refusal, ToAgent, ToChunkserver, ToMaster};
 use crate::mutant::Mutant;
 use crate::node::{self, Member};
+use crate::witness::Path;
 
-/// The table is checked in one of this many ticks. That is slow, and a fault in it lasts.
-const TABLE_CHECK_INTERVAL: u64 = 8;
+/// One in this many checks of the invariants looks at all chunks, and one in that many also at the
+/// table and the files. Both are slow, and a fault in them lasts.
+const CHUNK_SAMPLING: u64 = 4;
+const FILE_SAMPLING: u64 = 32;
+
+/// Returns the mark for a path that a witness sees.
+macro_rules! path {
+    ($name:literal, $path:ident) => {
+        Mark { name: $name, seen: |_, server| server.paths & Path::$path.bit() != 0 }
+    };
+}
 
 /// Returns the mark for the arrival of a message about chunks.
 macro_rules! arrival {
@@ -34,6 +44,7 @@ impl Protocol for Server {
     type Mutant = Mutant;
 
     const INVARIANTS: &'static [Invariant<Self>] = &[
+        Invariant { name: "every step has its evidence", holds: steps_have_evidence },
         Invariant { name: "chunks survive", holds: chunks_survive },
         Invariant { name: "damage has a cause", holds: damage_has_a_cause },
     ];
@@ -58,8 +69,32 @@ impl Protocol for Server {
         arrival!("a secondary ends a lease", Chunkserver(ToChunkserver::Applied(.., Err(_)))),
         Mark {
             name: "a job is half done",
-            seen: |event, server| matches!(event, Event::Timer(Timer::Disk)) && server.disk.is_torn,
+            seen: |event, server| {
+                matches!(event, Event::Timer(Timer::Disk)) && server.disk.torn.is_some()
+            },
         },
+        path!("a former master is asked for a lease", FormerMasterIsAsked),
+        path!("a master falls while it logs a version", MasterFallsWhileLogging),
+        path!("the members change during an offer", MembersChangeInOffer),
+        path!("the log refuses a version", VersionIsRefused),
+        path!("an audit finds damage", AuditFindsDamage),
+        path!("a surplus replica is dropped", SurplusIsDropped),
+        path!("a quarantined replica is trusted", QuarantineEnds),
+        path!("a silent member may leave", SilentMemberMayLeave),
+        path!("a lost empty chunk is replaced", EmptyChunkIsReplaced),
+        path!("a batch of mutations is full", BatchIsFull),
+        path!("a mutation overtakes an earlier one", MutationIsEarly),
+        path!("a mutation arrives again", MutationIsRepeated),
+        path!("a primary refuses a write of NFS", ConditionFails),
+        path!("a write uses the reserve", ReserveIsUsed),
+        path!("a disk fails during a repair", RepairFailsOnDisk),
+        path!("a copy replaces a damaged replica", CopyReplacesDamage),
+        path!("an offer arrives after its replica is deleted", OfferFollowsDeletion),
+        path!("the leader changes during a commit", LeaderChangesInCommit),
+        path!("a chunkserver restarts during a commit", RestartInCommit),
+        path!("a commit finds its file changed", CommitFindsChange),
+        path!("a read finds its file changed", ReadFindsChange),
+        path!("an answer from before a restart has the number of a task", AnswerPredatesRestart),
     ];
 
     fn check_step(before: &Self, after: &Self) -> Result<(), String> {
@@ -79,48 +114,8 @@ impl Protocol for Server {
         }
     }
 
-    /// Without requests, every chunk gets its number of sound replicas, and all others are deleted.
     fn check_at_rest(servers: &[&Self]) -> Result<(), String> {
-        let servers = Vec::from_iter(servers.iter().filter(|it| it.is_member(servers[0])));
-        Member::check_at_rest(&Vec::from_iter(servers.iter().map(|it| &it.node.member)))?;
-        let Some(metadata) = servers.first().map(|server| server.node.metadata()) else {
-            return Ok(());
-        };
-        let staying =
-            servers.iter().filter(|it| !metadata.is_draining(it.node.member.id())).count();
-        let is_drain_ignored = staying == 0;
-        let staying = if is_drain_ignored { servers.len() } else { staying };
-        for (id, chunk) in metadata.table.chunks(0).filter(|(_, it)| it.version > Version::NONE) {
-            let wanted = usize::from(chunk.replication).min(staying).max(1);
-            let replicas = servers.iter().filter_map(|it| it.node.roles.chunkserver.reported(id));
-            let found = replicas.filter(|it| it.version >= chunk.version && !it.is_damaged).count();
-            if found != wanted {
-                return Err(format!("c{id} has {found} sound replicas instead of {wanted}."));
-            }
-        }
-        for Server { node, gateway, .. } in servers {
-            let is_drained = metadata.is_draining(node.member.id()) && !is_drain_ignored;
-            if let Some(request) = gateway.unanswered() {
-                return Err(format!("`{request}` has no response."));
-            }
-            if node.roles.chunkserver.pushed_bytes > 0 {
-                return Err(format!("{} still holds pushed bytes.", node.member.id()));
-            }
-            if !node.roles.readiness.is_ready() {
-                return Err(format!("{} is still not ready.", node.member.id()));
-            }
-            for (id, replica) in &node.roles.chunkserver.replicas {
-                let logged = metadata.table.chunk(*id).map(|chunk| chunk.version);
-                if is_drained || logged.is_none_or(|it| it == Version::NONE || it > replica.version)
-                {
-                    return Err(format!(
-                        "{} still has a needless replica of c{id}.",
-                        node.member.id()
-                    ));
-                }
-            }
-        }
-        Ok(())
+        rest::check(servers)
     }
 
     fn is_joining(&self) -> bool {
@@ -134,7 +129,7 @@ impl Protocol for Server {
 
 impl Server {
     /// Returns whether another server lists this one as a member.
-    fn is_member(&self, other: &Server) -> bool {
+    pub(super) fn is_member(&self, other: &Server) -> bool {
         other.node.member.directory().is_none_or(|it| it.get(self.node.member.id()).is_some())
     }
 
@@ -155,19 +150,48 @@ impl Server {
     }
 }
 
-/// Checks the table of the latest master, and that each of its chunks survives the victim's disk.
+/// Reports the first wrong step that a witness, a disk, a gateway or a rehearsal has seen.
+fn steps_have_evidence(servers: &[&Server]) -> Result<(), String> {
+    for server in servers {
+        let witnessed = server.node.roles.witness.as_ref().and_then(|it| it.violation.as_ref());
+        let others = [&server.disk.violation, &server.gateway.violation, &server.violation];
+        if let Some(why) = others.into_iter().flatten().chain(witnessed).next() {
+            return Err(format!("{} {}.", server.id(), why.trim_end_matches('.')));
+        }
+    }
+    Ok(())
+}
+
+/// Checks the table of the latest master, that each of its chunks survives the victim's disk, and
+/// that every current replica on another disk has what the log counts.
 fn chunks_survive(servers: &[&Server]) -> Result<(), String> {
+    let events: u64 = servers.iter().map(|server| server.events).sum();
+    if !events.is_multiple_of(CHUNK_SAMPLING) {
+        return Ok(());
+    }
     let latest = servers.iter().max_by_key(|it| it.epoch().map(|it| (it.number, it.leads)));
     let is_master = |it: &&&Server| it.node.roles.master.is_some() && it.phase == Phase::Running;
     let Some(master) = latest.filter(is_master) else { return Ok(()) };
-    let metadata = master.node.metadata();
-    if master.node.now.is_multiple_of(TABLE_CHECK_INTERVAL) {
+    let (metadata, reads_files) = (master.node.metadata(), events.is_multiple_of(FILE_SAMPLING));
+    if reads_files {
         metadata.check()?;
     }
+    let table = &metadata.table;
     let reliable = Vec::from_iter(servers.iter().filter(|it| !it.can_rot && it.is_member(master)));
-    for (id, chunk) in metadata.table.chunks(0).filter(|(_, it)| it.version > Version::NONE) {
+    for (id, chunk) in table.chunks(0).filter(|(_, it)| it.version > Version::NONE) {
         if !reliable.iter().any(|server| server.holds(id, chunk.version)) {
             return Err(format!("No member with a reliable disk has c{id} {}.", chunk.version));
+        }
+        if !reads_files {
+            continue;
+        }
+        let (written, watermark) = (table.written(id), table.watermark(id));
+        for server in reliable.iter().filter(|server| !server.disk.suspects.contains(&id)) {
+            if let Some(file) = jobs::parse(&server.disk.saved, (id, chunk.version))
+                && (file.length() < written || file.watermark < watermark || !file.is_sound())
+            {
+                return Err(format!("{} lacks acknowledged bytes of c{id}.", server.id()));
+            }
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 //! contend for one file. They read back what they have changed, stay with a node that does not
 //! answer, and retry writes of NFS at other nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use model::{NodeId, NodeSet, Random};
@@ -11,7 +11,7 @@ use simulator::timed::MILLIS;
 use simulator::{Clients, DrawRequest, Plan, Probes, Workload};
 
 use super::actions::{MIXES, SESSION_LENGTH};
-use super::interface::{Action, Answer, Change, Request, Response};
+use super::interface::{Action, Answer, Change, READ_LENGTH, Request, Response};
 
 /// The time after which a client stops waiting for a response.
 const TIMEOUT: u64 = 120 * MILLIS;
@@ -21,6 +21,9 @@ const FOLLOW_UP: u64 = 1_000_000;
 
 /// The longest time between a change and the late read that checks it.
 const LATE_READ: u64 = 2000 * MILLIS;
+
+/// The number of the first read of all replicas after the faults.
+const FINAL_READS: u64 = 9 * FOLLOW_UP;
 
 /// The workload of sessions.
 #[derive(Default)]
@@ -55,6 +58,8 @@ struct SessionClients<'a> {
     open: BTreeMap<u64, (Action, usize)>,
     /// The session of each request for which a client still waits.
     awaited: BTreeMap<u64, usize>,
+    /// The files that have got bytes, each with the number of a read that covers some of them.
+    written: BTreeSet<(u64, u64)>,
     probes: Option<Probes>,
 }
 
@@ -73,6 +78,7 @@ impl Workload<Request, Response> for Sessions {
             last_event: 0,
             open: BTreeMap::new(),
             awaited: BTreeMap::new(),
+            written: BTreeSet::new(),
             probes: None,
         };
         for (index, operation) in plan.operations.iter().enumerate() {
@@ -116,6 +122,18 @@ impl SessionClients<'_> {
         let id = id + FOLLOW_UP;
         self.open.insert(id, (action, session));
         self.schedule(at, node, Event::Send(Request { id, action }));
+    }
+
+    /// Reads what was written at every node, when the repairs have copied it.
+    fn read_all_replicas(&mut self, at: u64) {
+        let mut id = FINAL_READS;
+        for (file, index) in self.written.clone() {
+            for node in NodeId::first(self.nodes as usize) {
+                id += 1;
+                let action = Action::Read { file, offset: index * READ_LENGTH, only: Some(node) };
+                self.schedule(at, node, Event::Send(Request { id, action }));
+            }
+        }
     }
 
     fn begin(&mut self, now: u64, node: NodeId, session: usize) -> Option<Request> {
@@ -183,6 +201,7 @@ impl Clients<Request, Response> for SessionClients<'_> {
             _ => return self.resume(now, node, id),
         };
         self.resume(now, node, id);
+        self.written.insert((file, (offset + 8) / READ_LENGTH));
         for (id, delay) in [(id, 1), (id + FOLLOW_UP, LATE_READ)] {
             let only = Some(self.any_node(session));
             self.follow(now..now + delay, session, id, Action::Read { file, offset, only });
@@ -196,5 +215,8 @@ impl Clients<Request, Response> for SessionClients<'_> {
         self.events.retain(|_, (_, event)| {
             !is_quiet && matches!(event, Event::Send(Request { action: Action::Read { .. }, .. }))
         });
+        if !is_quiet {
+            self.read_all_replicas(now + LATE_READ);
+        }
     }
 }

@@ -9,7 +9,8 @@ use files::{Image, MemoryFiles, Space};
 use model::Random;
 
 use super::glitch::{Glitch, GlitchingFiles, JobKind};
-use crate::chunk::ChunkId;
+use super::jobs::{After, Before};
+use crate::chunk::{ChunkId, Version};
 use crate::disk::{Done, Fault, Format, Job, JobId};
 use crate::mutant::Mutant;
 
@@ -29,20 +30,30 @@ pub struct Disk {
     /// The files as the log has them.
     pub saved: Image,
     pub queue: VecDeque<(JobId, Job)>,
+    /// Whether it runs a job, or its timer will begin one.
+    pub is_busy: bool,
     /// The result of the job that is not durable yet.
     pub result: Option<(JobId, Result<Done, Fault>)>,
-    /// Whether the log has a power cut in the middle of that job.
-    pub is_torn: bool,
+    /// What that job has made durable, while the log has a power cut in its middle.
+    pub torn: Option<Image>,
     /// Whether every job fails with an I/O error.
     pub is_failing: bool,
-    /// The size that it has if a test limits that. All its files count.
+    /// Whether it only pretends to sync, so that a crash returns it to an earlier state.
+    pub ignores_syncs: bool,
+    /// The kind of the jobs that hang, and hold up the later ones of their chunks.
+    pub stalled: Option<JobKind>,
+    /// The size that it has if a test or other files limit that. All its files count.
     pub capacity: Option<u64>,
     /// The glitches that wait for their jobs.
     pub glitches: Vec<Glitch>,
     /// The chunks whose jobs have had an I/O error. They may count as damaged.
     pub suspects: BTreeSet<ChunkId>,
+    /// Whether any operation has failed. Needless files may then stay until the next start.
+    pub has_failed: bool,
     /// The files to which it will return.
     pub earlier: Option<Image>,
+    /// The first job that has left the wrong files.
+    pub violation: Option<String>,
 }
 
 impl Disk {
@@ -53,14 +64,28 @@ impl Disk {
             files,
             saved,
             queue: VecDeque::new(),
+            is_busy: false,
             result: None,
-            is_torn: false,
+            torn: None,
             is_failing: false,
+            ignores_syncs: false,
+            stalled: None,
             capacity: None,
             glitches: Vec::new(),
             suspects: BTreeSet::new(),
+            has_failed: false,
             earlier: None,
+            violation: None,
         }
+    }
+
+    /// Returns a disk with an empty replica that an earlier cluster has left.
+    pub fn with_foreign(chunk: ChunkId) -> Disk {
+        let mut files = MemoryFiles::new(SECTOR, &Image::new());
+        let version = Version { epoch: 9, count: 9 };
+        let job = Job::Create { chunk, version, replaces: None, original: None };
+        job.run(&mut files, format(None)).expect("A new disk has room.");
+        Disk::new(files.durable())
     }
 
     /// Runs the next job. Returns the changes that a power cut after `syncs` syncs would leave, or
@@ -68,26 +93,51 @@ impl Disk {
     pub fn run(&mut self, syncs: u32, seed: u64, mutant: Option<Mutant>) -> Vec<FileChange> {
         let Some((id, job)) = self.take_job(seed) else { return Vec::new() };
         if self.is_failing {
+            self.has_failed = true;
             self.result = Some((id, Err(files::Error::Failed("I/O error".into()).into())));
             return Vec::new();
         }
         let only_reads = job == Job::Measure || JobKind::of(&job) == Some(JobKind::Read);
-        let format = Format { block: BLOCK, checksum: crc32c::crc32c_append, mutant };
+        let before = Before::new(&job, &self.files, &self.saved);
         self.files.plan_power_cut(syncs, seed);
-        self.result = Some((id, self.execute(job, format)));
-        match self.files.take_power_cut() {
-            Some(image) => {
-                self.is_torn = true;
-                self.save(image)
+        let result = self.execute(job, format(mutant));
+        let torn = self.files.take_power_cut();
+        let durable = (!only_reads || torn.is_some()).then(|| self.files.durable());
+        let files = &self.files;
+        let after =
+            After { result: &result, files, durable: durable.as_ref(), torn: torn.as_ref() };
+        self.violation = self.violation.take().or(before.check(&after).err());
+        self.result = Some((id, result));
+        match (torn, durable) {
+            (Some(torn), durable) => {
+                self.torn = durable;
+                self.save(torn)
             }
-            None if only_reads => Vec::new(),
-            None => self.settle(),
+            (None, Some(durable)) => self.save(durable),
+            (None, None) => Vec::new(),
         }
     }
 
     /// Returns the changes that bring the log up to all that is durable.
     pub fn settle(&mut self) -> Vec<FileChange> {
-        self.save(self.files.durable())
+        let durable = self.files.durable();
+        if let Some(torn) = &mut self.torn {
+            torn.clone_from(&durable);
+        }
+        self.save(durable)
+    }
+
+    /// Returns the changes that replace the files of the log with these.
+    pub fn save(&mut self, image: Image) -> Vec<FileChange> {
+        if self.ignores_syncs {
+            return Vec::new();
+        }
+        let removed = self.saved.keys().filter(|name| !image.contains_key(*name));
+        let changed = image.iter().filter(|(name, bytes)| self.saved.get(*name) != Some(bytes));
+        let changed = changed.map(|(name, bytes)| (name.clone(), Some(bytes.clone())));
+        let changes = removed.map(|name| (name.clone(), None)).chain(changed).collect();
+        self.saved = image;
+        changes
     }
 
     /// Replaces all files.
@@ -110,35 +160,41 @@ impl Disk {
         self.restore(&image);
     }
 
+    /// Returns the size of its files.
+    pub fn used(&self) -> u64 {
+        self.saved.values().map(|file| file.len() as u64).sum()
+    }
+
     fn take_job(&mut self, seed: u64) -> Option<(JobId, Job)> {
-        let (_, any) = &self.queue[(seed as usize).checked_rem(self.queue.len())?];
-        let first = self.queue.iter().position(|(_, job)| job.chunk() == any.chunk())?;
+        let count = self.queue.len();
+        let turns = (0..count).map(|turn| &self.queue[(seed as usize + turn) % count].1);
+        let mut firsts =
+            turns.filter_map(|any| self.queue.iter().position(|it| it.1.chunk() == any.chunk()));
+        let can_run = |index: &usize| {
+            self.stalled.is_none() || JobKind::of(&self.queue[*index].1) != self.stalled
+        };
+        let first = firsts.find(can_run)?;
         self.queue.remove(first)
     }
 
     fn execute(&mut self, job: Job, format: Format) -> Result<Done, Fault> {
         if let (Job::Measure, Some(capacity)) = (&job, self.capacity) {
-            let used: usize = self.saved.values().map(Vec::len).sum();
-            let free = capacity.saturating_sub(used as u64);
+            let free = capacity.saturating_sub(self.used());
             return Ok(Done::Measured(Space { capacity, free }));
         }
         let chunk = job.chunk();
         let glitch = self.glitches.extract_if(.., |it| Some(it.job) == JobKind::of(&job)).next();
         let mut files = GlitchingFiles { files: &mut self.files, glitch: glitch.into() };
         let result = job.run(&mut files, format);
+        self.has_failed |= result.is_err() || (glitch.is_some() && files.glitch.get().is_none());
         self.glitches.extend(files.glitch.get());
         if matches!(result, Err(Fault::Io(_))) {
             self.suspects.extend(chunk);
         }
         result
     }
+}
 
-    fn save(&mut self, image: Image) -> Vec<FileChange> {
-        let removed = self.saved.keys().filter(|name| !image.contains_key(*name));
-        let changed = image.iter().filter(|(name, bytes)| self.saved.get(*name) != Some(bytes));
-        let changed = changed.map(|(name, bytes)| (name.clone(), Some(bytes.clone())));
-        let changes = removed.map(|name| (name.clone(), None)).chain(changed).collect();
-        self.saved = image;
-        changes
-    }
+fn format(mutant: Option<Mutant>) -> Format {
+    Format { block: BLOCK, checksum: crc32c::crc32c_append, mutant }
 }

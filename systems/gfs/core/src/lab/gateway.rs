@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use gfs_names::inodes::{self, RequestId, Scope};
-use gfs_names::{Caller, FileId, Layout};
+use gfs_names::inodes::{self, RequestId};
+use gfs_names::{FileId, Layout};
 use model::{Fingerprint, NodeId};
 use replica::{Member, MemberChange, Operation, ReplicatedCommand};
 
 use super::interface::{Action, Answer, Change, READ_LENGTH, Request, Response, byte};
-use super::scripts::{path, script, temporary_path};
+use super::scripts::{by_number, find, path, script, status, temporary_path};
 use super::upload::Upload;
 use super::{CHUNK_SIZE, FIRST_FILES, member};
-use crate::chunk::ChunkId;
+use crate::chunk::{ChunkId, Version};
 use crate::message::Removal;
 use crate::metadata::{Applied, Command, Metadata, Query};
 use crate::node::Call;
@@ -27,6 +27,7 @@ const IDLE: u16 = 500;
 pub struct Gateway {
     replication: u8,
     piece: usize,
+    volume: u64,
     pub may_use_reserve: bool,
     /// The step that waits for each call or task.
     waiting: BTreeMap<u64, (Request, Step)>,
@@ -38,6 +39,10 @@ pub struct Gateway {
     /// The calls for the node, each with its number.
     pub calls: Vec<(u64, Call)>,
     pub responses: Vec<Response>,
+    /// The versions under which chunks could be overwritten when each open snapshot began.
+    exposed: BTreeMap<u64, Vec<(ChunkId, Version)>>,
+    /// The first snapshot that has returned too early.
+    pub violation: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -70,8 +75,8 @@ enum Step {
 }
 
 impl Gateway {
-    pub fn new(replication: u8, piece: usize) -> Gateway {
-        Gateway { replication, piece, ..Gateway::default() }
+    pub fn new(replication: u8, piece: usize, volume: u64) -> Gateway {
+        Gateway { replication, piece, volume, ..Gateway::default() }
     }
 
     /// Returns a request that has no response yet.
@@ -79,7 +84,7 @@ impl Gateway {
         self.waiting.values().next().map(|(request, _)| *request)
     }
 
-    pub fn request(&mut self, request: Request) {
+    pub fn request(&mut self, request: Request, state: &Metadata) {
         match request.action {
             Action::Change { change: Change::Concat, .. } => {
                 self.create(request, &temporary_path(request.id), Step::CreatingSource)
@@ -97,7 +102,17 @@ impl Gateway {
             Action::Promote { server } => {
                 self.change_members(request, MemberChange::Promote(server))
             }
-            Action::Remove { server } => self.check_removal(request, server, 0),
+            Action::Remove { server } | Action::Assess { server } => {
+                self.check_removal(request, server, 0)
+            }
+            Action::Purge { deletion } => {
+                self.log(request, Step::Last(Answer::Done), Command::Purge(vec![deletion]))
+            }
+            Action::Snapshot { .. } | Action::Restore { .. } => {
+                let exposed = state.table.chunks(0).filter(|(_, chunk)| chunk.is_overwritable);
+                self.exposed.insert(request.id, exposed.map(|(id, it)| (id, it.version)).collect());
+                self.run_script(request, 0);
+            }
             _ => self.run_script(request, 0),
         }
     }
@@ -147,7 +162,12 @@ impl Gateway {
                 Some(offset) => self.respond(request, Answer::Written(offset)),
                 None => self.fail(request, &"the file has changed since"),
             },
-            (Step::Script(index), _) => self.run_script(request, index + 1),
+            (Step::Script(index), reply) => {
+                if let Applied::Names(gfs_names::Reply::Created(copy), _) = reply {
+                    self.check_snapshot(request, copy, state);
+                }
+                self.run_script(request, index + 1);
+            }
             (Step::Vacating(server), _) => self.check_removal(request, server, 0),
             (Step::Last(answer), _) => self.respond(request, answer),
             (step, reply) => panic!("The reply `{reply}` does not fit {step:?}."),
@@ -179,8 +199,11 @@ impl Gateway {
             }
             (_, Ok(Outcome::Read(bytes, _))) => self.respond(request, Answer::Read(bytes.into())),
             (Step::Vacating(server), Ok(Outcome::Checked(removal))) => match removal {
-                Removal::Safe => self.change_members(request, MemberChange::Remove(server)),
                 Removal::SafeBefore(next) => self.check_removal(request, server, next),
+                _ if matches!(request.action, Action::Assess { .. }) => {
+                    self.respond(request, Answer::Done)
+                }
+                Removal::Safe => self.change_members(request, MemberChange::Remove(server)),
                 Removal::NeedsDrain => {
                     self.log(request, Step::Vacating(server), Command::Drain(server, true))
                 }
@@ -195,9 +218,11 @@ impl Gateway {
     fn find(&mut self, request: Request, name: u64) {
         match self.files.get(&name) {
             Some(file) => self.begin(request, *file),
-            None => {
-                self.call(request, Step::Finding(name), Call::query(Query::Names(status(name))))
-            }
+            None => self.call(
+                request,
+                Step::Finding(name),
+                Call::query(Query::Names(status(&path(name)))),
+            ),
         }
     }
 
@@ -254,6 +279,8 @@ impl Gateway {
             leaves: change == Change::AbandonedStream,
             pieces: VecDeque::new(),
             is_logging: false,
+            ends: VecDeque::new(),
+            stored: start,
         };
         self.uploads.insert(request.id, (file, upload));
     }
@@ -295,9 +322,19 @@ impl Gateway {
     }
 
     fn run_script(&mut self, request: Request, index: usize) {
-        match script(request).into_iter().nth(index) {
-            Some(command) => self.log(request, Step::Script(index), Command::Names(command)),
+        match script(request, self.volume, self.layout()).into_iter().nth(index) {
+            Some(command) => self.log(request, Step::Script(index), command),
             None => self.respond(request, Answer::Done),
+        }
+    }
+
+    /// Checks that no lease from before a snapshot can still change its bytes.
+    fn check_snapshot(&mut self, request: Request, copy: FileId, state: &Metadata) {
+        let exposed = self.exposed.remove(&request.id).unwrap_or_default();
+        let mut places = state.table.places(copy, 0);
+        if let Some(place) = places.find(|it| exposed.contains(&(it.chunk, it.version))) {
+            let why = format!("answers `{request}` while c{} can be overwritten", place.chunk);
+            self.violation.get_or_insert(why);
         }
     }
 
@@ -314,10 +351,8 @@ impl Gateway {
     ) {
         let upgrade = gfs_names::Command::new("/", gfs_names::Change::Upgrade);
         self.log(request, Step::Ignored, Command::Names(upgrade));
-        let scope = Scope { caller: Caller::superuser(), top: "/".into(), volume: 0 };
-        let id = identify(request);
-        let command = inodes::Command { scope, file, id, now: 0, layout: self.layout(), change };
-        self.log(request, Step::Last(success), Command::Inodes(Box::new(command)));
+        let command = by_number(self.volume, file, identify(request).digest, self.layout(), change);
+        self.log(request, Step::Last(success), command);
     }
 
     fn check_removal(&mut self, request: Request, server: NodeId, first: ChunkId) {
@@ -358,6 +393,7 @@ impl Gateway {
     }
 
     fn respond(&mut self, request: Request, answer: Answer) {
+        self.exposed.remove(&request.id);
         self.responses.push(Response { id: request.id, answer });
     }
 }
@@ -373,18 +409,8 @@ fn identify(request: Request) -> RequestId {
 
 /// Returns the offset of a chunk in a file. The reply to a concat has none.
 fn find_chunk(state: &Metadata, name: u64, chunk: ChunkId) -> Option<u64> {
-    let gfs_names::Reply::Status(status) = state.names().query(&status(name), &state.table) else {
-        return None;
-    };
-    state.table.places(status.file, 0).find(|place| place.chunk == chunk).map(|place| place.start)
-}
-
-fn status(name: u64) -> gfs_names::Query {
-    gfs_names::Query {
-        caller: Caller::superuser(),
-        path: path(name),
-        read: gfs_names::Read::Status,
-    }
+    let mut places = state.table.places(find(state, &path(name))?, 0);
+    places.find(|place| place.chunk == chunk).map(|place| place.start)
 }
 
 fn bytes(letter: u8, length: u64) -> Bytes {

@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::glitch::Glitch;
+use super::glitch::{Glitch, JobKind};
 
 /// The number of bytes that a read asks for: a chunk and a half.
 pub const READ_LENGTH: u64 = 48;
@@ -104,6 +104,42 @@ pub enum Action {
         millis: u16,
     },
     Glitch(Glitch),
+    /// For this many milliseconds, a crash returns the replicas to their present state.
+    IgnoreSyncs {
+        millis: u16,
+    },
+    /// The jobs of one kind hang for this many milliseconds.
+    Stall {
+        job: JobKind,
+        millis: u16,
+    },
+    /// For a while, other files leave only so many bytes of the disk free.
+    Crowd {
+        free: u64,
+    },
+    /// The writes of this node's clients may use the reserve, until it restarts.
+    AllowReserve,
+    /// Some kinds of messages to this node wait for this many milliseconds. Each is one bit.
+    Delay {
+        kinds: u32,
+        millis: u16,
+    },
+    /// Old messages of this node return for this many milliseconds.
+    Echo {
+        millis: u16,
+    },
+    /// Asks whether a member could be removed.
+    Assess {
+        server: NodeId,
+    },
+    /// Frees the deletion with this number early.
+    Purge {
+        deletion: u64,
+    },
+    /// Applies random commands to a master's state of its own, and checks each.
+    Rehearse {
+        seed: u64,
+    },
 }
 
 model::named! {
@@ -115,6 +151,8 @@ model::named! {
         Trash,
         /// A hard link.
         Link,
+        /// Another name and then the deleted files, by the calls of NFS.
+        Nfs,
     }
 }
 
@@ -180,8 +218,13 @@ pub fn show(bytes: &[u8]) -> String {
 
 impl Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "#{} ", self.id)?;
-        match self.action {
+        write!(f, "#{} {}", self.id, self.action)
+    }
+}
+
+impl Display for Action {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
             Action::Change { file, change, letter, length } => {
                 let bytes = if length <= MAX_SHOWN {
                     show(&Vec::from_iter((0..length).map(|index| byte(letter, index))))
@@ -222,6 +265,15 @@ impl Display for Request {
                 let fault = if is_full { "lacks room" } else { "fails" };
                 write!(f, "{job} {fault} after {after} operations")
             }
+            Action::IgnoreSyncs { millis } => write!(f, "the disk ignores syncs for {millis} ms"),
+            Action::Stall { job, millis } => write!(f, "{job} hangs for {millis} ms"),
+            Action::Crowd { free } => write!(f, "the disk has {free} bytes left"),
+            Action::AllowReserve => f.write_str("allow the reserve"),
+            Action::Delay { kinds, millis } => write!(f, "delay kinds {kinds} for {millis} ms"),
+            Action::Echo { millis } => write!(f, "echo for {millis} ms"),
+            Action::Assess { server } => write!(f, "assess the removal of {server}"),
+            Action::Purge { deletion } => write!(f, "purge deletion {deletion}"),
+            Action::Rehearse { seed } => write!(f, "rehearse {seed}"),
             Action::Rot => f.write_str("a bit flips"),
             Action::Fill => f.write_str("the disk fills up"),
             Action::Wipe => f.write_str("the replicas are lost"),

@@ -1,9 +1,17 @@
 //! GFS in the lab: the served node on a simulated disk, with clients that write, append, stream,
 //! truncate, concatenate, take snapshots and read single replicas.
 //!
-//! A chunk has 32 bytes and a block 3. Any disk fills up or fails in the middle of a job. That of
-//! the last founder, the *victim*, also rots, loses its files and returns to earlier states. An
-//! operator adds a node, drains nodes and removes the victim.
+//! A chunk has 32 bytes and a block 3. Any disk fills up, hangs or fails in the middle of a job.
+//! That of the last founder, the *victim*, also rots, loses its files and returns to earlier states.
+//! An operator adds a node, drains nodes and removes the victim.
+//!
+//! | what is checked | where |
+//! |---|---|
+//! | the responses | `regions` |
+//! | each step of a role | `crate::witness` |
+//! | each job on files | `jobs` |
+//! | all nodes, during a run and at its end | `checks`, `rest` |
+//! | each command, on a master's state alone | `rehearsal` |
 
 mod actions;
 mod checks;
@@ -12,10 +20,16 @@ mod disk;
 mod gateway;
 mod glitch;
 mod interface;
+mod jobs;
 mod lease;
+mod links;
 mod regions;
+mod rehearsal;
+mod rest;
 mod scripts;
 mod server;
+mod stored;
+mod troubles;
 mod upload;
 
 use std::time::Duration;
@@ -30,6 +44,7 @@ use simulator::{AnySubject, OpenLoop, Scale, SystemModel};
 
 use crate::node::Ordered;
 use crate::{Metadata, Node, Settings};
+use disk::Disk;
 use gateway::Gateway;
 pub use glitch::{Glitch, JobKind};
 pub use interface::{Action, Answer, Change, Detour, Request, Response};
@@ -44,6 +59,9 @@ const CHUNK_SIZE: u64 = 32;
 
 /// The number of files that exist from the start. Snapshots get the later numbers.
 const FIRST_FILES: u64 = 2;
+
+/// The ticks between two scrubs, unless a run draws a pause that outlasts it.
+const SCRUB_PAUSE: u16 = 4;
 
 /// Returns the exhibits of GFS.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -110,7 +128,7 @@ parameters! {
         /// The number of racks. Node i is in rack i modulo this.
         racks: u16 = 2 => [1, 3],
         /// The number of replicas in one report of a chunkserver.
-        page: usize = 16 => [2, 4, 1024],
+        page: usize = 16 => [1, 2, 4, 1024],
         /// The weight of the applied commands that a node keeps for others. It is low, so that a
         /// node that lags often needs a whole state.
         kept_weight: usize = 2_000 => [1, KEPT_WEIGHT],
@@ -124,6 +142,18 @@ parameters! {
         repair_delay: u16 = 16 => [0],
         /// The ticks after which a read or a write fails.
         patience: u16 = 100 => [8, 20],
+        /// The ticks after which a question is asked again.
+        retry: u16 = 2 => [1, 3],
+        /// The ticks of silence after which a chunkserver gets no leases.
+        suspicion: u16 = 6 => [3, 12],
+        /// The ticks that a chunkserver has for a step that needs its disk.
+        step: u16 = 12 => [4, 24],
+        /// The ticks between two scrubs.
+        scrub_pause: u16 = SCRUB_PAUSE => [1, 1000],
+        /// The last chunk of an earlier cluster. If it is not 0, every disk has a replica of it.
+        base: u16 = 0 => [1000],
+        /// The ticks after its start for which a master keeps the format without watermarks.
+        upgrade_delay: u16 = 0 => [40],
         /// Whether the last of four or more nodes is no founder, and joins later.
         joins: bool = true => [false],
         /// Whether the operator removes the last founder. Otherwise it only drains it for a while.
@@ -158,7 +188,7 @@ impl Exhibit for Server {
     /// A node has too many states. `synod check gfs-lease` explores its versions and leases.
     const EXPLORED: bool = false;
     const AIMS_FAULTS: bool = true;
-    const STEP_SAMPLING: u32 = 16;
+    const STEP_SAMPLING: u32 = 64;
     const PINNED: Pinned = Pinned {
         // Tests of late messages and of disks catch the mutants that random runs rarely do.
         runs: &[
@@ -202,21 +232,30 @@ impl Exhibit for Server {
         let settings = Settings {
             rack: format!("r{}", node.0 % racks),
             tick: Duration::from_millis(50),
-            retry: 2,
-            suspicion: 6,
+            base: lab.own.base.into(),
+            retry: lab.own.retry.into(),
+            suspicion: lab.own.suspicion.into(),
             repair_delay: lab.own.repair_delay.into(),
-            step: 12,
+            step: lab.own.step.into(),
             lease: lab.own.lease.into(),
             patience: lab.own.patience.into(),
-            scrub_pause: 4,
+            scrub_pause: lab.own.scrub_pause.into(),
             piece,
             buffer: lab.own.buffer.saturating_mul(CHUNK_SIZE as usize),
             page,
             ..Settings::default()
         };
-        let can_rot = lab.own.rots && lab.own.victim(lab.nodes) == Some(node);
-        let node = Node::new(Membership::new(setup, replica), settings, lab.mutant);
-        Server::new(node, Gateway::new(replication, piece), phase, can_rot)
+        let gateway = Gateway::new(replication, piece, settings.base);
+        let inner = Node::new(Membership::new(setup, replica), settings, lab.mutant);
+        let mut server = Server::new(inner, gateway, phase);
+        server.can_rot = lab.own.rots && lab.own.victim(lab.nodes) == Some(node);
+        server.rack = node.0 % racks;
+        server.scrubbed_piece = (lab.own.scrub_pause <= SCRUB_PAUSE).then_some(piece as u64);
+        server.upgrades_at = lab.own.upgrade_delay.into();
+        if lab.own.base > 0 {
+            server.disk = Disk::with_foreign(lab.own.base.into());
+        }
+        server
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
@@ -228,6 +267,9 @@ impl Exhibit for Server {
             ("piece", piece),
             ("buffer", buffer),
             ("lease", lab.own.lease.into()),
+            ("retry", lab.own.retry.into()),
+            ("suspicion", lab.own.suspicion.into()),
+            ("step", lab.own.step.into()),
             ("patience", lab.own.patience.into()),
         ];
         match counts.into_iter().find(|(_, count)| *count == 0) {

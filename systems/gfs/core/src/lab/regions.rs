@@ -82,6 +82,12 @@ impl Mutation {
         }
     }
 
+    /// Returns whether the file system chooses its offset.
+    fn goes_to_end(&self) -> bool {
+        let Effect::Bytes { change, .. } = self.effect else { return false };
+        !matches!(change, Change::Write(_) | Change::WriteOnce(_))
+    }
+
     fn cuts(&self, offset: u64) -> bool {
         matches!(self.effect, Effect::Cut(length) if length <= offset)
     }
@@ -162,6 +168,30 @@ impl File {
             {
                 let other = show(&[other]);
                 return Err(format!("{}, which is consistent, but was \"{other}\"", found()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that a record or a stream has not taken the place of acknowledged bytes.
+    fn check_place(&self, id: u64) -> Result<(), String> {
+        let Some(own) = self.mutations.get(&id).filter(|it| it.goes_to_end()) else {
+            return Ok(());
+        };
+        let Effect::Bytes { offset: Some(start), length, .. } = own.effect else { return Ok(()) };
+        for (other_id, other) in self.mutations.iter().filter(|(it, _)| **it != id) {
+            let is_settled =
+                other.ended < own.began || (other.goes_to_end() && other.ended < NEVER);
+            let has_bytes = matches!(other.effect, Effect::Bytes { .. });
+            if !is_settled || !has_bytes || !other.covers(start..start + length) {
+                continue;
+            }
+            let since = own.began.min(other.began);
+            let last = start + length - 1;
+            if !self.mutations.values().any(|it| it.cuts(last) && it.ended > since) {
+                return Err(format!(
+                    "has put #{id} at offset {start}, over the bytes of #{other_id}"
+                ));
             }
         }
         Ok(())
@@ -275,6 +305,9 @@ impl Monitor<Request, Response> for Regions {
             (Action::Change { file, .. }, Answer::Written(offset)) => {
                 self.unanswered[0] = 0;
                 self.succeed(file, *id, Some(*offset));
+                if self.file(file).known_since.is_some_and(|since| since < began) {
+                    self.file(file).check_place(*id).map_err(|why| format!("/{file} {why}."))?;
+                }
             }
             (Action::Truncate { file, .. } | Action::Resize { file, .. }, Answer::Done) => {
                 self.succeed(file, *id, None)

@@ -1,11 +1,58 @@
 //! The commands of the namespace that the actions of simulated clients stand for.
 
-use gfs_names::{Change, Command, RenameOptions};
+use gfs_names::inodes::{self, RequestId, Scope};
+use gfs_names::{Caller, Change, Command, FileId, Layout, Query, Read, RenameOptions, Reply};
 
 use super::interface::{Action, Detour, Request};
+use crate::metadata::{self, Metadata};
+
+/// The number of the root.
+const ROOT: FileId = 16385;
 
 /// Returns the commands of a request in their order, or none if it needs more than the namespace.
-pub fn script(Request { id, action }: Request) -> Vec<Command> {
+pub fn script(request: Request, volume: u64, layout: Layout) -> Vec<metadata::Command> {
+    let Action::Move { file, through: Detour::Nfs } = request.action else {
+        return by_path(request).into_iter().map(metadata::Command::Names).collect();
+    };
+    let (name, other) = (file.to_string(), format!("t{}", request.id));
+    let rename =
+        inodes::Change::Rename { from: name, directory: ROOT, to: other.clone(), keeps: true };
+    let remove = inodes::Change::Remove { name: other, is_directory: false, keeps: true };
+    let undelete = Change::Undelete { id: None, destination: Some(path(file)) };
+    vec![
+        metadata::Command::Names(Command::new("/", Change::Upgrade)),
+        by_number(volume, ROOT, request.id, layout, rename),
+        by_number(volume, ROOT, !request.id, layout, remove),
+        metadata::Command::Names(Command::new(&temporary_path(request.id), undelete)),
+    ]
+}
+
+/// Returns a command of the superuser, whose result the log records under a digest.
+pub fn by_number(
+    volume: u64,
+    file: FileId,
+    digest: u64,
+    layout: Layout,
+    change: inodes::Change,
+) -> metadata::Command {
+    let scope = Scope { caller: Caller::superuser(), top: "/".into(), volume };
+    let id = RequestId { digest, ..RequestId::default() };
+    metadata::Command::Inodes(Box::new(inodes::Command { scope, file, id, now: 0, layout, change }))
+}
+
+pub fn status(path: &str) -> Query {
+    Query { caller: Caller::superuser(), path: path.into(), read: Read::Status }
+}
+
+/// Returns the number of the file at a path.
+pub fn find(state: &Metadata, path: &str) -> Option<FileId> {
+    let Reply::Status(status) = state.names().query(&status(path), &state.table) else {
+        return None;
+    };
+    Some(status.file)
+}
+
+fn by_path(Request { id, action }: Request) -> Vec<Command> {
     let other = temporary_path(id);
     let rename =
         |from: &str, to: &str, options| Command::new(from, Change::Rename(to.into(), options));

@@ -5,7 +5,7 @@ use std::mem;
 use std::time::Duration;
 
 use files::Image;
-use model::{NodeId, Out, Process, Random};
+use model::{NodeId, Out, Process};
 use replica::ReplicatedReply;
 use serde::{Deserialize, Serialize};
 use served::{Connection, Input, Output, Report, Served};
@@ -14,16 +14,14 @@ use super::Engine;
 use super::disk::{Disk, FileChange};
 use super::gateway::Gateway;
 use super::interface::{Action, Answer, Request, Response};
-use crate::message::Bulk;
+use super::links::{Links, Packet};
+use crate::message::{self, Bulk, ToMaster};
 use crate::metadata::Applied;
 use crate::node::{self, Call, Reply};
 use crate::{Failure, Node};
 
 /// The time that the disk takes for a job, and in which a crash can tear it.
 const JOB_TIME: std::ops::Range<Duration> = Duration::from_micros(100)..Duration::from_millis(4);
-
-/// The time for which a disk stays full.
-const FULL_TIME: Duration = Duration::from_secs(1);
 
 type Inner = Node<Engine>;
 
@@ -32,12 +30,24 @@ type Inner = Node<Engine>;
 pub struct Server {
     pub(super) node: Inner,
     pub(super) disk: Disk,
+    pub(super) links: Links,
     pub(super) gateway: Gateway,
     pub(super) phase: Phase,
     /// The former members, whose connections it refuses.
     removed: Vec<NodeId>,
     /// Whether its disk may damage replicas.
     pub(super) can_rot: bool,
+    pub(super) rack: u16,
+    /// The bytes that its scrub reads in a tick, unless that pauses for most of a run.
+    pub(super) scrubbed_piece: Option<u64>,
+    /// The tick before which it does not hear that other nodes can read the newest format.
+    pub(super) upgrades_at: u64,
+    /// The number of events since its start.
+    pub(super) events: u64,
+    /// The rare paths of the last event, and of the flush before it.
+    pub(super) paths: u32,
+    /// The first violation in a rehearsal.
+    pub(super) violation: Option<String>,
 }
 
 /// Whether the program of a server runs.
@@ -76,6 +86,14 @@ pub enum Timer {
     Recovery,
     /// The replicas return to an earlier state.
     Rollback,
+    /// The disk obeys syncs again.
+    Syncs,
+    /// The jobs that hang go on.
+    Stall,
+    /// The messages that wait arrive.
+    Delay,
+    /// Old messages stop returning.
+    Echo,
 }
 
 /// A record of a server.
@@ -111,8 +129,79 @@ impl Server {
         self.gateway.may_use_reserve = true;
     }
 
-    pub(super) fn new(node: Inner, gateway: Gateway, phase: Phase, can_rot: bool) -> Server {
-        Server { node, disk: Disk::new(Image::new()), gateway, phase, removed: Vec::new(), can_rot }
+    pub(super) fn new(mut node: Inner, gateway: Gateway, phase: Phase) -> Server {
+        node.roles.witness = Some(Box::default());
+        Server {
+            node,
+            disk: Disk::new(Image::new()),
+            links: Links::new(0),
+            gateway,
+            phase,
+            removed: Vec::new(),
+            can_rot: false,
+            rack: 0,
+            scrubbed_piece: None,
+            upgrades_at: 0,
+            events: 0,
+            paths: 0,
+            violation: None,
+        }
+    }
+
+    pub(super) fn id(&self) -> NodeId {
+        self.node.member.id()
+    }
+
+    /// Handles an event.
+    fn handle(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut Self, &mut Out<Self>)) {
+        self.events += 1;
+        let earlier = out.sent().count();
+        run(self, out);
+        self.echo_sent(earlier, out);
+        self.paths = self.node.roles.witness.as_mut().map_or(0, |it| mem::take(&mut it.paths));
+    }
+
+    /// Lets the messages of a step cause echoes. So many were sent before it.
+    fn echo_sent(&mut self, earlier: usize, out: &mut Out<Self>) {
+        let sent = out.sent().skip(earlier);
+        let echoes = Vec::from_iter(sent.flat_map(|(to, it)| self.links.observe(to, false, it)));
+        self.echo(echoes, out);
+    }
+
+    fn echo(&mut self, echoes: Vec<Packet>, out: &mut Out<Self>) {
+        for Packet { peer, is_inbound, message } in echoes {
+            if is_inbound {
+                self.deliver(peer, message, out);
+            } else {
+                out.send(peer, message);
+            }
+        }
+    }
+
+    /// Delivers a message, after the old ones that it calls back.
+    pub(super) fn receive(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        let echoes = self.links.observe(from, true, &message);
+        self.echo(echoes, out);
+        self.deliver(from, message, out);
+    }
+
+    fn deliver(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        match message {
+            Message::Removed => {
+                let news = Input::Connection(Connection::RemovedBy(from));
+                self.with_node(out, |node, out| node.request(news, out));
+            }
+            // A crash cannot undo the removal, because it is committed.
+            Message::Node(_) | Message::Bulk(_) if self.removed.contains(&from) => {
+                out.send(from, Message::Removed)
+            }
+            Message::Node(node::Message::Chunks(message::Message::Master(
+                ToMaster::CanUpgradeTo4,
+            ))) if self.node.now < self.upgrades_at => {}
+            Message::Node(it) => self.with_node(out, |node, out| node.message(from, it, out)),
+            Message::Bulk(bulk) => self.report(Call::Received(from, bulk), out),
+            Message::Synced => self.finish_job(out),
+        }
     }
 
     /// Runs a handler of the node, and then the calls that follow from it.
@@ -145,10 +234,8 @@ impl Server {
                 Output::Exit(_) => self.phase = Phase::Removed,
                 Output::Notice(Reply::Send(to, bulk)) => out.send(to, Message::Bulk(bulk)),
                 Output::Notice(Reply::Run(id, job)) => {
-                    if self.disk.queue.is_empty() && self.disk.result.is_none() {
-                        out.set(Timer::Disk, JOB_TIME);
-                    }
                     self.disk.queue.push_back((id, job));
+                    self.wake_disk(out);
                 }
                 _ => {}
             }
@@ -168,30 +255,37 @@ impl Server {
         self.with_node(out, |node, out| node.request(Input::Call { id: 0, call }, out));
     }
 
+    pub(super) fn wake_disk(&mut self, out: &mut Out<Self>) {
+        if !self.disk.is_busy && !self.disk.queue.is_empty() {
+            self.disk.is_busy = true;
+            out.set(Timer::Disk, JOB_TIME);
+        }
+    }
+
     fn step_disk(&mut self, out: &mut Out<Self>) {
-        let was_torn = mem::take(&mut self.disk.is_torn);
-        let changes = match was_torn {
-            true => self.disk.settle(),
-            false => self.disk.run(out.choose(4), out.choose(1 << 16).into(), self.node.mutant),
+        let was_torn = self.disk.torn.is_some();
+        let changes = match self.disk.torn.take() {
+            Some(durable) => self.disk.save(durable),
+            None => self.disk.run(out.choose(4), out.choose(1 << 16).into(), self.node.mutant),
         };
         let needs_sync = was_torn || !changes.is_empty();
         changes.into_iter().for_each(|change| out.save(Record::File(change)));
-        match (self.disk.is_torn, needs_sync) {
+        match (self.disk.torn.is_some(), needs_sync) {
             (true, _) => out.set(Timer::Disk, JOB_TIME),
-            (false, true) => out.send_durable(self.node.member.id(), Message::Synced),
+            (false, true) => out.send_durable(self.id(), Message::Synced),
             (false, false) => self.finish_job(out),
         }
     }
 
-    fn save_files(&mut self, out: &mut Out<Self>) {
+    pub(super) fn save_files(&mut self, out: &mut Out<Self>) {
         self.disk.settle().into_iter().for_each(|change| out.save(Record::File(change)));
     }
 
     fn finish_job(&mut self, out: &mut Out<Self>) {
+        self.disk.is_busy = false;
+        // Without a result, all jobs hang.
         let Some((id, result)) = self.disk.result.take() else { return };
-        if !self.disk.queue.is_empty() {
-            out.set(Timer::Disk, JOB_TIME);
-        }
+        self.wake_disk(out);
         self.report(Call::Finished(id, result), out);
     }
 }
@@ -226,46 +320,24 @@ impl Process for Server {
 
     fn start(&mut self, out: &mut Out<Self>) {
         self.disk = Disk::new(mem::take(&mut self.disk.saved));
+        self.links = Links::new(out.choose(u32::MAX).into());
         self.with_node(out, Inner::start);
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
-        let after = |millis: u16| Duration::from_millis(millis.into());
         let Request { id, action } = request;
         // As in the program, a node changes no members before it knows them.
         let is_early = matches!(action, Action::Add { .. }) && !self.node.member.is_ready();
         if self.phase != Phase::Running || is_early {
             return out.indicate(Response { id, answer: Answer::Absent });
         }
-        match action {
-            Action::Rot | Action::Wipe | Action::Rollback { .. } if !self.can_rot => {}
-            Action::Rot => {
-                self.disk.rot(&mut Random::new(id));
-                self.save_files(out);
+        self.handle(out, |server, out| {
+            if server.begin_trouble(id, action, out) {
+                return out.indicate(Response { id, answer: Answer::Done });
             }
-            Action::Wipe => {
-                self.disk.restore(&Image::new());
-                self.save_files(out);
-            }
-            Action::Rollback { millis } => {
-                self.disk.earlier = Some(self.disk.files.durable());
-                out.set(Timer::Rollback, after(millis)..after(millis));
-            }
-            Action::Glitch(glitch) => self.disk.glitches.push(glitch),
-            Action::Fill => {
-                self.disk.files.is_full = true;
-                out.set(Timer::Room, FULL_TIME..FULL_TIME);
-            }
-            Action::Outage { millis } => {
-                self.disk.is_failing = true;
-                out.set(Timer::Recovery, after(millis)..after(millis));
-            }
-            _ => {
-                self.gateway.request(request);
-                return self.serve_gateway(out);
-            }
-        }
-        out.indicate(Response { id, answer: Answer::Done });
+            server.gateway.request(request, server.node.metadata());
+            server.serve_gateway(out);
+        });
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
@@ -275,38 +347,25 @@ impl Process for Server {
             self.phase = Phase::Running;
             self.with_node(out, Inner::start);
         }
-        match message {
-            Message::Removed => {
-                let news = Input::Connection(Connection::RemovedBy(from));
-                self.with_node(out, |node, out| node.request(news, out));
+        self.handle(out, |server, out| {
+            if let Some(message) = server.links.admit(from, message) {
+                server.receive(from, message, out);
             }
-            // A crash cannot undo the removal, because it is committed.
-            Message::Node(_) | Message::Bulk(_) if self.removed.contains(&from) => {
-                out.send(from, Message::Removed)
-            }
-            Message::Node(it) => self.with_node(out, |node, out| node.message(from, it, out)),
-            Message::Bulk(bulk) => self.report(Call::Received(from, bulk), out),
-            Message::Synced => self.finish_job(out),
-        }
+        });
     }
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
-        match timer {
-            Timer::Node(timer) => self.with_node(out, |node, out| node.timer(timer, out)),
-            Timer::Disk => self.step_disk(out),
-            Timer::Rollback => {
-                if let Some(earlier) = self.disk.earlier.take() {
-                    self.disk.restore(&earlier);
-                    self.save_files(out);
-                }
-            }
-            Timer::Room => self.disk.files.is_full = false,
-            Timer::Recovery => self.disk.is_failing = false,
-        }
+        self.handle(out, |server, out| match timer {
+            Timer::Node(timer) => server.with_node(out, |node, out| node.timer(timer, out)),
+            Timer::Disk => server.step_disk(out),
+            timer => server.end_trouble(timer, out),
+        });
     }
 
     fn flush(&mut self, out: &mut Out<Self>) {
+        let earlier = out.sent().count();
         self.with_node(out, Inner::flush);
+        self.echo_sent(earlier, out);
     }
 }
 
@@ -329,6 +388,10 @@ impl Display for Timer {
             Timer::Rollback => f.write_str("rollback"),
             Timer::Room => f.write_str("room"),
             Timer::Recovery => f.write_str("recovery"),
+            Timer::Syncs => f.write_str("syncs"),
+            Timer::Stall => f.write_str("stall"),
+            Timer::Delay => f.write_str("delay"),
+            Timer::Echo => f.write_str("echo"),
         }
     }
 }

@@ -4,6 +4,8 @@
 //! any time. That costs a retry or a needless copy, but never data.
 
 mod audits;
+#[cfg(feature = "lab")]
+pub(crate) mod checks;
 mod healing;
 mod leases;
 mod placement;

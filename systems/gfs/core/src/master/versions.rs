@@ -21,17 +21,17 @@ use crate::settings::{Settings, Ticks};
 /// A version that is being offered or logged.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Offer {
-    version: Version,
-    origin: Origin,
-    servers: Vec<NodeId>,
+    pub version: Version,
+    pub origin: Origin,
+    pub servers: Vec<NodeId>,
     /// Those that have not taken it yet. Without any, it is being logged.
     missing: Vec<NodeId>,
     /// Those that may still have overwrites in flight. A snapshot waits a moment for them, so that
     /// its replicas are alike.
     mutating: Vec<NodeId>,
     /// The owner in the lease that follows, if one does.
-    lease: Option<Option<Owner>>,
-    room: Room,
+    pub lease: Option<Option<Owner>>,
+    pub room: Room,
     began: Ticks,
 }
 
@@ -125,6 +125,7 @@ impl Master {
         let Some(Offer { version, servers, lease, room, .. }) = self.offers.remove(&chunk) else {
             return;
         };
+        assert!(version.epoch == self.last.epoch, "A reply reaches only the master that asked.");
         if is_logged {
             for (node, server) in &mut self.servers {
                 if !server.damaged.contains(&chunk) || !servers.contains(node) {

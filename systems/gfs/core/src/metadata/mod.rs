@@ -1,5 +1,7 @@
 //! What the master logs: the names, the chunks of each file, and their versions (§2.6).
 
+#[cfg(feature = "lab")]
+pub(crate) mod checks;
 mod command;
 mod contents;
 mod empty_chunks;

@@ -155,6 +155,8 @@ impl<O: Order<Command = Ordered>> Node<O> {
             (_, Some(ReplicatedReply::Machine(applied))) => Some(applied),
             _ => None,
         };
+        #[cfg(feature = "lab")]
+        self.roles.note_cause(|| crate::witness::Cause::Reply(asker, applied.clone()));
         self.step(effects, out, |roles, cx| match (asker, applied, &mut roles.master) {
             (Asker::Agent(number), applied, _) => roles.agent.applied(number, applied, cx),
             // The query has revealed the upgrade.

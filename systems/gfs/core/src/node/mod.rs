@@ -3,6 +3,8 @@
 //! Work on files and the transfer of bytes leave the process as notices, and their results come
 //! back as calls. The program gives them to threads, and the lab to a simulated disk and network.
 
+#[cfg(feature = "lab")]
+pub(crate) mod checks;
 mod interface;
 mod log;
 mod serving;
@@ -25,6 +27,8 @@ use crate::metadata::{Applied, Command, Metadata};
 use crate::mutant::Mutant;
 use crate::readiness::Readiness;
 use crate::settings::{Settings, Ticks};
+#[cfg(feature = "lab")]
+use crate::witness::Cause;
 pub use interface::{Call, Message, ReplicaOperation, Reply, Timer};
 
 /// A command in the order below a node.
@@ -58,6 +62,9 @@ pub(crate) struct Roles {
     pub chunkserver: Chunkserver,
     pub agent: Agent,
     pub readiness: Readiness,
+    /// The checks of its steps, in the simulator.
+    #[cfg(feature = "lab")]
+    pub witness: Option<Box<checks::Witness>>,
 }
 
 type Effects = VecDeque<Effect>;
@@ -109,7 +116,11 @@ impl<O: Order<Command = Ordered>> Node<O> {
             mutant: self.mutant,
             effects,
         };
+        #[cfg(feature = "lab")]
+        let earlier = cx.effects.len();
         run(&mut self.roles, &mut cx);
+        #[cfg(feature = "lab")]
+        self.roles.review(earlier, &cx);
     }
 
     /// Runs a handler of the roles, and carries out its effects.
@@ -158,6 +169,8 @@ impl<O: Order<Command = Ordered>> Node<O> {
     }
 
     fn take_call(&mut self, id: u64, call: Call, out: &mut Out<Self>) {
+        #[cfg(feature = "lab")]
+        self.roles.note_call(&call);
         match call {
             Call::Master(operation) => {
                 let mut effects = Effects::new();
@@ -194,6 +207,8 @@ impl<O: Order<Command = Ordered>> Node<O> {
 
 impl Roles {
     fn message(&mut self, from: NodeId, message: message::Message, cx: &mut Context<'_>) {
+        #[cfg(feature = "lab")]
+        self.note_cause(|| Cause::Message(from, message.clone()));
         match (message, &mut self.master) {
             (message::Message::Master(message), Some(master)) => master.message(from, message, cx),
             (message::Message::Master(_), None) => {}
@@ -211,6 +226,10 @@ impl Roles {
         Bulk { attempt, purpose, data }: Bulk,
         cx: &mut Context<'_>,
     ) {
+        #[cfg(feature = "lab")]
+        self.note_cause(|| {
+            Cause::Bulk(Bulk { attempt, purpose: purpose.clone(), data: data.clone() })
+        });
         match purpose {
             Purpose::Push(route) => self.chunkserver.push(attempt, &route, data, cx),
             Purpose::Read(result) => {

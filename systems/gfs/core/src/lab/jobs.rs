@@ -1,0 +1,245 @@
+//! What each job must leave on a disk: when it succeeds, when it fails, and when the power fails in
+//! its middle. No job turns a damaged byte into a sound one that nobody has written.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use files::{Files, Image, MemoryFiles};
+
+use super::stored::Stored;
+use crate::chunk::{ChunkId, Version, Watermark};
+use crate::disk::{Done, Fault, Job, Minimum, Name, file_name, parse_name};
+use crate::witness::{Checked, require};
+
+/// A job, and the files before it.
+pub struct Before {
+    job: Job,
+    least: Minimum,
+    /// The file that the job reads: a replica, or the part of a copy.
+    source: Option<Stored>,
+    /// Whether that file is durable as it is.
+    is_clean: bool,
+    /// Whether the name that the job creates is in use.
+    has_target: bool,
+    /// The highest version of each chunk, before a listing.
+    highest: BTreeMap<ChunkId, Version>,
+}
+
+/// The files after a job.
+pub struct After<'a> {
+    pub result: &'a Result<Done, Fault>,
+    pub files: &'a MemoryFiles,
+    /// What any power cut would leave now. It is unknown after a read.
+    pub durable: Option<&'a Image>,
+    /// What a power cut in the middle would have left.
+    pub torn: Option<&'a Image>,
+}
+
+impl Before {
+    pub fn new(job: &Job, files: &MemoryFiles, saved: &Image) -> Before {
+        let (least, job) = match job {
+            Job::Checked { least, job } => (*least, (**job).clone()),
+            job => (Minimum::default(), job.clone()),
+        };
+        let source = match job {
+            Job::Create { original, .. } => original.map(|(chunk, it)| (chunk, Some(it))),
+            Job::Advance { replica, .. }
+            | Job::Write { replica, .. }
+            | Job::Read { replica, .. } => Some((replica.0, Some(replica.1))),
+            Job::Receive { chunk, .. } | Job::Install { chunk, .. } => Some((chunk, None)),
+            _ => None,
+        };
+        let mut before = Before {
+            job,
+            least,
+            source: None,
+            is_clean: false,
+            has_target: false,
+            highest: BTreeMap::new(),
+        };
+        if let Some((chunk, version)) = source {
+            let name = file_name(chunk, version);
+            let file = read(files, &name);
+            before.source = file.as_ref().and_then(|file| Stored::parse(chunk, file));
+            before.is_clean = file.as_ref() == saved.get(&name);
+        }
+        if let Some((chunk, version)) = before.target() {
+            let name = file_name(chunk, Some(version));
+            before.has_target = saved.contains_key(&name) || read(files, &name).is_some();
+        }
+        if before.job == Job::List {
+            before.highest = replicas(files).collect();
+        }
+        before
+    }
+
+    pub fn check(&self, after: &After<'_>) -> Checked {
+        let result = self.check_result(after).and_then(|()| self.check_torn(after));
+        result.map_err(|why| format!("has run the job `{}`, which {why}", self.job))
+    }
+
+    /// Returns the replica that the job makes.
+    fn target(&self) -> Option<Name> {
+        match self.job {
+            Job::Create { chunk, version, .. } | Job::Install { chunk, version, .. } => {
+                Some((chunk, version))
+            }
+            Job::Advance { replica: (chunk, _), to } => Some((chunk, to)),
+            _ => None,
+        }
+    }
+
+    /// Returns the content of the file that the job makes or changes.
+    fn expected(&self) -> Option<Stored> {
+        let mut stored = match self.job {
+            Job::Create { original: None, .. } | Job::Receive { offset: 0, .. } => {
+                Stored::default()
+            }
+            _ => self.source.clone()?,
+        };
+        match &self.job {
+            Job::Write { replica: (_, version), writes, mutations } => {
+                writes.iter().for_each(|(offset, data)| stored.write(*offset, data));
+                stored.watermark = Watermark::new(*version, *mutations);
+            }
+            Job::Receive { offset, data, .. } => stored.write(*offset, data),
+            Job::Install { version, .. } => stored.watermark = Watermark::new(*version, u64::MAX),
+            Job::Create { .. } => stored.watermark = Watermark::default(),
+            _ => {}
+        }
+        Some(stored)
+    }
+
+    fn check_result(&self, after: &After<'_>) -> Checked {
+        let Ok(done) = after.result else { return self.check_failure(after) };
+        if let Some(source) = &self.source {
+            let Minimum { length, watermark } = self.least;
+            require!(source.length() >= length, "has opened a short file");
+            require!(source.watermark >= watermark, "has opened a file that lacks a mutation");
+        }
+        match (&self.job, done) {
+            (Job::Measure, _) => Ok(()),
+            (Job::List, done) => {
+                let highest = Vec::from_iter(self.highest.clone());
+                require!(*done == Done::Listed(highest.clone()), "misses a version");
+                let names = after.files.list().unwrap_or_default();
+                require!(names.len() == highest.len(), "leaves needless files");
+                require!(replicas(after.files).eq(highest), "removes a replica");
+                Ok(())
+            }
+            (Job::Remove { chunk, version }, _) => {
+                require!(read(after.files, &file_name(*chunk, *version)).is_none(), "did nothing");
+                Ok(())
+            }
+            (&Job::Read { offset, length, .. }, Done::Read(data)) => {
+                let source = self.source.as_ref().ok_or("has read a file without a header")?;
+                let stored = source.bytes.iter().skip(offset as usize).take(length as usize);
+                require!(stored.copied().eq(data.iter().copied().map(Some)), "returns wrong bytes");
+                Ok(())
+            }
+            _ => self.check_change(done, after),
+        }
+    }
+
+    fn check_change(&self, done: &Done, after: &After<'_>) -> Checked {
+        let expected = self.expected().ok_or("has used a file without a header")?;
+        let durable = after.durable.ok_or("is no read")?;
+        let found = match (&self.job, self.target()) {
+            (&Job::Receive { chunk, offset, ref data }, _) => {
+                require!(expected.length() == offset + data.len() as u64, "leaves other bytes");
+                let has_gap = offset > self.source.as_ref().map_or(0, Stored::length);
+                require!(!has_gap, "fills the place of a lost piece with zeros");
+                let file = read(after.files, &file_name(chunk, None));
+                file.and_then(|file| Stored::parse(chunk, &file))
+            }
+            (Job::Advance { .. }, Some((chunk, version))) if !self.is_clean => {
+                require!(durable.contains_key(&file_name(chunk, Some(version))), "is not durable");
+                Some(expected.clone())
+            }
+            (&Job::Write { replica, .. }, _) | (_, Some(replica)) => parse(durable, replica),
+            _ => return Err("has the wrong kind of result".into()),
+        };
+        let found = found.ok_or("leaves no durable file")?;
+        let length = if matches!(self.job, Job::Install { .. }) { 0 } else { expected.length() };
+        require!(*done == Done::Length(length), "reports the wrong length");
+        require!(found.watermark == expected.watermark, "leaves the wrong watermark");
+        let was_sound = self.source.as_ref().is_none_or(Stored::is_sound);
+        let is_same = |(found, expected): (&Option<u8>, _)| {
+            found == expected || (found.is_none() && !was_sound)
+        };
+        require!(
+            found.length() == expected.length()
+                && found.bytes.iter().zip(&expected.bytes).all(is_same),
+            "leaves the wrong bytes"
+        );
+        Ok(())
+    }
+
+    fn check_failure(&self, after: &After<'_>) -> Checked {
+        if let Job::Advance { replica: (chunk, version), .. } = self.job
+            && self.source.is_some()
+        {
+            let file = read(after.files, &file_name(chunk, Some(version)));
+            require!(file.is_some(), "has failed, but has renamed the replica");
+        }
+        Ok(())
+    }
+
+    fn check_torn(&self, after: &After<'_>) -> Checked {
+        let Some(torn) = after.torn else { return Ok(()) };
+        let source = self.source.as_ref();
+        if source.is_some_and(|it| !it.is_sound() || !self.is_clean) {
+            return Ok(());
+        }
+        let Some(expected) = self.expected() else { return Ok(()) };
+        match (&self.job, source) {
+            (Job::Write { replica, writes, .. }, Some(old)) => {
+                // The name may not be durable after a failed rename.
+                if !torn.contains_key(&file_name(replica.0, Some(replica.1))) {
+                    return Ok(());
+                }
+                let found = parse(torn, *replica).ok_or("loses the header in a power cut")?;
+                let is_complete = found == expected;
+                let is_partial = found.watermark == old.watermark && is_mix(&found, old, writes);
+                require!(is_complete || is_partial, "damages the replica in a power cut");
+            }
+            (Job::Create { .. } | Job::Install { .. }, _) if !self.has_target => {
+                let (chunk, version) = self.target().expect("The job makes a replica.");
+                let is_named = torn.contains_key(&file_name(chunk, Some(version)));
+                let is_whole = parse(torn, (chunk, version)) == Some(expected);
+                require!(!is_named || is_whole, "leaves half of a replica in a power cut");
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether each byte is the old one, or that of one of the writes.
+fn is_mix(found: &Stored, old: &Stored, writes: &[(u64, Bytes)]) -> bool {
+    let is_allowed = |(at, byte): (usize, &Option<u8>)| {
+        let mut new =
+            writes.iter().map(|(offset, data)| data.get(at.checked_sub(*offset as usize)?));
+        byte.is_some()
+            && (byte == old.bytes.get(at).unwrap_or(&Some(0)) || new.any(|it| it == byte.as_ref()))
+    };
+    found.length() >= old.length() && found.bytes.iter().enumerate().all(is_allowed)
+}
+
+fn read(files: &MemoryFiles, name: &str) -> Option<Vec<u8>> {
+    files.read(name, 0, usize::MAX).ok()
+}
+
+/// Returns the content of a replica in an image.
+pub fn parse(image: &Image, (chunk, version): Name) -> Option<Stored> {
+    Stored::parse(chunk, image.get(&file_name(chunk, Some(version)))?)
+}
+
+/// Returns the replicas of a disk, in ascending order.
+pub fn replicas(files: &MemoryFiles) -> impl Iterator<Item = Name> {
+    let names = files.list().unwrap_or_default();
+    let names = names.iter().filter_map(|name| parse_name(name));
+    let mut replicas = Vec::from_iter(names.filter_map(|(chunk, version)| Some((chunk, version?))));
+    replicas.sort();
+    replicas.into_iter()
+}

@@ -1,0 +1,29 @@
+//! Rehearsals: random commands for a master's state alone, without nodes and disks.
+//!
+//! A command costs a cluster a round of consensus, so its clients send few of each kind, and few
+//! arrive late. A rehearsal applies hundreds in the same time, lets days pass, and checks the whole
+//! state after each one.
+
+mod chunks;
+mod names;
+mod tree;
+
+use model::Random;
+
+use crate::witness::Checked;
+
+/// The number of commands that a violation shows.
+const SHOWN: usize = 12;
+
+/// Performs the rehearsal that a seed draws.
+pub fn perform(seed: u64) -> Checked {
+    let mut random = Random::child(seed, "rehearsal");
+    let mut commands = Vec::new();
+    let result = if random.chance(1, 2) {
+        chunks::rehearse(&mut random, &mut commands)
+    } else {
+        names::rehearse(&mut random, &mut commands)
+    };
+    let last = &commands[commands.len().saturating_sub(SHOWN)..];
+    result.map_err(|why| format!("rehearses `{}`, and then {why}", last.join("`, `")))
+}
