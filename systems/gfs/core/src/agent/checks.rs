@@ -5,7 +5,7 @@
 //! version. Bytes from a later version than the log has named count only if the file still has
 //! their chunk.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use gfs_names::FileId;
@@ -33,6 +33,8 @@ pub(crate) struct Witness {
     reads: BTreeMap<Ticket, Read>,
     leases: BTreeMap<Name, Lease>,
     leader: Option<NodeId>,
+    /// The attempts that wait for the log.
+    logging: BTreeSet<u64>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -90,7 +92,37 @@ impl Witness {
         self.check_cause(step)?;
         self.tickets.clear();
         self.tickets.extend(agent.tasks.iter().map(|(number, it)| (*number, it.clock.ticket)));
-        step.effects().try_for_each(|effect| self.check_effect(effect, step))
+        step.effects().try_for_each(|effect| self.check_effect(effect, step))?;
+        self.check_progress(agent, step)
+    }
+
+    /// Checks that no task waits for its deadline because one message was lost. The log repeats its
+    /// own calls.
+    fn check_progress(&mut self, agent: &Agent, step: &Step<'_>) -> Checked {
+        if let Cause::Reply(Asker::Agent(number), _) = step.cause {
+            self.logging.remove(number);
+        }
+        for effect in step.effects() {
+            if let Effect::Propose(Asker::Agent(it), _) | Effect::Ask(Asker::Agent(it), _) = effect
+            {
+                self.logging.insert(*it);
+            }
+        }
+        let cx = step.cx;
+        if *step.cause != Cause::Time || cx.leader.is_none() {
+            return Ok(());
+        }
+        for (number, task) in agent.tasks.iter().filter(|it| !self.logging.contains(it.0)) {
+            let (age, retry) = (cx.now - task.clock.began, cx.settings.retry);
+            let asks = |effect: &Effect| {
+                matches!(effect, Effect::Send(_, Message::Master(
+                    ToMaster::Lease(attempt, _) | ToMaster::LeaseInReserve(attempt, _),
+                )) if attempt.number == *number)
+            };
+            let is_due = age > cx.settings.step.max(retry) && age.is_multiple_of(retry);
+            require!(!is_due || step.effects().any(asks), "lets attempt {number} wait idly");
+        }
+        Ok(())
     }
 
     fn ticket(&self, number: u64) -> Option<Ticket> {

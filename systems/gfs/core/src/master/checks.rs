@@ -9,6 +9,8 @@
 //! | a quarantine ends | no group of equal replicas is larger |
 //! | a member may leave | it gets no new chunk, and every chunk has another holder |
 
+mod duties;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::{NodeId, NodeSet};
@@ -24,6 +26,7 @@ use crate::message::{
 use crate::metadata::{Applied, Chunk, Command};
 use crate::settings::Ticks;
 use crate::witness::{Cause, Checked, Path, Step, require};
+use duties::Duties;
 
 /// What the master of one epoch has heard and done.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -41,6 +44,7 @@ pub(crate) struct Witness {
     audits: BTreeMap<ChunkId, (Attempt, BTreeMap<NodeId, Verdict>)>,
     /// The chunks for which a client has asked for the reserve.
     in_reserve: BTreeSet<ChunkId>,
+    duties: Duties,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -92,6 +96,8 @@ impl Witness {
         step.mark(Path::MembersChangeInOffer, has_changed && !master.offers.is_empty());
         self.members = master.servers.len();
         self.note_cause(step);
+        self.check_holders(master, step)?;
+        self.duties.check(master, step)?;
         // A step can grant a lease, and then end it with a new offer.
         for effect in step.effects() {
             if let Effect::Send(_, Message::Agent(_, ToAgent::Granted(lease))) = effect {
@@ -157,6 +163,23 @@ impl Witness {
             ToMaster::LeaseInReserve(_, request) => _ = self.in_reserve.insert(request.chunk),
             _ => {}
         }
+    }
+
+    /// Checks that a new version makes its replicas the only ones that count.
+    fn check_holders(&self, master: &Master, step: &Step<'_>) -> Checked {
+        let Cause::Reply(Asker::Master(epoch, id), Some(Applied::Advanced(true))) = *step.cause
+        else {
+            return Ok(());
+        };
+        let Some(offered) = self.offers.get(&id).filter(|it| it.offer.version.epoch == epoch)
+        else {
+            return Ok(());
+        };
+        for (node, server) in &master.servers {
+            let is_right = server.chunks.contains(&id) == offered.offer.includes(*node);
+            require!(is_right, "is wrong about the replica of c{id} at {node}");
+        }
+        Ok(())
     }
 
     fn check_offer(

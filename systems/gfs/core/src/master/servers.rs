@@ -21,7 +21,7 @@ use crate::settings::Ticks;
 pub(super) struct Server {
     pub heartbeat: Option<Heartbeat>,
     /// The tick of that heartbeat, or at which the master has begun to wait for one.
-    heard: Ticks,
+    pub heard: Ticks,
     /// The chunks of which it has a current replica.
     pub chunks: BTreeSet<ChunkId>,
     /// Those of them that are damaged.
@@ -131,6 +131,10 @@ impl Master {
     }
 
     /// Replaces what the master knows of a range of a chunkserver's replicas.
+    ///
+    /// Only the page that it has asked for counts, and only from the present start of that node.
+    /// It orders the garbage on the page to be deleted, and asks for the next page sooner then.
+    /// After a restart it asks for all pages without a pause.
     pub(super) fn note_inventory(
         &mut self,
         from: NodeId,
