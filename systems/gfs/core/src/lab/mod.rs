@@ -2,8 +2,8 @@
 //! truncate, concatenate, take snapshots and read single replicas.
 //!
 //! A chunk has 32 bytes and a block 3. Any disk fills up, hangs or fails in the middle of a job.
-//! That of the last founder, the *victim*, also rots, loses its files and returns to earlier states.
-//! An operator adds a node, drains nodes and removes the victim.
+//! That of the last founder, the *victim*, also rots, loses its files and returns to earlier
+//! states. An operator adds a node, drains nodes and removes the victim.
 //!
 //! | what is checked | where |
 //! |---|---|
@@ -190,30 +190,31 @@ impl Exhibit for Server {
     const AIMS_FAULTS: bool = true;
     const STEP_SAMPLING: u32 = 64;
     const PINNED: Pinned = Pinned {
-        // Tests of late messages and of disks catch the mutants that random runs rarely do.
+        // A test of disks catches the mutant that random runs of four nodes rarely do.
         runs: &[
-            ("stale-replicas", 20),
-            ("early-acknowledgement", 30),
-            ("no-serial-numbers", 60),
-            ("repeats-mutations", 0),
-            ("partial-version", 0),
-            ("copy-under-lease", 150),
-            ("no-revocation", 0),
-            ("trusts-old-places", 0),
-            ("no-journal", 0),
-            ("no-sync", 20),
-            ("no-checksums", 60),
-            ("keeps-orphans", 20),
-            ("ignores-lengths", 0),
-            ("trusts-restarts", 0),
-            ("unverified-trim", 0),
+            ("stale-replicas", 100),
+            ("early-acknowledgement", 100),
+            ("no-serial-numbers", 100),
+            ("repeats-mutations", 100),
+            ("partial-version", 100),
+            ("copy-under-lease", 100),
+            ("no-revocation", 100),
+            ("trusts-old-places", 100),
+            ("no-journal", 100),
+            ("no-sync", 100),
+            ("no-checksums", 100),
+            ("keeps-orphans", 100),
+            ("ignores-lengths", 100),
+            ("trusts-restarts", 100),
+            ("unverified-trim", 100),
             ("lone-version", 0),
-            ("ignores-watermarks", 0),
-            ("late-writes", 0),
+            ("ignores-watermarks", 100),
+            ("late-writes", 100),
         ],
         sizes: &[1, 3, 4],
         sound: 6,
-        marks_from: 4,
+        // Six runs miss the rarest marks, so these have a test of their own.
+        marks_from: 5,
         ..Pinned::USUAL
     };
 

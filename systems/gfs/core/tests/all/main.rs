@@ -3,6 +3,7 @@
 
 mod disks;
 mod late_messages;
+mod marks;
 mod metadata;
 mod network;
 mod removals;

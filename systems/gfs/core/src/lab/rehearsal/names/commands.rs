@@ -1,4 +1,4 @@
-//! The random users, paths and changes of a rehearsal of the namespace. Most paths fit their change.
+//! The random users, paths and changes of a rehearsal. Most paths fit their change.
 
 use gfs_names::acl::{Class, Entry};
 use gfs_names::inodes::{self, Creation, Settings};

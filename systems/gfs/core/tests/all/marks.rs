@@ -1,0 +1,22 @@
+//! Random runs reach every rare path. The pinned runs are too few for that.
+
+use exhibit::{Exhibit, Settings};
+use gfs::lab::Server;
+use simulator::Options;
+
+#[test]
+fn random_runs_reach_every_mark() {
+    let entry = gfs::lab::entries()[0];
+    let subject = entry.runs.unwrap().subject(&Settings::default()).unwrap();
+    let options = Options { scale: Server::scale(), ..Options::default() };
+    let mut missed = Vec::from_iter(entry.marks().into_iter().enumerate());
+    for seed in 1..=200 {
+        let outcome = simulator::run(&subject, seed, &options);
+        assert_eq!(outcome.violation, None, "seed {seed}");
+        missed.retain(|(index, _)| !outcome.marks[*index]);
+        if missed.is_empty() {
+            return;
+        }
+    }
+    panic!("No run reaches {missed:?}.");
+}
