@@ -43,7 +43,8 @@ pub enum Job {
     Write { replica: Name, writes: Vec<(u64, Bytes)>, mutations: u64 },
     /// Reads and verifies bytes. It returns fewer if the replica ends.
     Read { replica: Name, offset: u64, length: u32 },
-    /// Adds bytes to the copy of a chunk. Offset 0 begins it.
+    /// Adds bytes to the copy of a chunk. Offset 0 begins it. It fails if the disk has lost an
+    /// earlier piece, because zeros would fill the gap.
     Receive { chunk: ChunkId, offset: u64, data: Bytes },
     /// Makes that copy a replica.
     Install { chunk: ChunkId, version: Version, replaces: Option<Version> },
@@ -185,7 +186,6 @@ impl Job {
             Job::Receive { chunk, offset, data } => {
                 let begin = if offset == 0 { ReplicaFile::create } else { ReplicaFile::open };
                 let mut file = begin(files, format, chunk, file_name(chunk, None))?;
-                // The disk has returned to an earlier state, and zeros would fill the gap.
                 if offset != file.length() {
                     return Err(Fault::Damaged("its copy has lost a piece".into()));
                 }
