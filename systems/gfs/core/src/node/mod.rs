@@ -191,6 +191,8 @@ impl<O: Order<Command = Ordered>> Node<O> {
     fn tick(&mut self, out: &mut Out<Self>) {
         self.now += 1;
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
+        // This comes first, so that a command of this tick for which nobody waits reaches the log.
+        self.drop_abandoned_calls(0, out);
         let mut effects = Effects::new();
         self.campaign(&mut effects);
         self.catch_up(&mut effects);
@@ -201,7 +203,6 @@ impl<O: Order<Command = Ordered>> Node<O> {
             roles.master.iter_mut().for_each(|master| master.tick(cx));
         });
         self.carry_out(effects, out);
-        self.drop_abandoned_calls(0, out);
     }
 }
 
