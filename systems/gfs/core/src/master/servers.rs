@@ -21,7 +21,7 @@ use crate::settings::Ticks;
 pub(super) struct Server {
     pub heartbeat: Option<Heartbeat>,
     /// The tick of that heartbeat, or at which the master has begun to wait for one.
-    heard: Ticks,
+    pub heard: Ticks,
     /// The chunks of which it has a current replica.
     pub chunks: BTreeSet<ChunkId>,
     /// Those of them that are damaged.
@@ -131,6 +131,10 @@ impl Master {
     }
 
     /// Replaces what the master knows of a range of a chunkserver's replicas.
+    ///
+    /// Only the page that it has asked for counts, and only from the present start of that node.
+    /// It orders the garbage on the page to be deleted, and asks for the next page sooner then.
+    /// After a restart it asks for all pages without a pause.
     pub(super) fn note_inventory(
         &mut self,
         from: NodeId,
@@ -139,10 +143,6 @@ impl Master {
         replicas: &[(ChunkId, Replica)],
         cx: &mut Context<'_>,
     ) {
-        let garbage = replicas.iter().filter_map(|(chunk, replica)| {
-            self.garbage_below(*chunk, replica.version, cx).map(|below| (*chunk, below))
-        });
-        let garbage = Vec::from_iter(garbage);
         let is_expected = |server: &&mut Server| {
             server.page.0 == first && server.heartbeat.as_ref().is_some_and(|it| it.boot == boot)
         };
@@ -160,6 +160,12 @@ impl Master {
         }
         gone.into_iter().for_each(|chunk| server.set(chunk, false));
         server.reported = server.reported.max(end);
+        // The report counts first, or a stale replica could vouch for itself.
+        let garbage = replicas.iter().filter_map(|(chunk, replica)| {
+            self.garbage_below(*chunk, replica.version, cx).map(|below| (*chunk, below))
+        });
+        let garbage = Vec::from_iter(garbage);
+        let server = self.servers.get_mut(&from).expect("It has just reported.");
         let pause = if garbage.is_empty() { cx.settings.retry } else { 1 };
         server.page = (next.unwrap_or(0), cx.now + pause);
         server.has_restarted &= next.is_some();
