@@ -13,7 +13,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use crate::causality::Dot;
+use crate::causality::{Dot, VersionVector};
 use crate::entry::{Content, Field, Stamp, Version};
 use crate::fences::has_seen;
 use crate::flags::Flag;
@@ -21,6 +21,7 @@ use crate::markers::{self, Outage};
 use crate::object::{Object, is_shared, latest, number};
 use crate::outage::{precedes, removals};
 use crate::tally::{Reset, Series, Start, Sum, Tally, Witness};
+use crate::{migration, subtotals};
 
 /// One field that is, or has been, a counter.
 #[derive(Clone, Copy)]
@@ -41,8 +42,11 @@ pub(crate) struct Settlement {
 pub(crate) fn unsettled(object: &Object) -> BTreeSet<Field> {
     let mut fields = tallied(object);
     if object.needs_cleanup() {
-        let orphans = object.iter().filter(|(field, it)| Counter { object, field }.is_orphan(it));
-        fields.extend(orphans.map(|(field, _)| field.clone()));
+        let versions = object.iter().filter(|(field, version)| {
+            let counter = Counter { object, field };
+            counter.is_orphan(version) || migration::may_be_outdated(counter, version)
+        });
+        fields.extend(versions.map(|(field, _)| field.clone()));
     }
     fields
 }
@@ -97,7 +101,8 @@ impl<'a> Counter<'a> {
     /// Returns the merge of its tallies, with the writes that they lack.
     pub fn tally(self) -> Tally {
         let mut tallies = self.tallies().into_iter();
-        let mut tally = tallies.next().unwrap_or_default();
+        let first = tallies.next().or_else(|| migration::tally_of_witness(self));
+        let mut tally = first.unwrap_or_default();
         for other in tallies {
             tally.merge(other, |witness, reset| self.undoes(witness, reset));
         }
@@ -112,8 +117,11 @@ impl<'a> Counter<'a> {
             tally.include(series, sum);
         }
         self.absorb_resets(tally);
+        migration::absorb(self, tally);
         // A deletion of which nothing is known follows all increments, as in formats 1 and 2.
-        let is_unknown = is_new && tally.epoch.resets.is_empty();
+        let is_unknown = is_new
+            && tally.epoch.resets.is_empty()
+            && !self.versions().iter().any(|it| it.stamp.is_resolution());
         tally.end_where(|_, sum| {
             self.version_of(sum).is_some_and(|version| self.is_orphan(version))
                 && (is_unknown || !sum.stamp.has_flags())
@@ -197,7 +205,33 @@ impl<'a> Counter<'a> {
             && series.base.is_none_or(|base| self.version(base).is_some_and(counts))
     }
 
-    fn versions(self) -> &'a [Version] {
+    /// Returns whether its view includes a write that a client has not seen.
+    pub fn has_unseen_view(self, seen: &VersionVector) -> bool {
+        if !self.has_view() {
+            return false;
+        }
+        let tally = self.tally();
+        let sums = tally.live().map(|(_, sum)| sum.dot);
+        !sums.chain(tally.epoch.start.map(|start| start.dot)).all(|dot| seen.contains(dot))
+    }
+
+    /// Returns the versions of the siblings that a client has seen with all their increments.
+    pub fn seen_versions(self, seen: &VersionVector) -> BTreeSet<Dot> {
+        let sibling_of = |version: &'a Version| {
+            let base = match version.content {
+                Content::Increments(base, _) => self.version(base).unwrap_or(version),
+                _ => version,
+            };
+            // All counters that began concurrently are one sibling.
+            if is_shared(base) { None } else { Some(base.dot) }
+        };
+        let unseen = self.versions().iter().filter(|it| !seen.contains(it.dot));
+        let unseen = BTreeSet::from_iter(unseen.map(sibling_of));
+        let versions = self.versions().iter().filter(|it| !unseen.contains(&sibling_of(it)));
+        versions.map(|version| version.dot).collect()
+    }
+
+    pub fn versions(self) -> &'a [Version] {
         self.object.versions(self.field)
     }
 
@@ -210,7 +244,7 @@ impl<'a> Counter<'a> {
         self.version(sum.dot).filter(|version| part(version).is_some())
     }
 
-    fn is_orphan(self, version: &Version) -> bool {
+    pub fn is_orphan(self, version: &Version) -> bool {
         matches!(version.content, Content::Increments(base, _) if self.version(base).is_none())
     }
 
@@ -250,19 +284,38 @@ impl<'a> Counter<'a> {
         }
     }
 
-    /// Ends all increments that are older than the last reset, unless they share a series with a
-    /// later one. Ending only some could keep an increment that those have seen.
+    /// Ends the increments up to the last reset, or else up to the latest earlier time at which all
+    /// sums can be split. Ending only some could keep an increment that those have seen.
     fn end_older_sums(self, tally: &mut Tally) {
         let deletion = tally.last_reset().map(|(dot, reset)| (dot, reset.stamp.time));
         let start = tally.epoch.start.map(|start| (start.dot, start.stamp.time));
         let Some((dot, time)) = start.or(deletion) else { return };
-        let is_older = |series: Series, sum: Sum| {
-            // A new counter outlasts a concurrent deletion, unless a marker removes it.
-            let outlasts = start.is_none() && self.has_attached(tally, series, sum);
-            !outlasts && (sum.stamp.time < time || has_seen(self.object, sum.stamp.request(), dot))
+        let subtotals = subtotals::of(self);
+        let parts_before = |limit: u64| {
+            let is_older = |sum: Sum| {
+                sum.stamp.time < limit || has_seen(self.object, sum.stamp.request(), dot)
+            };
+            let mut parts = Vec::new();
+            for (series, sum) in tally.live().filter(|(_, sum)| sum.began < limit) {
+                let part = if is_older(sum) {
+                    Some(sum)
+                } else {
+                    subtotals.iter().find(|it| it.splits(sum, limit))?.part_of(series)
+                };
+                let Some(part) = part else { continue };
+                // A new counter outlasts a concurrent deletion, unless a marker removes it.
+                let outlasts = start.is_none() && self.has_attached(tally, series, sum);
+                if outlasts || !is_older(part) {
+                    return None;
+                }
+                parts.push((series, part));
+            }
+            Some(parts)
         };
-        if tally.live().all(|(series, sum)| sum.began >= time || is_older(series, sum)) {
-            tally.end_where(|_, sum| sum.began < time);
+        let limits = subtotals.iter().map(|it| it.time.min(time)).chain([time]);
+        let parts = BTreeSet::from_iter(limits).into_iter().rev().find_map(parts_before);
+        for (series, part) in parts.unwrap_or_default() {
+            tally.end_part(series, part);
         }
     }
 
@@ -313,6 +366,7 @@ impl<'a> Counter<'a> {
             let deadline = deadlines.fold(own_deadline(trace), u64::max);
             resets.insert(trace.dot, Reset { stamp: trace.stamp, deadline });
         }
+        resets.extend(migration::resets(self));
         for marker in [markers::reset(None), markers::reset(Some(field))] {
             for trace in object.versions(&marker) {
                 resets.insert(trace.dot, Reset { stamp: trace.stamp, deadline: deadline(trace) });
@@ -334,6 +388,6 @@ impl<'a> Counter<'a> {
 }
 
 /// Returns the deadline of a reset whose coordinator has known of no other one.
-fn own_deadline(trace: &Version) -> u64 {
+pub(crate) fn own_deadline(trace: &Version) -> u64 {
     if trace.stamp.has(Flag::Majority) { trace.stamp.time } else { u64::MAX }
 }

@@ -23,8 +23,12 @@ pub(crate) fn has_seen(object: &Object, tag: u64, write: Dot) -> bool {
     if fences.iter().all(|fence| fence.bytes().is_empty()) {
         return false;
     }
-    has_earlier_dot(fences, write)
-        || has_earlier_dot(object.versions(&markers::receipt(tag)), write)
+    has_earlier_dot(fences, write) || has_receipt(object, tag, write)
+}
+
+/// Returns whether the actor of a write had left a receipt for a tag by then.
+pub(crate) fn has_receipt(object: &Object, tag: u64, write: Dot) -> bool {
+    has_earlier_dot(object.versions(&markers::receipt(tag)), write)
 }
 
 /// Returns whether an abandoned write may have replaced or removed the value that a field shows.

@@ -5,13 +5,20 @@
 
 use alloc::collections::BTreeMap;
 
+use crate::causality::{Actor, Dot};
 use crate::entry::{Content, Field, Version};
 use crate::markers;
 use crate::object::Object;
 
-/// The words of an entry: the actor and the count of a sum's dot and of its base, its amount, and
-/// the part of that amount which counts.
-type Words = [u64; 6];
+/// A sum in a ledger.
+#[derive(Clone, Copy)]
+pub(crate) struct Line {
+    pub dot: Dot,
+    pub base: Dot,
+    pub amount: i64,
+    /// The part of the amount that counts.
+    pub counted: i64,
+}
 
 /// Returns the resolution to which the others add what it lacks. A whole value goes first.
 pub(crate) fn best_resolution(versions: &[Version]) -> Option<&Version> {
@@ -25,26 +32,31 @@ pub(crate) fn missed_amount(object: &Object, field: &Field, versions: &[Version]
     let ledgers = object.versions(&markers::ledger(field));
     let ledger_of = |version: &Version| ledgers.iter().find(|it| it.dot == version.dot);
     let Some(own) = ledger_of(best) else { return 0 };
-    let mut latest = BTreeMap::new();
-    for [actor, count, base_actor, base_count, amount, _] in entries(own) {
-        latest.insert((actor, base_actor, base_count), (count, amount));
-    }
-    let mut missed = 0u64;
-    for entry in versions.iter().filter_map(ledger_of).flat_map(entries) {
-        let [actor, count, base_actor, base_count, amount, counted] = entry;
-        let series = (actor, base_actor, base_count);
+    let mut latest = BTreeMap::from_iter(lines(own).map(|it| ((it.dot.actor, it.base), it)));
+    let mut missed = 0i64;
+    for line in versions.iter().filter_map(ledger_of).flat_map(lines) {
+        let series = (line.dot.actor, line.base);
         let gain = match latest.get(&series) {
-            Some((known, _)) if *known >= count => continue,
-            Some((_, earlier)) => amount.wrapping_sub(*earlier),
-            None => counted,
+            Some(known) if known.dot >= line.dot => continue,
+            Some(earlier) => line.amount.wrapping_sub(earlier.amount),
+            None => line.counted,
         };
         missed = missed.wrapping_add(gain);
-        latest.insert(series, (count, amount));
+        latest.insert(series, line);
     }
-    missed.cast_signed()
+    missed
 }
 
-fn entries(ledger: &Version) -> impl Iterator<Item = Words> {
-    let entries = ledger.bytes().as_chunks::<8>().0.as_chunks::<6>().0;
-    entries.iter().map(|words| words.map(u64::from_be_bytes))
+/// Iterates over the sums in the marker of a ledger.
+pub(crate) fn lines(ledger: &Version) -> impl Iterator<Item = Line> {
+    let lines = ledger.bytes().as_chunks::<8>().0.as_chunks::<6>().0;
+    lines.iter().map(|words| {
+        let [actor, count, base_actor, base_count, amount, counted] = words.map(u64::from_be_bytes);
+        Line {
+            dot: Dot { actor: Actor(actor), count },
+            base: Dot { actor: Actor(base_actor), count: base_count },
+            amount: amount.cast_signed(),
+            counted: counted.cast_signed(),
+        }
+    })
 }

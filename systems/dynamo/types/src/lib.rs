@@ -23,11 +23,13 @@ mod fences;
 mod flags;
 mod ledger;
 mod markers;
+mod migration;
 mod object;
 mod outage;
 mod ranges;
 mod reply;
 mod sorted_list;
+mod subtotals;
 mod tally;
 
 pub use causality::{Actor, Dot, VersionVector};

@@ -41,11 +41,12 @@ const HOLD: u8 = 0xfe;
 const CLAIM: u8 = 0xff;
 
 /// What a write has done during an outage. It is the second byte of a marker's name.
-/// Formats 3 and 4 describe counters with the numbers that are missing here.
 #[derive(Clone, Copy)]
 pub(crate) enum Outage {
     /// It has removed a subject.
     Removal = 0,
+    /// In formats 3 and 4: it is a witness, and has left its counter with this expiry and value.
+    Total = 1,
     /// It has written to a type.
     Type = 2,
     /// It has removed a range of scores.
@@ -54,10 +55,18 @@ pub(crate) enum Outage {
     Names = 4,
     /// It has kept a number of elements at one end.
     Trim = 5,
+    /// In formats 3 and 4: it has reset a counter, and may be acknowledged until a deadline.
+    KeyReset = 6,
     /// It has seen a fence that another actor has stored.
     Receipt = 7,
     /// It has removed an element of a list, which an abandoned write may have replaced.
     Pop = 8,
+    /// In format 4: it has removed a sum of an actor. Without a detail: its reset marks all sums.
+    SeenSum = 9,
+    /// In format 4: its total includes the sums in a ledger.
+    TotalLedger = 10,
+    /// In format 4: its reset, or an earlier one, has seen the sums in a ledger.
+    EndedSums = 11,
     /// It may have reset a counter that it has not seen, and may be acknowledged until a deadline.
     Overwrite = 12,
     /// It has reset one counter or all, and may be acknowledged until a deadline.
@@ -66,6 +75,8 @@ pub(crate) enum Outage {
     Tally = 14,
     /// It has deleted a key that had a counter and this expiry.
     Expiry = 15,
+    /// It has incremented a counter to which its actor had added these sums.
+    Subtotal = 16,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
@@ -125,6 +136,15 @@ pub(crate) fn reset(counter: Option<&Field>) -> Field {
     }
 }
 
+/// Returns an outage marker about one counter.
+pub(crate) fn of_counter(action: Outage, counter: &Field) -> Field {
+    outage(action, &subject_of_field(counter).unwrap_or_default())
+}
+
+pub(crate) fn subtotal(counter: &Field) -> Field {
+    of_counter(Outage::Subtotal, counter)
+}
+
 /// Returns the common prefix of the tallies with, or without, a view.
 pub(crate) fn tallies(has_view: bool) -> Field {
     let first = if has_view { VIEWED } else { OUTAGE };
@@ -150,7 +170,7 @@ pub(crate) fn ledger(counter: &Field) -> Field {
 
 /// Returns whether an outage marker describes a counter.
 pub(crate) fn is_of_counter(marker: &Field) -> bool {
-    [Outage::Reset, Outage::Tally, Outage::Expiry]
+    [Outage::Reset, Outage::Tally, Outage::Expiry, Outage::Subtotal]
         .iter()
         .any(|it| marker.name.get(1) == Some(&(*it as u8)))
 }

@@ -187,8 +187,9 @@ impl Object {
         let versions = self.versions(field);
         let mut bases = Vec::from_iter(bases(versions));
         bases.sort_unstable_by_key(|it| core::cmp::Reverse(priority(it, versions)));
-        if bases.first().is_some_and(|it| it.stamp.is_view()) {
-            bases.truncate(1);
+        if let Some(view) = bases.first().filter(|it| it.stamp.is_view()) {
+            let values = [*view].into_iter().chain(losers(versions));
+            return values.map(|it| value_of(it, &[])).collect();
         }
         let mut has_counter = false;
         bases.retain(|it| !is_shared(it) || !core::mem::replace(&mut has_counter, true));
@@ -387,6 +388,15 @@ impl Object {
 /// Returns the version that a field shows, with the increments that belong to it.
 pub(crate) fn latest(versions: &[Version]) -> Option<&Version> {
     bases(versions).max_by_key(|it| priority(it, versions))
+}
+
+/// Iterates over the values beside a view that it does not include, the latest first. It includes
+/// all increments, and the value to which they add.
+pub(crate) fn losers(versions: &[Version]) -> impl Iterator<Item = &Version> {
+    let values = bases(versions).filter(|it| !it.stamp.is_view() && !is_shared(it));
+    let mut values = Vec::from_iter(values);
+    values.sort_unstable_by_key(|it| core::cmp::Reverse(priority(it, versions)));
+    values.into_iter().skip(1)
 }
 
 /// Returns the place of a value among concurrent ones. The highest shows.

@@ -198,6 +198,11 @@ impl Tally {
         }
     }
 
+    /// Ends a series up to one of its writes, and the earlier series of its actor.
+    pub fn end_part(&mut self, series: Series, part: Sum) {
+        self.epoch.ended.add(series, part);
+    }
+
     /// Orders all sums that have not ended after a reset with this time.
     pub fn order_after(&mut self, time: u64) {
         for (series, sum) in Vec::from_iter(self.live()) {

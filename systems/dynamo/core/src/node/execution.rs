@@ -32,6 +32,9 @@ struct Knowledge {
     may_miss_writes: bool,
 }
 
+/// What a write does once its key is prepared.
+type Run = fn(&Action, &mut Edit<'_>, Knowledge) -> Outcome;
+
 impl Node {
     /// Returns the outcome of a request for which no other node is asked. A listing needs a replica
     /// that has caught up with the other homes.
@@ -131,6 +134,29 @@ impl Node {
         operation: &mut Operation,
         out: &mut Out<Self>,
     ) -> Result<(Answer, u64, Arc<Update>), Failure> {
+        if self.would_hide_put(&operation.request, out) {
+            self.write_with(operation, freeze_counter, out)?;
+        }
+        self.write_with(operation, execute_write, out)
+    }
+
+    /// Returns whether a request is a put whose key has a view that must stay as a sibling.
+    fn would_hide_put(&self, Request { key, action, .. }: &Request, out: &Out<Self>) -> bool {
+        let Action::Put(seen, _) = action else { return false };
+        let Some(stored) = self.store.get(key).0 else { return false };
+        let now = micros(out) / 1_000;
+        let mut object = self.visible(key, stored, now);
+        let author = Author { dot: Dot::default(), stamp: Stamp::default(), now };
+        let edit = Edit::new(&mut object, author);
+        edit.kind() == Some(Kind::String) && edit.has_unseen_view(&Field::first(Kind::String), seen)
+    }
+
+    fn write_with(
+        &mut self,
+        operation: &mut Operation,
+        run: Run,
+        out: &mut Out<Self>,
+    ) -> Result<(Answer, u64, Arc<Update>), Failure> {
         let Operation { origin, request, earlier, is_majority, .. } = &*operation;
         let Request { key, action, .. } = &**request;
         assert!(self.is_ready, "A node writes only once it knows that its dots are new.");
@@ -164,7 +190,7 @@ impl Node {
                 outage.enable_markers(edit, knows_key);
                 clean_up(edit, origin.is_none(), outage.is_possible, &stable);
                 earlier.iter().filter(|_| action.writes()).for_each(|tag| edit.void(*tag));
-                let answer = execute_write(action, edit, knowledge)?;
+                let answer = run(action, edit, knowledge)?;
                 if outage.is_possible && edit.object().has_outage_markers() {
                     // Its own markers remove nothing more, so reads need not apply them.
                     self.swept.insert(key.clone());
@@ -264,6 +290,13 @@ fn execute_write(action: &Action, edit: &mut Edit<'_>, knowledge: Knowledge) -> 
         edit.set_fragment(!knows_key);
     }
     Ok(answer)
+}
+
+/// Makes a sibling of the counter that a put has not seen.
+fn freeze_counter(_: &Action, edit: &mut Edit<'_>, _: Knowledge) -> Outcome {
+    edit.remove_hidden();
+    edit.freeze_counter(&Field::first(Kind::String));
+    Ok(Answer::Replies(Vec::new(), VersionVector::default()))
 }
 
 /// Refuses a request that adds data beyond a limit. Commands check the size of their key

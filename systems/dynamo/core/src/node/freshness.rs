@@ -34,6 +34,7 @@ impl Node {
 
     /// Notes that an origin may have abandoned the writes that it has sent so far.
     pub(super) fn doubt_writes_of(&mut self, node: NodeId) {
+        self.fault_time = self.store.clock();
         self.peers.entry(node).and_modify(|peer| peer.is_fresh = false);
         for operation in self.operations.values_mut() {
             operation.is_in_doubt |= operation.origin.is_some_and(|it| it.node == node);

@@ -126,6 +126,10 @@ pub struct Node {
     last_step: Option<Moment>,
     /// Whether it has saved a record, or has lost or found a member, since the last tick.
     has_been_active: bool,
+    /// The hybrid clock at the last fault that it has noticed.
+    fault_time: u64,
+    /// Whether a heartbeat or an acknowledgement was overdue at the last tick.
+    has_overdue_message: bool,
     is_ready: bool,
     /// Whether it has fetched what it missed before its start, or while it was cut off.
     has_caught_up: bool,
@@ -178,6 +182,8 @@ impl Node {
             ticks: 0,
             last_step: None,
             has_been_active: false,
+            fault_time: 0,
+            has_overdue_message: false,
             is_ready: false,
             has_caught_up: false,
             is_new_and_alone: false,

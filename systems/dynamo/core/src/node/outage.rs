@@ -4,7 +4,7 @@
 //! acknowledged reset is missed only while the key has two coordinators, so it then says so.
 
 use dynamo_types::{Edit, Field, Kind, commands};
-use model::Out;
+use model::{NodeId, Out};
 
 use super::coordinator::OPERATION_TICKS;
 use super::operation::Operation;
@@ -25,6 +25,8 @@ pub(super) struct Outage {
     follows_fences: bool,
     /// The microseconds for which one may miss this write although it is acknowledged.
     reset_micros: Option<u64>,
+    /// The time up to which the increments of this node may be abandoned.
+    fault_time: Option<u64>,
 }
 
 impl Outage {
@@ -37,6 +39,9 @@ impl Outage {
         }
         if let Some(micros) = self.reset_micros {
             edit.enable_reset_marker(micros);
+        }
+        if let Some(time) = self.fault_time {
+            edit.enable_subtotals(time);
         }
     }
 }
@@ -61,6 +66,7 @@ impl Node {
             outage.reset_micros = outage.is_possible.then_some(u64::MAX);
             return outage;
         }
+        outage.fault_time = outage.is_possible.then_some(self.fault_time);
         outage.follows_fences = outage.is_possible
             && (operation.is_majority || self.asks_for_majorities(operation.request.consistency));
         if operation.is_majority {
@@ -71,6 +77,18 @@ impl Node {
             outage.reset_micros = Some(u64::MAX);
         }
         outage
+    }
+
+    /// Notes a fault as soon as a message is overdue. An origin may give up on this node before this
+    /// node suspects anyone.
+    pub(super) fn tick_faults(&mut self, out: &Out<Self>) {
+        let is_late = |it: &Operation| self.ticks - it.began > OVERDUE_TICKS.into();
+        let is_overdue = self.operations.values().any(|it| it.has_written && is_late(it))
+            || self.peers.keys().any(|node| self.is_overdue(*node, out));
+        if is_overdue && !self.has_overdue_message {
+            self.fault_time = self.store.clock();
+        }
+        self.has_overdue_message = is_overdue;
     }
 
     /// Returns whether an abandoned reset could erase an increment. Without a majority no witness
@@ -98,12 +116,14 @@ impl Node {
 
     /// Returns whether another home may suspect this node already, and so coordinate the key.
     fn has_overdue_home(&self, key: &Key, out: &Out<Self>) -> bool {
-        self.ring.homes(self.partition(key.place())).iter().any(|home| {
-            let clock = self.peers.get(home).and_then(|peer| peer.clock);
-            let is_silent =
-                clock.is_some_and(|it| it.age(out.now()) > OVERDUE_TICKS * self.settings.tick);
-            self.can_reach(*home)
-                && (is_silent || self.unanswered_ticks(*home) > OVERDUE_TICKS.into())
-        })
+        self.ring.homes(self.partition(key.place())).iter().any(|home| self.is_overdue(*home, out))
+    }
+
+    /// Returns whether a member is silent, but not yet suspected.
+    fn is_overdue(&self, node: NodeId, out: &Out<Self>) -> bool {
+        let clock = self.peers.get(&node).and_then(|peer| peer.clock);
+        let is_silent =
+            clock.is_some_and(|it| it.age(out.now()) > OVERDUE_TICKS * self.settings.tick);
+        self.can_reach(node) && (is_silent || self.unanswered_ticks(node) > OVERDUE_TICKS.into())
     }
 }

@@ -34,7 +34,7 @@ impl Process for Node {
         // With 59 bits at first, a tag leaves room for the flags of a version.
         self.last_number = random(out) >> 3;
         self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT;
-        self.save(Record::Format5, out);
+        self.save(Record::Format6, out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.start_member(out);
     }
@@ -114,6 +114,7 @@ impl Process for Node {
                 out.set(Timer::Tick, self.settings.tick..self.settings.tick);
                 self.tick_member(out);
                 self.tick_clock(out);
+                self.tick_faults(out);
                 self.tick_replicas();
                 self.tick_unsendable();
                 self.tick_attempts(out);

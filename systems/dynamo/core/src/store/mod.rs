@@ -47,6 +47,8 @@ pub enum Record {
     Format4,
     /// Makes a program of format 4 refuse the log, whose tallies it would ignore.
     Format5,
+    /// Makes a program of format 5 refuse the log, whose subtotals it would ignore.
+    Format6,
 }
 
 /// A change of one key, which leads to a state that reflects a context.
@@ -226,7 +228,7 @@ impl Store {
     pub fn apply(&mut self, record: &Record) {
         let partition = match record {
             Record::Members(roster) => return self.roster.clone_from(roster),
-            Record::Format3 | Record::Format4 | Record::Format5 => return,
+            Record::Format3 | Record::Format4 | Record::Format5 | Record::Format6 => return,
             Record::Lead(micros) => {
                 self.lead = *micros;
                 return;
@@ -296,7 +298,7 @@ impl Store {
                 [Record::Replica(partition, header)].into_iter().chain(keys)
             });
         let met = self.met.clone().into_iter().map(Record::Met);
-        [Record::Format5, Record::Members(self.roster.clone())]
+        [Record::Format6, Record::Members(self.roster.clone())]
             .into_iter()
             .chain(met)
             .chain((self.lead > 0).then_some(Record::Lead(self.lead)))
@@ -344,6 +346,7 @@ impl Display for Record {
             Record::Format3 => f.write_str("format 3"),
             Record::Format4 => f.write_str("format 4"),
             Record::Format5 => f.write_str("format 5"),
+            Record::Format6 => f.write_str("format 6"),
             Record::Met(node) => write!(f, "met {node}"),
             Record::Lead(micros) => write!(f, "lead {} ms", micros / 1_000),
             Record::Drop(partition) => write!(f, "drop p{partition}"),

@@ -184,10 +184,17 @@ impl Cluster {
 
     /// Runs until a command has its reply or its failure, and returns that.
     pub fn reply(&mut self, id: u64) -> String {
+        match self.outcome(id) {
+            Ok(Answer::Replies(replies, _)) => replies[0].to_string(),
+            other => format!("{other:?}"),
+        }
+    }
+
+    /// Runs until a request has its outcome, and returns that.
+    pub fn outcome(&mut self, id: u64) -> Outcome {
         loop {
             match self.outcomes.remove(&id) {
-                Some(Ok(Answer::Replies(replies, _))) => return replies[0].to_string(),
-                Some(other) => return format!("{other:?}"),
+                Some(outcome) => return outcome,
                 None => self.run(1),
             }
         }

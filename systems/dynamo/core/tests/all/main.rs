@@ -2,6 +2,7 @@
 
 mod abandoned;
 mod cluster;
+mod counters;
 mod fences;
 mod limits;
 mod members;

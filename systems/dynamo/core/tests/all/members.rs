@@ -168,8 +168,8 @@ fn an_empty_disk_and_a_stale_home_do_not_take_a_key_for_absent() {
 #[test]
 fn logs_and_checkpoints_begin_with_a_record_that_earlier_formats_lack() {
     let cluster = Cluster::new(1, Settings::default(), None);
-    assert_eq!(cluster.frames[0].1[0], Record::Format5);
-    assert_eq!(cluster.node(NodeId(0)).store().records().next(), Some(Record::Format5));
+    assert_eq!(cluster.frames[0].1[0], Record::Format6);
+    assert_eq!(cluster.node(NodeId(0)).store().records().next(), Some(Record::Format6));
 }
 
 #[test]

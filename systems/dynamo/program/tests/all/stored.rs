@@ -113,6 +113,14 @@ fn the_tallies_in_the_sample_of_format_5_are_served_and_count_on() {
     client.expect(&[("hincrby hash field 5", "5"), ("hget hash field", "5")]);
 }
 
+/// One node has incremented alone before and after a reset elsewhere. The log has its subtotals.
+#[test]
+fn the_sample_of_format_6_is_served() {
+    let copy = copy_of("tests/samples/v6");
+    let node = Single::start(copy.path(), &[]);
+    node.connect().expect(&[("dbsize", "1"), ("get counter", "53"), ("incr counter", "54")]);
+}
+
 #[test]
 fn the_backup_of_a_directory_has_the_values_of_its_tallies() {
     let folder = tempfile::tempdir().unwrap();

@@ -16,8 +16,12 @@ use crate::entry::{Content, Field, Kind, Stamp, Version};
 use crate::fences;
 use crate::flags::Flag;
 use crate::markers::{self, Outage};
-use crate::object::number;
+use crate::object::{losers, number};
+use crate::subtotals;
 use crate::tally::{Reset, Tally, Witness};
+
+/// The subtotals that an actor keeps of a counter: those of its first fault and its latest ones.
+const MAX_SUBTOTALS: usize = 8;
 
 /// What one write does to counters.
 #[derive(Default)]
@@ -27,6 +31,8 @@ pub(super) struct Counting<'a> {
     pub is_witness: bool,
     /// The time until which another coordinator may miss it although it is acknowledged.
     deadline: Option<u64>,
+    /// The time of the last fault that its coordinator has noticed, during an outage.
+    fault_time: Option<u64>,
     /// Whether it may have reset a counter that it has not seen.
     has_overwritten: bool,
     /// Whether it has removed a key that has expired.
@@ -60,6 +66,27 @@ impl<'a> Edit<'a> {
         self.counting.deadline = Some(self.author.stamp.time.saturating_add(micros));
     }
 
+    /// Keeps its increments apart from those up to a time, which may be abandoned.
+    pub fn enable_subtotals(&mut self, fault_time: u64) {
+        self.counting.fault_time = Some(fault_time);
+    }
+
+    /// Returns whether a counter has a view with a write that a client has not seen.
+    pub fn has_unseen_view(&self, field: &Field, seen: &VersionVector) -> bool {
+        Counter { object: self.object, field }.has_unseen_view(seen)
+    }
+
+    /// Replaces the view of a counter by a value, which can stay as a sibling. A view cannot, and a
+    /// write has one version in a field. So this write precedes [`Edit::set_after`].
+    pub fn freeze_counter(&mut self, field: &Field) {
+        let Some(value) = self.object.value(field) else { return };
+        let siblings = Vec::from_iter(losers(self.object.versions(field)).map(|it| it.dot));
+        // The value stays, so it does no harm if a witness undoes this.
+        self.counting.deadline = None;
+        self.remove_where(|at, it| at == field && !siblings.contains(&it.dot));
+        self.insert(field.clone(), Content::Value(value));
+    }
+
     /// Returns whether it is a write to a majority that the increments of another may undo.
     pub fn has_reset_counter(&self) -> bool {
         self.is_majority() && (self.counting.has_reset || self.may_reset_unseen_counter())
@@ -90,6 +117,7 @@ impl<'a> Edit<'a> {
 
     /// Notes an increment. Returns whether it has added to a view, which is then all it changes.
     pub(super) fn note_increment(&mut self, field: &Field, amount: i64) -> bool {
+        self.mark_subtotal(field);
         let is_witness = self.counting.is_witness
             || (self.leaves_outage_markers()
                 && self.is_majority()
@@ -335,6 +363,27 @@ impl<'a> Edit<'a> {
         for dot in Vec::from_iter(views.map(|view| view.dot)) {
             self.drop_version(field, dot);
         }
+    }
+
+    /// Leaves a subtotal, unless its actor has done so since the last fault.
+    fn mark_subtotal(&mut self, field: &Field) {
+        let Some(fault_time) = self.counting.fault_time else { return };
+        let name = markers::subtotal(field);
+        let actor = self.author.dot.actor;
+        let own = self.object.versions(&name).iter().filter(|it| it.dot.actor == actor);
+        if own.clone().any(|it| it.stamp.time > fault_time)
+            || !self.object.has(field)
+            || !self.has_room_for_tally()
+        {
+            return;
+        }
+        if let dots @ [_, second, ..] = &Vec::from_iter(own.map(|it| it.dot))[..]
+            && dots.len() >= MAX_SUBTOTALS
+        {
+            self.drop_version(&name, *second);
+        }
+        let sums = subtotals::encode(Counter { object: self.object, field }, actor);
+        self.insert(name, Content::Value(sums));
     }
 
     /// Leaves the deadline of its resets, where no tally does.

@@ -153,14 +153,17 @@ impl<'a> Edit<'a> {
         self.insert_flagged(field, Content::Value(value), is_if_absent);
     }
 
-    /// Replaces those versions of a field that a client has seen. The others stay as siblings.
+    /// Replaces those values of a field that a client has seen. The others stay as siblings, except
+    /// for a view: see [`Edit::freeze_counter`].
     pub fn set_after(&mut self, field: Field, seen: &VersionVector, value: Bytes) {
         let own = self.author.dot;
+        let counter = Counter { object: self.object, field: &field };
+        let replaced = counter.seen_versions(seen);
         // A view would hide the new value.
-        if (Counter { object: self.object, field: &field }).has_view() {
+        if counter.has_view() {
             self.note_reset(&field);
         }
-        self.remove_where(|at, it| *at == field && (seen.contains(it.dot) || it.dot == own));
+        self.remove_where(|at, it| *at == field && (replaced.contains(&it.dot) || it.dot == own));
         self.insert(field, Content::Value(value));
     }
 

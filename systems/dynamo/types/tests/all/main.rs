@@ -1,6 +1,7 @@
 //! Tests of the types and their commands, on replicas in memory. They form one program.
 
 mod merges;
+mod migration;
 mod plans;
 mod replica;
 mod resets;

@@ -14,6 +14,8 @@ pub struct Replica {
     pub change: Change,
     /// Its clock, in microseconds.
     pub time: u64,
+    /// The time of the last fault that it has noticed.
+    pub fault_time: u64,
     actor: Actor,
 }
 
@@ -70,9 +72,13 @@ impl Replica {
 
 /// Executes a command as a coordinator does. Returns whether that has changed the key.
 pub fn write(replica: &mut Replica, line: &str, mode: Mode) -> bool {
+    let fault_time = replica.fault_time;
     replica.edit(|edit| {
         edit.apply_outage_markers();
         edit.enable_flags(mode != Mode::Minority);
+        if mode != Mode::Unaware {
+            edit.enable_subtotals(fault_time);
+        }
         match mode {
             Mode::Minority => edit.enable_reset_marker(u64::MAX),
             Mode::Unaware => {}

@@ -105,6 +105,9 @@ impl History {
         };
         let time = STEP_MICROS * self.steps.len() as u64;
         self.replicas[at].time = time;
+        if !self.steps.len().is_multiple_of(3) {
+            self.replicas[at].fault_time = time;
+        }
         let has_changed = write(&mut self.replicas[at], &line, mode);
         self.writes.push(Write { step, time, bit, start, seen: self.seen[at], has_changed });
         self.seen[at] |= bit;
@@ -360,6 +363,7 @@ fn a_counter_does_not_grow_in_a_long_outage() {
     for round in 0..200 {
         for (at, line) in [(0, "set k 0"), (1, "incr k"), (0, "incr k"), (1, "incr k")] {
             replicas[at].time = 10_000 * (100 + round);
+            replicas[at].fault_time = replicas[at].time;
             write(&mut replicas[at], line, Mode::Witness(1_000));
         }
         let [first, second] = replicas.clone();

@@ -85,6 +85,7 @@ fn a_command_or_a_cleanup_acts_as_on_a_key_without_history() {
             let other = replicas[from].clone();
             let replica = &mut replicas[at];
             replica.time = 1_000 * step;
+            replica.fault_time = replica.time;
             let action = random.below(10);
             if action < 4 {
                 log.push(format!("{step}: {at} merges {from}"));

@@ -1,0 +1,184 @@
+//! Counters beside abandoned writes, wrong clocks and `DYNAMO.PUT`.
+
+use dynamo::key::Key;
+use dynamo::node::{Call, Message, Settings};
+use dynamo::request::{Action, Answer, Consistency, Request};
+use dynamo_types::VersionVector;
+use model::NodeId;
+
+use crate::cluster::{CALM, Cluster, USUAL};
+
+/// What becomes of the node of a write that gets no reply.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Origin {
+    /// It stores a fence, and its client stays.
+    Fences,
+    /// It restarts, so the write has no fence.
+    Restarts,
+}
+
+/// Returns nodes at which `k` is 10, and its preference list.
+fn with_counter(count: usize) -> (Cluster, Vec<NodeId>) {
+    let mut cluster = Cluster::new(count, Settings::default(), None);
+    let nodes = cluster.preference("k");
+    assert_eq!(cluster.ask(nodes[0], (2, 3), "set k 10"), "OK");
+    (cluster, nodes)
+}
+
+/// Lets the first home execute a write of the third, and cuts it off with the rest of its side.
+fn abandon(cluster: &mut Cluster, side: &[NodeId], origin: Origin, line: &str) {
+    let third = cluster.preference("k")[2];
+    cluster.delay = |it| {
+        matches!(it, Message::Forward(_) | Message::Check { .. } | Message::Checked { .. })
+            .then_some(1)
+    };
+    let call = cluster.send(third, USUAL, line);
+    cluster.run(5);
+    cluster.side = side.into();
+    cluster.delay = |_| Some(1);
+    match origin {
+        Origin::Fences => assert_eq!(cluster.reply(call), "Err(Unknown)"),
+        Origin::Restarts => cluster.restart(third),
+    }
+    cluster.run(1_500);
+}
+
+fn healed_value(mut cluster: Cluster) -> String {
+    cluster.isolated = None;
+    cluster.heal();
+    cluster.ask(NodeId(0), USUAL, "get k")
+}
+
+/// Returns copies of a cluster with each kind of origin and of wrong clock. A clock that has just
+/// jumped can be ordered only by a fence.
+fn with_wrong_clocks(start: &Cluster) -> Vec<(Cluster, Origin, String)> {
+    let mut all = Vec::new();
+    let homes = start.preference("k");
+    for ahead in [None, Some(0), Some(1), Some(2)] {
+        for (origin, millis) in
+            [(Origin::Fences, 0), (Origin::Fences, 500), (Origin::Restarts, 500)]
+        {
+            let mut cluster = start.clone();
+            cluster.ahead = ahead.map(|home| homes[home]);
+            cluster.run(millis);
+            all.push((cluster, origin, format!("{origin:?}, {ahead:?} ahead for {millis} ms")));
+        }
+    }
+    all
+}
+
+#[test]
+fn an_abandoned_reset_precedes_the_increments_of_its_client_or_is_dropped() {
+    let (mut start, nodes) = with_counter(4);
+    let mut wrong = Vec::new();
+    for is_contested in [false, true] {
+        start.broken_link = is_contested.then_some([nodes[0], nodes[1]]);
+        start.run(CALM);
+        for (start, origin, case) in with_wrong_clocks(&start) {
+            for (reset, orders) in
+                [("del k", ["3", "13"]), ("getset k 50", ["53", "13"]), ("getset k x", ["13"; 2])]
+            {
+                let mut cluster = start.clone();
+                abandon(&mut cluster, &nodes[..1], origin, reset);
+                assert_eq!(cluster.ask(nodes[2], USUAL, "incr k"), "11");
+                assert_eq!(cluster.ask(nodes[2], USUAL, "incrby k 2"), "13");
+                let value = healed_value(cluster);
+                // A fence proves that the reset has no reply.
+                if !orders.contains(&&value[..]) || (origin == Origin::Fences && value != "13") {
+                    wrong.push(format!("{value} after {reset}; {case}, {is_contested}"));
+                }
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn an_abandoned_increment_ends_with_a_later_reset() {
+    let (start, nodes) = with_counter(5);
+    let mut wrong = Vec::new();
+    for (start, origin, case) in with_wrong_clocks(&start) {
+        // The stamps of concurrent writes decide whether a rival follows the reset.
+        let has_jumped = case.ends_with(" 0 ms") && start.ahead.is_some_and(|it| it != nodes[0]);
+        for (reset, has_rival, expected) in [
+            ("del k", false, "nil"),
+            ("set k 50", false, "50"),
+            ("del k", true, if has_jumped { "nil" } else { "1" }),
+            ("set k 50", true, if has_jumped { "50" } else { "51" }),
+        ] {
+            let mut cluster = start.clone();
+            abandon(&mut cluster, &[nodes[0], nodes[3]], origin, "incrby k 100");
+            assert!(!cluster.ask(nodes[2], USUAL, reset).starts_with("Err"));
+            cluster.run(200);
+            if has_rival {
+                // This increment joins the sum that has the abandoned one.
+                assert_eq!(cluster.ask(nodes[0], USUAL, "incr k"), "111");
+            }
+            let value = healed_value(cluster);
+            if value != expected {
+                wrong.push(format!("{value} after {reset}; {case}, {has_rival}"));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn the_increments_of_a_third_side_do_not_keep_an_abandoned_one() {
+    let (mut cluster, nodes) = with_counter(5);
+    cluster.isolated = Some(nodes[0]);
+    cluster.run(CALM);
+    assert_eq!(cluster.ask(nodes[1], USUAL, "incrby k 5"), "15");
+    cluster.isolated = None;
+    cluster.heal();
+    abandon(&mut cluster, &nodes[..1], Origin::Fences, "incrby k 100");
+    cluster.isolated = Some(nodes[0]);
+    cluster.split(&[nodes[1], nodes[3]]);
+    assert_eq!(cluster.ask(nodes[2], USUAL, "del k"), "1");
+    assert_eq!(cluster.ask(nodes[1], USUAL, "incr k"), "16");
+    assert_eq!(healed_value(cluster), "1");
+}
+
+fn act(cluster: &mut Cluster, action: Action) -> Answer {
+    let key = Key::new(0, "k".into());
+    let request = Request { key, action, consistency: Consistency::default(), past: None };
+    let call = cluster.call(NodeId(0), Call::Execute(request.into()));
+    cluster.outcome(call).unwrap()
+}
+
+fn siblings(cluster: &mut Cluster) -> (Vec<bytes::Bytes>, VersionVector) {
+    let Answer::Siblings(values, context) = act(cluster, Action::Siblings) else { panic!() };
+    (values, context)
+}
+
+#[test]
+fn a_put_replaces_a_counter_only_if_it_has_seen_all_increments() {
+    let (mut plain, nodes) = with_counter(3);
+    let mut merged = plain.clone();
+    plain.ask(nodes[2], USUAL, "incr k");
+    abandon(&mut merged, &nodes[..1], Origin::Fences, "del k");
+    merged.ask(nodes[2], USUAL, "incr k");
+    merged.heal();
+    let mut wrong = Vec::new();
+    for (name, mut start) in [("plain", plain), ("merged", merged)] {
+        let (_, old) = siblings(&mut start);
+        assert_eq!(start.ask(nodes[2], USUAL, "incr k"), "12");
+        let (_, new) = siblings(&mut start);
+        for value in ["50", "text"] {
+            for (context, count) in [(&VersionVector::default(), 2), (&old, 2), (&new, 1)] {
+                let mut cluster = start.clone();
+                act(&mut cluster, Action::Put(context.clone(), value.into()));
+                let (before, _) = siblings(&mut cluster);
+                cluster.heal();
+                let (after, all) = siblings(&mut cluster);
+                if before != [value, "12"][..count] || after != before {
+                    wrong.push(format!("{name}, {context}: {before:?}, then {after:?}"));
+                }
+                act(&mut cluster, Action::Put(all, "7".into()));
+                assert_eq!(cluster.ask(nodes[2], USUAL, "incr k"), "8");
+                assert_eq!(siblings(&mut cluster).0, ["8"]);
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
