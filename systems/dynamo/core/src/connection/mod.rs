@@ -5,6 +5,8 @@ pub mod blocking;
 pub mod errors;
 mod execution;
 mod grouping;
+pub mod keyspace;
+pub mod queues;
 
 pub use execution::Execution;
 pub use grouping::{Overlap, common_key};

@@ -1,6 +1,5 @@
-//! Simulated clients, and an operator. Each request goes to any node that is ready.
-//!
-//! Every write has a value of its own. The operator wipes or removes at most two nodes in a run.
+//! Simulated clients. Each request goes to any node that is ready, and every write has a value of
+//! its own.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -17,7 +16,9 @@ use super::applications::Applications;
 use super::leases::Leases;
 use super::machine::reported_clock;
 use super::operation::{Event, FINAL, SESSIONS};
-use super::{Order, command, history, invitation};
+use super::operator::Operator;
+use super::witness::LINEARIZABLE_KEY;
+use super::{Order, command, history};
 use crate::key::{Key, Layout};
 use crate::node::{Call, Reply};
 use crate::request::{Action, Answer, Consistency, Failure, Guarantees, Quorum, Request};
@@ -32,7 +33,7 @@ const KEYS: [&str; 10] = [
     "counter-sloppy",
     "register-strict",
     "register-sloppy",
-    "register-linearizable",
+    LINEARIZABLE_KEY,
     "siblings-strict",
     "siblings-sloppy",
 ];
@@ -71,8 +72,7 @@ impl Workload<Order, Output<Reply>> for MixedClients {
             applications: Applications::new(plan.seed),
             sessions: (0..SESSIONS).map(session).collect(),
             ready: NodeSet::EMPTY,
-            losses: 0,
-            removed: NodeSet::EMPTY,
+            operator: Operator::new(plan.seed),
             increments: 0,
             members: Vec::new(),
             contexts: BTreeMap::new(),
@@ -97,9 +97,7 @@ struct Run {
     applications: Applications,
     sessions: Vec<Session>,
     ready: NodeSet,
-    losses: u32,
-    /// The members that the operator has tried to remove. They would join again with new numbers.
-    removed: NodeSet,
+    operator: Operator,
     increments: u32,
     /// The members that clients have added to sets.
     members: Vec<(&'static str, String)>,
@@ -125,33 +123,19 @@ impl Run {
         if let Some((node, request)) = self.retraction.take_if(|(at, _)| nodes.contains(*at)) {
             return Some((node, Order::Call(id, Call::Execute(request.into()))));
         }
-        let may_lose = self.losses < 2 && self.ready.len() >= 3;
-        let order = match random.below(300) {
-            // A sole founder that has lost its disk cannot know that it had a cluster.
-            0 if may_lose && node != NodeId(0) => Order::Wipe,
-            1 | 2 if may_lose => Order::Call(id, Call::Remove(other)),
-            3..20 if !self.ready.contains(other) && !self.removed.contains(other) => {
-                Order::Call(id, invitation(other))
-            }
-            _ => {
-                let request = self.leases.draw(random).unwrap_or_else(|| {
-                    let name = self.keys[random.below(self.keys.len() as u64) as usize];
-                    self.request(name, id, random)
-                });
-                self.pending.insert(id, request.clone());
-                Order::Call(id, Call::Execute(request.into()))
-            }
-        };
-        self.losses += u32::from(matches!(order, Order::Wipe | Order::Call(_, Call::Remove(_))));
-        match order {
-            Order::Wipe => {
+        if let Some(order) = self.operator.draw(id, [node, other], self.ready, random) {
+            if order == Order::Wipe {
                 self.ready.remove(node);
                 self.applications.port.disconnect(node);
             }
-            Order::Call(_, Call::Remove(other)) => _ = self.removed.insert(other),
-            Order::Call(..) | Order::Ignore(_) => {}
+            return Some((node, order));
         }
-        Some((node, order))
+        let request = self.leases.draw(random).unwrap_or_else(|| {
+            let name = self.keys[random.below(self.keys.len() as u64) as usize];
+            self.request(name, id, random)
+        });
+        self.pending.insert(id, request.clone());
+        Some((node, Order::Call(id, Call::Execute(request.into()))))
     }
 
     fn request(&mut self, name: &'static str, id: u64, random: &mut Random) -> Request {
@@ -260,8 +244,9 @@ impl Clients<Order, Output<Reply>> for Run {
         let nodes = self.ready.iter().filter(|node| up.contains(*node)).collect();
         let Some((node, order)) = self.next_order(now, nodes) else {
             let was_right = self.applications.violation.is_none();
+            self.applications.port.losses.set(self.operator.losses());
             let order = self.applications.act(now);
-            if was_right && self.losses >= Consistency::default().write.into() {
+            if was_right && self.operator.losses() >= Consistency::default().write.into() {
                 // The operator may have destroyed all copies of a write.
                 self.applications.violation = None;
             }
@@ -301,6 +286,9 @@ impl Clients<Order, Output<Reply>> for Run {
                 if let Some(request) = self.pending.remove(id).and_then(retraction) {
                     self.retraction = Some((*node, request));
                 }
+            }
+            InterfaceEvent::Indication(_, Output::Reply { id, reply: Reply::Members(result) }) => {
+                self.operator.observe(*id, result);
             }
             InterfaceEvent::Indication(_, output) => {
                 self.leases.clock = reported_clock(output).or(self.leases.clock);

@@ -1,4 +1,4 @@
-//! The guarantees to clients. The check sees requests and replies, and no state of a node.
+//! The guarantees to clients. The check sees requests, replies and reports, and no state of a node.
 //!
 //! A read must *reflect* a write that was acknowledged before it if their quorums intersect, or if
 //! the read comes long after all faults have healed.
@@ -7,15 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use dynamo_types::Text;
-use model::NodeId;
 use served::Output;
 use simulator::{HistoryVerdict, InterfaceEvent};
 
 use super::operation::{Event, FINAL, Operation, SESSIONS};
+use super::operator::is_given_up;
+use super::witness::written_value;
 use super::{Order, leases, linearizable};
 use crate::node::{Call, Reply};
 use crate::request::{Action, Quorum};
-use crate::roster::{Roster, Stage};
 
 /// The operations on one key.
 struct History<'a> {
@@ -28,6 +28,9 @@ struct History<'a> {
 
 /// Checks the history of each key.
 pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
+    if let Some(value) = value_written_twice(events) {
+        return HistoryVerdict::Violated(format!("The linearizable SET of {value} has run twice."));
+    }
     let (mut operations, mut losses, mut has_only_homes) = (BTreeMap::new(), BTreeSet::new(), true);
     let mut starts = BTreeMap::new();
     for (at, (_, event)) in events.iter().enumerate() {
@@ -52,10 +55,7 @@ pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
                 operations.entry(*id).and_modify(|it| it.ended = Some((at, outcome)));
             }
             InterfaceEvent::Indication(_, Output::Reply { id, reply: Reply::Members(result) }) => {
-                let is_gone = |(roster, node): &(Roster, Option<NodeId>)| {
-                    node.and_then(|it| roster.stage(it)) == Some(Stage::Removed)
-                };
-                (!result.as_ref().is_ok_and(is_gone)).then(|| losses.remove(id));
+                (!is_given_up(result)).then(|| losses.remove(id));
             }
             InterfaceEvent::Indication(node, _) => has_only_homes &= node.index() < 3,
             _ => {}
@@ -89,6 +89,16 @@ pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
         }
     }
     HistoryVerdict::Holds
+}
+
+/// Returns a value that could return after a later one, although no read may have shown that.
+fn value_written_twice(events: &[(u64, Event)]) -> Option<&str> {
+    let mut values = events.iter().filter_map(|(_, event)| match event {
+        InterfaceEvent::Indication(_, output) => written_value(output),
+        _ => None,
+    });
+    let mut written = BTreeSet::new();
+    values.find(|value| !written.insert(*value))
 }
 
 /// A write that adds a value.

@@ -14,7 +14,12 @@ pub const ALL: &[Invariant<Machine>] = &[
     Invariant { name: "contexts describe versions", holds: replicas_agree },
     Invariant { name: "quorums intersect", holds: quorums_intersect },
     Invariant { name: "handovers are complete", holds: handovers_are_complete },
+    Invariant { name: "steps are justified", holds: steps_are_justified },
 ];
+
+fn steps_are_justified(machines: &[&Machine]) -> Result<(), String> {
+    machines.iter().find_map(|machine| machine.audit.violation.clone()).map_or(Ok(()), Err)
+}
 
 fn replicas_agree(machines: &[&Machine]) -> Result<(), String> {
     for partition in Layout::SMALL.partitions() {
@@ -72,6 +77,9 @@ fn quorums_intersect(machines: &[&Machine]) -> Result<(), String> {
             })
         });
         while let Some((node, one)) = stale.next() {
+            if machines[node].node.ring().replicas() == 1 && lost_disks(machines) == 0 {
+                return Err(format!("n{node} is the only home, and lacks {key} {context}."));
+            }
             if let Some((peer, _)) = stale.clone().find(|(_, it)| it.roster() == one.roster())
                 && lost_disks(machines) < 2
             {
@@ -103,5 +111,7 @@ fn handovers_are_complete(machines: &[&Machine]) -> Result<(), String> {
 fn lost_disks(machines: &[&Machine]) -> usize {
     let members = machines.iter().flat_map(|machine| &machine.node.store().roster().0);
     let removed = members.filter(|(_, it)| it.stage == Stage::Removed).map(|(node, _)| node);
-    BTreeSet::from_iter(removed).len() + machines.iter().map(|it| it.wipes).sum::<usize>()
+    // A node drops its replicas only after a handover.
+    let lost = removed.filter(|node| !machines[node.index()].node.store().replicas().is_empty());
+    BTreeSet::from_iter(lost).len() + machines.iter().map(|it| it.wipes).sum::<usize>()
 }

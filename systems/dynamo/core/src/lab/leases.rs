@@ -1,5 +1,5 @@
 //! Keys that expire, and the listings that show them. A *lease* is a key that is set once with an
-//! expiry, and that at most one `PERSIST` makes permanent.
+//! expiry, and that at most one `PERSIST` makes permanent. An `APPEND` keeps the expiry.
 //!
 //! The clock of any node may decide that a key has expired. So a lease must show only while no
 //! clock has reached its deadline, and must not show only once all clocks have passed it.
@@ -32,8 +32,8 @@ impl Leases {
     /// Draws a request in two of three cases, if the run has leases.
     pub fn draw(&mut self, random: &mut Random) -> Option<Request> {
         let clock = self.clock.filter(|_| random.chance(2, 3))?;
-        let (choice, write) = (random.below(8), 2 + random.below(2) as u8);
-        let age = random.below(if choice < 2 { 16 } else { 32 }) as usize;
+        let (choice, write) = (random.below(9), 2 + random.below(2) as u8);
+        let age = random.below(if matches!(choice, 0 | 1 | 8) { 16 } else { 32 }) as usize;
         let mut consistency = Consistency { read: 2, write, quorum: Quorum::Strict };
         let (key, verb, rest) = match (choice, self.keys.iter_mut().rev().nth(age)) {
             (0 | 1, Some((key, has_persist @ false))) => {
@@ -54,6 +54,7 @@ impl Leases {
                 consistency.quorum = Quorum::Sloppy;
                 (key.clone(), "get", Vec::new())
             }
+            (8, Some((key, _))) => (key.clone(), "append", vec!["+".into()]),
             _ => {
                 let key = Key::new(0, format!("{PREFIX}{}", self.keys.len()).into());
                 self.keys.push((key.clone(), false));
@@ -89,6 +90,7 @@ pub fn check(
         BTreeMap::from_iter(all.map(|it| (&it.request.key, it)))
     };
     let (sets, persists) = (with_verb(b"set"), with_verb(b"persist"));
+    let appends = Vec::from_iter(operations.iter().filter(|it| it.verb() == b"append"));
     let context = Context { clocks: clocks(events), lost_disks };
     for read in operations {
         let Some((shown, places)) = shown(read) else { continue };
@@ -102,10 +104,13 @@ pub fn check(
                 if let Some(why) = context.why_it_must_show(set, persist, read) {
                     return Err(format!("#{id} lacks {key}, {why}."));
                 }
-            } else if context.has_expired(set, persist, read) {
+            } else if context.has_expired(set, persist, read)
+                && !appends.iter().any(|append| context.may_begin_key(set, append))
+            {
                 return Err(format!("#{id} shows {key}, which has expired on all clocks."));
             }
         }
+        rest.retain(|name| appends.iter().all(|append| append.request.key.name != **name));
         if let Some(name) = rest.first() {
             return Err(format!("#{id} shows {}, which is not set or not asked for.", Text(name)));
         }
@@ -131,6 +136,14 @@ impl Context {
             persist.is_some_and(|it| it.began < read.end() && !has_reply(it, Reply::Integer(0)));
         let during = &self.clocks[read.began..=read.end()];
         !may_be_permanent && during.iter().all(|(lowest, _)| *lowest > deadline(set))
+    }
+
+    /// Returns whether an `APPEND` may have found no lease, and so have begun a permanent key.
+    fn may_begin_key(&self, set: &Operation<'_>, append: &Operation<'_>) -> bool {
+        let is_in_time = set.precedes(append)
+            && append.answer().is_some()
+            && self.clocks[append.end()].1 < deadline(set);
+        append.request.key == set.request.key && !(is_in_time && self.lost_disks < 2)
     }
 
     fn why_it_must_show(

@@ -9,6 +9,7 @@ use model::{Event, Mark, Moment, NodeId, Out, Process, Protocol};
 use serde::{Deserialize, Serialize};
 use served::{Input, Output};
 
+use super::audit::Audit;
 use super::witness::{ExecutedWrite, Witness};
 use crate::Node;
 use crate::key::Layout;
@@ -25,6 +26,7 @@ pub(super) const CLOCK_UNIT_MS: u64 = 100;
 pub struct Machine {
     pub(super) node: Node,
     pub(super) witness: Witness,
+    pub(super) audit: Audit,
     /// The number of times that it has lost its disk.
     pub(super) wipes: usize,
     /// The node before its first start.
@@ -63,6 +65,7 @@ impl Machine {
             fresh: node.clone().into(),
             node,
             witness: Witness::default(),
+            audit: Audit::default(),
             wipes: 0,
             is_off: false,
             ignored: None,
@@ -84,8 +87,10 @@ impl Machine {
             return;
         }
         let bytes = self.node.store().bytes();
-        let mut outputs =
-            out.run_child((identity, identity, Write::Record), |it| run(&mut self.node, it));
+        let mut outputs = out.run_child((identity, identity, Write::Record), |out| {
+            run(&mut self.node, out);
+            self.audit.check_step(&self.node, out);
+        });
         self.witness.note_step(&self.node, &mut outputs);
         self.node.assert_that_only_homes_vote();
         if let Some((clock, reported)) = &mut self.clock {
@@ -136,10 +141,14 @@ impl Process for Machine {
 
     fn recover(&mut self, write: Write) {
         match write {
-            Write::Record(record) => self.node.recover(record),
+            Write::Record(record) => {
+                self.audit.recover(&record);
+                self.node.recover(record);
+            }
             Write::Wipe => {
                 self.node = Node::clone(&self.fresh);
                 self.witness = Witness::default();
+                self.audit = Audit::default();
                 self.wipes += 1;
             }
         }
@@ -181,6 +190,9 @@ impl Process for Machine {
         if let Message::Forward(forward) = &message {
             self.report_lone_write(&forward.request, out);
         }
+        if !self.is_off {
+            self.audit.receive(&self.node, from, &message, out.now());
+        }
         self.run(out, |node, out| node.message(from, message, out));
     }
 
@@ -188,6 +200,7 @@ impl Process for Machine {
         self.run(out, |node, out| node.timer(timer, out));
         if timer == Timer::Tick {
             self.witness.note_tick(&self.node);
+            self.audit.check_tick(&self.node);
         }
     }
 }
@@ -244,6 +257,15 @@ impl Protocol for Machine {
                 Event::Message(_, Message::Forward(it)) => !it.earlier.is_empty(),
                 _ => false,
             },
+        },
+        Mark {
+            name: "a replica refuses a change",
+            seen: |event, _| matches!(event, Event::Message(_, Message::Differs { .. })),
+        },
+        Mark { name: "a home becomes complete", seen: |_, it| it.audit.catch_up.has_completed },
+        Mark {
+            name: "the markers of an outage end",
+            seen: |_, it| it.audit.catch_up.has_cleaned_up,
         },
         Mark {
             name: "a member leaves",

@@ -1,6 +1,7 @@
 //! Dynamo in the lab: the served node on a machine that can lose its disk, with simulated clients.
 
 mod applications;
+mod audit;
 mod clients;
 mod history;
 mod invariants;
@@ -8,6 +9,7 @@ mod leases;
 mod linearizable;
 mod machine;
 mod operation;
+mod operator;
 mod reference;
 mod story;
 mod witness;
@@ -39,8 +41,8 @@ const MUTANT_RUNS: &[(&str, u64)] = &[
     ("counts-empty", 1_500),
     ("counts-stand-ins", 600),
     ("same-actor", 600),
-    ("sends-early", 0),
-    ("acknowledges-early", 0),
+    ("sends-early", 20),
+    ("acknowledges-early", 20),
     ("executes-twice", 100),
     ("never-void", 600),
     ("stays-blind", 0),
@@ -156,6 +158,8 @@ parameters! {
         expiry: bool = false => [true],
         /// The most fences of one request, and the most keys that a tick cleans up.
         batch: usize = 1_024 => [1, 2],
+        /// The size of its data from which a node refuses additions. Hints may take a quarter.
+        max_bytes: u64 = 1 << 33 => [20_000],
     }
 }
 
@@ -182,7 +186,7 @@ impl Exhibit for Machine {
         Pinned { runs: MUTANT_RUNS, sizes: &[1, 3, 5], sound: 12, marks_from: 5, ..Pinned::USUAL };
 
     fn process(lab: &Lab<Self>, me: NodeId) -> Self {
-        let Tuning { founders, racks, page_bytes, batch, .. } = lab.own;
+        let Tuning { founders, racks, page_bytes, batch, max_bytes, .. } = lab.own;
         let founders = if founders == 0 { (lab.nodes * 2).div_ceil(3).max(3) } else { founders };
         let describe = |node: NodeId| Description {
             peers: format!("http://{node}"),
@@ -201,6 +205,7 @@ impl Exhibit for Machine {
             jitter,
             page_bytes,
             batch,
+            max_bytes,
             ..Settings::default()
         };
         Machine::new(Node::new(me, Roster(roster.collect()), settings, lab.mutant), has_expiry(lab))

@@ -14,7 +14,11 @@ use crate::request::{Answer, Quorum, Request};
 /// The start of the keys whose writes are reported to the applications.
 pub const WATCHED_PREFIX: &str = "app";
 
+/// The key whose values are reported as they are written.
+pub const LINEARIZABLE_KEY: &str = "register-linearizable";
+
 const EVENT: &str = "executed";
+const VALUE_EVENT: &str = "written";
 
 /// The notes since the start of a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -60,6 +64,10 @@ impl Witness {
         for (id, request) in node.writes_after(self.last_operation) {
             self.last_operation = id;
             outputs.extend(ExecutedWrite::report(node, request));
+            if request.key.name == LINEARIZABLE_KEY && request.action.is_plain_set() {
+                let text = Text(&request.action.commands()[0][2]).to_string();
+                outputs.push(Output::Warning { event: VALUE_EVENT.into(), text });
+            }
         }
     }
 
@@ -71,6 +79,14 @@ impl Witness {
                 self.dropped = Some((partition, writes, node.ring().view()));
             }
         }
+    }
+}
+
+/// Returns the value that a coordinator has written to [`LINEARIZABLE_KEY`], if an output has one.
+pub fn written_value(output: &Output<Reply>) -> Option<&str> {
+    match output {
+        Output::Warning { event, text } if event == VALUE_EVENT => Some(text),
+        _ => None,
     }
 }
 

@@ -353,6 +353,9 @@ impl Node {
         if let Phase::Writing { answer, after, .. } =
             core::mem::replace(&mut operation.phase, Phase::Waiting)
         {
+            let copies = 1 + operation.asked.iter().filter(|(_, vote)| vote.is_some()).count();
+            let (_, write) = self.quorums(operation.request.consistency);
+            assert!(copies >= write, "An acknowledged write is on W disks.");
             // The replicas of a blind write have shown that they had no other increments.
             if after.is_none() && self.may_be_superseded(&operation, out) {
                 return self.finish(&operation, Err(Failure::Unknown), out);

@@ -201,6 +201,8 @@ impl Node {
         });
         let (answer, before, has_reset) = result;
         operation.reset_at = has_reset.then(|| out.now());
+        let is_reflected = update.dot.is_none_or(|dot| update.context.contains(dot));
+        assert!(is_reflected, "The context of a write includes it, or a merge would drop it.");
         let update = Arc::new(update);
         self.save_write(&update, oversized.as_deref(), out);
         let mut answer = answer?;

@@ -1,5 +1,9 @@
 //! The lab's view of the requests in a node.
 
+use alloc::sync::Arc;
+
+use model::{NodeId, NodeSet};
+
 use super::Node;
 use super::operation::Phase;
 use crate::request::Request;
@@ -10,6 +14,36 @@ impl Node {
         let later = self.operations.range(last + 1..);
         let writing = later.filter(|(_, it)| matches!(it.phase, Phase::Writing { .. }));
         writing.map(|(id, operation)| (*id, &*operation.request))
+    }
+
+    pub(crate) fn me(&self) -> NodeId {
+        self.me
+    }
+
+    /// Returns the request of an operation, and whether a client waits for it.
+    pub(crate) fn operation(&self, id: u64) -> Option<(&Arc<Request>, bool)> {
+        self.operations.get(&id).map(|it| (&it.request, it.origin.is_some()))
+    }
+
+    pub(crate) fn reaches(&self, node: NodeId) -> bool {
+        self.can_reach(node)
+    }
+
+    pub(crate) fn reachable_peers(&self) -> NodeSet {
+        self.peers.iter().filter(|(_, peer)| peer.is_reachable).map(|(node, _)| *node).collect()
+    }
+
+    /// Returns whether it reaches a member, and believes that it has caught up with that.
+    pub(crate) fn has_drained(&self, node: NodeId) -> bool {
+        self.can_reach(node)
+            && self.exchanges.contains_key(&node)
+            && self.undrained().all(|other| other != node)
+    }
+
+    /// Returns whether it cannot tell its cluster from a new one.
+    pub(crate) fn may_be_founding(&self) -> bool {
+        !self.settings.has_joined
+            && self.store.replicas().values().all(|it| !it.header().is_complete)
     }
 
     pub(crate) fn is_coordinating(&self) -> bool {

@@ -326,6 +326,17 @@ impl Node {
         }
     }
 
+    fn assert_that_replicas_follow_ring(&self) {
+        for partition in self.settings.layout.partitions() {
+            let replica = self.store.replicas().get(&partition);
+            if self.ring.is_home(self.me, partition) {
+                assert!(replica.is_some(), "A home has a replica.");
+            } else {
+                assert!(replica.is_none_or(|it| !it.header().is_complete), "Only homes count.");
+            }
+        }
+    }
+
     fn set_stage(&mut self, node: NodeId, stage: Stage, out: &mut Out<Self>) {
         let mut roster = self.store.roster().clone();
         roster.0.entry(node).and_modify(|member| member.stage = stage);
@@ -366,6 +377,7 @@ impl Node {
             }
         }
         self.restart_exchanges(out);
+        self.assert_that_replicas_follow_ring();
         self.restart_operations();
         self.with_accrual(out, |accrual, out| {
             accrual.retain(|node| others.contains(&node));

@@ -1,12 +1,13 @@
 //! Blocking pops. The clients of a node that wait for one key get their turns in the order of their
-//! arrival. Only the first one asks the cluster, so a push does not wake all of them.
+//! arrival.
 
 use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-use dynamo::connection::blocking::{Next, after_retry, sources};
+use dynamo::connection::blocking::{Next, after_retry};
 use dynamo::connection::errors::too_large;
+use dynamo::connection::queues::queues_of;
 use dynamo::request::Action;
 use dynamo_types::Reply;
 use dynamo_types::commands::Command;
@@ -39,9 +40,7 @@ impl Blocked {
         interrupt: impl Future<Output = Option<Reply>>,
     ) -> Option<Reply> {
         let Blocked { command, words, deadline } = self;
-        let keys = sources(command, &words);
-        let queues =
-            Vec::from_iter(keys.map(|it| (caller.key(it), command.name.starts_with("bz"))));
+        let queues = queues_of(command, &words, caller.database);
         if queues.len() > MAX_KEYS {
             return Some(too_large(format!("A command waits for at most {MAX_KEYS} keys.")));
         }
@@ -77,7 +76,7 @@ impl Blocked {
 /// Waits until a key for which a client is the first may exist. Returns whether that has failed.
 async fn wait(ticket: &Ticket<'_>, caller: &Caller<'_>) -> bool {
     while ticket.waiter.pushes.borrow().is_empty() {
-        let waits = ticket.leading().map(|(key, _)| caller.request(key.clone(), Action::Wait));
+        let waits = ticket.leading().into_iter().map(|key| caller.request(key, Action::Wait));
         let mut waits = FuturesUnordered::from_iter(waits);
         tokio::select! {
             Some(answer) = waits.next() => return answer.is_err(),

@@ -136,8 +136,7 @@ impl<'a> Caller<'a> {
     /// Wakes the first clients that wait for a key. A blocked client that moves an element passes
     /// its own pushes on.
     fn wake(&self, key: &Key) {
-        let queues = [false, true].map(|is_sorted| (key.clone(), is_sorted));
-        for first in queues.iter().filter_map(|queue| self.front.waiting.first(queue)) {
+        for first in self.front.waiting.first_for(key) {
             let own = self.waiter.borrow().upgrade();
             let mut pushes = own.map(|own| own.pushes.borrow().clone()).unwrap_or_default();
             let (push, served) = oneshot::channel();

@@ -1,5 +1,4 @@
-//! The commands that go through all keys of a database. They see no snapshot: each partition
-//! answers at its own time, from one replica.
+//! The commands that go through all keys of a database.
 
 use std::cell::{Cell, RefCell};
 use std::hash::{BuildHasher, RandomState};
@@ -7,10 +6,11 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use dynamo::connection::errors::{MAX_REPLY_BYTES, after_writes, reply_too_large};
+use dynamo::connection::keyspace::{Listing, Page, PageRequest, Walk, deletion};
 use dynamo::key::{Key, Layout};
 use dynamo::request::{Action, Answer};
-use dynamo_types::commands::{CURSOR_SHIFT, Scan, is, matches, syntax_error, type_name};
-use dynamo_types::{Kind, Reply};
+use dynamo_types::Reply;
+use dynamo_types::commands::{Scan, is, matches, syntax_error, type_name};
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
@@ -24,13 +24,10 @@ const PAGE: usize = 256;
 /// The keys after which `SCAN` replies, whatever its `COUNT` is. Their names fit into a reply.
 const MAX_SCANNED: usize = 4096 - PAGE;
 
-/// Keys with their types, and the place at which to go on.
-type Page = (Vec<(Bytes, Kind)>, Option<u64>);
-
 pub async fn scan(caller: &Caller<'_>, arguments: &[Bytes]) -> Result<Reply, Reply> {
     let (start, scan) = (Scan::start(&arguments[0])?, Scan::parse(&arguments[1..], true)?);
     let Some(start) = start else { return Ok(Scan::reply(None, Vec::new())) };
-    let (keys, next) = advance(caller, start, scan.count.min(MAX_SCANNED)).await?;
+    let Page { keys, next, .. } = advance(caller, start, scan.count.min(MAX_SCANNED)).await?;
     let has_type = |kind| scan.kind.as_ref().is_none_or(|name| is(name, type_name(Some(kind))));
     let keys = keys.into_iter().filter(|(name, kind)| scan.matches(name) && has_type(*kind));
     Ok(Scan::reply(next, keys.map(|(name, _)| Reply::Bulk(name)).collect()))
@@ -69,14 +66,14 @@ pub async fn random(caller: &Caller<'_>) -> Result<Reply, Reply> {
         && let Some(from) = next.or_else(|| starts.next())
     {
         let page = advance(caller, from, 16).await?;
-        keys.extend(page.0.into_iter().map(|(name, _)| name));
-        next = page.1;
+        keys.extend(page.keys.into_iter().map(|(name, _)| name));
+        next = page.next;
     }
     let index = (random.hash_one(1) as usize).checked_rem(keys.len());
     Ok(index.map(|index| keys.swap_remove(index)).into())
 }
 
-/// Deletes the keys of these databases one by one, so that each deletion merges as `DEL` does.
+/// Deletes the keys of these databases one by one.
 pub async fn flush(
     caller: &Caller<'_>,
     databases: Range<u8>,
@@ -87,9 +84,9 @@ pub async fn flush(
     }
     for database in databases {
         visit(caller, database, async |names: Vec<Bytes>| {
-            let deletions = names.into_iter().map(|name| {
-                caller.execute(Key::new(database, name.clone()), vec![vec!["del".into(), name]])
-            });
+            let deletions = names
+                .into_iter()
+                .map(|name| caller.execute(Key::new(database, name.clone()), deletion(name)));
             let deletions = stream::iter(deletions).buffer_unordered(CONCURRENCY);
             deletions.try_for_each(async |_| Ok(())).await
         })
@@ -99,29 +96,13 @@ pub async fn flush(
     Ok(Reply::ok())
 }
 
-/// Returns about `count` keys from a place on. It asks ever more partitions at once, so that a
-/// sparse database takes few rounds.
+/// Returns about `count` keys from a place on.
 async fn advance(caller: &Caller<'_>, start: u64, count: usize) -> Result<Page, Reply> {
-    let (mut keys, mut from, mut width) = (Vec::new(), start, 1);
+    let mut listing = Listing::new(LAYOUT, PAGE, start, count);
     loop {
-        let following = |place: &u64| LAYOUT.partition_end(*place).checked_add(1);
-        let places = Vec::from_iter(std::iter::successors(Some(from), following).take(width));
-        let wanted = count.saturating_sub(keys.len()).clamp(1, PAGE);
-        let pages = places.iter().map(|place| list(caller, caller.database, *place, wanted));
-        for (place, (page, next)) in places.iter().zip(try_join_all(pages).await?) {
-            keys.extend(page);
-            let Some(next) = next else { return Ok((keys, None)) };
-            let is_inside = Some(next) != following(place);
-            // A short page inside a partition has passed keys of other databases, which count too.
-            let is_enough = keys.len() >= count || is_inside && wanted < PAGE;
-            if is_enough && next >> CURSOR_SHIFT > start >> CURSOR_SHIFT {
-                return Ok((keys, Some(next)));
-            }
-            from = next;
-            width = if is_inside { 1 } else { (width + 3).min(CONCURRENCY) };
-            if is_inside {
-                break;
-            }
+        let pages = listing.requests().map(|request| list(caller, caller.database, request));
+        if let Some(page) = listing.record(try_join_all(pages).await?) {
+            return Ok(page);
         }
     }
 }
@@ -134,21 +115,16 @@ async fn visit(
 ) -> Result<(), Reply> {
     let take = &take;
     let partitions = LAYOUT.partitions().map(|partition| async move {
-        let mut next = Some(LAYOUT.start(partition));
-        while let Some(from) = next.filter(|place| LAYOUT.partition(*place) == partition) {
-            let page = list(caller, database, from, PAGE).await?;
-            take(page.0.into_iter().map(|(name, _)| name).collect()).await?;
-            next = page.1;
+        let mut walk = Walk::new(LAYOUT, PAGE, partition);
+        while let Some(request) = walk.request() {
+            take(walk.record(list(caller, database, request).await?)).await?;
         }
         Ok(())
     });
     stream::iter(partitions).buffer_unordered(CONCURRENCY).try_collect().await
 }
 
-async fn list(caller: &Caller<'_>, database: u8, from: u64, count: usize) -> Result<Page, Reply> {
-    let action = Action::Keys { from, count: count as u32 };
-    match caller.request(Key::new(database, Bytes::new()), action).await? {
-        Answer::Keys(keys, next) if next.is_none_or(|next| next > from) => Ok((keys, next)),
-        _ => Err(unexpected()),
-    }
+async fn list(caller: &Caller<'_>, database: u8, request: PageRequest) -> Result<Page, Reply> {
+    let answer = caller.request(Key::new(database, Bytes::new()), request.action()).await?;
+    request.page(answer).ok_or_else(unexpected)
 }

@@ -1,14 +1,11 @@
-//! The queues of the blocked clients of a node.
+//! Wakes the blocked clients of a node.
 
-use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::cell::RefCell;
 use std::rc::Rc;
 
+use dynamo::connection::queues::{Places, Queue, Queues};
 use dynamo::key::Key;
 use tokio::sync::{Notify, oneshot};
-
-/// A key, and whether its clients wait for a sorted set.
-pub type Queue = (Key, bool);
 
 /// A write that blocked clients have yet to look at. Its connection goes on when the last copy is
 /// dropped, so that it sees them served, as in Redis.
@@ -16,12 +13,7 @@ pub type Push = Rc<oneshot::Sender<()>>;
 
 /// All queues.
 #[derive(Default)]
-pub struct Waiting {
-    /// The clients of each queue, by the numbers that they have drawn.
-    places: RefCell<BTreeMap<(Queue, u64), Rc<Waiter>>>,
-    last_number: Cell<u64>,
-    count: Cell<usize>,
-}
+pub struct Waiting(RefCell<Queues<Rc<Waiter>>>);
 
 /// A blocked client.
 #[derive(Default)]
@@ -35,31 +27,25 @@ pub struct Waiter {
 pub struct Ticket<'a> {
     pub waiter: Rc<Waiter>,
     waiting: &'a Waiting,
-    queues: Vec<Queue>,
-    number: u64,
+    places: Places,
 }
 
 impl Waiting {
     /// Returns the number of blocked clients.
     pub fn count(&self) -> usize {
-        self.count.get()
+        self.0.borrow().count()
     }
 
     /// Puts a client at the end of these queues.
     pub fn join(&self, queues: Vec<Queue>) -> Ticket<'_> {
-        self.last_number.update(|number| number + 1);
-        self.count.update(|count| count + 1);
-        let (number, waiter) = (self.last_number.get(), Rc::<Waiter>::default());
-        let places = queues.iter().map(|queue| ((queue.clone(), number), waiter.clone()));
-        self.places.borrow_mut().extend(places);
-        Ticket { waiter, waiting: self, queues, number }
+        let waiter = Rc::<Waiter>::default();
+        let places = self.0.borrow_mut().join(queues, &waiter);
+        Ticket { waiter, waiting: self, places }
     }
 
-    /// Returns the first client of a queue.
-    pub fn first(&self, queue: &Queue) -> Option<Rc<Waiter>> {
-        let places = self.places.borrow();
-        let ((own, _), waiter) = places.range((queue.clone(), 0)..).next()?;
-        (own == queue).then(|| waiter.clone())
+    /// Returns the first clients that wait for a key.
+    pub fn first_for(&self, key: &Key) -> Vec<Rc<Waiter>> {
+        self.0.borrow().first_for(key)
     }
 }
 
@@ -77,22 +63,16 @@ impl Waiter {
 }
 
 impl Ticket<'_> {
-    /// Iterates over the queues in which it is the first.
-    pub fn leading(&self) -> impl Iterator<Item = &Queue> {
-        let is_own = |waiter: Rc<Waiter>| Rc::ptr_eq(&waiter, &self.waiter);
-        self.queues.iter().filter(move |queue| self.waiting.first(queue).is_some_and(is_own))
+    /// Returns the keys for which it is the first.
+    pub fn leading(&self) -> Vec<Key> {
+        self.waiting.0.borrow().leading(&self.places)
     }
 }
 
 impl Drop for Ticket<'_> {
     fn drop(&mut self) {
-        self.waiting.count.update(|count| count - 1);
-        let (led, pushes) = (Vec::from_iter(self.leading()), self.waiter.pushes.take());
-        for queue in &self.queues {
-            self.waiting.places.borrow_mut().remove(&(queue.clone(), self.number));
-        }
-        led.into_iter()
-            .filter_map(|queue| self.waiting.first(queue))
-            .for_each(|it| it.wake(&pushes));
+        let pushes = self.waiter.pushes.take();
+        let successors = self.waiting.0.borrow_mut().leave(&self.places);
+        successors.iter().for_each(|waiter| waiter.wake(&pushes));
     }
 }

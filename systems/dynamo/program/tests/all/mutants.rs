@@ -19,16 +19,6 @@ fn assert_is_caught(mutant: &str, script: &str, outputs: &[&str]) {
 }
 
 #[test]
-fn a_write_is_lost_if_a_replica_acknowledges_it_before_its_sync() {
-    let script = "request n0 #2 sadd; sync n0; drop n0 n2 Update; deliver n0 n1 Update; crash n1; \
-        settle; crash n0; restart n1; fire n1 heartbeat; fire n2 heartbeat; fire n2 n0 suspected; \
-        settle; fire n1 tick; fire n1 tick; fire n1 tick; fire n1 tick; fire n1 tick; \
-        fire n1 tick; fire n1 tick; fire n1 tick; fire n1 tick; fire n1 tick; settle; \
-        request n1 #115 smembers; settle";
-    assert_is_caught("acknowledges-early", script, &["outputs #2 1", "outputs #115 []"]);
-}
-
-#[test]
 fn a_later_read_is_older_if_a_linearizable_one_does_not_write_back() {
     let script = "request n0 #16 set; deliver n0 n1 Check; deliver n1 n0 Checked; sync n0; \
         drop n0 n1 Update; drop n0 n2 Update; request n0 #17 get; deliver n0 n1 Check; \

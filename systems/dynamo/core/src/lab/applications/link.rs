@@ -21,22 +21,23 @@ const BLOCKING_NANOS: u64 = 100 * MILLIS;
 
 pub type Words = Vec<Bytes>;
 
-/// A client with the default R and W.
+/// A client, at first with the default R and W.
 pub struct Link<'a> {
     pub server: Server,
+    pub consistency: Consistency,
     /// Whether a request has failed.
     pub has_failed: Cell<bool>,
     /// Whether a sloppy quorum has missed one of its earlier writes, as that may.
     pub has_missed: Cell<bool>,
     port: &'a Port,
-    quorum: Quorum,
     written: RefCell<BTreeMap<Key, VersionVector>>,
 }
 
 impl<'a> Link<'a> {
     pub fn new(port: &'a Port, server: Server, quorum: Quorum) -> Link<'a> {
         let (has_failed, has_missed, written) = Default::default();
-        Link { server, has_failed, has_missed, port, quorum, written }
+        let consistency = Consistency { quorum, ..Consistency::default() };
+        Link { server, consistency, has_failed, has_missed, port, written }
     }
 
     /// Executes a command, which may block.
@@ -88,7 +89,7 @@ impl<'a> Link<'a> {
         let Answer::Replies(replies, context) = outcome.map_err(explain)? else {
             panic!("Commands have an answer without replies.");
         };
-        if self.quorum == Quorum::Sloppy && !context.covers(&earlier) {
+        if self.consistency.quorum == Quorum::Sloppy && !context.covers(&earlier) {
             self.has_missed.set(true);
         }
         if writes {
@@ -97,7 +98,8 @@ impl<'a> Link<'a> {
         Ok(replies)
     }
 
-    async fn run(&self, words: &[Bytes]) -> Reply {
+    /// Executes a command. One that would block replies at once.
+    pub async fn run(&self, words: &[Bytes]) -> Reply {
         if let Some(name) = command(words).only_key(words) {
             let replies = self.execute(Key::new(0, name.clone()), vec![words.into()]).await;
             return replies.map_or_else(|error| error, |mut replies| replies.swap_remove(0));
@@ -115,8 +117,9 @@ impl<'a> Link<'a> {
         }
     }
 
-    async fn call(&self, key: Key, action: Action) -> Outcome {
-        let consistency = Consistency { quorum: self.quorum, ..Consistency::default() };
+    /// Sends one request.
+    pub async fn call(&self, key: Key, action: Action) -> Outcome {
+        let consistency = self.consistency;
         self.port.call(self.server, Request { key, action, consistency, past: None }).await
     }
 }
@@ -143,6 +146,6 @@ pub fn flatten(reply: &Reply) -> String {
     parts.join(" ")
 }
 
-fn command(words: &[Bytes]) -> &'static Command {
+pub fn command(words: &[Bytes]) -> &'static Command {
     commands::find(&words[0]).expect("Applications send known commands.")
 }

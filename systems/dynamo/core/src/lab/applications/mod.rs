@@ -1,5 +1,8 @@
 //! Clients that wait for their replies, and check them as they come. Each has keys of its own.
 
+mod abandoner;
+mod consumers;
+mod flusher;
 mod link;
 mod owner;
 mod port;
@@ -19,7 +22,10 @@ use super::witness::WATCHED_PREFIX;
 use port::Port;
 
 /// The applications of a run.
-const COUNT: usize = 3;
+const COUNT: u8 = 3;
+
+/// The database that the first application may flush. All share the lower ones.
+const FIRST_OWN_DATABASE: u8 = 2;
 
 type Task = Pin<Box<dyn Future<Output = Result<(), String>>>>;
 
@@ -34,14 +40,17 @@ pub struct Applications {
 impl Applications {
     pub fn new(seed: u64) -> Applications {
         let port = Rc::<Port>::default();
-        let start = |number| -> Task {
+        let start = |number: u8| -> Task {
             let port = port.clone();
             Box::pin(async move {
                 let name = format!("{WATCHED_PREFIX}{number}");
                 let random = &mut Random::child(seed, &name);
-                match random.below(6) {
-                    0 => workers::run(&port, &name, random).await,
-                    1 | 2 => tally::run(&port, &name, random).await,
+                match random.below(16) {
+                    0 | 1 => workers::run(&port, &name, random).await,
+                    2..5 => tally::run(&port, &name, random).await,
+                    5..9 => abandoner::run(&port, &name, random).await,
+                    9 => consumers::run(&port, &name, random).await,
+                    10 => flusher::run(&port, &name, FIRST_OWN_DATABASE + number, random).await,
                     _ => owner::run(&port, &name, random).await,
                 }
             })
@@ -69,4 +78,8 @@ impl Applications {
         }
         self.port.outbox.borrow_mut().pop_front()
     }
+}
+
+fn pick<'a, T>(choices: &'a [T], random: &mut Random) -> &'a T {
+    &choices[random.below(choices.len() as u64) as usize]
 }

@@ -10,6 +10,7 @@ use dynamo_types::{Author, Dot, Edit, Reply, Stamp, commands};
 use model::Random;
 
 use super::link::{Link, Words, flatten, words};
+use super::pick;
 use super::port::Port;
 use super::tasks::all;
 use crate::connection::errors::is_refusal;
@@ -148,8 +149,4 @@ fn payload() -> Bytes {
         panic!("A string has no dump.");
     };
     payload
-}
-
-fn pick<'a, T>(choices: &'a [T], random: &mut Random) -> &'a T {
-    &choices[random.below(choices.len() as u64) as usize]
 }

@@ -1,7 +1,7 @@
 //! What applications see of a run: its time, its nodes, and the outcomes of their requests.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::task::Poll;
 
@@ -39,8 +39,10 @@ pub struct Port {
     pub outbox: RefCell<VecDeque<(NodeId, Order)>>,
     /// The writes that coordinators have executed, in their order.
     pub writes: RefCell<Vec<ExecutedWrite>>,
-    /// The key whose next write stays at its coordinator for a while.
-    doomed: RefCell<Option<String>>,
+    /// A bound for the number of disks that are lost.
+    pub losses: Cell<usize>,
+    /// The keys whose next write stays at its coordinator for a while.
+    doomed: RefCell<BTreeSet<String>>,
     servers: RefCell<Vec<Server>>,
     calls: Cell<u64>,
     outcomes: RefCell<BTreeMap<u64, Outcome>>,
@@ -62,7 +64,7 @@ impl Port {
             ) => _ = self.outcomes.borrow_mut().insert(*id, outcome.clone()),
             InterfaceEvent::Indication(node, output) => {
                 let Some(write) = ExecutedWrite::read(*node, output) else { return };
-                if self.doomed.borrow_mut().take_if(|key| *key == write.key).is_some() {
+                if self.doomed.borrow_mut().remove(&write.key) {
                     self.mute(*node);
                 }
                 self.writes.borrow_mut().push(write);
@@ -88,11 +90,16 @@ impl Port {
 
     /// Mutes the coordinator of a key's next write, before that is replicated.
     pub fn strand_next_write(&self, key: &str) {
-        self.doomed.replace(Some(key.into()));
+        self.doomed.borrow_mut().insert(key.into());
     }
 
     pub fn is_up(&self, server: Server) -> bool {
         self.servers.borrow().contains(&server)
+    }
+
+    /// Returns the server at a node, if that is ready.
+    pub fn server_at(&self, node: NodeId) -> Option<Server> {
+        self.servers.borrow().iter().copied().find(|server| server.node == node)
     }
 
     pub fn wake_at(&self, time: u64) {

@@ -9,7 +9,8 @@ use simulator::timed::MILLIS;
 use super::link::{Link, flatten, words};
 use super::port::{Port, until};
 use super::tasks::within;
-use crate::request::Quorum;
+use crate::key::Key;
+use crate::request::{Action, Answer, Quorum};
 
 /// The increments of one counter. Each adds a power of four, so each has a digit of the value.
 const MAX_INCREMENTS: usize = 31;
@@ -57,6 +58,7 @@ pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), Str
     port.calm().await;
     for counter in counters {
         counter.check(random).await?;
+        counter.check_put(random).await?;
     }
     Ok(())
 }
@@ -114,6 +116,24 @@ impl Counter<'_> {
             return Err(format!("{key} is {value}: the increment by {amount} {problem}."));
         }
         Ok(())
+    }
+
+    /// Checks that a string stays as a sibling of a put that has not seen it.
+    async fn check_put(&self, random: &mut Random) -> Result<(), String> {
+        let link = Link::new(self.port, self.port.choose_server(random).await, Quorum::Strict);
+        let key = Key::new(0, self.key.clone().into());
+        let Ok(Answer::Siblings(mut expected, _)) = link.call(key.clone(), Action::Siblings).await
+        else {
+            return Ok(());
+        };
+        expected.insert(0, "put".into());
+        let put = link.call(key.clone(), Action::Put(Default::default(), "put".into())).await;
+        match (put, link.call(key, Action::Siblings).await) {
+            (Ok(_), Ok(Answer::Siblings(values, _))) if values.get(..2) != expected.get(..2) => {
+                Err(format!("{} has {values:?} after a put, instead of {expected:?}.", self.key))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns whether all writes from a position on are increments, stamped after all resets.

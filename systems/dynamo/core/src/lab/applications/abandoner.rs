@@ -1,0 +1,194 @@
+//! An application whose write gets no reply, and which goes on with the same key.
+//!
+//! In the end the key must be as if the abandoned write had run before the later ones, or never.
+
+use std::sync::Arc;
+
+use dynamo_types::{Author, Dot, Edit, Reply, Stamp, commands};
+use model::{NodeId, Random};
+use simulator::timed::MILLIS;
+
+use super::link::{Link, Words, flatten, words};
+use super::pick;
+use super::port::{Port, until};
+use super::tasks::within;
+use crate::connection::errors::is_refusal;
+use crate::request::{Consistency, Quorum};
+
+/// The first write, the abandoned one, the later ones, and a read. `K` stands for the key, and `T`
+/// for a time beyond the run. `&` joins the commands of a transaction.
+const STORIES: &[[&str; 4]] = &[
+    ["set K a", "set K b", "del K", "get K"],
+    ["set K a", "set K b", "set K c", "get K"],
+    ["set K a", "set K b pxat T", "del K", "get K"],
+    ["set K a", "set K b pxat T", "set K c", "pexpiretime K"],
+    ["set K a", "append K b", "set K c; getdel K", "get K"],
+    ["set K a", "pexpireat K T", "persist K", "pexpiretime K"],
+    ["set K a", "del K", "set K b", "get K"],
+    ["del K", "setnx K a", "del K", "get K"],
+    ["del K", "incr K", "del K", "get K"],
+    ["set K 10", "del K", "incr K; incr K", "get K"],
+    ["incrby K 10", "getset K 5", "incr K", "get K"],
+    ["set K 10", "getset K a", "incr K", "get K"],
+    ["set K 10", "incrby K 100", "del K", "get K"],
+    ["set K 10", "incrby K 100", RESET, "get K"],
+    ["incrby K 10", "incrby K 100", RESET, "get K"],
+    ["hset K a 10", "hset K a 5", "hincrby K a 1", "hget K a"],
+    ["hset K a 10 b 1", "hincrby K a 100", "hdel K a", "hgetall K"],
+    ["hset K a 1 b 1", "hset K a 2 c 2", "hdel K a", "hgetall K"],
+    ["sadd K a", "sadd K b", "sadd K c; srem K b", "smembers K"],
+    ["sadd K a", "sadd K a b", "del K; sadd K c", "smembers K"],
+    ["zadd K 1 a", "zincrby K 1 a", "zpopmin K", "zrange K 0 -1"],
+    ["zadd K 9 a", "zadd K 5 x 6 y", "zremrangebyscore K 0 5; zadd K 1 b", "zrange K 0 -1"],
+    ["zadd K 0 a", "zadd K 0 x 0 y", "zremrangebylex K (a [x", "zrange K 0 -1"],
+    ["zadd K 9 a", "zadd K 5 x", "zremrangebyrank K 0 -2", "zrange K 0 -1"],
+    ["rpush K a", "rpush K b", "lrem K 0 b", "lrange K 0 -1"],
+    ["rpush K a", "rpush K b", "del K", "lrange K 0 -1"],
+    ["rpush K a b", "rpush K x", "ltrim K 0 1; lpop K", "lrange K 0 -1"],
+    ["rpush K a b", "lpush K x", "lpush K c & ltrim K 0 1", "llen K"],
+    ["rpush K a b", "lpush K x", "ltrim K -2 -1; lpush K c", "lrange K 0 -1"],
+    ["rpush K a b", "lset K 0 x", "lpop K", "lrange K 0 -1"],
+    ["del K", "sadd K x", "rpush K a", "type K"],
+    ["del K", "set K x pxat T", "sadd K a", "pexpiretime K"],
+];
+
+/// The reset after which the stranded coordinator takes an increment of another client.
+const RESET: &str = "set K 50";
+
+/// The time within which nodes notice a silent one. A muted node is silent for twice as long.
+const NOTICE_NANOS: u64 = 500 * MILLIS;
+
+/// One story on a key of its own.
+struct Trial<'a> {
+    port: &'a Port,
+    key: String,
+    story: &'static [&'static str; 4],
+    /// The reply to the abandoned write, if it has one after all.
+    reply: Option<Reply>,
+    /// The number of its writes, if the client has failed over. Only stamps order those.
+    unfenced_writes: Option<usize>,
+}
+
+pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), String> {
+    let mut trials = Vec::new();
+    let mut count = 0;
+    while port.think(random).await {
+        count += 1;
+        let key = format!("{name}-{count}");
+        let story = pick(STORIES, random);
+        let mut trial = Trial { port, key, story, reply: None, unfenced_writes: None };
+        if trial.play(random).await.is_some() {
+            trials.push(trial);
+        }
+    }
+    port.calm().await;
+    for trial in trials {
+        trial.check(random).await?;
+    }
+    Ok(())
+}
+
+impl Trial<'_> {
+    /// Sends the writes. Returns nothing if the manual makes no promise about their result.
+    async fn play(&mut self, random: &mut Random) -> Option<()> {
+        let [first, abandoned, later, _] = *self.story;
+        let port = self.port;
+        let mut link = Link::new(port, port.choose_server(random).await, Quorum::Strict);
+        self.write(&link, first).await?;
+        port.strand_next_write(&self.key);
+        if abandoned.starts_with("lset") || random.chance(2, 3) {
+            link.consistency.quorum = *pick(&[Quorum::Sloppy, Quorum::Strict], random);
+            let reply = link.send(&self.commands(abandoned)[0]).await;
+            self.reply = (!reply.is_error() || is_refusal(&reply)).then_some(reply);
+            if random.chance(1, 4) {
+                // The later writes may have another quorum than the fence.
+                port.mute(port.choose_server(random).await.node);
+                port.sleep(NOTICE_NANOS).await;
+            }
+        } else {
+            let timeout = async {
+                until(|| self.stamps().len() > 1).await;
+                port.sleep(NOTICE_NANOS).await;
+            };
+            within(timeout, link.send(&self.commands(abandoned)[0]))
+                .await
+                .is_none()
+                .then_some(())?;
+            link.server = port.choose_server(random).await;
+            self.unfenced_writes = Some(2 + later.split("; ").count());
+        }
+        self.write(&link, later).await?;
+        if later == RESET && self.unfenced_writes.is_none() {
+            self.increment_at_stranded_node().await;
+        }
+        (!link.has_missed.get()).then_some(())
+    }
+
+    /// Sends some writes, and returns nothing unless all succeed.
+    async fn write(&self, link: &Link<'_>, lines: &str) -> Option<()> {
+        for line in lines.split("; ") {
+            if link.transaction(&self.commands(line)).await.iter().any(Reply::is_error) {
+                return None;
+            }
+        }
+        Some(())
+    }
+
+    /// Adds nothing to the sum with the abandoned increment, at a node that has missed the reset.
+    async fn increment_at_stranded_node(&self) {
+        let Some((node, _)) = self.stamps().get(1).copied() else { return };
+        let Some(server) = self.port.server_at(node) else { return };
+        self.port.mute(node);
+        self.port.sleep(NOTICE_NANOS).await;
+        let mut link = Link::new(self.port, server, Quorum::Sloppy);
+        link.consistency = Consistency { read: 1, write: 1, quorum: Quorum::Sloppy };
+        link.send(&self.commands("incrby K 0")[0]).await;
+    }
+
+    async fn check(&self, random: &mut Random) -> Result<(), String> {
+        let stamps = Vec::from_iter(self.stamps().into_iter().map(|(_, stamp)| stamp));
+        if self.unfenced_writes.is_some_and(|count| stamps.len() != count || !stamps.is_sorted()) {
+            return Ok(());
+        }
+        let [first, abandoned, later, read] = *self.story;
+        let link = Link::new(self.port, self.port.choose_server(random).await, Quorum::Strict);
+        let reply = link.send(&self.commands(read)[0]).await;
+        let mut allowed = Vec::new();
+        if self.reply.as_ref().is_none_or(|reply| !is_refusal(reply)) {
+            allowed.extend(self.result_of(&[first, abandoned, later, read]));
+        }
+        if self.reply.as_ref().is_none_or(is_refusal) {
+            allowed.extend(self.result_of(&[first, later, read]));
+        }
+        if link.has_failed.get() || allowed.contains(&flatten(&reply)) {
+            return Ok(());
+        }
+        Err(format!("{} ends with {reply}, not one of {allowed:?}: {:?}.", self.key, self.story))
+    }
+
+    /// Returns the last reply of some commands on one machine, unless one fails.
+    fn result_of(&self, lines: &[&str]) -> Option<String> {
+        let mut object = Arc::default();
+        let mut reply = Reply::Null;
+        let all = lines.iter().flat_map(|it| it.split("; ")).flat_map(|it| self.commands(it));
+        for (count, words) in (1..).zip(all) {
+            let dot = Dot { count, ..Dot::default() };
+            let author = Author { dot, stamp: Stamp { time: count, tag: count }, now: 0 };
+            reply = commands::execute(&words, &mut Edit::new(&mut object, author));
+            if reply.is_error() {
+                return None;
+            }
+        }
+        Some(flatten(&reply))
+    }
+
+    /// Returns the coordinators and the stamps of the writes that have run.
+    fn stamps(&self) -> Vec<(NodeId, u64)> {
+        let writes = self.port.writes.borrow();
+        writes.iter().filter(|it| it.key == self.key).map(|it| (it.node, it.stamp)).collect()
+    }
+
+    fn commands(&self, line: &str) -> Vec<Words> {
+        line.replace('K', &self.key).replace('T', "9999999999").split(" & ").map(words).collect()
+    }
+}

@@ -1,0 +1,159 @@
+//! A node acts as if it had all writes of a member only once it has them.
+//!
+//! It must have all that the member has offered in the node's own view, since it could be reached
+//! again. Only then may a home become complete, or end the markers of an outage.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use dynamo_types::{Author, Dot, Edit, Object, Stamp, VersionVector};
+use model::{NodeId, NodeSet};
+
+use super::Step;
+use crate::Node;
+use crate::key::{Key, Layout, Partition};
+use crate::node::{Message, Offer};
+use crate::roster::Stage;
+use crate::store::Record;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct CatchUp {
+    /// Whether the last step has made a home complete.
+    pub has_completed: bool,
+    /// Whether the last step has ended the outage markers of a key.
+    pub has_cleaned_up: bool,
+    view: u64,
+    reachable: NodeSet,
+    /// The members of which the node has everything.
+    fetched: NodeSet,
+    /// The offers of the others.
+    offers: Vec<(NodeId, Vec<Offer>)>,
+    /// The writes that each member has ever offered.
+    offered: BTreeMap<NodeId, VersionVector>,
+    complete: BTreeSet<Partition>,
+    /// The key whose outage markers the current step may end.
+    marked: Option<(Key, Arc<Object>)>,
+}
+
+impl CatchUp {
+    /// Notes a record. Returns whether it makes a home complete.
+    pub fn note_record(&mut self, record: &Record) -> bool {
+        let Record::Replica(partition, header) = record else { return false };
+        if header.is_complete {
+            return self.complete.insert(*partition);
+        }
+        self.complete.remove(partition);
+        false
+    }
+
+    pub fn receive(&mut self, node: &Node, from: NodeId, message: &Message) {
+        match message {
+            Message::Offers { view, offers, .. } => {
+                let offered = self.offered.entry(from).or_default();
+                for offer in offers {
+                    offered.join(&offer.seen);
+                    offered.join(&offer.beyond);
+                }
+                if *view == self.view && !self.fetched.contains(from) {
+                    self.offers.push((from, offers.clone()));
+                }
+            }
+            Message::Checked { operation, .. } => {
+                if let Some((request, false)) = node.operation(*operation)
+                    && let Some(object) = node.store().get(&request.key).0
+                    && object.has_outage_markers()
+                {
+                    self.marked = Some((request.key.clone(), object.clone()));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn check(&mut self, step: &Step<'_>) -> Result<(), String> {
+        let node = step.node;
+        self.follow_members(node);
+        self.has_completed = false;
+        for record in step.records() {
+            self.has_completed |= self.note_record(record);
+        }
+        let cleaned = self.marked.take().filter(|(key, _)| {
+            let object = node.store().get(key).0;
+            object.is_none_or(|it| !it.has_outage_markers() && !it.has_markers_to_apply())
+        });
+        self.has_cleaned_up = cleaned.is_some();
+        if !self.has_completed && !self.has_cleaned_up {
+            return Ok(());
+        }
+        self.note_fetched(node);
+        for member in others(node) {
+            if self.has_completed && !self.fetched.contains(member) {
+                return Err(format!("counts for quorums without the writes of {member}"));
+            }
+            if self.has_cleaned_up && !self.fetched.intersection(self.reachable).contains(member) {
+                return Err(format!("ends an outage without the writes of {member}"));
+            }
+        }
+        cleaned.map_or(Ok(()), |(key, object)| self.check_tallies(node, &key, object))
+    }
+
+    /// Checks the members with which a node believes that it has caught up.
+    pub fn check_beliefs(&mut self, node: &Node) -> Result<(), String> {
+        self.note_fetched(node);
+        match others(node).find(|it| node.has_drained(*it) && !self.fetched.contains(*it)) {
+            Some(member) => Err(format!("counts as caught up without the writes of {member}")),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that no home can still add to a sum that the tallies of a key have ended.
+    fn check_tallies(&self, node: &Node, key: &Key, mut object: Arc<Object>) -> Result<(), String> {
+        let author = Author { dot: Dot::default(), stamp: Stamp::default(), now: 0 };
+        let edit = Edit::new(&mut object, author);
+        let homes = node.ring().homes(Layout::SMALL.partition(key.place()));
+        for home in homes.iter().filter(|home| **home != node.me()) {
+            let offered = self.offered.get(home);
+            if !edit.are_tallies_stable(|dot| offered.is_some_and(|it| it.contains(dot))) {
+                return Err(format!("ends the tally of {key}, whose reset {home} may lack"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Forgets the offers of an earlier view, and those of a member before its return.
+    fn follow_members(&mut self, node: &Node) {
+        if self.view != node.ring().view() {
+            self.view = node.ring().view();
+            self.fetched = NodeSet::EMPTY;
+            self.offers.clear();
+        }
+        let reachable = node.reachable_peers();
+        for member in reachable.iter().filter(|it| !self.reachable.contains(*it)) {
+            self.fetched.remove(member);
+            self.offers.retain(|(from, _)| *from != member);
+        }
+        self.reachable = reachable;
+    }
+
+    fn note_fetched(&mut self, node: &Node) {
+        let is_fetched = |offer: &Offer| {
+            let own = node.store().replicas().get(&offer.partition);
+            own.is_some_and(|it| {
+                it.header().seen.covers(&offer.seen) && it.top().covers(&offer.beyond)
+            })
+        };
+        for (from, offers) in &self.offers {
+            if offers.iter().all(is_fetched) {
+                self.fetched.insert(*from);
+            }
+        }
+        self.offers.retain(|(from, _)| !self.fetched.contains(*from));
+    }
+}
+
+/// Iterates over the other members that may have data.
+fn others(node: &Node) -> impl Iterator<Item = NodeId> {
+    let members = node.store().roster().0.iter();
+    let holders = members.filter(|(_, it)| matches!(it.stage, Stage::Active | Stage::Leaving));
+    holders.map(|(member, _)| *member).filter(|member| *member != node.me())
+}

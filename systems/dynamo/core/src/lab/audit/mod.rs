@@ -1,0 +1,96 @@
+//! Checks each step of a node against the arguments of the design.
+//!
+//! A broken argument shows to clients only if a rare fault follows at once. The audit needs no such
+//! fault: it keeps its own account of what the node has received, and asks whether that justifies
+//! what the node does.
+
+mod catch_up;
+mod durability;
+mod quorums;
+mod stamps;
+
+use model::{Effect, Moment, NodeId, Out};
+
+use crate::Node;
+use crate::node::Message;
+use crate::store::Record;
+
+/// The account of one node since its start.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Audit {
+    /// The first step that was not justified.
+    pub violation: Option<String>,
+    pub catch_up: catch_up::CatchUp,
+    durability: durability::Durability,
+    quorums: quorums::Quorums,
+    stamps: stamps::Stamps,
+}
+
+/// A node after a step, with the effects of that step.
+struct Step<'a> {
+    node: &'a Node,
+    effects: &'a [Effect<Node>],
+    now: Moment,
+}
+
+impl Audit {
+    /// Notes a record that the node recovers.
+    pub fn recover(&mut self, record: &Record) {
+        self.stamps.note_record(record);
+        self.catch_up.note_record(record);
+    }
+
+    /// Notes a message before the node handles it.
+    pub fn receive(&mut self, node: &Node, from: NodeId, message: &Message, now: Moment) {
+        self.catch_up.receive(node, from, message);
+        self.durability.receive(message);
+        self.quorums.receive(node, from, message);
+        self.stamps.receive(node, from, message, now);
+    }
+
+    /// Checks the effects of a step.
+    pub fn check_step(&mut self, node: &Node, out: &mut Out<Node>) {
+        let effects = Vec::from_iter(out.drain());
+        let step = Step { node, effects: &effects, now: out.now() };
+        let results = [
+            self.catch_up.check(&step),
+            self.durability.check(&step),
+            self.quorums.check(&step),
+            self.stamps.check(&step),
+        ];
+        results.into_iter().for_each(|result| self.report(node, result));
+        for effect in effects {
+            match effect {
+                Effect::Send(to, message) => out.send(to, message),
+                Effect::SendDurable(to, message) => out.send_durable(to, message),
+                Effect::Save(record) => out.save(record),
+                Effect::Set(timer, range) => out.set(timer, range),
+                Effect::Cancel(timer) => out.cancel(timer),
+                Effect::Indicate(output) => out.indicate(output),
+            }
+        }
+    }
+
+    /// Checks what a node believes after a tick, and forgets the operations that have ended.
+    pub fn check_tick(&mut self, node: &Node) {
+        self.durability.forget_ended(node);
+        self.quorums.forget_ended(node);
+        let result = self.catch_up.check_beliefs(node);
+        self.report(node, result);
+    }
+
+    fn report(&mut self, node: &Node, result: Result<(), String>) {
+        if let Err(problem) = result {
+            self.violation.get_or_insert_with(|| format!("{} {problem}.", node.me()));
+        }
+    }
+}
+
+impl Step<'_> {
+    fn records(&self) -> impl Iterator<Item = &Record> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::Save(record) => Some(record),
+            _ => None,
+        })
+    }
+}

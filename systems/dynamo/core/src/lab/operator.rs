@@ -1,0 +1,81 @@
+//! An operator who invites, removes and wipes nodes.
+
+use std::collections::BTreeSet;
+
+use model::{NodeId, NodeSet, Random};
+
+use super::{Order, invitation};
+use crate::node::Call;
+use crate::roster::{Roster, Stage};
+
+/// The operator of one run.
+pub struct Operator {
+    /// Whether it takes out all nodes but the first, so that the ring falls below N.
+    is_shrinking: bool,
+    /// With one lost disk, all checks hold. With W of them, an acknowledged write may be lost.
+    max_losses: usize,
+    /// The orders that have lost a disk, or may have.
+    losses: BTreeSet<u64>,
+    /// The members that it has tried to remove. They would join again with new numbers.
+    removed: NodeSet,
+}
+
+impl Operator {
+    pub fn new(seed: u64) -> Operator {
+        let random = &mut Random::child(seed, "operator");
+        let is_shrinking = random.chance(1, 6);
+        let max_losses = if !is_shrinking && random.chance(1, 4) { 2 } else { 1 };
+        Operator { is_shrinking, max_losses, losses: BTreeSet::new(), removed: NodeSet::EMPTY }
+    }
+
+    /// Returns a bound for the number of disks that are lost.
+    pub fn losses(&self) -> usize {
+        self.losses.len()
+    }
+
+    /// Draws an order for a node about another one, in a few cases.
+    pub fn draw(
+        &mut self,
+        id: u64,
+        [node, other]: [NodeId; 2],
+        ready: NodeSet,
+        random: &mut Random,
+    ) -> Option<Order> {
+        let has_spare = self.losses.len() < self.max_losses;
+        let may_lose = has_spare && ready.len() >= 3 && !self.is_shrinking;
+        // A sole founder that has lost its disk cannot know that it had a cluster.
+        let founder = NodeId(0);
+        let order = match random.below(300) {
+            0 if may_lose && node != founder => Order::Wipe,
+            1 | 2 if may_lose && self.removed.len() < 2 => Order::Call(id, Call::Remove(other)),
+            0..20 if self.is_shrinking => {
+                if !has_spare || other == founder || !ready.contains(other) {
+                    return None;
+                }
+                Order::Call(id, Call::Remove(other))
+            }
+            3..20 if !ready.contains(other) && !self.removed.contains(other) => {
+                return Some(Order::Call(id, invitation(other)));
+            }
+            _ => return None,
+        };
+        if order != Order::Wipe {
+            self.removed.insert(other);
+        }
+        self.losses.insert(id);
+        Some(order)
+    }
+
+    /// Notes the reply to an order about the members.
+    pub fn observe(&mut self, id: u64, result: &Result<(Roster, Option<NodeId>), String>) {
+        if !is_given_up(result) {
+            self.losses.remove(&id);
+        }
+    }
+}
+
+/// Returns whether a reply says that a member is removed without a handover.
+pub fn is_given_up(result: &Result<(Roster, Option<NodeId>), String>) -> bool {
+    let stage = result.as_ref().ok().and_then(|(roster, node)| roster.stage((*node)?));
+    stage == Some(Stage::Removed)
+}
