@@ -58,6 +58,7 @@ const MUTANT_RUNS: &[(&str, u64)] = &[
     ("invents-absence", 500),
     ("renews-at-stand-ins", 0),
     ("no-fences", 500),
+    ("no-subtotals", 500),
 ];
 
 /// Returns the exhibits of Dynamo.

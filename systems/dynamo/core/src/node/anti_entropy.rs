@@ -51,6 +51,11 @@ pub(super) struct Exchange {
     is_whole: bool,
     /// Whether this node has had everything of such offers, since the other could be reached.
     is_drained: bool,
+    /// The last number that this node had used when it lost a member, until it has everything of a
+    /// later survey. The other may have the last writes of that member.
+    stale_round: Option<u64>,
+    /// The number of the survey that the offers answer.
+    round: u64,
     /// The fingerprints of the offers of which it has everything.
     fetched: BTreeMap<Partition, u64>,
     /// Those of this node's offers of which the other has everything.
@@ -74,6 +79,16 @@ impl Exchange {
             self.question = None;
             self.forget_pull();
         }
+    }
+
+    /// Notes that this node has everything of the offers.
+    fn end_round(&mut self) {
+        self.is_drained |= self.is_whole;
+        self.stale_round.take_if(|stale| self.is_whole && *stale < self.round);
+    }
+
+    fn is_current(&self) -> bool {
+        self.is_drained && self.stale_round.is_none()
     }
 
     fn end_offer(&mut self) -> Option<Offer> {
@@ -103,13 +118,20 @@ impl Node {
         self.ask_member(node, out);
     }
 
+    /// Lets listings wait for new surveys, because a member is lost.
+    pub(super) fn doubt_exchanges(&mut self) {
+        for exchange in self.exchanges.values_mut() {
+            exchange.stale_round = Some(self.last_number);
+        }
+    }
+
     /// Returns whether a replica has caught up with all homes that can be reached, and these are R.
     pub(super) fn is_current(&self, partition: Partition, consistency: Consistency) -> bool {
         let homes = self.ring.homes(partition).iter().filter(|it| self.can_reach(**it));
         self.is_ready
             && self.standing(self.settings.layout.start(partition)).is_some()
             && homes.clone().count() >= self.quorums(consistency).0
-            && homes.filter_map(|home| self.exchanges.get(home)).all(|it| it.is_drained)
+            && homes.filter_map(|home| self.exchanges.get(home)).all(Exchange::is_current)
     }
 
     /// Iterates over the members that can be reached, and with which this node has not caught up.
@@ -149,7 +171,8 @@ impl Node {
                 self.exchanges.entry(node).and_modify(Exchange::suspend);
                 continue;
             };
-            let has_turn = (index == turn && self.ticks.is_multiple_of(2)) || !exchange.is_drained;
+            let has_turn =
+                (index == turn && self.ticks.is_multiple_of(2)) || !exchange.is_current();
             match (exchange.question, exchange.offers.is_empty()) {
                 // By now, the writes that were in flight at the time of an offer have arrived.
                 (None, false) => self.fetch(node, out),
@@ -212,10 +235,11 @@ impl Node {
         }
         exchange.forget_pull();
         exchange.offers = offers;
+        exchange.round = round;
         exchange.is_whole = view == self.ring.view();
         exchange.has_offered = true;
         self.peers.entry(from).and_modify(|peer| peer.is_fresh = true);
-        let is_drained = exchange.is_drained;
+        let is_current = exchange.is_current();
         let knows_more = |offer: &Offer| {
             let own = self.store.replicas().get(&offer.partition).map(Replica::header);
             own.is_some_and(|it| {
@@ -233,7 +257,7 @@ impl Node {
             }
         }
         self.become_ready(out);
-        if !is_drained {
+        if !is_current {
             self.fetch(from, out);
         }
     }
@@ -443,7 +467,7 @@ impl Node {
             }
             return;
         }
-        self.exchanges.entry(node).and_modify(|it| it.is_drained |= it.is_whole);
+        self.exchanges.entry(node).and_modify(Exchange::end_round);
         self.complete_replicas(out);
     }
 

@@ -61,6 +61,8 @@ named! {
         RenewsAtStandIns,
         /// Nothing orders an abandoned write, so it can overtake later ones.
         NoFences,
+        /// An abandoned increment shares a sum with later ones, and so outlasts a reset.
+        NoSubtotals,
     }
 }
 

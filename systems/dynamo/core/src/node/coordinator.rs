@@ -51,6 +51,7 @@ impl Node {
             began,
             stale_after: Some(out.now() + FRESH_TICKS * self.settings.tick),
             has_written: false,
+            written_at: None,
             reset_at: None,
             is_in_doubt: false,
             is_majority: false,
@@ -391,6 +392,7 @@ impl Node {
                     .then(|| self.store.get(&key).0.map_or(0, |it| it.digest()));
                 let phase = Phase::Writing { before, after, update, answer };
                 (operation.phase, operation.has_written) = (phase, has_written);
+                operation.written_at = Some(self.ticks);
                 self.begin_phase(operation, out);
                 self.wake(&key, out);
             }

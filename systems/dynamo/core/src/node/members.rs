@@ -288,6 +288,8 @@ impl Node {
                 self.doubt_writes_of(node);
                 if is_reachable {
                     self.restart_exchange(node, out);
+                } else {
+                    self.doubt_exchanges();
                 }
             }
             self.become_ready(out);

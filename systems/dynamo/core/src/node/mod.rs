@@ -128,8 +128,8 @@ pub struct Node {
     has_been_active: bool,
     /// The hybrid clock at the last fault that it has noticed.
     fault_time: u64,
-    /// Whether a heartbeat or an acknowledgement was overdue at the last tick.
-    has_overdue_message: bool,
+    /// The number of members that were overdue at the last tick.
+    overdue_members: usize,
     is_ready: bool,
     /// Whether it has fetched what it missed before its start, or while it was cut off.
     has_caught_up: bool,
@@ -183,7 +183,7 @@ impl Node {
             last_step: None,
             has_been_active: false,
             fault_time: 0,
-            has_overdue_message: false,
+            overdue_members: 0,
             is_ready: false,
             has_caught_up: false,
             is_new_and_alone: false,

@@ -22,6 +22,8 @@ pub(super) struct Operation {
     pub stale_after: Option<Moment>,
     /// Whether it has changed the key.
     pub has_written: bool,
+    /// The tick at which it has sent its change.
+    pub written_at: Option<u64>,
     /// The time at which it has deleted or replaced a counter.
     pub reset_at: Option<Moment>,
     /// Whether this node has paused, or has lost its origin, since it began.

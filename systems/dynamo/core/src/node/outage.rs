@@ -15,6 +15,9 @@ use crate::request::{Consistency, Quorum};
 /// The ticks of silence after which a member may soon suspect this node, which takes about ten.
 const OVERDUE_TICKS: u32 = 3;
 
+/// The ticks after which a write without acknowledgements may be stranded. One is a whole tick.
+const LATE_TICKS: u64 = 2;
+
 /// What a write assumes about other coordinators of its key.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Outage {
@@ -66,7 +69,9 @@ impl Node {
             outage.reset_micros = outage.is_possible.then_some(u64::MAX);
             return outage;
         }
-        outage.fault_time = outage.is_possible.then_some(self.fault_time);
+        if outage.is_possible && !self.is(Mutant::NoSubtotals) {
+            outage.fault_time = Some(self.fault_time);
+        }
         outage.follows_fences = outage.is_possible
             && (operation.is_majority || self.asks_for_majorities(operation.request.consistency));
         if operation.is_majority {
@@ -82,13 +87,13 @@ impl Node {
     /// Notes a fault as soon as a message is overdue. An origin may give up on this node before this
     /// node suspects anyone.
     pub(super) fn tick_faults(&mut self, out: &Out<Self>) {
-        let is_late = |it: &Operation| self.ticks - it.began > OVERDUE_TICKS.into();
-        let is_overdue = self.operations.values().any(|it| it.has_written && is_late(it))
-            || self.peers.keys().any(|node| self.is_overdue(*node, out));
-        if is_overdue && !self.has_overdue_message {
+        let is_late =
+            |it: &Operation| it.written_at.is_some_and(|at| at + LATE_TICKS == self.ticks);
+        let overdue = self.peers.keys().filter(|node| self.is_overdue(**node, out)).count();
+        if overdue > self.overdue_members || self.operations.values().any(|it| is_late(it)) {
             self.fault_time = self.store.clock();
         }
-        self.has_overdue_message = is_overdue;
+        self.overdue_members = overdue;
     }
 
     /// Returns whether an abandoned reset could erase an increment. Without a majority no witness

@@ -1,7 +1,8 @@
 //! Writes during an outage, with wrong clocks, in large numbers, and beside a second coordinator.
 
 use dynamo::key::{Key, Layout};
-use dynamo::node::{Message, Settings};
+use dynamo::node::{Call, Message, Settings};
+use dynamo::request::{Action, Answer, Consistency, Request};
 use model::NodeId;
 
 use crate::cluster::{CALM, Cluster, USUAL};
@@ -300,4 +301,17 @@ fn the_tally_of_a_reset_ends_although_an_earlier_write_of_its_node_is_lost() {
     cluster.wipe(homes[0]);
     cluster.heal();
     assert!(!cluster.stores(homes[1], "k"));
+}
+
+#[test]
+fn a_listing_after_a_failover_has_the_last_write_of_the_old_coordinator() {
+    let (mut cluster, homes) = three_nodes();
+    cluster.broken_link = Some([homes[0], homes[1]]);
+    assert_eq!(cluster.ask(homes[0], USUAL, "set k a"), "OK");
+    cluster.disconnect(homes[0]);
+    let key = Key::new(0, "k".into());
+    let action = Action::Count(key.place());
+    let request = Request { key, action, consistency: Consistency::default(), past: None };
+    let call = cluster.call(homes[1], Call::Execute(request.into()));
+    assert_eq!(cluster.outcome(call), Ok(Answer::Count(1)));
 }

@@ -21,7 +21,7 @@ use crate::subtotals;
 use crate::tally::{Reset, Tally, Witness};
 
 /// The subtotals that an actor keeps of a counter: those of its first fault and its latest ones.
-const MAX_SUBTOTALS: usize = 8;
+const MAX_SUBTOTALS: usize = 16;
 
 /// What one write does to counters.
 #[derive(Default)]
