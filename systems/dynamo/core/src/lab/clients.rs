@@ -25,12 +25,14 @@ use crate::request::{Action, Answer, Consistency, Failure, Guarantees, Quorum, R
 use crate::session::Session;
 
 /// The keys. The first word of a name says what its value is, and the second one its quorum.
-const KEYS: [&str; 10] = [
+/// A counter that is reset has a sloppy one.
+const KEYS: [&str; 11] = [
     "set-strict",
     "set-sloppy",
     "set-session",
     "list-sloppy",
     "counter-sloppy",
+    "counter-reset",
     "register-strict",
     "register-sloppy",
     LINEARIZABLE_KEY,
@@ -152,6 +154,9 @@ impl Run {
                 command(&["sadd", name, value])
             }
             ("list", 0..4, _) => command(&["rpush", name, value]),
+            ("counter", 0, _) if quorum == "reset" && self.increments < 31 => {
+                command(&["del", name])
+            }
             // Each increment has two bits of its own, so one that counts twice shows.
             ("counter", 0..4, _) if self.increments < 31 => {
                 self.increments += 1;
@@ -169,7 +174,7 @@ impl Run {
         let consistency = match quorum {
             "session" => return self.sessions[(id % SESSIONS) as usize].request(key, action),
             "strict" => Consistency { read: 2, write: 2, quorum: Quorum::Strict },
-            "sloppy" => Consistency { read: count, write: count, quorum: Quorum::Sloppy },
+            "sloppy" | "reset" => Consistency { read: count, write: count, quorum: Quorum::Sloppy },
             _ => Consistency { read: 2, write: 2, quorum: Quorum::Linearizable },
         };
         Request { key, action, consistency, past: None }

@@ -183,9 +183,15 @@ impl History<'_> {
                     || later.context().zip(write.context()).is_some_and(|(a, b)| a.covers(b))
             }
         };
-        // A removal that ends before a write begins cannot have seen it.
-        let removals = self.operations.iter().filter(|it| it.id != write.id && !it.precedes(write));
-        let removals = removals.filter(|it| it.may_remove(write)).map(|it| (it, has_seen(it)));
+        // A removal that ends before a write begins cannot have seen it. But an increment that has
+        // missed a reset may be ordered before that.
+        let is_earlier = |it: &Operation<'_>| {
+            let is_seen = write.context().zip(it.context()).is_some_and(|(a, b)| a.covers(b));
+            it.precedes(write) && (is_seen || write.verb() != b"incrby")
+        };
+        let removals = self.operations.iter().filter(|it| it.id != write.id && !is_earlier(it));
+        let removals = removals.filter(|it| it.may_remove(write));
+        let removals = removals.map(|it| (it, !it.precedes(write) && has_seen(it)));
         Addition { write, removals: removals.collect(), first_reads }
     }
 

@@ -4,9 +4,12 @@ use std::collections::BTreeSet;
 
 use dynamo_types::{Dot, VersionVector};
 use model::{Invariant, NodeId};
+use served::Served;
 
 use super::machine::Machine;
+use crate::Node;
 use crate::key::Layout;
+use crate::node::Settings;
 use crate::roster::Stage;
 use crate::store::Replica;
 
@@ -16,6 +19,35 @@ pub const ALL: &[Invariant<Machine>] = &[
     Invariant { name: "handovers are complete", holds: handovers_are_complete },
     Invariant { name: "steps are justified", holds: steps_are_justified },
 ];
+
+/// Checks that a node at rest is ready, and spreads each key over N members and their racks.
+pub fn check_placement(node: &Node) -> Result<(), String> {
+    let roster = node.store().roster();
+    if roster.stage(node.me()) != Some(Stage::Active) {
+        return Ok(());
+    }
+    if let Some(problem) = node.report().problem {
+        return Err(format!("{} is not ready: {problem}.", node.me()));
+    }
+    let racks = |nodes: &[NodeId]| {
+        let rack = |it: &NodeId| match &roster.0[it].description.rack[..] {
+            "" => it.to_string(),
+            rack => rack.into(),
+        };
+        BTreeSet::from_iter(nodes.iter().map(rack)).len()
+    };
+    let active = Vec::from_iter(roster.active().map(|(member, _)| member));
+    let count = active.len().min(Settings::default().description.replicas.into());
+    for partition in Layout::SMALL.partitions() {
+        let homes = node.ring().homes(partition);
+        let mut listed = node.ring().preference(partition).to_vec();
+        listed.sort();
+        if listed != active || homes.len() != count || racks(homes) < racks(&active).min(count) {
+            return Err(format!("{} keeps partition {partition} on {homes:?}.", node.me()));
+        }
+    }
+    Ok(())
+}
 
 fn steps_are_justified(machines: &[&Machine]) -> Result<(), String> {
     machines.iter().find_map(|machine| machine.audit.violation.clone()).map_or(Ok(()), Err)

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use served::{Input, Output};
 
 use super::audit::Audit;
+use super::invariants::check_placement;
 use super::witness::{ExecutedWrite, Witness};
 use crate::Node;
 use crate::key::Layout;
@@ -291,6 +292,7 @@ impl Protocol for Machine {
     fn check_at_rest(machines: &[&Self]) -> Result<(), String> {
         Node::check_at_rest(&Vec::from_iter(machines.iter().map(|machine| &machine.node)))?;
         let running = machines.iter().filter(|machine| !machine.is_off);
+        running.clone().try_for_each(|machine| check_placement(&machine.node))?;
         let clocks = running.clone().filter_map(|it| Some(it.clock?.0 * CLOCK_UNIT_MS));
         let now = clocks.min().unwrap_or(0);
         let replicas = running.flat_map(|it| it.node.store().replicas().values());

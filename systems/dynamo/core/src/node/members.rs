@@ -368,6 +368,10 @@ impl Node {
         out.indicate(Output::Peers(Peers { members, removed }));
         let others = Vec::from_iter(others.into_iter().map(|(node, _)| node));
         let new = Vec::from_iter(others.iter().copied().filter(|it| !self.peers.contains_key(it)));
+        for node in Vec::from_iter(self.peers.keys().copied().filter(|it| !others.contains(it))) {
+            // A member that is given up stops without storing its fences.
+            self.doubt_writes_of(node);
+        }
         self.peers.retain(|node, _| others.contains(node));
         self.peers.extend(new.iter().map(|node| (*node, Peer::default())));
         self.save(Record::Members(roster), out);

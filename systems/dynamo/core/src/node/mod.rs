@@ -130,6 +130,8 @@ pub struct Node {
     fault_time: u64,
     /// The number of members that were overdue at the last tick.
     overdue_members: usize,
+    /// The keys whose writes lacked acknowledgements at the last tick, although these were due.
+    late_keys: BTreeSet<Key>,
     is_ready: bool,
     /// Whether it has fetched what it missed before its start, or while it was cut off.
     has_caught_up: bool,
@@ -184,6 +186,7 @@ impl Node {
             has_been_active: false,
             fault_time: 0,
             overdue_members: 0,
+            late_keys: BTreeSet::new(),
             is_ready: false,
             has_caught_up: false,
             is_new_and_alone: false,

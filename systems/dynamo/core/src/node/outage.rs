@@ -69,7 +69,8 @@ impl Node {
             outage.reset_micros = outage.is_possible.then_some(u64::MAX);
             return outage;
         }
-        if outage.is_possible && !self.is(Mutant::NoSubtotals) {
+        let may_be_stranded = outage.is_possible || self.late_keys.contains(&operation.request.key);
+        if may_be_stranded && !self.is(Mutant::NoSubtotals) {
             outage.fault_time = Some(self.fault_time);
         }
         outage.follows_fences = outage.is_possible
@@ -87,13 +88,20 @@ impl Node {
     /// Notes a fault as soon as a message is overdue. An origin may give up on this node before this
     /// node suspects anyone.
     pub(super) fn tick_faults(&mut self, out: &Out<Self>) {
-        let is_late =
-            |it: &Operation| it.written_at.is_some_and(|at| at + LATE_TICKS == self.ticks);
         let overdue = self.peers.keys().filter(|node| self.is_overdue(**node, out)).count();
-        if overdue > self.overdue_members || self.operations.values().any(|it| is_late(it)) {
+        let mut is_new_fault = overdue > self.overdue_members;
+        self.overdue_members = overdue;
+        self.late_keys.clear();
+        for operation in self.operations.values() {
+            let age = operation.written_at.map_or(0, |tick| self.ticks - tick);
+            is_new_fault |= age == LATE_TICKS;
+            if age >= LATE_TICKS {
+                self.late_keys.insert(operation.request.key.clone());
+            }
+        }
+        if is_new_fault {
             self.fault_time = self.store.clock();
         }
-        self.overdue_members = overdue;
     }
 
     /// Returns whether an abandoned reset could erase an increment. Without a majority no witness

@@ -72,7 +72,7 @@ impl CatchUp {
 
     pub(super) fn check(&mut self, step: &Step<'_>) -> Result<(), String> {
         let node = step.node;
-        self.follow_members(node);
+        self.follow_members(node, step.reachable);
         self.has_completed = false;
         for record in step.records() {
             self.has_completed |= self.note_record(record);
@@ -121,13 +121,12 @@ impl CatchUp {
     }
 
     /// Forgets the offers of an earlier view, and those of a member before its return.
-    fn follow_members(&mut self, node: &Node) {
+    fn follow_members(&mut self, node: &Node, reachable: NodeSet) {
         if self.view != node.ring().view() {
             self.view = node.ring().view();
             self.fetched = NodeSet::EMPTY;
             self.offers.clear();
         }
-        let reachable = node.reachable_peers();
         for member in reachable.iter().filter(|it| !self.reachable.contains(*it)) {
             self.fetched.remove(member);
             self.offers.retain(|(from, _)| *from != member);

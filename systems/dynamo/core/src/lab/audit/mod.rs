@@ -6,14 +6,15 @@
 
 mod catch_up;
 mod durability;
+mod freshness;
 mod quorums;
 mod stamps;
 
-use model::{Effect, Moment, NodeId, Out};
+use model::{Effect, Moment, NodeId, NodeSet, Out};
 
 use crate::Node;
 use crate::node::Message;
-use crate::store::Record;
+use crate::store::{Record, Update};
 
 /// The account of one node since its start.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -22,6 +23,7 @@ pub struct Audit {
     pub violation: Option<String>,
     pub catch_up: catch_up::CatchUp,
     durability: durability::Durability,
+    freshness: freshness::Freshness,
     quorums: quorums::Quorums,
     stamps: stamps::Stamps,
 }
@@ -31,6 +33,8 @@ struct Step<'a> {
     node: &'a Node,
     effects: &'a [Effect<Node>],
     now: Moment,
+    /// The other members that it can reach.
+    reachable: NodeSet,
 }
 
 impl Audit {
@@ -44,6 +48,7 @@ impl Audit {
     pub fn receive(&mut self, node: &Node, from: NodeId, message: &Message, now: Moment) {
         self.catch_up.receive(node, from, message);
         self.durability.receive(message);
+        self.freshness.receive(node, from, message, now);
         self.quorums.receive(node, from, message);
         self.stamps.receive(node, from, message, now);
     }
@@ -51,10 +56,12 @@ impl Audit {
     /// Checks the effects of a step.
     pub fn check_step(&mut self, node: &Node, out: &mut Out<Node>) {
         let effects = Vec::from_iter(out.drain());
-        let step = Step { node, effects: &effects, now: out.now() };
+        let step =
+            Step { node, effects: &effects, now: out.now(), reachable: node.reachable_peers() };
         let results = [
             self.catch_up.check(&step),
             self.durability.check(&step),
+            self.freshness.check(&step),
             self.quorums.check(&step),
             self.stamps.check(&step),
         ];
@@ -74,6 +81,7 @@ impl Audit {
     /// Checks what a node believes after a tick, and forgets the operations that have ended.
     pub fn check_tick(&mut self, node: &Node) {
         self.durability.forget_ended(node);
+        self.freshness.forget_ended(node);
         self.quorums.forget_ended(node);
         let result = self.catch_up.check_beliefs(node);
         self.report(node, result);
@@ -87,6 +95,17 @@ impl Audit {
 }
 
 impl Step<'_> {
+    /// Iterates over the writes that the node has executed.
+    fn own_writes(&self) -> impl Iterator<Item = &Update> {
+        self.records().filter_map(|record| self.own_write(record))
+    }
+
+    fn own_write<'a>(&self, record: &'a Record) -> Option<&'a Update> {
+        let Record::Update(update) = record else { return None };
+        let replica = self.node.store().replica(update.key.place())?;
+        (update.dot?.actor == replica.header().actor).then_some(update)
+    }
+
     fn records(&self) -> impl Iterator<Item = &Record> {
         self.effects.iter().filter_map(|effect| match effect {
             Effect::Save(record) => Some(record),

@@ -35,9 +35,7 @@ impl Stamps {
 
     pub(super) fn check(&mut self, step: &Step<'_>) -> Result<(), String> {
         for record in step.records() {
-            if let Record::Update(update) = record
-                && let Some(replica) = step.node.store().replica(update.key.place())
-                && update.dot.is_some_and(|dot| dot.actor == replica.header().actor)
+            if let Some(update) = step.own_write(record)
                 && let Some(time) = time_of(update)
             {
                 let least = self.latest_unreachable_clock(step).max(self.latest + 1);
