@@ -85,8 +85,8 @@ impl Node {
         outage
     }
 
-    /// Notes a fault as soon as a message is overdue. An origin may give up on this node before this
-    /// node suspects anyone.
+    /// Notes a fault as soon as a message is overdue. An origin may give up on this node before
+    /// this node suspects anyone.
     pub(super) fn tick_faults(&mut self, out: &Out<Self>) {
         let overdue = self.peers.keys().filter(|node| self.is_overdue(**node, out)).count();
         let mut is_new_fault = overdue > self.overdue_members;
