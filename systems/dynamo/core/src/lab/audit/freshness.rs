@@ -33,8 +33,8 @@ impl Freshness {
             Message::Forward(forward) if forward.request.action.writes() => {
                 // A node that still joins gets no surveys.
                 let is_joining = node.store().roster().holders().all(|it| it != from);
-                let is_recent = is_joining || self.answered.contains(from);
-                self.writes.insert(forward.tag, (from, is_recent));
+                let (_, is_recent) = self.writes.entry(forward.tag).or_insert((from, false));
+                *is_recent |= is_joining || self.answered.contains(from);
             }
             _ => {}
         }
