@@ -1,5 +1,7 @@
 //! The check of a register whose requests ask for linearizability.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use dynamo_types::Text;
 use exhibit::linearizability::{MAX_WORK, check_history};
@@ -12,6 +14,9 @@ pub type Access = (usize, Option<Bytes>, Option<(usize, Option<Bytes>)>);
 /// Checks that one order of all accesses explains what the reads return.
 pub fn check(accesses: impl Iterator<Item = Access>) -> HistoryVerdict {
     let accesses = Vec::from_iter(accesses);
+    if has_disjoint_zones(&accesses) {
+        return HistoryVerdict::Holds;
+    }
     let is_read = |value: &Option<Bytes>| {
         value.is_some() && accesses.iter().any(|it| it.2.as_ref().is_some_and(|it| it.1 == *value))
     };
@@ -34,6 +39,39 @@ pub fn check(accesses: impl Iterator<Item = Access>) -> HistoryVerdict {
         recorded.expect("Each client has one request.");
     }
     check_history(&Register, &recorder, MAX_WORK)
+}
+
+/// Returns whether each write has a value of its own, and the accesses are linearizable (Gibbons
+/// and Korach, "Testing Shared Memories", 1997). Unlike a search, this is quick however many
+/// requests overlap.
+///
+/// The *zone* of a value lies between the first end and the last start of its accesses. If the end
+/// comes first, the register has that value throughout. Otherwise it has it at some moment.
+fn has_disjoint_zones(accesses: &[Access]) -> bool {
+    // The empty register is written before all requests.
+    let mut zones = BTreeMap::from([(None, (0, 0))]);
+    let mut write_starts = BTreeMap::new();
+    for (began, written, end) in accesses.iter().filter(|it| it.1.is_some()) {
+        let ended = end.as_ref().map_or(usize::MAX, |(ended, _)| *ended);
+        if zones.insert(written.as_ref(), (ended, *began)).is_some() {
+            return false;
+        }
+        write_starts.insert(written.as_ref(), *began);
+    }
+    for (began, _, end) in accesses.iter().filter(|it| it.1.is_none()) {
+        let Some((ended, read)) = end else { continue };
+        let Some((first_end, last_start)) = zones.get_mut(&read.as_ref()) else { return false };
+        if write_starts.get(&read.as_ref()).is_some_and(|start| ended < start) {
+            return false;
+        }
+        *first_end = *ended.min(first_end);
+        *last_start = *began.max(last_start);
+    }
+    // Two values collide if an access of each ends before one of the other starts.
+    let zones = Vec::from_iter(zones.into_values());
+    zones.iter().enumerate().all(|(index, (end, start))| {
+        zones[..index].iter().all(|(other_end, other_start)| end > other_start || other_end > start)
+    })
 }
 
 struct Register;
