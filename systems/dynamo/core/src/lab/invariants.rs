@@ -4,9 +4,12 @@ use std::collections::BTreeSet;
 
 use dynamo_types::{Dot, VersionVector};
 use model::{Invariant, NodeId};
+use served::Served;
 
 use super::machine::Machine;
+use crate::Node;
 use crate::key::Layout;
+use crate::node::Settings;
 use crate::roster::Stage;
 use crate::store::Replica;
 
@@ -14,7 +17,41 @@ pub const ALL: &[Invariant<Machine>] = &[
     Invariant { name: "contexts describe versions", holds: replicas_agree },
     Invariant { name: "quorums intersect", holds: quorums_intersect },
     Invariant { name: "handovers are complete", holds: handovers_are_complete },
+    Invariant { name: "steps are justified", holds: steps_are_justified },
 ];
+
+/// Checks that a node at rest is ready, and spreads each key over N members and their racks.
+pub fn check_placement(node: &Node) -> Result<(), String> {
+    let roster = node.store().roster();
+    if roster.stage(node.me()) != Some(Stage::Active) {
+        return Ok(());
+    }
+    if let Some(problem) = node.report().problem {
+        return Err(format!("{} is not ready: {problem}.", node.me()));
+    }
+    let racks = |nodes: &[NodeId]| {
+        let rack = |it: &NodeId| match &roster.0[it].description.rack[..] {
+            "" => it.to_string(),
+            rack => rack.into(),
+        };
+        BTreeSet::from_iter(nodes.iter().map(rack)).len()
+    };
+    let active = Vec::from_iter(roster.active().map(|(member, _)| member));
+    let count = active.len().min(Settings::default().description.replicas.into());
+    for partition in Layout::SMALL.partitions() {
+        let homes = node.ring().homes(partition);
+        let mut listed = node.ring().preference(partition).to_vec();
+        listed.sort();
+        if listed != active || homes.len() != count || racks(homes) < racks(&active).min(count) {
+            return Err(format!("{} keeps partition {partition} on {homes:?}.", node.me()));
+        }
+    }
+    Ok(())
+}
+
+fn steps_are_justified(machines: &[&Machine]) -> Result<(), String> {
+    machines.iter().find_map(|machine| machine.audit.violation.clone()).map_or(Ok(()), Err)
+}
 
 fn replicas_agree(machines: &[&Machine]) -> Result<(), String> {
     for partition in Layout::SMALL.partitions() {
@@ -72,6 +109,9 @@ fn quorums_intersect(machines: &[&Machine]) -> Result<(), String> {
             })
         });
         while let Some((node, one)) = stale.next() {
+            if machines[node].node.ring().replicas() == 1 && lost_disks(machines) == 0 {
+                return Err(format!("n{node} is the only home, and lacks {key} {context}."));
+            }
             if let Some((peer, _)) = stale.clone().find(|(_, it)| it.roster() == one.roster())
                 && lost_disks(machines) < 2
             {
@@ -103,5 +143,7 @@ fn handovers_are_complete(machines: &[&Machine]) -> Result<(), String> {
 fn lost_disks(machines: &[&Machine]) -> usize {
     let members = machines.iter().flat_map(|machine| &machine.node.store().roster().0);
     let removed = members.filter(|(_, it)| it.stage == Stage::Removed).map(|(node, _)| node);
-    BTreeSet::from_iter(removed).len() + machines.iter().map(|it| it.wipes).sum::<usize>()
+    // A node drops its replicas only after a handover.
+    let lost = removed.filter(|node| !machines[node.index()].node.store().replicas().is_empty());
+    BTreeSet::from_iter(lost).len() + machines.iter().map(|it| it.wipes).sum::<usize>()
 }

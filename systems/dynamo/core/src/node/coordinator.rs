@@ -51,6 +51,7 @@ impl Node {
             began,
             stale_after: Some(out.now() + FRESH_TICKS * self.settings.tick),
             has_written: false,
+            written_at: None,
             reset_at: None,
             is_in_doubt: false,
             is_majority: false,
@@ -353,6 +354,9 @@ impl Node {
         if let Phase::Writing { answer, after, .. } =
             core::mem::replace(&mut operation.phase, Phase::Waiting)
         {
+            let copies = 1 + operation.asked.iter().filter(|(_, vote)| vote.is_some()).count();
+            let (_, write) = self.quorums(operation.request.consistency);
+            assert!(copies >= write, "An acknowledged write is on W disks.");
             // The replicas of a blind write have shown that they had no other increments.
             if after.is_none() && self.may_be_superseded(&operation, out) {
                 return self.finish(&operation, Err(Failure::Unknown), out);
@@ -388,6 +392,7 @@ impl Node {
                     .then(|| self.store.get(&key).0.map_or(0, |it| it.digest()));
                 let phase = Phase::Writing { before, after, update, answer };
                 (operation.phase, operation.has_written) = (phase, has_written);
+                operation.written_at = Some(self.ticks);
                 self.begin_phase(operation, out);
                 self.wake(&key, out);
             }

@@ -288,6 +288,8 @@ impl Node {
                 self.doubt_writes_of(node);
                 if is_reachable {
                     self.restart_exchange(node, out);
+                } else {
+                    self.doubt_exchanges();
                 }
             }
             self.become_ready(out);
@@ -326,6 +328,17 @@ impl Node {
         }
     }
 
+    fn assert_that_replicas_follow_ring(&self) {
+        for partition in self.settings.layout.partitions() {
+            let replica = self.store.replicas().get(&partition);
+            if self.ring.is_home(self.me, partition) {
+                assert!(replica.is_some(), "A home has a replica.");
+            } else {
+                assert!(replica.is_none_or(|it| !it.header().is_complete), "Only homes count.");
+            }
+        }
+    }
+
     fn set_stage(&mut self, node: NodeId, stage: Stage, out: &mut Out<Self>) {
         let mut roster = self.store.roster().clone();
         roster.0.entry(node).and_modify(|member| member.stage = stage);
@@ -355,6 +368,10 @@ impl Node {
         out.indicate(Output::Peers(Peers { members, removed }));
         let others = Vec::from_iter(others.into_iter().map(|(node, _)| node));
         let new = Vec::from_iter(others.iter().copied().filter(|it| !self.peers.contains_key(it)));
+        for node in Vec::from_iter(self.peers.keys().copied().filter(|it| !others.contains(it))) {
+            // A member that is given up stops without storing its fences.
+            self.doubt_writes_of(node);
+        }
         self.peers.retain(|node, _| others.contains(node));
         self.peers.extend(new.iter().map(|node| (*node, Peer::default())));
         self.save(Record::Members(roster), out);
@@ -366,6 +383,7 @@ impl Node {
             }
         }
         self.restart_exchanges(out);
+        self.assert_that_replicas_follow_ring();
         self.restart_operations();
         self.with_accrual(out, |accrual, out| {
             accrual.retain(|node| others.contains(&node));

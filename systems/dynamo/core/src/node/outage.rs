@@ -4,7 +4,7 @@
 //! acknowledged reset is missed only while the key has two coordinators, so it then says so.
 
 use dynamo_types::{Edit, Field, Kind, commands};
-use model::Out;
+use model::{NodeId, Out};
 
 use super::coordinator::OPERATION_TICKS;
 use super::operation::Operation;
@@ -14,6 +14,9 @@ use crate::request::{Consistency, Quorum};
 
 /// The ticks of silence after which a member may soon suspect this node, which takes about ten.
 const OVERDUE_TICKS: u32 = 3;
+
+/// The ticks after which a write without acknowledgements may be stranded. One is a whole tick.
+const LATE_TICKS: u64 = 2;
 
 /// What a write assumes about other coordinators of its key.
 #[derive(Clone, Copy, Default)]
@@ -25,6 +28,8 @@ pub(super) struct Outage {
     follows_fences: bool,
     /// The microseconds for which one may miss this write although it is acknowledged.
     reset_micros: Option<u64>,
+    /// The time up to which the increments of this node may be abandoned.
+    fault_time: Option<u64>,
 }
 
 impl Outage {
@@ -37,6 +42,9 @@ impl Outage {
         }
         if let Some(micros) = self.reset_micros {
             edit.enable_reset_marker(micros);
+        }
+        if let Some(time) = self.fault_time {
+            edit.enable_subtotals(time);
         }
     }
 }
@@ -61,6 +69,10 @@ impl Node {
             outage.reset_micros = outage.is_possible.then_some(u64::MAX);
             return outage;
         }
+        let may_be_stranded = outage.is_possible || self.late_keys.contains(&operation.request.key);
+        if may_be_stranded && !self.is(Mutant::NoSubtotals) {
+            outage.fault_time = Some(self.fault_time);
+        }
         outage.follows_fences = outage.is_possible
             && (operation.is_majority || self.asks_for_majorities(operation.request.consistency));
         if operation.is_majority {
@@ -71,6 +83,25 @@ impl Node {
             outage.reset_micros = Some(u64::MAX);
         }
         outage
+    }
+
+    /// Notes a fault as soon as a message is overdue. An origin may give up on this node before
+    /// this node suspects anyone.
+    pub(super) fn tick_faults(&mut self, out: &Out<Self>) {
+        let overdue = self.peers.keys().filter(|node| self.is_overdue(**node, out)).count();
+        let mut is_new_fault = overdue > self.overdue_members;
+        self.overdue_members = overdue;
+        self.late_keys.clear();
+        for operation in self.operations.values() {
+            let age = operation.written_at.map_or(0, |tick| self.ticks - tick);
+            is_new_fault |= age == LATE_TICKS;
+            if age >= LATE_TICKS {
+                self.late_keys.insert(operation.request.key.clone());
+            }
+        }
+        if is_new_fault {
+            self.fault_time = self.store.clock();
+        }
     }
 
     /// Returns whether an abandoned reset could erase an increment. Without a majority no witness
@@ -98,12 +129,14 @@ impl Node {
 
     /// Returns whether another home may suspect this node already, and so coordinate the key.
     fn has_overdue_home(&self, key: &Key, out: &Out<Self>) -> bool {
-        self.ring.homes(self.partition(key.place())).iter().any(|home| {
-            let clock = self.peers.get(home).and_then(|peer| peer.clock);
-            let is_silent =
-                clock.is_some_and(|it| it.age(out.now()) > OVERDUE_TICKS * self.settings.tick);
-            self.can_reach(*home)
-                && (is_silent || self.unanswered_ticks(*home) > OVERDUE_TICKS.into())
-        })
+        self.ring.homes(self.partition(key.place())).iter().any(|home| self.is_overdue(*home, out))
+    }
+
+    /// Returns whether a member is silent, but not yet suspected.
+    fn is_overdue(&self, node: NodeId, out: &Out<Self>) -> bool {
+        let clock = self.peers.get(&node).and_then(|peer| peer.clock);
+        let is_silent =
+            clock.is_some_and(|it| it.age(out.now()) > OVERDUE_TICKS * self.settings.tick);
+        self.can_reach(node) && (is_silent || self.unanswered_ticks(node) > OVERDUE_TICKS.into())
     }
 }
