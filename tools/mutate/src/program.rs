@@ -29,7 +29,7 @@ const SKIPPED: &[&str] = &["target", ".git", "synod-data"];
 
 /// The crates in which the commands spend their time, beside those with mutants.
 const OPTIMIZED: &[&str] =
-    &["model", "monitors", "simulator", "checker", "exhibit", "libmimalloc-sys"];
+    &["model", "monitors", "simulator", "checker", "exhibit", "storage", "libmimalloc-sys"];
 
 /// The maximum number of attempts. The compiler reports errors in several phases, and each attempt
 /// removes the mutants that it names.

@@ -41,6 +41,16 @@ pub const CORES: &[Core] = &[
 
 /// Returns whether a file of a core is served. A change in a check would catch itself.
 pub fn is_served(file: &str) -> bool {
-    const FOR_TOOLS: &[&str] = &["lab", "lab.rs", "checks.rs", "mutant.rs", "tests", "tests.rs"];
+    const FOR_TOOLS: &[&str] = &[
+        "lab",
+        "lab.rs",
+        "checks",
+        "checks.rs",
+        "witness.rs",
+        "invariants.rs",
+        "mutant.rs",
+        "tests",
+        "tests.rs",
+    ];
     !file.split('/').any(|part| FOR_TOOLS.contains(&part))
 }

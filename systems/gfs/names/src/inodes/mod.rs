@@ -5,6 +5,7 @@
 //! arrives again, through any gateway and any node, gets the first result and changes nothing.
 
 mod entries;
+mod failed_writes;
 mod interface;
 mod reads;
 mod reply;

@@ -3,6 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::failed_writes::FAILED;
 use super::{
     Attributes, Entry, Error, Outcome, Read, Reply, Result, SNAPSHOTS_BIT, Scope, Space, Type,
     Versions, View,
@@ -57,6 +58,10 @@ impl Namespace {
             // RFC 1813 §4.4: a client must read a program to run it.
             Read::MayRead if caller.may(EXECUTE, inode) => layout(inode).map(|_| Outcome::Done),
             Read::MayRead => check_bytes(caller, READ, inode).map(|_| Outcome::Done),
+            // The record has no reason, so a repeated write gets that of the present mode.
+            Read::MayWrite(id, _) if self.recorded(id) == Some(Err(FAILED)) => {
+                check_bytes(caller, WRITE, inode).and(Err(FAILED))
+            }
             Read::MayWrite(id, offset) => self.recorded(id).unwrap_or_else(|| {
                 let Layout { chunk_size, .. } = check_bytes(caller, WRITE, inode)?;
                 let reach = MAX_SKIPPED.saturating_mul(chunk_size).max(MIN_SKIPPED);

@@ -63,7 +63,7 @@ pub async fn execute(
                 let replies = stream::iter([Ok(encode(&accepted))]).chain(stream::once(last));
                 return Ok(response::streamed(BYTES, replies));
             }
-            other => other,
+            other => target.conclude(id, other).await?,
         },
     };
     Ok(response::whole(BYTES, encode(&reply)))
@@ -142,10 +142,17 @@ impl Target {
     }
 
     async fn write(&self, id: RequestId, offset: u64, data: Bytes) -> Result<Reply> {
-        match self.files.write_once(id, self.file, offset, data).await {
-            Ok(()) => self.change(id, Change::Wrote).await,
-            Err(failure) => Ok(refusal(failure)?.into()),
-        }
+        let reply = match self.files.write_once(id, self.file, offset, data).await {
+            Ok(()) => self.change(id, Change::Wrote).await?,
+            Err(failure) => refusal(failure)?.into(),
+        };
+        self.conclude(id, reply).await
+    }
+
+    /// Returns the last reply to a write, after it has recorded a failure.
+    async fn conclude(&self, id: RequestId, reply: Reply) -> Result<Reply> {
+        let Some(record) = reply.record_of_failure() else { return Ok(reply) };
+        Ok(reply.after_record(self.change(id, record).await?))
     }
 }
 

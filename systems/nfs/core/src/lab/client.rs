@@ -124,9 +124,12 @@ impl Client {
             return;
         };
         let status = xdr::decode(result.clone()).unwrap_or(Status::ServerFault);
-        // The program waits for room.
-        let lacks_room = status == Status::NoSpace && matches!(step, Step::Write(..));
-        if status == Status::TryLater || lacks_room {
+        // The program waits for room, and then makes a new call.
+        if status == Status::NoSpace && matches!(step, Step::Write(..)) {
+            self.xid += 1;
+            return;
+        }
+        if status == Status::TryLater {
             return;
         }
         self.steps.pop_front();

@@ -110,7 +110,7 @@ impl Storage {
         }
         let reply = if self.fault == Some(Fault::Full) {
             self.fail_write(&request, &data, out);
-            Error::NoSpace.into()
+            volume::conclude(&mut self.files, &request, Error::NoSpace.into())
         } else {
             volume::finish_write(&mut self.files, &request, &data)
         };

@@ -64,20 +64,32 @@ pub fn begin(files: &mut FileSystem, request: &Request, replicas: Replicas) -> (
     let (reply, bytes) = query(files, request, replicas);
     match request.operation {
         Operation::Write(id, offset, _) if reply.result == Ok(Outcome::NeedsPreparation) => {
-            (apply(files, request, id, Change::Prepare(offset)), bytes)
+            let reply = apply(files, request, id, Change::Prepare(offset));
+            (conclude(files, request, reply), bytes)
         }
-        _ => (reply, bytes),
+        _ => (conclude(files, request, reply), bytes),
+    }
+}
+
+/// Returns a reply, after it has recorded the failure of a write.
+pub fn conclude(files: &mut FileSystem, request: &Request, reply: Reply) -> Reply {
+    match (&request.operation, reply.record_of_failure()) {
+        (Operation::Write(id, ..), Some(record)) => {
+            reply.after_record(apply(files, request, *id, record))
+        }
+        _ => reply,
     }
 }
 
 /// Makes an accepted write durable, and returns its last reply.
 pub fn finish_write(files: &mut FileSystem, request: &Request, data: &Bytes) -> Reply {
-    match (write(files, request, data, Reach::All), &request.operation) {
+    let reply = match (write(files, request, data, Reach::All), &request.operation) {
         (Ok(()), Operation::Write(id, ..)) => apply(files, request, *id, Change::Wrote),
         (Err(gfs_model::Error::Busy), _) => Error::Busy.into(),
         (Err(gfs_model::Error::TooLarge), _) => Error::TooLarge.into(),
         _ => Error::Stale.into(),
-    }
+    };
+    conclude(files, request, reply)
 }
 
 /// Writes the bytes of a request, unless a retry of it has finished first.

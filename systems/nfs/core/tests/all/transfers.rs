@@ -138,3 +138,25 @@ fn a_sequential_reader_gets_blocks_that_were_read_ahead_until_the_file_changes()
     let rest = (6..20).step_by(2).map(|offset| read(&mut it, span(&file, offset, 2)).unwrap());
     assert_eq!(Vec::from_iter(rest).concat(), b"DDeeffgghhi");
 }
+
+#[test]
+fn a_late_copy_of_a_write_that_has_failed_replaces_no_later_write() {
+    let (mut it, _, file) = with_file(Settings::default());
+    let stranger = Some(User { uid: 1234, gid: 1234, ..User::default() });
+    let status = |answer| match answer {
+        WriteResult::Ok(_) => None,
+        WriteResult::Default(status, _) => Some(status),
+    };
+    let refused = unstable(&file, 0, "old");
+    let repeat = |it: &mut Loopback| {
+        (it.user, it.xid) = (stranger.clone(), 100);
+        status(call(it, NFSPROC3_WRITE, &refused))
+    };
+    assert_eq!([repeat(&mut it), repeat(&mut it)], [Some(Status::Denied); 2]);
+
+    it.user = Some(User::default());
+    it.volume.apply(gfs_names::Command::new("/f", gfs_names::Change::SetPermission(0o666)));
+    assert_eq!(status(call(&mut it, NFSPROC3_WRITE, &unstable(&file, 0, "new"))), None);
+    assert_eq!(repeat(&mut it), Some(Status::NoSpace));
+    assert_eq!(read(&mut it, span(&file, 0, 3)).unwrap(), "new");
+}

@@ -56,7 +56,7 @@ impl Judge {
             errors.push(Status::NotInSync);
         }
         if status != Status::Ok {
-            return self.check_failure(operation, identity, status, &errors);
+            return self.check_failure(operation, status, &errors);
         }
         ensure!(errors.is_empty(), "it succeeds, and must fail with {errors:?}");
         let size = result.len();
@@ -95,7 +95,6 @@ impl Judge {
     fn check_failure(
         &mut self,
         operation: &Operation,
-        identity: Identity,
         status: Status,
         errors: &[Status],
     ) -> Result<(), String> {
@@ -103,10 +102,6 @@ impl Judge {
             (Operation::Write { file, .. }, Status::NoSpace) if errors.is_empty() => {
                 self.knowledge(*file).is_undefined = true;
                 return Ok(());
-            }
-            // GFS records no refusal of a write, so a late duplicate may meet another mode.
-            (Operation::Write { file, .. }, Status::Denied) if identity.effective().is_some() => {
-                self.knowledge(*file).is_undefined = true;
             }
             // The verifier of the next COMMIT must tell the loss too. The error may also come
             // before any other.
