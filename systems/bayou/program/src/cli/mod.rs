@@ -8,6 +8,7 @@ mod failures;
 mod flags;
 mod replicas;
 mod serve;
+mod simulate;
 mod stranded;
 mod synchronise;
 
@@ -59,6 +60,8 @@ enum Command {
     Drill(commands::drill::Drill),
     /// Kill real processes inside synchronisations, and check that the replicas converge
     Chaos(chaos::Chaos),
+    /// Simulate offline writes in random SQL, and check that each finds its rows or fails
+    SimSql(simulate::Simulate),
 }
 
 /// Runs the program with the arguments of this process.
@@ -117,5 +120,6 @@ fn run(command: Command) -> Result<(), Failure> {
         Command::Bench(bench) => bench.run(),
         Command::Drill(drill) => return drill.run(&mut drill::BayouRunbook),
         Command::Chaos(chaos) => return chaos.run(),
+        Command::SimSql(simulate) => return simulate.run(),
     }?)
 }

@@ -1,0 +1,308 @@
+//! A seeded simulation of the served SQL layer, on real files.
+//!
+//! Clients write to three replicas, which meet at random, truncate their logs and lose power. The
+//! files cannot be cloned or hashed, so the lab's simulator cannot run them.
+//!
+//! | what is checked | against |
+//! |---|---|
+//! | a write finds the rows that its author saw, or fails | the tags in [`reference`] |
+//! | the tables are the result of the applied writes | plain SQLite |
+//! | undo and redo leave all tables and outcomes as they would be without them | a new database |
+//! | a failed write is listed and kept | its text |
+//! | no write fails in a run without conflicts | |
+//! | in the end, all writes are committed, and all databases are equal | |
+
+mod client;
+mod machine;
+mod reference;
+mod schema;
+mod script;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use bayou::{ReplicaId, State, Storage, View, Write, WriteId};
+use model::{Random, named};
+use tempfile::TempDir;
+
+use crate::api;
+use crate::error::{Error, Result};
+use crate::folder::MAX_STEPS;
+use crate::log::Identity;
+use crate::sql::database::Database;
+use crate::sql::history;
+use crate::sql::operation::{Document, Operation};
+use crate::sql::value::Parameters;
+use crate::transfer::{self, Counts, Extent};
+use client::Client;
+use machine::Machine;
+use reference::{Reference, Sight, dump};
+use schema::Shape;
+use script::{Script, Statement};
+
+const REPLICAS: usize = 3;
+
+/// The writes, meetings and faults of a run.
+const STEPS: u32 = 60;
+
+named! {
+    /// A coverage mark: a situation that a good campaign reaches.
+    pub enum Mark {
+        /// A replica accepts a write.
+        Accepted,
+        /// A replica refuses a write.
+        Refused,
+        /// An accepted write is committed as failed.
+        Failed,
+        /// A run has no conflicts.
+        Calm,
+        /// A replica gets a snapshot.
+        Snapshot,
+        /// A power cut takes a database back.
+        LostState,
+    }
+}
+
+/// What a run has done.
+#[derive(Default)]
+pub struct Report {
+    /// One line for each step.
+    pub trace: Vec<String>,
+    pub marks: Vec<Mark>,
+    pub violation: Option<String>,
+}
+
+struct Run<'a> {
+    random: Random,
+    directory: &'a Path,
+    is_calm: bool,
+    machines: Vec<Machine>,
+    /// Every write as its replica has logged it.
+    log: BTreeMap<WriteId, Write<Operation>>,
+    /// The updates among them, with the rows that their authors saw.
+    scripts: BTreeMap<WriteId, (Script, Sight)>,
+    report: &'a mut Report,
+}
+
+/// Runs one seed. Fails only if there is no temporary directory.
+pub fn run(seed: u64) -> Result<Report> {
+    let directory = TempDir::with_prefix("synod-bayou-sim-")?;
+    let mut report = Report::default();
+    let mut random = Random::child(seed, "bayou-sql");
+    let mut run = Run {
+        is_calm: random.chance(1, 4),
+        random,
+        directory: directory.path(),
+        machines: Vec::new(),
+        log: BTreeMap::new(),
+        scripts: BTreeMap::new(),
+        report: &mut report,
+    };
+    let result = run.found().and_then(|()| (0..STEPS).try_for_each(|step| run.step(step)));
+    let result = result.and_then(|()| run.finish());
+    report.violation = result.err().map(|error| error.to_string());
+    Ok(report)
+}
+
+impl Run<'_> {
+    fn found(&mut self) -> Result<()> {
+        let sqlite = rusqlite::version().into();
+        let identity = Identity { database: 1, max_steps: MAX_STEPS, sqlite };
+        let path = |index| self.directory.join(format!("n{index}"));
+        self.machines.push(Machine::create(&path(0), &identity, ReplicaId::PRIMARY)?);
+        let schema = schema::draw(&mut self.random).into_iter().map(Statement::plain).collect();
+        self.write(0, "schema", |_| Ok(schema))?;
+        self.write(0, "rows", |client| client.found())?;
+        for index in 1..REPLICAS {
+            let id = self.machines[0].folder.with(|replica| {
+                let id = replica.create_replica()?;
+                let write = replica.storage().committed_write(replica.state().known.commit)?;
+                self.log.insert(write.id.clone(), write);
+                Ok(id)
+            })?;
+            self.machines.push(Machine::create(&path(index), &identity, id)?);
+            self.send(0, index, Extent::ALL)?;
+        }
+        if self.is_calm {
+            self.report.marks.push(Mark::Calm);
+        }
+        Ok(())
+    }
+
+    fn step(&mut self, step: u32) -> Result<()> {
+        let index = self.random.below(REPLICAS as u64) as usize;
+        let other = (index + 1 + self.random.below(REPLICAS as u64 - 1) as usize) % REPLICAS;
+        match self.random.below(40) {
+            0..=3 => {
+                self.send(other, index, Extent::ALL)?;
+                self.check(index)
+            }
+            // The transfer breaks off, and its writes wait in the log.
+            4 | 5 => self.send(other, index, Extent { batches: 1, batch_items: 3 }),
+            6 => {
+                self.report.trace.push(format!("n{index} truncates its log"));
+                self.machines[index].folder.with(|replica| Ok(replica.truncate(0).map(drop)?))
+            }
+            7..=9 => {
+                let view = *schema::pick(&mut self.random, &[View::Committed, View::Tentative]);
+                self.report.trace.push(format!("n{index} writes {view}.db back"));
+                self.machines[index].write_back(view)
+            }
+            10 | 11 => {
+                self.report.trace.push(format!("n{index} loses power"));
+                if self.machines[index].cut_power()? {
+                    self.report.marks.push(Mark::LostState);
+                    self.check(index)?;
+                }
+                Ok(())
+            }
+            _ => self.write(index, &format!("w{step}"), |client| client.draw()),
+        }
+    }
+
+    fn finish(&mut self) -> Result<()> {
+        (1..REPLICAS).try_for_each(|index| self.send(index, 0, Extent::ALL))?;
+        (1..REPLICAS).try_for_each(|index| self.send(0, index, Extent::ALL))?;
+        let failures = self.check_meaning(0)?;
+        self.report.marks.extend(vec![Mark::Failed; failures]);
+        let expected = dump(&self.machines[0].open(View::Committed)?, "")?;
+        require(expected["bayou_committed"].len() == self.log.len(), "a write is not committed")?;
+        for machine in &self.machines {
+            machine.folder.catch_up()?;
+            for view in [View::Committed, View::Tentative] {
+                require(dump(&machine.open(view)?, "")? == expected, "the replicas differ")?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets a client read the keys at a replica, and then make a write.
+    fn write(
+        &mut self,
+        index: usize,
+        name: &str,
+        draw: impl FnOnce(&mut Client<'_>) -> Result<Script>,
+    ) -> Result<()> {
+        let machine = &self.machines[index];
+        machine.folder.catch_up()?;
+        let mut copy = Reference::copy_of(&machine.open(View::Tentative)?)?;
+        for table in Shape::read_all(&copy.database)? {
+            let rowid = if table.has_primary_key() { "" } else { "rowid," };
+            let query = format!("SELECT {rowid} * FROM {}", table.name);
+            api::read(&machine.folder, View::Tentative, &query, &Parameters::new(), &mut None)?;
+        }
+        let script = draw(&mut Client {
+            random: &mut self.random,
+            database: &copy.database,
+            replica: index,
+            name: name.into(),
+            is_calm: self.is_calm,
+        })?;
+        let text = script::text(&script);
+        let fate = match api::write(&machine.folder, Document::from_sql(&text), &mut None) {
+            Err(Error::Invalid(why)) => {
+                self.report.trace.push(format!("n{index} refuses {text}: {why}"));
+                self.report.marks.push(Mark::Refused);
+                let is_valid = self.is_calm && copy.run(&script, None).is_ok();
+                return require(!is_valid, "a write without a conflict is refused");
+            }
+            result => result?,
+        };
+        self.report.trace.push(format!("n{index} accepts {}: {text}", fate.write));
+        self.report.marks.push(Mark::Accepted);
+        let write = machine.folder.with(|replica| match fate.commit {
+            Some(number) => replica.storage().committed_write(number),
+            None => replica.storage().write(&fate.write.parse().map_err(Error::Failed)?),
+        })?;
+        let sight = copy.run(&script, None)?;
+        self.scripts.insert(write.id.clone(), (script, sight));
+        self.log.insert(write.id.clone(), write);
+        require(fate.outcome.is_some_and(|it| !it.is_failure()), "a new write fails at once")
+    }
+
+    fn send(&mut self, from: usize, to: usize, extent: Extent) -> Result<()> {
+        let (sender, receiver) = (&self.machines[from], &self.machines[to]);
+        let mut bytes = Vec::new();
+        transfer::export(&sender.folder, receiver.state()?.known, None, extent, &mut bytes)?;
+        let mut input = &bytes[..];
+        let header = transfer::read_header(&mut input)?;
+        let mut counts = Counts::default();
+        transfer::import(&receiver.folder, &header, &mut input, &mut counts)?;
+        self.report.trace.push(format!("n{from} sends n{to} {counts}"));
+        if counts.snapshots > 0 {
+            self.report.marks.push(Mark::Snapshot);
+        }
+        Ok(())
+    }
+
+    fn check(&mut self, index: usize) -> Result<()> {
+        self.check_meaning(index)?;
+        // This check executes the whole log with its premises, which takes longest.
+        if self.random.chance(1, 4) { self.check_redo(index) } else { Ok(()) }
+    }
+
+    /// Compares a replica with the oracle, and returns the number of its failed writes.
+    fn check_meaning(&self, index: usize) -> Result<usize> {
+        let machine = &self.machines[index];
+        let order = self.order(index)?;
+        let database = machine.open(View::Tentative)?;
+        let failed = history::failed_writes(&database)?;
+        let mut reference = Reference::new()?;
+        for id in &order {
+            let Some((script, sight)) = self.scripts.get(id) else { continue };
+            let blame = |why| Error::Failed(format!("{id} at n{index}: {why}"));
+            if !failed.contains(id) {
+                reference.run(script, Some(sight)).map_err(|error| blame(error.to_string()))?;
+                continue;
+            }
+            let fate = api::fate(&machine.folder, &id.to_string())?;
+            if self.is_calm {
+                return Err(blame(format!("it has no conflict, but {fate}")));
+            }
+            let original = Document::from_sql(script::text(script)).compile()?.to_json();
+            require(fate.content == Some(original), "a failed write is not kept")?;
+        }
+        let is_same = dump(&database, "bayou_*")? == dump(&reference.database, "")?;
+        require(is_same, "the tables are not the result of the applied writes")?;
+        Ok(failed.len())
+    }
+
+    /// Compares a replica with a database that has executed the same log once.
+    fn check_redo(&self, index: usize) -> Result<()> {
+        let directory = TempDir::new_in(self.directory)?;
+        let mut fresh = Database::open(&directory.path().join("fresh.db"), MAX_STEPS)?;
+        let commit = self.machines[index].state()?.known.commit;
+        for (number, id) in (1..).zip(self.order(index)?) {
+            let number = (number <= commit).then_some(number);
+            while fresh.execute(&self.log[&id], number)? == bayou::Execution::Aborted {}
+            fresh.publish()?;
+        }
+        let redone = self.machines[index].open(View::Tentative)?;
+        let is_same = dump(&redone, "")? == dump(&fresh.connection, "")?;
+        require(is_same, "undo and redo have left another state than one execution of the log")
+    }
+
+    /// Returns all writes that a replica knows: the commits as the primary has ordered them, and
+    /// then the others.
+    fn order(&self, index: usize) -> Result<Vec<WriteId>> {
+        self.machines[0].folder.catch_up()?;
+        self.machines[index].folder.catch_up()?;
+        let State { known, committed, .. } = self.machines[index].state()?;
+        let primary = self.machines[0].open(View::Committed)?;
+        let query = "SELECT stamp || '@' || replica FROM bayou_committed WHERE number <= ?
+            ORDER BY number";
+        let mut order = Vec::new();
+        for id in primary.prepare(query)?.query_map([known.commit as i64], |row| row.get(0))? {
+            let id: String = id?;
+            order.push(id.parse().map_err(Error::Failed)?);
+        }
+        let is_tentative =
+            |id: &&WriteId| known.vector.contains(id) && !committed.vector.contains(id);
+        order.extend(self.log.keys().filter(is_tentative).cloned());
+        Ok(order)
+    }
+}
+
+fn require(holds: bool, violation: &str) -> Result<()> {
+    if holds { Ok(()) } else { Err(Error::Failed(violation.into())) }
+}
