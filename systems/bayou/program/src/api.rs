@@ -12,6 +12,7 @@ use serde_json::{Value as Json, json};
 
 use crate::encoding::{seal, unseal};
 use crate::error::{Result, invalid};
+use crate::files::Files;
 use crate::folder::{Folder, Replica};
 use crate::sql::database::KEPT_OUTCOMES;
 use crate::sql::operation::{Document, Operation};
@@ -80,8 +81,8 @@ pub fn write(folder: &Folder, document: Document, session: &mut SessionText) -> 
         let overtaken = roaming::overtaken(connection, replica.state(), session)?;
         // Only the inference of premises finds the rows that a write names.
         let is_final = replica.state().id.is_primary() && overtaken.is_empty();
-        let tentative = &mut replica.storage_mut().tentative;
-        let named = tentative.try_out(&mut operation, is_final)?;
+        let Files { tentative, log, .. } = replica.storage_mut();
+        let named = tentative.try_out(&mut operation, is_final, &|id| log.tentative_write(id))?;
         roaming::check_write(&tentative.connection, &overtaken, &named, session)?;
         replica.storage().moved_keys().check_write(&operation, named, session)?;
         let id = replica.update(operation, session)?;

@@ -21,3 +21,16 @@ pub fn unseal<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 pub fn digest(value: &impl Serialize) -> u32 {
     u32::from_le_bytes(*seal(value).last_chunk().expect("A sealed value has a checksum."))
 }
+
+/// Copies a vector of bytes at once. Postcard encodes it as it does byte by byte.
+pub mod bytes {
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    pub fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(bytes)
+    }
+
+    pub fn deserialize<'a, D: Deserializer<'a>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
+        <&[u8]>::deserialize(deserializer).map(<[u8]>::to_vec)
+    }
+}

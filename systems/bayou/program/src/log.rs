@@ -13,9 +13,9 @@ use crate::error::{Error, Result};
 use crate::sql::connection::{self, key, own, write_ids};
 use crate::sql::operation::Operation;
 
-/// The version of the log. Since format 5, it keeps the digests of truncated commits. Since
-/// format 6, it can hold writes of format 5.
-pub const FORMAT: u32 = 6;
+/// The version of the log. Since format 5, it keeps the digests of truncated commits. Format 6
+/// can hold writes of format 5, and format 7 those of format 6.
+pub const FORMAT: u32 = 7;
 
 const SCHEMA: &str = "\
 CREATE TABLE replica (id INTEGER PRIMARY KEY, content BLOB);

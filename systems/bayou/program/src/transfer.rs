@@ -21,14 +21,15 @@ use crate::log::Identity;
 use crate::sql::operation::{MAX_WRITE_BYTES, Operation};
 
 /// The first line. Its number is the version of the format.
-const MAGIC: &[u8] = b"synod-bayou transfer 5\n";
+const MAGIC: &[u8] = b"synod-bayou transfer 6\n";
 
 /// Those of earlier formats, which differ only in that their writes have fewer premises or none.
-const OLD_MAGICS: [&[u8]; 4] = [
+const OLD_MAGICS: [&[u8]; 5] = [
     b"synod-bayou transfer 1\n",
     b"synod-bayou transfer 2\n",
     b"synod-bayou transfer 3\n",
     b"synod-bayou transfer 4\n",
+    b"synod-bayou transfer 5\n",
 ];
 
 /// The last line of a backup, which keeps `export` and `invite` from replacing it.
@@ -122,7 +123,7 @@ pub fn read_header(input: &mut dyn Read) -> Result<Header> {
     input.take(MAGIC.len() as u64).read_to_end(&mut magic)?;
     match magic.starts_with(&MAGIC[..MAGIC.len() - 2]) {
         true if magic == MAGIC || OLD_MAGICS.contains(&&magic[..]) => read_frame(input),
-        true => Err(invalid("the transfer has another format than 1 to 5: use a newer program")),
+        true => Err(invalid("the transfer has another format than 1 to 6: use a newer program")),
         false => {
             Err(invalid("this is no transfer: the commands export, invite and backup make one"))
         }

@@ -157,7 +157,23 @@ impl Client<'_> {
         let name = &table.name;
         let column = *pick(self.random, &COLUMNS);
         let value = self.value(table, column);
-        let sql = match self.random.below(10) {
+        let parts = key.parts.iter().map(|(form, column)| {
+            format!(
+                "{} IN (SELECT {} FROM given)",
+                form.replace('#', column),
+                form.replace('#', &format!("k{column}"))
+            )
+        });
+        let lookup = Vec::from_iter(parts).join(" AND ") + key.filter;
+        let given =
+            Vec::from_iter(row.iter().map(|(column, value)| format!("{value} AS k{column}")));
+        let sql = match self.random.below(11) {
+            10 if !self.is_calm => {
+                format!(
+                    "WITH given AS (SELECT {}) DELETE FROM {name} WHERE {lookup}",
+                    given.join(", ")
+                )
+            }
             0..=3 => format!("DELETE FROM {name} WHERE {condition}"),
             4 | 5 => format!("INSERT INTO journal SELECT tag FROM {name} WHERE {condition}"),
             6 | 7 if value != "NULL" => {

@@ -8,22 +8,23 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bayou::{Action, Execution, Write, WriteId};
-use rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY;
-use rusqlite::{Connection, OptionalExtension, Row, Rows, params};
+use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::connection::{self, key, own, write_ids};
 use super::history::{self, Replaced};
 use super::intent::{Intent, Note, Premise};
 use super::journal::{Executed, Journal, Keys};
-use super::key_changes::{Event, KeyChanges};
-use super::migration::{self, Migration};
-use super::operation::{Alternative, Operation, changes_schema, has_prefix};
+use super::key_changes::KeyChanges;
+use super::operation::{Alternative, Operation, changes_schema};
 use super::outcome::Outcome;
-use super::sandbox::{Sandbox, Stop, classify};
+use super::pinning::{Earlier, Pinning};
+use super::runner::Runner;
+use super::sandbox::{Sandbox, Stop};
+
 use super::tentative::{self, TentativeIndex};
+use super::trial::Trial;
 use super::undo::{self, Tracker, Triggers};
-use super::value::Parameters;
-use super::{given_keys, inference, key_inference, mentions, origin_inference};
+use super::{given_keys, origin_inference};
 use crate::error::{Result, invalid};
 
 /// The number of commits whose outcomes are kept. They take about 5 MB.
@@ -58,11 +59,8 @@ enum Mode<'a> {
     /// With a check of its premises.
     Checked(&'a WriteId, &'a Intent),
     /// Without effect, to find its intent. A write that is committed at once needs no premises.
-    Trial { intent: &'a mut Intent, named: &'a mut Keys, is_final: bool },
+    Trial { trial: &'a mut Trial, is_final: bool },
 }
-
-/// The result of a part of a write.
-type Part<T> = std::result::Result<T, Stop>;
 
 impl Database {
     pub fn open(file: &Path, max_steps: u32) -> Result<Database> {
@@ -126,38 +124,57 @@ impl Database {
 
     /// Refuses an operation that would fail now, or that has an alternative which does not compile.
     /// Otherwise adds its intent to it. `is_final` says that no write can come before it any more.
-    /// Returns the rows that it names by their keys.
-    pub fn try_out(&mut self, operation: &mut Operation, is_final: bool) -> Result<Keys> {
+    /// Returns the rows that it names by their primary keys.
+    pub fn try_out(
+        &mut self,
+        operation: &mut Operation,
+        is_final: bool,
+        earlier: Earlier<'_>,
+    ) -> Result<Keys> {
         let began = Instant::now();
-        let (outcome, mut intent, mut named) = self.trial(operation, is_final)?;
+        let (outcome, mut first) = self.trial(operation, is_final)?;
         if let Some(why) = outcome.error {
             return Err(invalid(why));
         }
-        if !is_final {
-            self.tracker.watch(&self.connection)?;
-            let tables = &self.tracker.tables;
-            intent.premises.extend(origin_inference::columns(&self.connection, tables, operation)?);
-            if let Some(index) = intent.alternative {
-                self.pin_rows(&mut intent, operation, index, &named)?;
-            }
-        }
+        let mut intent = std::mem::take(&mut first.intent);
+        let mut named = Keys::new();
+        let mut searched = BTreeSet::new();
         // The keys in the other alternatives also mean the rows that have them now.
         for (index, Alternative { statements, .. }) in operation.alternatives.iter().enumerate() {
-            if is_final || intent.alternative == Some(index) {
+            let trial = if intent.alternative == Some(index) {
+                std::mem::take(&mut first)
+            } else if is_final {
+                continue;
+            } else if began.elapsed() > MAX_TRIAL_TIME {
+                return Err(invalid("the alternatives of the write take too long: split it"));
+            } else {
+                let alternatives =
+                    vec![Alternative { check: None, statements: statements.clone() }];
+                let alone = Operation { alternatives, parameters: operation.parameters.clone() };
+                self.trial(&alone, is_final)?.1
+            };
+            intent.premises.extend(trial.notes(index));
+            if is_final {
                 continue;
             }
-            if began.elapsed() > MAX_TRIAL_TIME {
-                return Err(invalid("the alternatives of the write take too long: split it"));
-            }
-            let alternatives = vec![Alternative { check: None, statements: statements.clone() }];
-            let alone = Operation { alternatives, parameters: operation.parameters.clone() };
-            let (_, _, rows) = self.trial(&alone, is_final)?;
-            self.pin_rows(&mut intent, operation, index, &rows)?;
-            for (table, rows) in rows {
+            let pinning = Pinning { index: &self.index, earlier, operation, alternative: index };
+            let runner = Runner::new(&self.connection, &mut self.sandbox, &mut self.tracker);
+            for (table, rows) in pinning.pin(runner, trial, &mut intent)? {
+                searched.insert(table.clone());
                 named.entry(table).or_default().extend(rows);
             }
         }
-        intent.premises.insert(Premise::Note(Note::Format5));
+        if !is_final {
+            let tables = &self.tracker.tables;
+            intent.premises.extend(origin_inference::names(
+                &self.connection,
+                tables,
+                operation,
+                &searched,
+            )?);
+        }
+        named.retain(|_, rows| !rows.is_empty());
+        intent.premises.extend([Note::Format5, Note::Format6].map(Premise::Note));
         if !history::is_extended(&self.connection)? {
             intent.premises.insert(Premise::Note(Note::ExtendsHistory));
         }
@@ -228,47 +245,18 @@ impl Database {
         Ok(())
     }
 
-    /// Executes an operation and undoes it. The keys are those of the rows that it names.
-    fn trial(&mut self, operation: &Operation, is_final: bool) -> Result<(Outcome, Intent, Keys)> {
+    /// Executes an operation and undoes it.
+    fn trial(&mut self, operation: &Operation, is_final: bool) -> Result<(Outcome, Trial)> {
         self.begin()?;
         let is_first = self.create_history()?;
-        let mut intent = Intent::default();
-        let mut named = Keys::new();
-        let trial = Mode::Trial { intent: &mut intent, named: &mut named, is_final };
-        let outcome = self.attempt(operation, trial)?;
+        let mut trial = Trial::default();
+        let outcome = self.attempt(operation, Mode::Trial { trial: &mut trial, is_final })?;
         if is_first && !self.connection.is_autocommit() {
             self.connection.execute_batch("ROLLBACK")?;
             self.tracker.unwatch(&self.connection)?;
         }
         self.publish()?;
-        Ok((outcome, intent, named))
-    }
-
-    /// Makes an alternative depend on the writes that have given these rows their keys.
-    fn pin_rows(
-        &mut self,
-        intent: &mut Intent,
-        operation: &Operation,
-        index: usize,
-        named: &Keys,
-    ) -> Result<()> {
-        self.tracker.watch(&self.connection)?;
-        let tables = &self.tracker.tables;
-        // One transaction for all rows takes the file's lock once.
-        let reading = self.connection.unchecked_transaction()?;
-        intent.premises.extend(key_inference::named_rows(&reading, &self.index, index, named)?);
-        let rows = origin_inference::meant_rows(&reading, tables, operation, index, intent, named)?;
-        intent.premises.extend(origin_inference::keys(
-            &reading,
-            tables,
-            &self.index,
-            index,
-            &rows,
-        )?);
-        let unique =
-            origin_inference::unique_values(&reading, tables, &self.index, operation, index);
-        intent.premises.extend(unique?);
-        Ok(())
+        Ok((outcome, trial))
     }
 
     /// Creates the tables of the history, and returns whether they are new.
@@ -312,12 +300,12 @@ impl Database {
             notes().try_for_each(|note| self.apply_note(id, note, outcome != seen))?;
         }
         let mut journal = std::mem::take(&mut *self.tracker.journal());
-        if let Some(changes) = journal.key_changes.take() {
-            history::add_key_origins(&self.connection, &self.tracker, changes, id)?;
-        }
+        let is_current = intent.as_ref().is_some_and(|it| it.has_note(Note::Format6));
         if !outcome.is_failure()
-            && let Some(expected) = intent.as_ref().and_then(Intent::given_rows)
+            && let Some(intent) = &intent
+            && let Some(expected) = intent.given_rows()
         {
+            let doubted = intent.doubted_copies(&self.connection)?;
             let has_merged = outcome != seen;
             history::add_given_rows(
                 &self.connection,
@@ -326,7 +314,14 @@ impl Database {
                 expected,
                 &journal,
                 has_merged,
+                &doubted,
             )?;
+        }
+        if let Some(changes) = journal.key_changes.take() {
+            history::add_key_origins(&self.connection, &self.tracker, changes, id, is_current)?;
+        }
+        if !outcome.is_failure() {
+            history::note_coverage(&self.connection, &self.tracker, id, is_current)?;
         }
         for (table, changes) in &journal.tables {
             for rowids in &changes.chosen {
@@ -341,7 +336,8 @@ impl Database {
 
     fn apply_note(&self, id: &WriteId, note: &Note, has_merged: bool) -> Result<()> {
         match note {
-            Note::ExtendsHistory | Note::Format4 | Note::Format5 => {}
+            Note::ExtendsHistory | Note::Format4 | Note::Format5 | Note::Format6 => {}
+            Note::Rebuilds { .. } | Note::ListsValues(_) | Note::CopiesKeys { .. } => {}
             Note::GivesKeys { table: name, keys } => {
                 let Some(table) = self.tracker.tables.get(name) else { return Ok(()) };
                 let present = self.inspect(|executed| given_keys::find(executed, table))?;
@@ -370,19 +366,13 @@ impl Database {
         let is_trial = matches!(mode, Mode::Trial { .. });
         let (triggers, is_detailed) = match &mode {
             Mode::Format1 => (Triggers::Undo, false),
-            Mode::Checked(_, intent) if intent.premises.contains(&Premise::Note(Note::Format5)) => {
-                (Triggers::KeyChanges, intent.given_rows().is_some())
-            }
-            Mode::Checked(_, intent) if intent.premises.contains(&Premise::Note(Note::Format4)) => {
-                (Triggers::Digests, intent.given_rows().is_some())
-            }
-            Mode::Checked(..) => (Triggers::Journal, false),
-            Mode::Trial { is_final, .. } => (Triggers::KeyChanges, !is_final),
+            Mode::Checked(_, intent) => (triggers_for(intent), intent.given_rows().is_some()),
+            Mode::Trial { is_final, .. } => (Triggers::ValueChanges, !is_final),
         };
         self.tracker.begin_write(&self.connection, triggers)?;
         self.tracker.journal().is_detailed = is_detailed;
         let has_schema = operation.statements().any(changes_schema);
-        if triggers == Triggers::KeyChanges && !is_trial {
+        if triggers >= Triggers::KeyChanges && !is_trial {
             let changes = KeyChanges::begin(&self.connection, has_schema)?;
             self.tracker.journal().key_changes = Some(changes);
         }
@@ -396,11 +386,13 @@ impl Database {
             own(&self.connection, "SAVEPOINT write")?.execute([])?;
         }
         self.sandbox.begin_write(is_trial);
+
         let result = match mode {
-            Mode::Format1 => self.run_format_1(operation),
-            Mode::Checked(id, intent) => self.run_checked(id, operation, intent),
-            Mode::Trial { intent, named, is_final } => {
-                self.run_trial(operation, intent, named, is_final)
+            Mode::Format1 => self.runner().run_format_1(operation),
+            Mode::Checked(id, intent) => self.runner().run_checked(id, operation, intent),
+            Mode::Trial { trial, is_final } => {
+                let runner = Runner::new(&self.connection, &mut self.sandbox, &mut self.tracker);
+                trial.run(runner, &mut self.index, operation, is_final)
             }
         };
         let outcome = match result {
@@ -426,162 +418,26 @@ impl Database {
         Ok(outcome)
     }
 
-    /// Compiles the statements that need no earlier change of the schema.
-    fn compile(&self, operation: &Operation) -> Part<()> {
-        for Alternative { check, statements } in &operation.alternatives {
-            let before_schema = statements.iter().take_while(|it| !changes_schema(it));
-            for sql in check.iter().map(|check| &check.query).chain(before_schema) {
-                self.sandbox.prepare(&self.connection, sql, &operation.parameters)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn run_format_1(&mut self, operation: &Operation) -> Part<Option<usize>> {
-        let Some(index) = self.choose(operation)? else { return Ok(None) };
-        for sql in &operation.alternatives[index].statements {
-            self.update(sql, &operation.parameters)?;
-        }
-        self.tracker.watch(&self.connection).map_err(classify)?;
-        Ok(Some(index))
-    }
-
-    fn run_checked(
-        &mut self,
-        id: &WriteId,
-        operation: &Operation,
-        intent: &Intent,
-    ) -> Part<Option<usize>> {
-        intent.check_columns(&self.connection)?;
-        let Some(index) = self.choose(operation)? else { return Ok(None) };
-        intent.check_definitions(&self.connection)?;
-        intent.check_keys(&self.connection, id, index)?;
-        self.run_alternative(operation, index)?;
-        self.inspect(|executed| intent.check_premises(index, executed))?;
-        Ok(Some(index))
-    }
-
-    fn run_trial(
-        &mut self,
-        operation: &Operation,
-        intent: &mut Intent,
-        named: &mut Keys,
-        is_final: bool,
-    ) -> Part<Option<usize>> {
-        self.compile(operation)?;
-        let definitions = inference::definitions(&self.connection, operation)?;
-        self.index.refresh(&self.connection)?;
-        let read = || inference::BeforeTrial::read(&self.connection, &self.index, operation);
-        let before = if is_final { None } else { Some(read()?) };
-        intent.alternative = self.choose(operation)?;
-        if let Some(index) = intent.alternative {
-            self.run_alternative(operation, index)?;
-        }
-        if let Some(before) = &before {
-            self.tracker.watch(&self.connection)?;
-            let premises =
-                self.inspect(|it| inference::premises(it, &self.index, operation, before, named));
-            intent.premises = premises.map_err(classify)?;
-            intent.definitions = definitions;
-        }
-        Ok(intent.alternative)
+    fn runner(&mut self) -> Runner<'_> {
+        Runner::new(&self.connection, &mut self.sandbox, &mut self.tracker)
     }
 
     fn inspect<T>(&self, look: impl FnOnce(Executed<'_>) -> T) -> T {
         let journal = &self.tracker.journal();
         look(Executed { connection: &self.connection, tables: &self.tracker.tables, journal })
     }
+}
 
-    /// Returns the index of the first alternative whose check passes (Terry 1995, fig. 2).
-    fn choose(&mut self, it: &Operation) -> Part<Option<usize>> {
-        for (index, Alternative { check, .. }) in it.alternatives.iter().enumerate() {
-            let passes = |check| self.sandbox.passes(&self.connection, check, &it.parameters);
-            if check.as_ref().map_or(Ok(true), passes)? {
-                return Ok(Some(index));
-            }
-        }
-        Ok(None)
-    }
-
-    fn run_alternative(&mut self, operation: &Operation, index: usize) -> Part<()> {
-        let mut dropped = Vec::new();
-        for sql in &operation.alternatives[index].statements {
-            match Migration::parse(sql) {
-                Some(Migration::DropTable(table)) => {
-                    self.tracker
-                        .note_keys(|it| it.note_all(&self.connection, &table, Event::Deleted))?;
-                    self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
-                    let result = self.update(sql, &operation.parameters);
-                    self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, true)?;
-                    result?;
-                    self.tracker.journal().tables.remove(&table);
-                    history::add_drop(&self.connection, &table)?;
-                    dropped.push(table);
-                }
-                Some(Migration::RenameTable { from, to }) => {
-                    self.tracker
-                        .note_keys(|it| it.note_all(&self.connection, &from, Event::Deleted))?;
-                    self.update(sql, &operation.parameters)?;
-                    self.tracker.note_keys(|it| match it.had_table(&to) {
-                        true => it.note_all(&self.connection, &to, Event::Inserted),
-                        false => history::copy_key_origins(&self.connection, &from, &to),
-                    })?;
-                    history::copy_origins(&self.connection, &from, &to)?;
-                    history::add_drop(&self.connection, &from)?;
-                    self.tracker.journal().rename(&from, &to);
-                    // The children of a dropped table follow its successor to a new name.
-                    if dropped.contains(&from) {
-                        dropped.push(to);
-                    }
-                }
-                Some(Migration::DropColumn { table }) => {
-                    self.update(sql, &operation.parameters)?;
-                    history::add_drop(&self.connection, &table)?;
-                }
-                Some(Migration::RenameColumn { table, from, to }) => {
-                    self.update(sql, &operation.parameters)?;
-                    if let Some(changes) = &mut self.tracker.journal().key_changes {
-                        changes.note_renamed_column(&table, &from, &to);
-                    }
-                }
-                None => self.update(sql, &operation.parameters)?,
-            }
-        }
-        dropped.iter().try_for_each(|table| migration::check_children(&self.connection, table))?;
-        // A table that cannot have triggers must fail this write, and not all later ones.
-        self.tracker.watch(&self.connection).map_err(classify)
-    }
-
-    fn update(&mut self, sql: &str, values: &Parameters) -> Part<()> {
-        let is_schema = changes_schema(sql);
-        if is_schema {
-            self.tracker.touch_everything();
-        }
-        // In format 1, DROP TABLE changes rows too, through foreign keys.
-        if is_schema && !has_prefix(sql, "DROP") {
-            self.tracker.unwatch(&self.connection)?;
-        } else {
-            self.tracker.watch(&self.connection).map_err(classify)?;
-        }
-        let mut counting = BTreeSet::new();
-        for column in mentions::maximised_columns(sql) {
-            let tables = self.tracker.tables.values();
-            let numbered = tables.filter(|table| table.rowid_names().any(|name| name == column));
-            counting.extend(numbered.map(|table| table.name.clone()));
-        }
-        self.tracker.journal().counting = counting;
-        let mut statement = self.sandbox.prepare(&self.connection, sql, values)?;
-        self.sandbox.run(&mut statement, sql, |mut rows: Rows<'_>| {
-            while rows.next()?.is_some() {}
-            Ok(())
-        })?;
-        drop(statement);
-        // Plans depend on the order of indexes in memory. It must be that of a fresh connection.
-        if is_schema {
-            self.tracker.unwatch(&self.connection)?;
-            self.connection.execute_batch("PRAGMA writable_schema = RESET")?;
-        }
-        Ok(())
+/// Returns the triggers of a write's format, from format 2 on.
+fn triggers_for(intent: &Intent) -> Triggers {
+    if intent.has_note(Note::Format6) {
+        Triggers::ValueChanges
+    } else if intent.has_note(Note::Format5) {
+        Triggers::KeyChanges
+    } else if intent.has_note(Note::Format4) {
+        Triggers::Digests
+    } else {
+        Triggers::Journal
     }
 }
 

@@ -23,7 +23,7 @@ pub struct GivenRow {
 }
 
 /// The rows that a write has given keys in one table, as its author saw them.
-#[derive(Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Expected {
     /// The rows in the order of execution, without those whose rowids SQLite has chosen.
     pub rows: Vec<GivenRow>,
@@ -37,7 +37,7 @@ pub struct Expected {
 }
 
 /// The evidence that a key goes to the same row as before.
-#[derive(Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Identity {
     /// The row has the same values.
     #[default]

@@ -9,7 +9,8 @@
 //! `bayou_key_origins` does for all primary keys and column names what `bayou_origins` does for
 //! chosen rowids. It has the last write that has taken or given each one. A key gets its entry when
 //! it first loses its row or is set by an update, so plain insertions add none. One entry stands
-//! for all keys of a table that was dropped or renamed.
+//! for all keys of a table that was dropped or renamed. From format 6 on, it also has the values
+//! of unique keys, and the names of tables.
 //!
 //! Outcomes depend on them, so they are the same on all replicas: the first write of format 2
 //! creates them, and the first ones of formats 3 and 5 extend them. An upgrade does neither.
@@ -22,7 +23,7 @@ use rusqlite::{Connection, OptionalExtension, Result, Row, params};
 use serde::{Deserialize, Serialize};
 
 use super::connection::{key, own, write_ids};
-use super::given_rows::Expected;
+use super::given_rows::{Expected, Identity};
 use super::journal::Journal;
 use super::key_changes::{KeyChanges, Name};
 use super::operation::Operation;
@@ -48,6 +49,12 @@ pub const KEY_ORIGINS: &str = "\
 CREATE TABLE bayou_key_origins (
   name TEXT, digest INTEGER, write TEXT, has_moved INTEGER, PRIMARY KEY (name, digest))
   WITHOUT ROWID";
+
+/// The records of deviations that a redo reads at once. With more, it asks for each write.
+const MAX_DEVIATING: usize = 2_000;
+
+/// The name under which `bayou_key_origins` has the entry about all tables.
+const ALL_TABLES: &str = "";
 
 /// What a database knows about deviations while it has only writes of format 1.
 const LISTED_DEVIATIONS: &str = "(SELECT *, NULL FROM (
@@ -79,6 +86,15 @@ pub enum Replaced {
     Key(u32),
     /// Some of them. This serves the rows that a large write does not list.
     Unlisted,
+}
+
+/// The writes that have another outcome or give other keys than for their authors, if they are few.
+pub struct Deviating(Option<BTreeSet<WriteId>>);
+
+impl Deviating {
+    pub fn may_contain(&self, write: &WriteId) -> bool {
+        self.0.as_ref().is_none_or(|writes| writes.contains(write))
+    }
 }
 
 impl Replaced {
@@ -155,7 +171,8 @@ pub fn add_replacement(
     Ok(())
 }
 
-/// Adds the keys that a write has given otherwise than for its author.
+/// Adds the keys that a write has given otherwise than for its author. In the `doubted` tables, it
+/// has copied keys that may have passed to other rows.
 pub fn add_given_rows(
     connection: &Connection,
     tracker: &Tracker,
@@ -163,11 +180,19 @@ pub fn add_given_rows(
     expected: &BTreeMap<String, Expected>,
     journal: &Journal,
     has_merged: bool,
+    doubted: &BTreeSet<&String>,
 ) -> Result<()> {
     let nothing = Expected::default();
     for table in BTreeSet::from_iter(expected.keys().chain(journal.tables.keys())) {
         let add = |keys, digest| add_replacement(connection, tracker, id, table, keys, digest);
         let expected = expected.get(table).unwrap_or(&nothing);
+        let by_values;
+        let expected = if doubted.contains(table) {
+            by_values = Expected { identity: Identity::Values, ..expected.clone() };
+            &by_values
+        } else {
+            expected
+        };
         let differences = expected.differences(journal.given_rows(table), has_merged);
         for (key, state) in &differences {
             add(Replaced::Key(*key), *state)?;
@@ -261,45 +286,112 @@ pub fn key_origin(
     if !has_key_origins(connection)? {
         return Ok(None);
     }
-    let query = "SELECT write, has_moved FROM bayou_key_origins WHERE name = ? AND digest = ?";
-    let read = |row: &Row<'_>| Ok(KeyOrigin { write: row.get(0)?, has_moved: row.get(1)? });
-    let found = own(connection, query)?.query_row((table, name.digest()), read).optional()?;
-    match (found, name) {
-        (None, Name::Key(_)) => key_origin(connection, table, Name::Table),
+    match (entry(connection, table, name.digest())?, name) {
+        (None, Name::Key(_)) => entry(connection, table, Name::Table.digest()),
         (found, _) => Ok(found),
     }
 }
 
+/// Returns the three writes since which a unique value has kept its row: the last that has taken
+/// it, the last that has changed the table's values without a record, and the first of format 6
+/// since the last older one. Also returns whether a row has ever left the value for another one.
+pub fn value_origins(
+    connection: &Connection,
+    table: &str,
+    digest: i64,
+) -> Result<([Option<String>; 3], bool)> {
+    let own = entry(connection, table, digest)?;
+    let has_moved = own.as_ref().is_some_and(|it| it.has_moved);
+    let all = |table| entry(connection, table, Name::AllValues.digest());
+    Ok(([own, all(table)?, all(ALL_TABLES)?].map(|it| it.map(|it| it.write)), has_moved))
+}
+
+/// Notes whether a write has recorded the unique values that it takes. Older formats do not.
+pub fn note_coverage(
+    connection: &Connection,
+    tracker: &Tracker,
+    write: &WriteId,
+    records_values: bool,
+) -> Result<()> {
+    let digest = Name::AllValues.digest();
+    if !has_key_origins(connection)?
+        || entry(connection, ALL_TABLES, digest)?.is_some() == records_values
+    {
+        return Ok(());
+    }
+    tracker
+        .touch("bayou_key_origins", vec![Value::Text(ALL_TABLES.into()), Value::Integer(digest)]);
+    if records_values {
+        return set_key_origin(connection, ALL_TABLES, digest, &write.to_string(), false);
+    }
+    let delete = "DELETE FROM bayou_key_origins WHERE name = ? AND digest = ?";
+    own(connection, delete)?.execute((ALL_TABLES, digest)).map(drop)
+}
+
+pub fn set_key_origin(
+    connection: &Connection,
+    table: &str,
+    digest: i64,
+    write: &str,
+    has_moved: bool,
+) -> Result<()> {
+    let add = "INSERT INTO bayou_key_origins VALUES (?1, ?2, ?3, ?4)
+        ON CONFLICT DO UPDATE SET write = ?3, has_moved = has_moved OR ?4";
+    own(connection, add)?.execute((table, digest, write, has_moved)).map(drop)
+}
+
+/// Removes and returns the entries about the keys, values and columns of a table.
+pub fn take_key_origins(connection: &Connection, table: &str) -> Result<Vec<(i64, KeyOrigin)>> {
+    let delete = "DELETE FROM bayou_key_origins WHERE name = ? AND digest != ?
+        RETURNING digest, write, has_moved";
+    let read =
+        |row: &Row<'_>| Ok((row.get(0)?, KeyOrigin { write: row.get(1)?, has_moved: row.get(2)? }));
+    own(connection, delete)?.query_map((table, Name::Holder.digest()), read)?.collect()
+}
+
+fn entry(connection: &Connection, table: &str, digest: i64) -> Result<Option<KeyOrigin>> {
+    let query = "SELECT write, has_moved FROM bayou_key_origins WHERE name = ? AND digest = ?";
+    let read = |row: &Row<'_>| Ok(KeyOrigin { write: row.get(0)?, has_moved: row.get(1)? });
+    own(connection, query)?.query_row((table, digest), read).optional()
+}
+
+/// Adds the names that a write has taken or given. `is_current` says that it has format 6.
 pub fn add_key_origins(
     connection: &Connection,
     tracker: &Tracker,
     mut changes: KeyChanges,
     write: &WriteId,
+    is_current: bool,
 ) -> Result<()> {
     let write = write.to_string();
-    let add = "INSERT INTO bayou_key_origins VALUES (?1, ?2, ?3, ?4)
-        ON CONFLICT DO UPDATE SET write = ?3, has_moved = has_moved OR ?4";
     let update = "UPDATE bayou_key_origins SET write = ?3 WHERE name = ?1 AND digest = ?2";
-    let mut add = own(connection, add)?;
-    let mut update = own(connection, update)?;
     // A change of the schema is undone by a copy, so the tracker need not know these entries.
     for table in changes.finish(connection)? {
         own(connection, "DELETE FROM bayou_key_origins WHERE name = ?")?.execute([&table])?;
-        add.execute((&table, Name::Table.digest(), &write, false))?;
+        set_key_origin(connection, &table, Name::Table.digest(), &write, false)?;
     }
     for (table, names) in &changes.tables {
+        let touch = |digest| {
+            let entry = vec![Value::Text(table.clone().into()), Value::Integer(digest)];
+            tracker.touch("bayou_key_origins", entry);
+        };
+        let mut has_passed_key = false;
         for (&digest, change) in names {
-            let entries = if change.is_reassigned() {
-                add.execute((table, digest, &write, change.is_moved_from))?
-            } else if change.is_inserted() {
-                update.execute((table, digest, &write))?
-            } else {
-                0
-            };
-            if entries > 0 {
-                let entry = vec![Value::Text(table.clone().into()), Value::Integer(digest)];
-                tracker.touch("bayou_key_origins", entry);
+            if change.is_reassigned() {
+                set_key_origin(connection, table, digest, &write, change.is_moved_from)?;
+                touch(digest);
+            } else if change.is_inserted()
+                && change.is_key
+                && own(connection, update)?.execute((table, digest, &write))? > 0
+            {
+                has_passed_key = true;
+                touch(digest);
             }
+            has_passed_key |= change.is_key && (change.is_moved_to || change.balance == 0);
+        }
+        if has_passed_key && is_current {
+            set_key_origin(connection, table, Name::AnyKey.digest(), &write, false)?;
+            touch(Name::AnyKey.digest());
         }
     }
     Ok(())
@@ -320,6 +412,20 @@ pub fn drops(connection: &Connection, table: &str) -> Result<i64> {
 pub fn add_drop(connection: &Connection, table: &str) -> Result<()> {
     let add = "INSERT INTO bayou_drops VALUES (?, 1) ON CONFLICT DO UPDATE SET count = count + 1";
     own(connection, add)?.execute([table]).map(drop)
+}
+
+/// Reads the deviating writes at once, which saves two queries for each of the others.
+pub fn deviating_writes(connection: &Connection) -> Result<Deviating> {
+    if !is_extended(connection)? {
+        return Ok(Deviating(None));
+    }
+    let query = "SELECT stamp || '@' || replica FROM bayou_deviations UNION ALL
+        SELECT write FROM bayou_replacements LIMIT ?";
+    let mut query = own(connection, query)?;
+    let labels = query.query_map([MAX_DEVIATING as i64], |row| row.get(0))?;
+    let labels = labels.collect::<Result<Vec<String>>>()?;
+    let writes = labels.iter().map(|label| label.split('/').next()?.parse().ok());
+    Ok(Deviating(if labels.len() < MAX_DEVIATING { writes.collect() } else { None }))
 }
 
 /// Returns the outcome of a write, unless its author saw the same.

@@ -13,7 +13,6 @@ use super::intent::Premise;
 use super::journal::{ANY_KEY, Changes, Executed, Key, Keys, rowid_of};
 use super::key_inference::{self, KeyDigests, Trial};
 use super::mentions::Mentions;
-use super::migrated_rows::MigratedRows;
 use super::migration::{self, Migration};
 use super::operation::{Operation, changes_schema};
 use super::reach::Reach;
@@ -45,7 +44,6 @@ struct Link<'a> {
 pub struct BeforeTrial {
     statements: Vec<Mentions>,
     migrated_keys: KeyDigests,
-    migrated_rows: MigratedRows,
 }
 
 impl BeforeTrial {
@@ -57,7 +55,6 @@ impl BeforeTrial {
         let statements = mentions(operation);
         Ok(BeforeTrial {
             migrated_keys: key_inference::keys_before_migration(connection, tentative, operation)?,
-            migrated_rows: MigratedRows::find(connection, operation, &statements)?,
             statements,
         })
     }
@@ -88,9 +85,10 @@ pub fn premises(
     tentative: &TentativeIndex,
     operation: &Operation,
     before: &BeforeTrial,
+    rebuilt: &BTreeSet<String>,
     named: &mut Keys,
 ) -> Result<BTreeSet<Premise>> {
-    let BeforeTrial { statements, migrated_keys, migrated_rows } = before;
+    let BeforeTrial { statements, migrated_keys } = before;
     let has_check = statements.iter().any(|it| it.is_check);
     let query = "SELECT lower(name) FROM sqlite_schema WHERE type = 'view'";
     let mut query = own(executed.connection, query)?;
@@ -114,7 +112,6 @@ pub fn premises(
         }
         // A write with a check says itself which rows it needs.
         if !has_check {
-            it.find_updated_rows(table, changes)?;
             it.find_inserters(table, changes)?;
         }
         if statements.iter().any(|it| it.filled_by_position.as_ref() == Some(&table.name)) {
@@ -139,16 +136,11 @@ pub fn premises(
         named,
         guessed: &it.guessed,
         migrated_keys,
+        rebuilt,
         views: &it.views,
     };
     it.premises.extend(trial.given_rows()?);
-    if trial.names_migrated_rows(migrated_rows)? {
-        let tables = trial.migrated_tables();
-        it.premises.extend(migrated_rows.premises(executed, statements, &tables)?);
-        for (table, rows) in &migrated_rows.rows {
-            named.entry(table.clone()).or_default().extend(rows.iter().cloned());
-        }
-    }
+    trial.refuse_computed_keys()?;
     Ok(it.premises)
 }
 
@@ -469,35 +461,6 @@ impl<'a> Inference<'a> {
             }
         }
         Ok(found)
-    }
-
-    /// Adds the rows that the write updates by their primary keys.
-    fn find_updated_rows(&mut self, table: &Table, changes: &Changes) -> Result<()> {
-        if changes.changed.is_empty() || table.primary_key.is_empty() {
-            return Ok(());
-        }
-        let mut given = BTreeSet::new();
-        for statement in self.statements.iter().filter(|it| it.names.contains(&table.name)) {
-            for (column, comparison) in &statement.comparisons {
-                if comparison.is_range || comparison.is_computed {
-                    continue;
-                }
-                given.extend(comparison.constants.iter().map(|it| (column, it.clone())));
-            }
-        }
-        for row in changes.changed.difference(&changes.inserted) {
-            let Some(key) = self.read(table, &table.primary_key, row)? else { continue };
-            let mut parts = table.primary_key.iter().zip(key.iter().map(Value::to_string));
-            if parts.all(|part| given.contains(&part)) && !key.contains(&Value::Null) {
-                let columns = table.primary_key.clone();
-                self.premises.insert(Premise::RowExists {
-                    table: table.name.clone(),
-                    columns,
-                    key,
-                });
-            }
-        }
-        Ok(())
     }
 
     /// Adds the tentative writes that have inserted the rows which this one changes or refers to.

@@ -11,11 +11,12 @@ use bayou::WriteId;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::given_rows::{Expected, key_digest};
+use super::given_rows::Expected;
 use super::history::{self, Origin, Replaced};
 use super::journal::{Executed, Key, TOO_MANY_ROWS};
 use super::key_changes::Name;
 use super::migration;
+use super::named_rows::{NamedRows, OwnRow, is_reassigned, other_row};
 use super::operation::{INTENT, Operation};
 use super::outcome::Outcome;
 use super::reach::Reach;
@@ -44,7 +45,7 @@ pub enum Premise {
     SameRow { table: String, rowid: i64, origin: Option<Origin> },
     /// The write names a rowid that SQLite chooses for the write itself, from `first` on.
     NewRow { table: String, rowid: i64, first: i64 },
-    /// A row that the write updates by its key still exists.
+    /// Up to format 5: a row that the write updates by its key still exists.
     RowExists { table: String, columns: Vec<String>, key: Key },
     /// An earlier write has not failed.
     HasRun(WriteId),
@@ -80,8 +81,16 @@ pub enum Premise {
     },
     /// Before the write runs, a name belongs to the same column, or to none.
     SameColumn { table: String, column: String, origin: Option<String> },
-    /// Before this alternative runs, a value belongs to the same row, or that row is deleted.
+    /// In format 5: before this alternative runs, a value belongs to the same row, or that row is
+    /// deleted.
     SameUniqueValue(usize, UniqueValue),
+    /// Before an alternative runs, its lookups find the same rows, or those rows are deleted.
+    SameNamedRows(NamedRows),
+    /// Before a statement runs, its lookup finds the same row of the write itself.
+    SameOwnRow(OwnRow),
+    /// Before the write runs, a name belongs to the same table, or to none. If the write only adds
+    /// rows, the successor of a dropped table will do.
+    SameTable { table: String, origin: Option<String>, only_adds: bool },
 }
 
 /// The value of a unique column, with the key of its row and the origin of that key.
@@ -106,6 +115,15 @@ pub enum Note {
     Format4,
     /// The write runs with the triggers of format 5, and records the origins of keys.
     Format5,
+    /// The write also records the origins of unique values and of the names of tables.
+    Format6,
+    /// An alternative copies a table's rows with their keys into a new table of the same name.
+    Rebuilds { alternative: usize, table: String, keeps_unique_values: bool },
+    /// The write spells out the unique values of all rows that it gives one in this table.
+    ListsValues(String),
+    /// The write copies keys of the `source` into a table. They name the same rows as for its author
+    /// as long as the source's [`Name::AnyKey`] has this origin.
+    CopiesKeys { table: String, source: String, origin: Option<String> },
 }
 
 impl Intent {
@@ -140,6 +158,24 @@ impl Intent {
         })
     }
 
+    pub fn has_note(&self, note: Note) -> bool {
+        self.premises.contains(&Premise::Note(note))
+    }
+
+    /// Returns the tables into which the write has copied keys that may have passed to other rows.
+    pub fn doubted_copies(&self, connection: &Connection) -> rusqlite::Result<BTreeSet<&String>> {
+        let mut tables = BTreeSet::new();
+        for note in self.notes() {
+            if let Note::CopiesKeys { table, source, origin } = note
+                && history::key_origin(connection, source, Name::AnyKey)?.map(|it| it.write)
+                    != *origin
+            {
+                tables.insert(table);
+            }
+        }
+        Ok(tables)
+    }
+
     pub fn check_definitions(&self, connection: &Connection) -> Result<(), Stop> {
         for (table, definition) in &self.definitions {
             if migration::definition(connection, table)? != *definition {
@@ -151,9 +187,19 @@ impl Intent {
         Ok(())
     }
 
-    /// Checks that the names of columns have their meaning, before any check reads them.
-    pub fn check_columns(&self, connection: &Connection) -> Result<(), Stop> {
+    /// Checks that the names of tables and columns have their meaning, before any check reads them.
+    pub fn check_names(&self, connection: &Connection) -> Result<(), Stop> {
         for premise in &self.premises {
+            if let Premise::SameTable { table, origin, only_adds } = premise
+                && let present = history::key_origin(connection, table, Name::Holder)?
+                && present.as_ref().map(|it| &it.write) != origin.as_ref()
+                && (!only_adds || present.is_some_and(|it| it.has_moved))
+                && connection.table_exists(None, table.as_str())?
+            {
+                return Err(Stop::Fails(format!(
+                    "the name {table:.60} has passed to another table"
+                )));
+            }
             if let Premise::SameColumn { table, column, origin } = premise
                 && let present = history::key_origin(connection, table, Name::Column(column))?
                 && present.map(|it| it.write) != *origin
@@ -191,11 +237,7 @@ impl Intent {
             {
                 for key in keys {
                     if is_reassigned(connection, id, table, key, origins).map_err(classify)? {
-                        let key = Vec::from_iter(key.iter().map(Value::to_string)).join(", ");
-                        return Err(Stop::Fails(format!(
-                            "the key {key:.60} of {table:.60} no longer names the row that was \
-                             meant"
-                        )));
+                        return Err(other_row(table, key));
                     }
                 }
             }
@@ -274,7 +316,10 @@ impl Premise {
             // These were checked before the statements.
             Premise::SameKeyOrigins { .. }
             | Premise::SameColumn { .. }
-            | Premise::SameUniqueValue(..) => true,
+            | Premise::SameUniqueValue(..)
+            | Premise::SameNamedRows(_)
+            | Premise::SameOwnRow(_)
+            | Premise::SameTable { .. } => true,
             Premise::GivesRows(tables) => {
                 !tables.iter().any(|(table, it)| it.misses_own_row(journal.given_rows(table)))
             }
@@ -321,7 +366,10 @@ impl Premise {
             Premise::Note(_)
             | Premise::SameKeyOrigins { .. }
             | Premise::SameColumn { .. }
-            | Premise::SameUniqueValue(..) => {
+            | Premise::SameUniqueValue(..)
+            | Premise::SameNamedRows(_)
+            | Premise::SameOwnRow(_)
+            | Premise::SameTable { .. } => {
                 unreachable!("It always holds after the statements.")
             }
             Premise::RowExists { table, .. } => {
@@ -335,34 +383,4 @@ impl Premise {
             }
         }
     }
-}
-
-/// Returns whether a key has passed to another row, or its row to another key, for the write `id`.
-fn is_reassigned(
-    connection: &Connection,
-    id: &WriteId,
-    table: &str,
-    key: &Key,
-    origins: &BTreeSet<Option<String>>,
-) -> rusqlite::Result<bool> {
-    let origin = history::key_origin(connection, table, Name::Key(key))?;
-    if origins.contains(&origin.as_ref().map(|it| it.write.clone())) {
-        return Ok(false);
-    }
-    let has_moved = origin.as_ref().is_some_and(|it| it.has_moved);
-    // An earlier upsert of the same author has brought the deleted row back.
-    if !has_moved
-        && let Some(giver) = origin.and_then(|it| it.write.parse::<WriteId>().ok())
-        && giver.replica == id.replica
-        && history::replacement(connection, &giver, table, Replaced::Key(key_digest(key)))?
-            .is_none()
-    {
-        return Ok(false);
-    }
-    let Some(table) = Table::find(connection, table)? else { return Ok(false) };
-    let columns = table.key_columns();
-    // The lookup also finds a successor that spells the key otherwise, as a collation allows.
-    Ok(has_moved
-        || columns.len() != key.len()
-        || table.look_up(connection, columns, columns, key)?.is_some())
 }

@@ -34,6 +34,13 @@ pub const KEY_DELETED: &str = "bayou_key_deleted";
 pub const KEY_MOVED_FROM: &str = "bayou_key_moved_from";
 pub const KEY_MOVED_TO: &str = "bayou_key_moved_to";
 
+/// The functions of format 6. They take the name of a table, and then the name and the value of
+/// each column of a unique key.
+pub const VALUE_INSERTED: &str = "bayou_value_inserted";
+pub const VALUE_DELETED: &str = "bayou_value_deleted";
+pub const VALUE_MOVED_FROM: &str = "bayou_value_moved_from";
+pub const VALUE_MOVED_TO: &str = "bayou_value_moved_to";
+
 /// The rowid that a trigger sees before SQLite chooses one.
 const UNCHOSEN: i64 = -1;
 
@@ -63,12 +70,14 @@ pub struct Journal {
     /// The tables in which the running statement computes rowids, as with `max(id) + 1`. These
     /// count as chosen by SQLite.
     pub counting: BTreeSet<String>,
+    /// Whether the running statement is an insertion, which can replace rows.
+    pub is_inserting: bool,
     /// Whether it lists given rows. It does for a write of format 4 that began as tentative.
     pub is_detailed: bool,
     pub has_omitted_rows: bool,
     /// The old and the new name of each renamed table, in order.
     pub renames: Vec<(String, String)>,
-    /// A write of format 5 has these, except in its trial. They omit no row.
+    /// A write has these from format 5 on, except in its trial. They omit no row.
     pub key_changes: Option<KeyChanges>,
     bytes: usize,
 }
@@ -141,6 +150,16 @@ impl Journal {
             };
             connection.create_scalar_function(function, -1, FunctionFlags::SQLITE_UTF8, note)?;
         }
+        for (function, event) in [
+            (VALUE_INSERTED, Event::Inserted),
+            (VALUE_DELETED, Event::Deleted),
+            (VALUE_MOVED_FROM, Event::MovedFrom),
+            (VALUE_MOVED_TO, Event::MovedTo),
+        ] {
+            let journal = journal.clone();
+            let note = move |call: &mut Context<'_>| lock(&journal).note_value(call, event);
+            connection.create_scalar_function(function, -1, FunctionFlags::SQLITE_UTF8, note)?;
+        }
         let digest = |call: &mut Context<'_>| {
             Ok(values_digest((0..call.len()).map(|index| call.get_raw(index))))
         };
@@ -155,6 +174,14 @@ impl Journal {
     /// Returns the consecutive rowids that SQLite has chosen together with this one.
     pub fn chosen_with(&self, table: &str, rowid: i64) -> Option<&RangeInclusive<i64>> {
         self.tables.get(table)?.chosen.iter().rev().find(|rowids| rowids.contains(&rowid))
+    }
+
+    /// Returns whether the write may have inserted or changed a row.
+    pub fn may_have_touched(&self, table: &str, row: &Key) -> bool {
+        let lists = |it: &Changes| {
+            [&it.inserted, &it.changed, &it.rekeyed].iter().any(|rows| rows.contains(row))
+        };
+        self.has_omitted_rows || self.tables.get(table).is_some_and(lists)
     }
 
     pub fn rename(&mut self, from: &str, to: &str) {
@@ -183,6 +210,21 @@ impl Journal {
             }
         }
         all
+    }
+
+    fn note_value(&mut self, call: &Context<'_>, event: Event) -> rusqlite::Result<i64> {
+        let Some(changes) = &mut self.key_changes else { return Ok(0) };
+        changes.has_lost_value |= !matches!(event, Event::Inserted);
+        if changes.has_lost_value {
+            let places = (1..call.len()).step_by(2);
+            let columns =
+                places.clone().map(|at| call.get(at)).collect::<rusqlite::Result<Vec<_>>>()?;
+            let values = Vec::from_iter(places.map(|at| Value::from(call.get_raw(at + 1))));
+            let is_final = matches!(event, Event::Deleted) && !self.is_inserting;
+            let event = if is_final { Event::Released } else { event };
+            changes.note(&call.get::<String>(0)?, Name::Value(&columns, &values), event);
+        }
+        Ok(0)
     }
 
     fn note_given(&mut self, event: &str, table: String, row: GivenRow) {

@@ -1,4 +1,4 @@
-//! The primary keys and column names that a write takes from their rows and columns, or gives out.
+//! The keys, unique values and column names that a write takes from their owners, or gives out.
 //!
 //! Only the net effect counts. A key that one write deletes and inserts again keeps its row, as
 //! with `REPLACE` or a rebuild. An update of a key always parts it from its row.
@@ -18,9 +18,18 @@ use crate::encoding::seal;
 /// The means by which a write names a table, or a part of one.
 #[derive(Serialize)]
 pub enum Name<'a> {
+    /// All keys and values without an entry of their own.
     Table,
     Column(&'a str),
     Key(&'a [Value]),
+    /// The values of these columns, which determine a unique key.
+    Value(&'a [String], &'a [Value]),
+    /// The name of the table. Its entry changes when the name passes to another table.
+    Holder,
+    /// All values. Its entry changes when they may have passed to other rows without a record.
+    AllValues,
+    /// Some key. Its entry changes whenever a key passes to another row.
+    AnyKey,
 }
 
 /// What happens to a name.
@@ -28,6 +37,8 @@ pub enum Name<'a> {
 pub enum Event {
     Inserted,
     Deleted,
+    /// Its row is deleted, and a row that gets it later in the same write is another one.
+    Released,
     MovedFrom,
     MovedTo,
 }
@@ -36,18 +47,23 @@ pub enum Event {
 #[derive(Default)]
 pub struct Change {
     /// The insertions, less the deletions.
-    balance: i32,
+    pub balance: i32,
     /// Whether its row or column has got another name.
     pub is_moved_from: bool,
-    is_moved_to: bool,
+    /// Whether another row or column than before may have it.
+    pub is_moved_to: bool,
+    /// Whether it is a [`Name::Key`].
+    pub is_key: bool,
 }
 
 #[derive(Default)]
 pub struct KeyChanges {
     /// The changes in each table, by the digests of the names.
     pub tables: BTreeMap<String, BTreeMap<i64, Change>>,
+    /// Whether a unique value has lost its row. Until then, new values need no note.
+    pub has_lost_value: bool,
     /// The columns of each table before the write, if it changes the schema.
-    former_columns: BTreeMap<String, BTreeSet<String>>,
+    pub former_columns: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Name<'_> {
@@ -76,20 +92,21 @@ impl Change {
 impl KeyChanges {
     pub fn begin(connection: &Connection, changes_schema: bool) -> Result<KeyChanges> {
         let former_columns = if changes_schema { columns(connection)? } else { BTreeMap::new() };
-        Ok(KeyChanges { tables: BTreeMap::new(), former_columns })
+        Ok(KeyChanges { former_columns, ..KeyChanges::default() })
     }
 
     pub fn note(&mut self, table: &str, name: Name<'_>, event: Event) {
         let change = self.tables.entry(table.into()).or_default().entry(name.digest()).or_default();
+        change.is_key = matches!(name, Name::Key(_));
         match event {
             Event::Inserted => change.balance += 1,
             Event::Deleted => change.balance -= 1,
             Event::MovedFrom => change.is_moved_from = true,
-            Event::MovedTo => change.is_moved_to = true,
+            Event::MovedTo | Event::Released => change.is_moved_to = true,
         }
     }
 
-    /// Notes an event for every key of a table. No trigger fires when it is dropped or renamed.
+    /// Notes an event for every key of a table that a write of format 5 drops or renames.
     pub fn note_all(&mut self, connection: &Connection, name: &str, event: Event) -> Result<()> {
         let Some(table) = Table::find(connection, name)? else { return Ok(()) };
         let columns = table.key_columns();

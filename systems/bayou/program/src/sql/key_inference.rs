@@ -8,10 +8,10 @@ use super::connection::own;
 use super::functions::failure;
 use super::given_rows::{Expected, Identity, key_digest};
 use super::history::{self, Replaced};
-use super::intent::Premise;
+use super::intent::{Note, Premise};
 use super::journal::{ANY_KEY, Changes, Executed, Keys, TOO_MANY_ROWS};
+use super::key_changes::Name;
 use super::mentions::{Mentions, Selected};
-use super::migrated_rows::MigratedRows;
 use super::migration::Migration;
 use super::operation::Operation;
 use super::table::Table;
@@ -33,6 +33,8 @@ pub struct Trial<'a> {
     pub guessed: &'a BTreeSet<String>,
     /// The result of [`keys_before_migration`].
     pub migrated_keys: &'a KeyDigests,
+    /// The tables that it has replaced by copies with the same keys.
+    pub rebuilt: &'a BTreeSet<String>,
     pub views: &'a BTreeSet<String>,
 }
 
@@ -42,12 +44,16 @@ impl Trial<'_> {
         let journal = self.executed.journal;
         let migrated = self.migrated_tables();
         let mut tables = BTreeMap::new();
+        let mut premises = Vec::new();
         let unchanged = Changes::default();
         let targets = self.statements.iter().flat_map(|it| &it.target);
         for name in BTreeSet::from_iter(journal.tables.keys().chain(targets)) {
             let changes = journal.tables.get(name).unwrap_or(&unchanged);
             let Some(table) = self.executed.tables.get(name) else { continue };
             let expected = self.expect(table, changes, &migrated)?;
+            if matches!(expected.identity, Identity::StableKey { .. }) {
+                premises.extend(self.copied_keys(name)?);
+            }
             if !expected.rows.is_empty()
                 || expected.chosen.is_some()
                 || matches!(expected.identity, Identity::Copy | Identity::Key)
@@ -59,13 +65,30 @@ impl Trial<'_> {
             || !self.named.is_empty()
             || tables.values().any(|it| !it.rows.is_empty())
             || journal.tables.keys().any(|table| self.tentative.has_rows(table));
+        premises.push(Premise::GivesRows(tables));
         if !needs_rows {
-            return Ok(vec![Premise::GivesRows(tables)]);
+            return Ok(premises);
         }
         if journal.has_omitted_rows {
             return Err(failure(TOO_MANY_ROWS.into()));
         }
-        Ok(vec![Premise::GivesRows(tables), Premise::AllRowsTracked])
+        premises.push(Premise::AllRowsTracked);
+        Ok(premises)
+    }
+
+    /// Returns a note for each table whose keys the write may have copied into this one.
+    fn copied_keys(&self, table: &String) -> Result<Vec<Premise>> {
+        let insertions = self.statements.iter().filter(|it| it.target.as_ref() == Some(table));
+        let mut notes = Vec::new();
+        for source in insertions.filter_map(|it| self.sources(it)).flatten() {
+            let origin = history::key_origin(self.executed.connection, &source.name, Name::AnyKey)?;
+            notes.push(Premise::Note(Note::CopiesKeys {
+                table: table.clone(),
+                source: source.name.clone(),
+                origin: origin.map(|it| it.write),
+            }));
+        }
+        Ok(notes)
     }
 
     fn expect(
@@ -81,8 +104,9 @@ impl Trial<'_> {
         let updates = Vec::from_iter(about().filter(sets_key));
         let is_copy = !insertions.is_empty()
             && changes.rekeyed.is_empty()
-            && self.is_rebuilt(&table.name)
-            && insertions.iter().all(|it| copies_keys(it, table, migrated));
+            && self.rebuilt.contains(&table.name)
+            && !table.primary_key.is_empty()
+            && insertions.iter().all(|it| !it.has_values);
         // The index of tentative rows goes by rowids, which a copy keeps only if they are the key.
         if is_copy && (table.is_keyed_by_rowid() || !self.tentative.has_rows(&table.name)) {
             return Ok(Expected { identity: Identity::Copy, ..Expected::default() });
@@ -225,27 +249,18 @@ impl Trial<'_> {
         Ok(true)
     }
 
-    /// Returns whether the write names rows of a table which it also renames or rebuilds. Fails if
-    /// those may be others than the `candidates`.
-    pub fn names_migrated_rows(&self, candidates: &MigratedRows) -> Result<bool> {
+    /// Fails if the write finds rows by computed keys in a table that it also renames or rebuilds.
+    /// The journal cannot tell which rows those were before the write.
+    pub fn refuse_computed_keys(&self) -> Result<()> {
         let migrated = &self.migrated_tables();
         let is_about = |it: &&Mentions| !it.is_check && !it.names.is_disjoint(migrated);
         let about = Vec::from_iter(self.statements.iter().filter(is_about));
-        let mut names_rows = false;
         for table in migrated.iter().filter_map(|name| self.executed.tables.get(name)) {
-            let named = self.named.get(&table.name);
-            let is_guessed = self.guessed.contains(&table.name);
-            if named.is_none() && !is_guessed && !about.iter().any(|it| compares_key(it, table)) {
-                continue;
-            }
-            let changes_keys = |it: &Mentions| {
-                let is_copy = it.target.as_ref() == Some(&table.name) && it.has_lookup();
-                (is_copy && !copies_keys(it, table, migrated))
-                    || table.key_names().any(|name| it.assigned.contains(name))
-            };
-            if is_guessed
-                || named.into_iter().flatten().any(|row| !candidates.contains(row))
-                || about.iter().any(|it| changes_keys(it) || computes_key(it, table))
+            let is_named = self.named.contains_key(&table.name);
+            let is_compared = about.iter().any(|it| compares_key(it, table));
+            if self.guessed.contains(&table.name)
+                || (is_named && !is_compared)
+                || (is_compared && about.iter().any(|it| computes_key(it, table)))
             {
                 return Err(failure(format!(
                     "the write renames or rebuilds {:.60}, and also names rows whose keys may \
@@ -253,13 +268,12 @@ impl Trial<'_> {
                     table.name
                 )));
             }
-            names_rows = true;
         }
-        Ok(names_rows)
+        Ok(())
     }
 
     /// Returns both names of each renamed table, and the tables that the write reads and drops.
-    pub fn migrated_tables(&self) -> BTreeSet<String> {
+    fn migrated_tables(&self) -> BTreeSet<String> {
         let is_read = |table: &String| {
             self.statements.iter().any(|it| it.has_lookup() && it.names.contains(table))
         };
@@ -272,14 +286,6 @@ impl Trial<'_> {
             }
         }
         tables
-    }
-
-    /// Returns whether a table has taken the name of one that the write drops or renames.
-    fn is_rebuilt(&self, table: &str) -> bool {
-        self.operation.statements().filter_map(Migration::parse).any(|it| match it {
-            Migration::DropTable(from) | Migration::RenameTable { from, .. } => from == table,
-            Migration::DropColumn { .. } | Migration::RenameColumn { .. } => false,
-        })
     }
 }
 
@@ -366,14 +372,4 @@ fn lists_rows(statement: &Mentions, table: &Table) -> bool {
         |column: &String| statement.selected(column, &table.columns) == Selected::Constant;
     statement.has_values
         || (!table.primary_key.is_empty() && table.primary_key.iter().all(is_constant))
-}
-
-/// Returns whether an insertion copies the keys of one migrated table into another.
-fn copies_keys(statement: &Mentions, table: &Table, migrated: &BTreeSet<String>) -> bool {
-    let is_copied = |column: &String| {
-        statement.selected(column, &table.columns) == Selected::Column(column.clone())
-    };
-    statement.names.intersection(migrated).count() > 1
-        && !table.primary_key.is_empty()
-        && table.primary_key.iter().all(is_copied)
 }

@@ -3,6 +3,8 @@
 //! SQLite's own parser needs the tables that a statement names, and these may not exist until the
 //! write is executed. It also shows its authorizer neither defaults nor the bodies of triggers.
 
+use std::ops::Range;
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
     /// A keyword, a name or a number.
@@ -38,6 +40,19 @@ impl Token<'_> {
 
     pub fn is_any(&self, texts: &[&str]) -> bool {
         texts.iter().any(|text| self.is(text))
+    }
+
+    /// Returns whether this is a name or a keyword.
+    pub fn is_name(&self) -> bool {
+        let is_number = self.text.starts_with(|first: char| first.is_ascii_digit());
+        self.kind == Kind::Quoted || (self.kind == Kind::Word && !is_number)
+    }
+
+    /// Returns its bytes in the SQL that it comes from, with its quotes.
+    pub fn span(&self, sql: &str) -> Range<usize> {
+        let start = self.text.as_ptr().addr() - sql.as_ptr().addr();
+        let quote = usize::from(self.closing_quote.is_some());
+        start - quote..start + self.text.len() + quote
     }
 
     /// Returns the name that this stands for, in lower case.

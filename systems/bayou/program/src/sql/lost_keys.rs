@@ -1,7 +1,8 @@
 //! The primary keys that tentative writes have given to their rows, and have lost to other rows.
 //!
 //! A write loses its keys if it fails when it is redone, or gives other ones. The replica treats
-//! them like [moved rowids](super::moved_keys).
+//! them like [moved rowids](super::moved_keys). It does the same with the unique values of a failed
+//! write's new rows.
 
 use std::collections::BTreeMap;
 
@@ -11,12 +12,13 @@ use serde::{Deserialize, Serialize};
 
 use super::connection::own;
 use super::given_rows::key_digest;
-use super::history::{self, Replaced};
+use super::history::{self, Deviating, Replaced};
 use super::journal::{ANY_KEY, Key, rowid_of};
 use super::renames::Rename;
 use super::table::Table;
 use super::tentative::{Source, TentativeIndex};
-use crate::encoding::{seal, unseal};
+use super::value::Value;
+use crate::encoding::{digest, seal, unseal};
 use crate::error::Result;
 
 /// `known` has the writes that the replica knew when the key was lost. An entry is stale until a
@@ -52,13 +54,29 @@ impl LostKeys<'_> {
         let _reading = self.begin_reading()?;
         let mut index = TentativeIndex::default();
         index.refresh(self.tentative)?;
+        let deviating = history::deviating_writes(self.tentative)?;
         for (name, rows) in &index.rows {
             let Some(table) = Table::find(self.tentative, name)? else { continue };
+            let unique = table.unique_columns(self.tentative)?;
             let mut by_source = BTreeMap::<_, Vec<_>>::new();
             for (row, sources) in rows {
                 for source in sources {
-                    if let Some(key) = self.describe(&table, row, source)? {
+                    if let Some(key) = self.describe(&table, row, source, &deviating)? {
                         by_source.entry(&source.table).or_default().push(key);
+                    }
+                    // The row may be one of an earlier table with this name.
+                    if row.len() != table.key.len() {
+                        continue;
+                    }
+                    for columns in &unique {
+                        let values = table.look_up(self.tentative, columns, &table.key, row)?;
+                        let write = source.write.clone();
+                        let undone = values.map(|it| UndoneKey {
+                            key: value_key(columns, &it),
+                            write,
+                            replacement: None,
+                        });
+                        by_source.entry(&source.table).or_default().extend(undone);
                     }
                 }
             }
@@ -85,6 +103,7 @@ impl LostKeys<'_> {
         }
         let known = seal(&known()?);
         let _reading = self.begin_reading()?;
+        let deviating = history::deviating_writes(self.tentative)?;
         for chunk in own(self.log, query)?.query_map([], |row| row.try_into())? {
             let (name, keys): (String, Vec<u8>) = chunk?;
             let new_name = renames.iter().find(|it| it.from == name).map_or(&name, |it| &it.to);
@@ -93,7 +112,7 @@ impl LostKeys<'_> {
             let (keys, source): (Vec<UndoneKey>, String) =
                 unseal(&keys).unwrap_or_else(|| (unseal(&keys).unwrap_or_default(), name.clone()));
             for undone in keys {
-                if self.is_lost(&undone, &source)? {
+                if self.is_lost(&undone, &source, &deviating)? {
                     let key = self.present_form(table.as_ref(), undone.key)?;
                     own(self.log, "INSERT INTO lost_keys VALUES (NULL, ?, ?, ?, ?, TRUE)")?
                         .execute((&name, seal(&key), undone.write.to_string(), &known))?;
@@ -129,11 +148,21 @@ impl LostKeys<'_> {
         Ok(())
     }
 
+    /// Notes that a client has read a unique column of such a table.
+    pub fn note_read_values(&self, table: &str) -> Result<()> {
+        // The first byte is the length of the key, and the next one is 0 for `NULL`.
+        let update = "UPDATE lost_keys SET is_stale = 0
+            WHERE is_stale = 1 AND name = ? AND substr(key, 2, 1) = x'00'";
+        own(self.log, update)?.execute([table])?;
+        Ok(())
+    }
+
     /// Returns whether a client may know a key as that of another row.
     pub fn is_ambiguous(&self, table: &str, key: &Key, session: &Session) -> Result<bool> {
         let query = "SELECT write, known, is_stale FROM lost_keys
             WHERE name = ? AND key IN (?, ?)";
-        let values = (table, seal(key), seal(&ANY_KEY));
+        let any = if is_value_key(key) { key } else { &ANY_KEY };
+        let values = (table, seal(key), seal(any));
         for entry in own(self.log, query)?.query_map(values, |row| row.try_into())? {
             let (write, known, is_stale): (String, Vec<u8>, bool) = entry?;
             let has_seen_former = write.parse().is_ok_and(|id| session.has_seen(&id));
@@ -158,7 +187,13 @@ impl LostKeys<'_> {
     }
 
     /// Returns the entry for a tentative row, unless it needs none.
-    fn describe(&self, table: &Table, row: &Key, source: &Source) -> Result<Option<UndoneKey>> {
+    fn describe(
+        &self,
+        table: &Table,
+        row: &Key,
+        source: &Source,
+        deviating: &Deviating,
+    ) -> Result<Option<UndoneKey>> {
         let key = if *row == ANY_KEY {
             ANY_KEY
         } else if !self.is_lone_rowid(table, row, &source.write)?
@@ -168,7 +203,10 @@ impl LostKeys<'_> {
         } else {
             return Ok(None);
         };
-        let replacement = self.replacement(&source.write, &source.table, &key)?;
+        let mut replacement = None;
+        if deviating.may_contain(&source.write) {
+            replacement = self.replacement(&source.write, &source.table, &key)?;
+        }
         Ok(Some(UndoneKey { key, write: source.write.clone(), replacement }))
     }
 
@@ -189,10 +227,13 @@ impl LostKeys<'_> {
         Ok(history::replacement(self.tentative, write, table, keys)?)
     }
 
-    fn is_lost(&self, undone: &UndoneKey, table: &str) -> Result<bool> {
+    fn is_lost(&self, undone: &UndoneKey, table: &str, deviating: &Deviating) -> Result<bool> {
         let UndoneKey { key, write, replacement } = undone;
+        if !deviating.may_contain(write) {
+            return Ok(replacement.is_some());
+        }
         Ok(history::deviation(self.tentative, write)?.is_some_and(|it| it.is_failure())
-            || self.replacement(write, table, key)? != *replacement)
+            || (!is_value_key(key) && self.replacement(write, table, key)? != *replacement))
     }
 
     /// Returns a lost key as the row that has taken it spells it. A collation can make them differ.
@@ -207,4 +248,15 @@ impl LostKeys<'_> {
         }
         Ok(key)
     }
+}
+
+/// Returns the entry for the values of a unique key. It begins with `NULL`, by which no primary key
+/// finds a row, and ignores case, as a collation may.
+pub fn value_key(columns: &[String], values: &[Value]) -> Key {
+    let text = format!("{columns:?}{:?}", Vec::from_iter(values.iter().map(Value::to_string)));
+    vec![Value::Null, Value::Integer(digest(&text.to_ascii_lowercase()).into())]
+}
+
+fn is_value_key(key: &Key) -> bool {
+    key.first() == Some(&Value::Null)
 }

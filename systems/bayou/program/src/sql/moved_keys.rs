@@ -11,7 +11,8 @@ use super::connection::own;
 use super::history::{self, Origin};
 use super::intent::{Intent, Premise};
 use super::journal::{Keys, rowid_of};
-use super::lost_keys::{KEPT_ENTRIES, LostKeys};
+use super::lost_keys::{KEPT_ENTRIES, LostKeys, value_key};
+use super::named_rows::NamedRows;
 use super::operation::Operation;
 use super::reader::Columns;
 use super::renames::{self, Rename};
@@ -134,9 +135,15 @@ impl MovedKeys<'_> {
             {
                 own(self.log, update)?.execute([name])?;
             }
-            if self.lost_keys().has_stale(name)? && table()?.key_names().any(|it| read.contains(it))
-            {
+            if !self.lost_keys().has_stale(name)? {
+                continue;
+            }
+            let table = table()?;
+            let mut unique = table.unique_columns(self.tentative)?.into_iter().flatten();
+            if table.key_names().any(|it| read.contains(it)) {
                 self.lost_keys().note_read(name)?;
+            } else if unique.any(|it| read.contains(it)) {
+                self.lost_keys().note_read_values(name)?;
             }
         }
         Ok(())
@@ -154,6 +161,9 @@ impl MovedKeys<'_> {
             return Ok(());
         }
         for premise in Intent::of(operation)?.unwrap_or_default().premises {
+            if has_lost_keys && let Premise::SameNamedRows(rows) = &premise {
+                self.check_values(rows, session)?;
+            }
             if let Premise::SameRow { table, rowid, .. } = premise {
                 self.check_rowid(&table, rowid, session)?;
                 named.entry(table).or_default().insert(vec![Value::Integer(rowid)]);
@@ -173,6 +183,25 @@ impl MovedKeys<'_> {
                 {
                     return refuse(&name, &key);
                 }
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses a lookup by a unique value that a failed write has lost.
+    fn check_values(&self, named: &NamedRows, session: &Session) -> Result<()> {
+        let Some(columns) = &named.columns else { return Ok(()) };
+        let table = Table::describe(self.tentative, &named.table)?;
+        for row in &named.rows {
+            if let Some(values) =
+                table.look_up(self.tentative, columns, table.key_columns(), &row.key)?
+                && self.lost_keys().is_ambiguous(
+                    &table.name,
+                    &value_key(columns, &values),
+                    session,
+                )?
+            {
+                return refuse(&table.name, &row.values);
             }
         }
         Ok(())

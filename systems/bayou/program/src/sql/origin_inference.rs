@@ -1,36 +1,47 @@
-//! Infers the premises that the keys and column names in a new write keep their meaning.
+//! Infers the premises that the keys and names in a new write keep their meaning.
 //!
 //! They describe the database before the write, so its trial must be undone.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::slice;
 
 use rusqlite::{Connection, Result};
 
 use super::history;
-use super::intent::{Intent, Premise, UniqueValue};
+use super::intent::{Intent, Premise};
 use super::journal::Keys;
 use super::key_changes::Name;
-use super::lexer::{self, Kind};
-use super::mentions::Mentions;
+use super::lexer;
 use super::operation::Operation;
-use super::table::{ForeignKey, Table, Tables};
-use super::tentative::TentativeIndex;
+use super::table::Tables;
+use super::tentative::{self, TentativeIndex};
 use super::value::Value;
 
-/// Returns a premise for each column that an operation may name.
-pub fn columns(
+/// Returns a premise for each table and column that an operation may name. It finds rows by their
+/// keys in the tables `searched`.
+pub fn names(
     connection: &Connection,
     tables: &Tables,
     operation: &Operation,
+    searched: &BTreeSet<String>,
 ) -> Result<Vec<Premise>> {
     let checks = operation.alternatives.iter().flat_map(|it| &it.check);
     let texts = operation.statements().chain(checks.map(|it| it.query.as_str()));
-    let tokens = texts.flat_map(lexer::tokens);
-    let names = tokens.filter(|it| matches!(it.kind, Kind::Word | Kind::Quoted));
-    let names = BTreeSet::from_iter(names.map(|it| it.name()));
+    let mut names = searched.clone();
+    let mut used = searched.clone();
+    for tokens in texts.map(lexer::tokens) {
+        for (at, token) in tokens.iter().enumerate().filter(|(_, it)| it.is_name()) {
+            names.insert(token.name());
+            if at == 0 || !tokens[at - 1].is("INTO") {
+                used.insert(token.name());
+            }
+        }
+    }
     let mut premises = Vec::new();
     for table in names.iter().filter_map(|name| tables.get(name)) {
+        let origin = history::key_origin(connection, &table.name, Name::Holder)?.map(|it| it.write);
+        let is_settled = tentative::find(connection, origin.as_deref())?.is_none();
+        let only_adds = is_settled && !used.contains(&table.name);
+        premises.push(Premise::SameTable { table: table.name.clone(), origin, only_adds });
         for column in table.stored.iter().filter(|column| names.contains(*column)) {
             let origin = history::key_origin(connection, &table.name, Name::Column(column))?;
             premises.push(Premise::SameColumn {
@@ -43,15 +54,9 @@ pub fn columns(
     Ok(premises)
 }
 
-/// Returns all rows that an alternative means by their keys. Its trial has found the `named` ones.
-pub fn meant_rows(
-    connection: &Connection,
-    tables: &Tables,
-    operation: &Operation,
-    alternative: usize,
-    intent: &Intent,
-    named: &Keys,
-) -> Result<Keys> {
+/// Returns the rows that a write means by keys which it computes: those that its trial has `named`
+/// or given as rowids, without those that its lookups have `found`.
+pub fn computed_rows(tables: &Tables, intent: &Intent, named: &Keys, found: &Keys) -> Keys {
     let mut rows = named.clone();
     for premise in &intent.premises {
         if let Premise::SameRow { table, rowid, .. } = premise
@@ -60,42 +65,10 @@ pub fn meant_rows(
             rows.entry(table.clone()).or_default().insert(vec![Value::Integer(*rowid)]);
         }
     }
-    for sql in &operation.alternatives[alternative].statements {
-        let statement = Mentions::find(sql, &operation.parameters);
-        add_compared_rows(connection, tables, &statement, &mut rows)?;
+    for (table, found) in found {
+        rows.entry(table.clone()).or_default().retain(|row| !found.contains(row));
     }
-    Ok(rows)
-}
-
-/// Adds the rows whose keys a statement compares with a column that holds those keys. It may only
-/// read those rows, or change their children.
-fn add_compared_rows(
-    connection: &Connection,
-    tables: &Tables,
-    statement: &Mentions,
-    rows: &mut Keys,
-) -> Result<()> {
-    if statement.comparisons.is_empty() {
-        return Ok(());
-    }
-    for table in statement.names.iter().filter_map(|name| tables.get(name)) {
-        let mut holders = table.foreign_keys(connection, tables)?;
-        let key = &table.primary_key;
-        holders.push(ForeignKey { from: key.clone(), parent: table, to: key.clone() });
-        for ForeignKey { from, parent, to } in holders {
-            let [column] = &from[..] else { continue };
-            let Some(comparison) = statement.comparisons.get(column) else { continue };
-            if comparison.is_range || comparison.is_computed {
-                continue;
-            }
-            for constant in &comparison.constants {
-                let value = [Value::Text(constant.clone().into())];
-                let row = parent.look_up(connection, &parent.key, &to, &value)?;
-                rows.entry(parent.name.clone()).or_default().extend(row);
-            }
-        }
-    }
-    Ok(())
+    rows
 }
 
 /// Returns the premises about the keys of the rows that an alternative means.
@@ -126,55 +99,4 @@ pub fn keys(
         keys,
     });
     Ok(premises.collect())
-}
-
-/// Returns a premise for each committed row that an alternative finds by a unique column. The key
-/// of a tentative row may still change, and a table without a primary key keeps no identity.
-pub fn unique_values(
-    connection: &Connection,
-    tables: &Tables,
-    tentative: &TentativeIndex,
-    operation: &Operation,
-    alternative: usize,
-) -> Result<Vec<Premise>> {
-    let mut premises = Vec::new();
-    for sql in &operation.alternatives[alternative].statements {
-        let statement = Mentions::find(sql, &operation.parameters);
-        if statement.comparisons.is_empty() {
-            continue;
-        }
-        let named = statement.names.iter().filter_map(|name| tables.get(name));
-        for table in named.filter(|table| !table.primary_key.is_empty()) {
-            for column in table.unique_columns(connection)? {
-                let Some(comparison) = statement.comparisons.get(column) else { continue };
-                if comparison.is_range || comparison.is_computed {
-                    continue;
-                }
-                for constant in &comparison.constants {
-                    let found = unique_value(connection, table, tentative, column, constant)?;
-                    premises.extend(found.map(|it| Premise::SameUniqueValue(alternative, it)));
-                }
-            }
-        }
-    }
-    Ok(premises)
-}
-
-fn unique_value(
-    connection: &Connection,
-    table: &Table,
-    tentative: &TentativeIndex,
-    column: &str,
-    constant: &str,
-) -> Result<Option<UniqueValue>> {
-    let columns = [column.to_string()];
-    let value = Value::Text(constant.to_string().into());
-    let found = table.look_up(connection, &table.key, &columns, slice::from_ref(&value))?;
-    let Some(row) = found else { return Ok(None) };
-    if !tentative.sources(connection, &table.name, &row)?.is_empty() {
-        return Ok(None);
-    }
-    let Some(key) = table.primary_key_of(connection, &row)? else { return Ok(None) };
-    let origin = history::key_origin(connection, &table.name, Name::Key(&key))?.map(|it| it.write);
-    Ok(Some(UniqueValue { table: table.name.clone(), column: column.into(), value, key, origin }))
 }

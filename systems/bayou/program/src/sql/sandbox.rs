@@ -12,11 +12,11 @@ use rusqlite::functions::{Context, FunctionFlags};
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use rusqlite::limits::Limit;
 use rusqlite::types::ValueRef;
-use rusqlite::{CachedStatement, Connection, ErrorCode, Rows, StatementStatus};
+use rusqlite::{CachedStatement, Connection, ErrorCode, Row, Rows, StatementStatus};
 
 use super::functions;
 use super::operation::{Check, changes_schema, has_prefix};
-use super::value::Parameters;
+use super::value::{Parameters, Value};
 use super::watchdog::Watchdog;
 use crate::error::Error;
 
@@ -138,6 +138,40 @@ impl Sandbox {
             ))),
             result => result,
         }
+    }
+
+    /// Returns the rows of a query that a premise needs, unless it does not compile. `values` are
+    /// those of `@0`, `@1` and so on. It may take as many steps as the write has left, and uses none.
+    pub fn query(
+        &mut self,
+        connection: &Connection,
+        sql: &str,
+        values: &[Value],
+        parameters: &Parameters,
+    ) -> Result<Option<Vec<Vec<Value>>>, Stop> {
+        let mut statement = match self.confine(sql, || connection.prepare_cached(sql)) {
+            Err(Stop::Fails(_)) => return Ok(None),
+            result => result?,
+        };
+        for index in 1..=statement.parameter_count() {
+            let value = match statement.parameter_name(index).and_then(|it| it.split_at_checked(1))
+            {
+                Some(("@", place)) => place.parse().ok().and_then(|at: usize| values.get(at)),
+                Some((_, name)) => parameters.get(name),
+                None => None,
+            };
+            let Some(value) = value else { return Ok(None) };
+            statement.raw_bind_parameter(index, value).map_err(classify)?;
+        }
+        let steps_left = self.steps_left;
+        let width = statement.column_count();
+        let rows = self.run(&mut statement, sql, |rows| {
+            let read =
+                |row: &Row<'_>| (0..width).map(|at| row.get_ref(at).map(Value::from)).collect();
+            rows.mapped(read).collect()
+        });
+        self.steps_left = steps_left;
+        rows.map(Some)
     }
 
     /// Returns whether the query of a dependency check has the expected rows.

@@ -1,11 +1,12 @@
 //! The columns and keys of a table.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::{Connection, OptionalExtension, Result, params_from_iter};
 
 use super::connection::own;
+use super::unique_key::{KeyKind, UniqueKey};
 use super::value::Value;
 
 /// The application's tables, by their names in lower case.
@@ -31,7 +32,7 @@ pub struct Table {
     pub stored: Vec<String>,
     /// SQLite compiles a pragma at each use, so these are read once.
     references: OnceCell<Vec<Reference>>,
-    unique_columns: OnceCell<Vec<String>>,
+    keys: OnceCell<Vec<UniqueKey>>,
 }
 
 /// One column of a foreign key: the key's number, the parent, the column, and the parent's column.
@@ -134,14 +135,35 @@ impl Table {
         Ok(keys.into_values().filter(|key| key.from.len() == key.to.len()).collect())
     }
 
-    /// Returns the columns that are unique on their own, apart from the primary key.
-    pub fn unique_columns(&self, connection: &Connection) -> Result<&[String]> {
-        let query = r#"SELECT lower(info.name)
-            FROM pragma_index_list(?) AS list, pragma_index_info(list.name) AS info
-            WHERE list."unique" AND NOT list.partial AND list.origin != 'pk'
-            GROUP BY list.name HAVING count(*) = 1 AND info.name IS NOT NULL"#;
-        let read = || own(connection, query)?.query_map([&self.name], |row| row.get(0))?.collect();
-        cached(&self.unique_columns, read)
+    /// Returns all ways to find at most one row.
+    pub fn keys(&self, connection: &Connection) -> Result<&[UniqueKey]> {
+        cached(&self.keys, || {
+            let mut keys = UniqueKey::read_indexes(connection, &self.name)?;
+            if self.has_rowid {
+                let kind = if self.is_keyed_by_rowid() { KeyKind::Primary } else { KeyKind::Rowid };
+                keys.push(UniqueKey::rowid(kind, &self.column_for(ROWID[0])));
+            }
+            Ok(keys)
+        })
+    }
+
+    /// Returns the lists of columns whose values the history follows beside the primary key.
+    pub fn unique_columns(&self, connection: &Connection) -> Result<BTreeSet<&[String]>> {
+        let keys = self.keys(connection)?.iter().filter(|it| it.kind == KeyKind::Unique);
+        Ok(keys.map(|it| &it.columns[..]).filter(|it| !it.is_empty()).collect())
+    }
+
+    /// Returns the column that a name stands for. All names of the rowid give the same one.
+    pub fn column_for(&self, name: &str) -> String {
+        if self.rowid_names().any(|it| it == name) {
+            return self.rowid_alias.clone().unwrap_or_else(|| ROWID[0].into());
+        }
+        name.into()
+    }
+
+    /// Returns whether applications name a row by this column, or by it and others.
+    pub fn is_key_column(&self, column: &str) -> bool {
+        self.key_columns().iter().any(|it| self.column_for(it) == column)
     }
 
     /// Returns the columns `wanted` of a row in which the columns `given` have these values.
@@ -163,6 +185,13 @@ impl Table {
         };
         own(connection, &query)?.query_row(params_from_iter(values), read).optional()
     }
+}
+
+/// Returns the names of the application's tables.
+pub fn names(connection: &Connection) -> Result<Vec<String>> {
+    let query = "SELECT lower(name) FROM sqlite_schema
+        WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'bayou_*'";
+    own(connection, query)?.query_map([], |row| row.get(0))?.collect()
 }
 
 pub fn quote(name: &str) -> String {

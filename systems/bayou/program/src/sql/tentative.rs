@@ -6,7 +6,7 @@ use bayou::WriteId;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::connection::{own, write_id};
+use super::connection::{key, own, write_id};
 use super::journal::{ANY_KEY, Journal, Key, Keys};
 use crate::encoding::{seal, unseal};
 use crate::error::Result;
@@ -125,6 +125,13 @@ pub fn record(touched: Option<Keys>, journal: Option<Journal>) -> Option<Vec<u8>
     let renames = std::mem::take(&mut journal.renames);
     let footprint = Footprint { marker: Keys::new(), touched, inserted: journal.into_inserted() };
     Some(if renames.is_empty() { seal(&footprint) } else { seal(&(footprint, renames)) })
+}
+
+/// Returns the write that an origin in the history names, if that is tentative.
+pub fn find(connection: &Connection, origin: Option<&str>) -> rusqlite::Result<Option<WriteId>> {
+    let Some(id) = origin.and_then(|it| it.parse().ok()) else { return Ok(None) };
+    let query = "SELECT 1 FROM bayou_tentative WHERE stamp = ? AND replica = ?";
+    Ok(own(connection, query)?.exists(key(&id))?.then_some(id))
 }
 
 /// Returns the keys that the tentative writes have touched, unless one has touched everything.

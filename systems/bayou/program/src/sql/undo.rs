@@ -16,7 +16,8 @@ use super::functions;
 use super::given_rows::COLUMNS_PER_CALL;
 use super::journal::{
     CHANGED, DIGEST, GAVE_KEY, GAVE_ROWID, INSERTED, INSERTING, Journal, KEY_DELETED, KEY_INSERTED,
-    KEY_MOVED_FROM, KEY_MOVED_TO, Key, Keys, REKEYED,
+    KEY_MOVED_FROM, KEY_MOVED_TO, Key, Keys, REKEYED, VALUE_DELETED, VALUE_INSERTED,
+    VALUE_MOVED_FROM, VALUE_MOVED_TO,
 };
 use super::key_changes::KeyChanges;
 use super::sandbox::{COUNT_BYTES, Stop, classify, lock};
@@ -45,8 +46,10 @@ pub enum Triggers {
     Journal,
     /// They also compute the digests of given rows, as in format 4.
     Digests,
-    /// They also note which primary keys come and go.
+    /// They also note which primary keys come and go, as in format 5.
     KeyChanges,
+    /// They do the same for the values of unique keys.
+    ValueChanges,
 }
 
 /// Notes the rows that a write touches.
@@ -80,7 +83,7 @@ impl Tracker {
         }
         let journal = Journal::attach(connection)?;
         let tables = Tables::new();
-        Ok(Tracker { touched, journal, work: Triggers::KeyChanges, has_triggers: false, tables })
+        Ok(Tracker { touched, journal, work: Triggers::ValueChanges, has_triggers: false, tables })
     }
 
     /// Begins a write with an empty journal, which it fills or not.
@@ -136,13 +139,21 @@ impl Tracker {
         if self.has_triggers {
             return Ok(());
         }
-        let tables = "SELECT name, sql LIKE '%autoincrement%' FROM sqlite_schema
+        let tables = "SELECT name, sql LIKE '%autoincrement%',
+            name IN (SELECT tbl_name FROM sqlite_schema WHERE type = 'index') FROM sqlite_schema
             WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'bayou_*'";
-        let tables: rusqlite::Result<Vec<(String, bool)>> =
+        let tables: rusqlite::Result<Vec<(String, bool, bool)>> =
             own(connection, tables)?.query_map([], |row| row.try_into())?.collect();
-        for (number, (name, counts_up)) in tables?.iter().enumerate() {
+        for (number, (name, counts_up, has_index)) in tables?.iter().enumerate() {
             let table = Table::describe(connection, name)?;
-            for (index, (event, calls)) in self.triggers(&table, *counts_up).iter().enumerate() {
+            let mut triggers = self.triggers(&table, *counts_up);
+            if *has_index && self.work >= Triggers::ValueChanges {
+                for columns in table.unique_columns(connection)? {
+                    let calls = value_calls(&table, columns);
+                    triggers.iter_mut().zip(calls).for_each(|((_, all), call)| all.push(call));
+                }
+            }
+            for (index, (event, calls)) in triggers.iter().enumerate() {
                 connection.execute_batch(&format!(
                     "CREATE TEMP TRIGGER bayou_{number}_{index} {event} ON main.{}
                      BEGIN SELECT {}; END",
@@ -225,6 +236,23 @@ impl Tracker {
         }
         triggers
     }
+}
+
+/// Returns the SQL that notes the value of a unique key after an insertion, a deletion and an update.
+fn value_calls(table: &Table, columns: &[String]) -> [String; 3] {
+    let literal = |name: &str| format!("'{}'", name.replace('\'', "''"));
+    let call = |function: &str, row: &str| {
+        let pairs = columns.iter().map(|it| format!("{}, {row}.{}", literal(it), quote(it)));
+        format!("{function}({}, {})", literal(&table.name), Vec::from_iter(pairs).join(", "))
+    };
+    let moved = format!(
+        "CASE WHEN {DIGEST}({}) != {DIGEST}({}) THEN {} + {} END",
+        list("old.", columns),
+        list("new.", columns),
+        call(VALUE_MOVED_FROM, "old"),
+        call(VALUE_MOVED_TO, "new")
+    );
+    [call(VALUE_INSERTED, "new"), call(VALUE_DELETED, "old"), moved]
 }
 
 /// Returns the SQL that computes a digest of a trigger's new row, without its rowid.

@@ -23,8 +23,8 @@ pub enum Value {
     /// The bits of a floating-point number.
     Real(u64),
     /// SQLite does not demand that text is valid UTF-8.
-    Text(Vec<u8>),
-    Blob(Vec<u8>),
+    Text(#[serde(with = "crate::encoding::bytes")] Vec<u8>),
+    Blob(#[serde(with = "crate::encoding::bytes")] Vec<u8>),
 }
 
 impl Value {

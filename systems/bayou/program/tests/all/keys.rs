@@ -125,10 +125,10 @@ fn a_rebuild_keeps_its_rows_but_cannot_compute_their_keys() {
     let append = "UPDATE t SET text = text || '+' WHERE id = 1";
     let it = meet(&schema, &[append], &[REBUILD, append]);
     expect(&it, "SELECT * FROM t", "1:a++", 0);
-    let renumber = REBUILD.replace("t.id", "NULL");
-    for sql in [format!("{REBUILD}; {append} + 0"), format!("{renumber}; {append}")] {
-        it.refuses("a", &["write", &sql], "split it");
-    }
+    it.refuses("a", &["write", &format!("{REBUILD}; {append} + 0")], "split it");
+    let renumber = format!("{}; {append}", REBUILD.replace("t.id", "NULL"));
+    let it = meet(&schema, &["INSERT INTO t VALUES (0, 'b')"], &[&renumber]);
+    expect(&it, "SELECT * FROM t", "0:b 1:a", 1);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod http;
 mod keys;
 mod limits;
+mod lookups;
 mod meaning;
 mod parsers;
 mod replicas;

@@ -1,4 +1,4 @@
-//! Files of formats 1 to 6, which every later release must open.
+//! Files of formats 1 to 7, which every later release must open.
 //!
 //! The replica `r0.2` has a truncated log and one tentative write. The transfer is its backup, and
 //! the session has made that write.
@@ -95,6 +95,33 @@ fn writes_of_format_4_hit_a_reused_key_and_column_name_and_those_of_format_5_fai
         assert_eq!(it.rows(replica, &["SELECT * FROM users"]), "bob:new:x:NULL");
         assert!(it.ok(replica, &["status"]).contains("failed     2:"));
     }
+}
+
+#[test]
+fn writes_of_format_5_hit_a_reused_value_and_a_swapped_table_and_those_of_format_6_fail() {
+    // All three samples have the same two tentative updates. The log has format 7.
+    let notes = "SELECT users.note, a.note FROM users, a";
+    let it = Workspace::empty();
+    it.ok("v5", &["restore", &source("program/tests/samples/v5-lookups.transfer")]);
+    assert_eq!(it.rows("v5", &[notes]), "hit:hit");
+    it.ok("v6", &["restore", &source("program/tests/samples/v6.transfer")]);
+    it.copy(source("program/tests/samples/v7"), "v7");
+    for replica in ["v6", "v7"] {
+        assert_eq!(it.rows(replica, &[notes]), "new:b");
+        assert!(it.ok(replica, &["status"]).contains("failed     2:"));
+    }
+}
+
+#[test]
+fn a_write_of_format_6_does_not_trust_the_values_that_older_writes_may_have_reused() {
+    // In the transfer, a replica of format 5 deletes the user, and inserts another with the name.
+    let it = Workspace::empty();
+    it.copy(source("program/tests/samples/v7-mixed"), "a");
+    // This write puts the update after those two.
+    it.ok("a", &["write", "DELETE FROM other"]);
+    it.ok("a", &["write", "UPDATE users SET note = 'hit' WHERE name = 'bob'"]);
+    it.ok("a", &["import", &source("program/tests/samples/v5-mixed.transfer")]);
+    assert_eq!(it.rows("a", &["SELECT note FROM users"]), "new");
 }
 
 #[test]

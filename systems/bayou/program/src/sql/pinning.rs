@@ -1,0 +1,265 @@
+//! Turns the lookups of a new write into premises about the rows that they find.
+//!
+//! Those describe the database before the write, so its trial must be undone.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bayou::{Action, Write, WriteId};
+use rusqlite::Connection;
+
+use super::intent::{Intent, Note, Premise};
+use super::journal::{Key, Keys, rowid_of};
+use super::key_changes::Name;
+use super::lookups::{Lookup, Lookups, Purpose};
+use super::named_rows::{NamedRow, NamedRows, OwnRow, Search, Tenure};
+use super::operation::Operation;
+use super::runner::{Part, Runner};
+use super::sandbox::Stop;
+use super::table::{Table, Tables};
+use super::tentative::{self, Source, TentativeIndex};
+use super::trial::{Observer, Trial};
+use super::unique_key::KeyKind;
+use super::value::Value;
+use super::{history, implied_lookups, key_inference, origin_inference};
+use crate::error::{Result, invalid};
+
+/// Reads a tentative write from the log.
+pub type Earlier<'a> = &'a dyn Fn(&WriteId) -> Result<Write<Operation>>;
+
+/// One alternative of a new write.
+pub struct Pinning<'a> {
+    pub index: &'a TentativeIndex,
+    pub earlier: Earlier<'a>,
+    pub operation: &'a Operation,
+    pub alternative: usize,
+}
+
+/// The rows that lookups have found.
+#[derive(Default)]
+struct Found {
+    all: Keys,
+    by_primary_key: Keys,
+    /// Whether each of their sources has spelled out its unique values.
+    is_listed: BTreeMap<Source, bool>,
+}
+
+impl Pinning<'_> {
+    /// Adds the premises about the rows of a trial. Returns those that it names by their primary
+    /// keys, with an entry for each table in which it finds one by any key.
+    pub fn pin(&self, mut runner: Runner<'_>, trial: Trial, intent: &mut Intent) -> Result<Keys> {
+        runner.tracker.watch(runner.connection)?;
+        // One transaction for all rows takes the file's lock once.
+        let _reading = runner.connection.unchecked_transaction()?;
+        self.add_premises(&mut runner, trial, intent).map_err(|stop| match stop {
+            Stop::Fails(why) => invalid(why),
+            Stop::Fault(error) => error,
+        })
+    }
+
+    fn add_premises(
+        &self,
+        runner: &mut Runner<'_>,
+        mut trial: Trial,
+        intent: &mut Intent,
+    ) -> Part<Keys> {
+        let Pinning { index, operation, alternative, .. } = *self;
+        let connection = runner.connection;
+        let parameters = &operation.parameters;
+        let statements = &operation.alternatives[alternative].statements;
+        // An alternative that fails now may succeed when it is redone.
+        if trial.seen_statements < statements.len() {
+            runner.sandbox.begin_write(true);
+            let mut observer = Observer::new(runner)?;
+            for sql in &statements[trial.seen_statements..] {
+                observer.observe(runner, sql, parameters, Some(&mut trial))?;
+            }
+        }
+        runner.sandbox.begin_write(true);
+        let tables = &runner.tracker.tables;
+        let mut search = Search { connection, sandbox: runner.sandbox, parameters };
+        let mut found = Found::default();
+        intent.premises.extend(self.named_rows(
+            &mut search,
+            tables,
+            &trial,
+            &trial.lookups,
+            &mut found,
+        )?);
+        let implied = implied_lookups::find(
+            connection,
+            tables,
+            statements,
+            parameters,
+            &trial.changed,
+            &found.all,
+        )?;
+        intent.premises.extend(self.named_rows(
+            &mut search,
+            tables,
+            &trial,
+            &implied,
+            &mut found,
+        )?);
+        let own_rows = trial.own_rows.into_iter().map(|row| OwnRow { alternative, ..row });
+        intent.premises.extend(own_rows.map(Premise::SameOwnRow));
+        let mut named = trial.named;
+        let computed =
+            origin_inference::computed_rows(tables, intent, &named, &found.by_primary_key);
+        intent.premises.extend(origin_inference::keys(
+            connection,
+            tables,
+            index,
+            alternative,
+            &computed,
+        )?);
+        intent.premises.extend(key_inference::named_rows(connection, index, alternative, &named)?);
+        intent.premises.extend(key_inference::named_rows(
+            connection,
+            index,
+            alternative,
+            &found.all,
+        )?);
+        for table in found.all.into_keys() {
+            let rows = found.by_primary_key.remove(&table).unwrap_or_default();
+            named.entry(table).or_default().extend(rows);
+        }
+        Ok(named)
+    }
+
+    /// Returns a premise for each lookup that finds rows.
+    fn named_rows(
+        &self,
+        search: &mut Search<'_>,
+        tables: &Tables,
+        trial: &Trial,
+        lookups: &Lookups,
+        found: &mut Found,
+    ) -> Part<Vec<Premise>> {
+        let mut premises = Vec::new();
+        for (lookup, values) in lookups {
+            let Some(table) = tables.get(&lookup.table) else { continue };
+            let rows = self.find_rows(search, trial, table, lookup, values, found)?;
+            if !rows.is_empty() {
+                let is_primary = lookup.key.kind == KeyKind::Primary;
+                premises.push(Premise::SameNamedRows(NamedRows {
+                    alternative: self.alternative,
+                    table: table.name.clone(),
+                    condition: lookup.condition.clone(),
+                    columns: if is_primary { None } else { Some(lookup.key.columns.clone()) },
+                    rows,
+                }));
+            }
+        }
+        Ok(premises)
+    }
+
+    fn find_rows(
+        &self,
+        search: &mut Search<'_>,
+        trial: &Trial,
+        table: &Table,
+        lookup: &Lookup,
+        all_values: &BTreeSet<Vec<Value>>,
+        found: &mut Found,
+    ) -> Part<Vec<NamedRow>> {
+        let connection = search.connection;
+        let name = &table.name;
+        let columns = [&table.key[..], table.key_columns(), &lookup.key.columns].concat();
+        // A write with a check says itself which rows it needs.
+        let needs_rows = lookup.purpose == Purpose::Update
+            && self.operation.alternatives.iter().all(|it| it.check.is_none());
+        let is_tracked =
+            table.keys(connection)?.contains(&lookup.key) && lookup.key.kind == KeyKind::Unique;
+        let mut rows = Vec::new();
+        for values in all_values {
+            let result = search.rows(name, &columns, &lookup.condition, values)?;
+            let Some([row]) = result.as_deref() else { continue };
+            let (location, rest) = row.split_at(table.key.len());
+            let (key, value) = rest.split_at(table.key_columns().len());
+            let location = location.to_vec();
+            let sources = self.index.sources(connection, name, &location)?;
+            let mut row = describe(connection, table, key.into(), &sources)?;
+            row.values = values.clone();
+            let is_changed = trial.changed.get(name).is_some_and(|it| it.contains(&location));
+            row.must_exist = needs_rows && (is_changed || trial.untracked.contains(name));
+            if is_tracked {
+                let digest = Name::Value(&lookup.key.columns, value).digest();
+                let admits_successor =
+                    lookup.purpose == Purpose::Upsert || table.primary_key.is_empty();
+                let tenure =
+                    self.tenure(connection, name, digest, sources.last().copied(), found)?;
+                row.tenure = tenure.map(|it| Tenure { admits_successor, ..it });
+            }
+            rows.push(row);
+            if lookup.key.kind == KeyKind::Primary {
+                found.by_primary_key.entry(name.clone()).or_default().insert(location.clone());
+            }
+            found.all.entry(name.clone()).or_default().insert(location);
+        }
+        Ok(rows)
+    }
+
+    /// Returns the history of a unique value, unless a redo can give the value to another row and
+    /// leave that history the same. Only a tentative write that computes values can do that.
+    fn tenure(
+        &self,
+        connection: &Connection,
+        table: &str,
+        digest: i64,
+        source: Option<&Source>,
+        found: &mut Found,
+    ) -> Part<Option<Tenure>> {
+        if !history::has_key_origins(connection)? {
+            return Ok(None);
+        }
+        let (origins, _) = history::value_origins(connection, table, digest)?;
+        let [.., Some(_)] = origins else { return Ok(None) };
+        for origin in &origins {
+            if tentative::find(connection, origin.as_deref())?.as_ref() > source.map(|it| &it.write)
+            {
+                return Ok(None);
+            }
+        }
+        let tenure = Tenure { digest, origins, giver: None, admits_successor: false };
+        let Some(source) = source else { return Ok(Some(tenure)) };
+        if !found.is_listed.contains_key(source) {
+            found.is_listed.insert(source.clone(), self.lists_values(source)?);
+        }
+        if !found.is_listed[source] || history::deviation(connection, &source.write)?.is_some() {
+            return Ok(None);
+        }
+        Ok(Some(Tenure { giver: Some(source.write.clone()), ..tenure }))
+    }
+
+    fn lists_values(&self, source: &Source) -> Result<bool> {
+        let Action::Update(operation) = (self.earlier)(&source.write)?.action else {
+            return Ok(false);
+        };
+        let note = Note::ListsValues(source.table.clone());
+        Ok(Intent::of(&operation)?.is_some_and(|it| it.has_note(note)))
+    }
+}
+
+/// Returns the identity of the row with a primary key, which these tentative writes may have given.
+fn describe(
+    connection: &Connection,
+    table: &Table,
+    key: Key,
+    sources: &BTreeSet<&Source>,
+) -> rusqlite::Result<NamedRow> {
+    let origin_of = |name| history::key_origin(connection, &table.name, name);
+    let mut origins = BTreeSet::from([origin_of(Name::Key(&key))?.map(|it| it.write)]);
+    // A tentative insertion becomes the origin if another row has had the key meanwhile.
+    origins.extend(sources.iter().map(|it| Some(it.write.to_string())));
+    let mut chosen = None;
+    if table.is_keyed_by_rowid()
+        && let Some(rowid) = rowid_of(&key)
+    {
+        chosen = history::origin(connection, &table.name, rowid)?;
+    }
+    // The row may get a rowid that no other row has had.
+    if tentative::find(connection, chosen.as_ref().map(|it| it.write.as_str()))?.is_some() {
+        origins.insert(origin_of(Name::Table)?.map(|it| it.write));
+    }
+    Ok(NamedRow { values: Vec::new(), must_exist: false, key, origins, chosen, tenure: None })
+}
