@@ -102,6 +102,10 @@ impl<S: Storage> Replica<S> {
         }
         let snapshot = batch.snapshot.filter(|it| it.summary.commit > state.known.commit);
         if let Some(snapshot) = &snapshot {
+            // The next own write would otherwise get a stamp that is taken.
+            if snapshot.summary.vector.stamps().any(|(_, stamp)| stamp > batch.clock) {
+                return Err(Refusal::Malformed.into());
+            }
             self.check_snapshot(snapshot)?;
             self.omit(&snapshot.summary, &mut state, &mut changes).map_err(Error::Storage)?;
         }

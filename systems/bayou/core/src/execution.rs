@@ -15,6 +15,10 @@ pub(crate) fn catch_up<S: Storage>(
 ) -> Result<(), S::Error> {
     // Each aborted attempt settles the outcome of one write, so this ends.
     while attempt(storage, state, mutant)? == Execution::Aborted {}
+    for view in [View::Committed, View::Tentative] {
+        let position = storage.position(view)?;
+        assert!(position == state.known.commit, "Each database must reach the last commit.");
+    }
     Ok(())
 }
 
@@ -66,6 +70,8 @@ fn advance_tentative<S: Storage>(
     }
     let is_prefix = expected.iter().chain(&tentative).take(executed.len()).eq(&executed);
     if !is_prefix && mutant != Some(Mutant::NoUndo) {
+        let is_base = storage.position(View::Committed)? == base;
+        assert!(is_base, "An undo needs the committed database at the tentative one's position.");
         storage.undo()?;
         executed.clear();
     }

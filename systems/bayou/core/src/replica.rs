@@ -153,6 +153,7 @@ impl<S: Storage> Replica<S> {
         state: State,
         changes: Vec<Change<S::Operation>>,
     ) -> Result<(), Error<S::Error>> {
+        self.state.assert_leads_to(&state, &changes);
         self.storage.save(&state, changes).map_err(Error::Storage)?;
         self.state = state;
         Ok(())
@@ -176,6 +177,7 @@ impl<S: Storage> Replica<S> {
         let id = WriteId { stamp: state.clock, replica: state.id.clone() };
         let previous = state.known.vector.digest(&state.id).ok_or(Refusal::Retired)?;
         let digest = Fingerprint::of(&(previous, &id, &action));
+        assert!(!state.known.vector.contains(&id), "A new write must have a new stamp.");
         let write = Write { id, previous, digest, action };
         let is_primary = state.id.is_primary();
         let change = state.learn(write.clone(), is_primary);

@@ -155,6 +155,39 @@ impl State {
         }
     }
 
+    /// Asserts that a replica may go from this state to the next one with these changes to its log.
+    pub(crate) fn assert_leads_to<Operation>(&self, next: &State, changes: &[Change<Operation>]) {
+        assert!(next.id == self.id || next.id.is_primary(), "A replica must keep its name.");
+        assert!(next.clock >= self.clock, "The clock must not go back.");
+        assert!(next.omitted >= self.omitted, "An omitted write must not return to the log.");
+        assert!(next.omitted <= next.known.commit, "The log must omit only committed writes.");
+        assert!(
+            next.committed.commit == next.known.commit && next.committed.order == next.known.order,
+            "Both summaries must have the same commits."
+        );
+        // A snapshot stands for the commits up to `omitted`.
+        let mut last = self.known.commit.max(next.omitted);
+        for change in changes {
+            match change {
+                Change::Add(_, Some(number)) | Change::Commit(_, number) => {
+                    last += 1;
+                    assert!(*number == last, "Commits must enter the log without a gap.");
+                }
+                Change::Add(_, None) => {
+                    assert!(!next.id.is_primary(), "The primary must commit each write at once.");
+                }
+                Change::Remove(_) => {
+                    let has_snapshot = next.omitted > self.known.commit;
+                    assert!(has_snapshot, "Only a snapshot may replace a tentative write.");
+                }
+                Change::Truncate(omitted) => {
+                    assert!(*omitted == next.omitted, "The state must say what the log omits.");
+                }
+            }
+        }
+        assert!(last == next.known.commit, "The log must reach the last commit.");
+    }
+
     /// Adds a write that is new to this replica, and returns the change to the log.
     pub(crate) fn learn<Operation>(
         &mut self,
