@@ -293,13 +293,13 @@ impl Client<'_> {
             table.name
         );
         let mut query = self.database.prepare(&query)?;
-        let names = ["rowid"].into_iter().chain(COLUMNS).enumerate();
+        let names = ["rowid"].into_iter().chain(COLUMNS);
         let read = |row: &rusqlite::Row<'_>| -> rusqlite::Result<Row> {
-            names.clone().map(|(at, column)| Ok((column, row.get(at)?))).collect()
+            names.clone().enumerate().map(|(at, column)| Ok((column, row.get(at)?))).collect()
         };
         let rows = query.query_map([], read)?.collect::<rusqlite::Result<Vec<_>>>()?;
         if rows.is_empty() {
-            return Ok(names.map(|(_, column)| (column, self.value(table, column))).collect());
+            return Ok(names.map(|column| (column, self.value(table, column))).collect());
         }
         Ok(pick(self.random, &rows).clone())
     }

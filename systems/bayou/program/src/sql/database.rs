@@ -321,7 +321,7 @@ impl Database {
             history::add_key_origins(&self.connection, &self.tracker, changes, id, is_current)?;
         }
         if !outcome.is_failure() {
-            history::note_coverage(&self.connection, &self.tracker, id, is_current)?;
+            history::note_coverage(&self.connection, &mut self.tracker, id, is_current)?;
         }
         for (table, changes) in &journal.tables {
             for rowids in &changes.chosen {

@@ -15,6 +15,7 @@
 //! Outcomes depend on them, so they are the same on all replicas: the first write of format 2
 //! creates them, and the first ones of formats 3 and 5 extend them. An upgrade does neither.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -25,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use super::connection::{key, own, write_ids};
 use super::given_rows::{Expected, Identity};
 use super::journal::Journal;
-use super::key_changes::{KeyChanges, Name};
+use super::key_changes::{KeyChanges, KeyOrigin, Name, NameOrigins};
 use super::operation::Operation;
 use super::outcome::Outcome;
 use super::undo::Tracker;
@@ -68,13 +69,6 @@ pub struct Origin {
     pub write: String,
     pub first: i64,
     pub last: i64,
-}
-
-/// The last write that has taken or given a key or a column name.
-pub struct KeyOrigin {
-    pub write: String,
-    /// Whether a row has ever left this key for another one.
-    pub has_moved: bool,
 }
 
 /// The keys that a row of `bayou_replacements` concerns.
@@ -292,6 +286,23 @@ pub fn key_origin(
     }
 }
 
+/// Returns the origin of the name of a column, or else of its table, from a cache if it can.
+pub fn name_origin<'a>(
+    connection: &Connection,
+    cache: &'a mut NameOrigins,
+    table: &str,
+    column: Option<&String>,
+) -> Result<Option<&'a KeyOrigin>> {
+    let origin = match cache.entry((table.into(), column.cloned())) {
+        Entry::Occupied(known) => known.into_mut(),
+        Entry::Vacant(unknown) => {
+            let name = column.map_or(Name::Holder, |it| Name::Column(it));
+            unknown.insert(key_origin(connection, table, name)?)
+        }
+    };
+    Ok(origin.as_ref())
+}
+
 /// Returns the three writes since which a unique value has kept its row: the last that has taken
 /// it, the last that has changed the table's values without a record, and the first of format 6
 /// since the last older one. Also returns whether a row has ever left the value for another one.
@@ -309,10 +320,13 @@ pub fn value_origins(
 /// Notes whether a write has recorded the unique values that it takes. Older formats do not.
 pub fn note_coverage(
     connection: &Connection,
-    tracker: &Tracker,
+    tracker: &mut Tracker,
     write: &WriteId,
     records_values: bool,
 ) -> Result<()> {
+    if tracker.records_values.replace(records_values) == Some(records_values) {
+        return Ok(());
+    }
     let digest = Name::AllValues.digest();
     if !has_key_origins(connection)?
         || entry(connection, ALL_TABLES, digest)?.is_some() == records_values

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::given_rows::Expected;
 use super::history::{self, Origin, Replaced};
 use super::journal::{Executed, Key, TOO_MANY_ROWS};
-use super::key_changes::Name;
+use super::key_changes::{Name, NameOrigins};
 use super::migration;
 use super::named_rows::{NamedRows, OwnRow, is_reassigned, other_row};
 use super::operation::{INTENT, Operation};
@@ -188,11 +188,15 @@ impl Intent {
     }
 
     /// Checks that the names of tables and columns have their meaning, before any check reads them.
-    pub fn check_names(&self, connection: &Connection) -> Result<(), Stop> {
+    pub fn check_names(
+        &self,
+        connection: &Connection,
+        cache: &mut NameOrigins,
+    ) -> Result<(), Stop> {
         for premise in &self.premises {
             if let Premise::SameTable { table, origin, only_adds } = premise
-                && let present = history::key_origin(connection, table, Name::Holder)?
-                && present.as_ref().map(|it| &it.write) != origin.as_ref()
+                && let present = history::name_origin(connection, cache, table, None)?
+                && present.map(|it| &it.write) != origin.as_ref()
                 && (!only_adds || present.is_some_and(|it| it.has_moved))
                 && connection.table_exists(None, table.as_str())?
             {
@@ -201,8 +205,8 @@ impl Intent {
                 )));
             }
             if let Premise::SameColumn { table, column, origin } = premise
-                && let present = history::key_origin(connection, table, Name::Column(column))?
-                && present.map(|it| it.write) != *origin
+                && let present = history::name_origin(connection, cache, table, Some(column))?
+                && present.map(|it| &it.write) != origin.as_ref()
                 && Table::find(connection, table)?.is_some_and(|it| it.stored.contains(column))
             {
                 return Err(Stop::Fails(format!(

@@ -32,6 +32,16 @@ pub enum Name<'a> {
     AnyKey,
 }
 
+/// The last write that has taken or given a name.
+pub struct KeyOrigin {
+    pub write: String,
+    /// Whether its owner has ever left this name for another one.
+    pub has_moved: bool,
+}
+
+/// The origins of names, by table and then by column. That of the table's own name has no column.
+pub type NameOrigins = BTreeMap<(String, Option<String>), Option<KeyOrigin>>;
+
 /// What happens to a name.
 #[derive(Clone, Copy)]
 pub enum Event {

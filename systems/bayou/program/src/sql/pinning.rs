@@ -12,7 +12,7 @@ use super::journal::{Key, Keys, rowid_of};
 use super::key_changes::Name;
 use super::lookups::{Lookup, Lookups, Purpose};
 use super::named_rows::{NamedRow, NamedRows, OwnRow, Search, Tenure};
-use super::operation::Operation;
+use super::operation::{Operation, changes_schema};
 use super::runner::{Part, Runner};
 use super::sandbox::Stop;
 use super::table::{Table, Tables};
@@ -119,6 +119,9 @@ impl Pinning<'_> {
             alternative,
             &found.all,
         )?);
+        if operation.alternatives.len() == 1 && !statements.iter().any(|it| changes_schema(it)) {
+            remove_covered_rowids(connection, intent, &found.by_primary_key)?;
+        }
         for table in found.all.into_keys() {
             let rows = found.by_primary_key.remove(&table).unwrap_or_default();
             named.entry(table).or_default().extend(rows);
@@ -238,6 +241,24 @@ impl Pinning<'_> {
         let note = Note::ListsValues(source.table.clone());
         Ok(Intent::of(&operation)?.is_some_and(|it| it.has_note(note)))
     }
+}
+
+/// Removes the premises about committed rowids that lookups have `found`. Theirs say the same.
+fn remove_covered_rowids(
+    connection: &Connection,
+    intent: &mut Intent,
+    found: &Keys,
+) -> rusqlite::Result<()> {
+    for premise in std::mem::take(&mut intent.premises) {
+        if let Premise::SameRow { table, rowid, origin } = &premise
+            && found.get(table).is_some_and(|rows| rows.contains(&[Value::Integer(*rowid)][..]))
+            && tentative::find(connection, origin.as_ref().map(|it| it.write.as_str()))?.is_none()
+        {
+            continue;
+        }
+        intent.premises.insert(premise);
+    }
+    Ok(())
 }
 
 /// Returns the identity of the row with a primary key, which these tentative writes may have given.

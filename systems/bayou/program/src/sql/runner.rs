@@ -64,7 +64,7 @@ impl<'a> Runner<'a> {
         operation: &Operation,
         intent: &Intent,
     ) -> Part<Option<usize>> {
-        intent.check_names(self.connection)?;
+        intent.check_names(self.connection, &mut self.tracker.name_origins)?;
         let Some(index) = self.choose(operation)? else { return Ok(None) };
         intent.check_definitions(self.connection)?;
         intent.check_keys(self.connection, id, index)?;

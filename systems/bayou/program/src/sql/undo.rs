@@ -19,7 +19,7 @@ use super::journal::{
     KEY_MOVED_FROM, KEY_MOVED_TO, Key, Keys, REKEYED, VALUE_DELETED, VALUE_INSERTED,
     VALUE_MOVED_FROM, VALUE_MOVED_TO,
 };
-use super::key_changes::KeyChanges;
+use super::key_changes::{KeyChanges, NameOrigins};
 use super::sandbox::{COUNT_BYTES, Stop, classify, lock};
 use super::table::{Table, Tables, condition, list, quote};
 use super::value::Value;
@@ -60,6 +60,11 @@ pub struct Tracker {
     has_triggers: bool,
     /// The tables that have the triggers.
     pub tables: Tables,
+    /// The origins of the names of tables and columns, as far as they were read. Only a change of
+    /// the schema or an undo changes them, and both drop the triggers.
+    pub name_origins: NameOrigins,
+    /// Whether the last write has recorded unique values, if that is known.
+    pub records_values: Option<bool>,
 }
 
 #[derive(Default)]
@@ -83,7 +88,15 @@ impl Tracker {
         }
         let journal = Journal::attach(connection)?;
         let tables = Tables::new();
-        Ok(Tracker { touched, journal, work: Triggers::ValueChanges, has_triggers: false, tables })
+        Ok(Tracker {
+            touched,
+            journal,
+            work: Triggers::ValueChanges,
+            has_triggers: false,
+            tables,
+            name_origins: NameOrigins::new(),
+            records_values: None,
+        })
     }
 
     /// Begins a write with an empty journal, which it fills or not.
@@ -171,6 +184,8 @@ impl Tracker {
     pub fn unwatch(&mut self, connection: &Connection) -> Result<()> {
         self.has_triggers = false;
         self.tables.clear();
+        self.name_origins.clear();
+        self.records_values = None;
         let names: rusqlite::Result<Vec<String>> =
             own(connection, "SELECT name FROM sqlite_temp_schema")?
                 .query_map([], |row| row.get(0))?
