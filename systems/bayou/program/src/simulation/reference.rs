@@ -68,7 +68,7 @@ impl Reference {
             }
             let is_drop = statement.sql.starts_with("DROP TABLE");
             self.database.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, !is_drop)?;
-            // Without a condition, SQLite would copy the rowids too. A replica's triggers stop that.
+            // Without a condition, SQLite copies the rowids too. A replica's triggers stop that.
             let condition = if statement.sql.contains("SELECT * ") { " WHERE 1" } else { "" };
             self.database.execute_batch(&format!("{}{condition}", statement.sql))?;
             let Some(insertion) = &statement.insertion else { continue };

@@ -1,7 +1,7 @@
 //! The lookups by unique values that only the effect of a write shows.
 //!
-//! A value can reach a condition through a `WITH` clause, a function or a column's default. So a row
-//! that the write has changed counts as looked up if the write spells its unique value anywhere.
+//! A value can reach a condition through a `WITH` clause, a function or a column's default. So a
+//! changed row counts as looked up if the write spells its unique value anywhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 

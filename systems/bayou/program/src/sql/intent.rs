@@ -121,8 +121,8 @@ pub enum Note {
     Rebuilds { alternative: usize, table: String, keeps_unique_values: bool },
     /// The write spells out the unique values of all rows that it gives one in this table.
     ListsValues(String),
-    /// The write copies keys of the `source` into a table. They name the same rows as for its author
-    /// as long as the source's [`Name::AnyKey`] has this origin.
+    /// The write copies keys of the `source` into a table. They name the same rows as for its
+    /// author as long as the source's [`Name::AnyKey`] has this origin.
     CopiesKeys { table: String, source: String, origin: Option<String> },
 }
 

@@ -19,8 +19,8 @@ use super::value::{Parameters, Value};
 /// several parts of a key multiply to more.
 const MAX_LOOKUPS: usize = 500_000;
 
-/// In a longer chain such as `(a = 1 AND b = 2) OR (a = 3 AND b = 4)`, a conjunction with a whole key
-/// is not combined with the others. That keeps the number of lookups linear.
+/// In a longer chain such as `(a = 1 AND b = 2) OR (a = 3 AND b = 4)`, a conjunction with a whole
+/// key is not combined with the others. That keeps the number of lookups linear.
 const MAX_MIXED_CONJUNCTIONS: usize = 16;
 
 /// The views and triggers through which a value is followed. They can form a circle.
@@ -86,7 +86,8 @@ struct Scope<'a> {
 impl Catalog {
     pub fn read(connection: &Connection) -> rusqlite::Result<Catalog> {
         let query = "SELECT type, lower(tbl_name), sql FROM sqlite_schema
-            WHERE type IN ('view', 'trigger') OR (type = 'table' AND sql LIKE '%conflict%replace%')";
+            WHERE type IN ('view', 'trigger')
+            OR (type = 'table' AND sql LIKE '%conflict%replace%')";
         let mut query = own(connection, query)?;
         let entries =
             query.query_map([], |row| row.try_into())?.collect::<rusqlite::Result<_>>()?;

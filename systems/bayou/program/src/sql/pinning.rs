@@ -66,14 +66,7 @@ impl Pinning<'_> {
         let connection = runner.connection;
         let parameters = &operation.parameters;
         let statements = &operation.alternatives[alternative].statements;
-        // An alternative that fails now may succeed when it is redone.
-        if trial.seen_statements < statements.len() {
-            runner.sandbox.begin_write(true);
-            let mut observer = Observer::new(runner)?;
-            for sql in &statements[trial.seen_statements..] {
-                observer.observe(runner, sql, parameters, Some(&mut trial))?;
-            }
-        }
+        self.observe_rest(runner, &mut trial)?;
         runner.sandbox.begin_write(true);
         let tables = &runner.tracker.tables;
         let mut search = Search { connection, sandbox: runner.sandbox, parameters };
@@ -127,6 +120,19 @@ impl Pinning<'_> {
             named.entry(table).or_default().extend(rows);
         }
         Ok(named)
+    }
+
+    /// Adds the lookups of the statements after a failure. A redo may reach them.
+    fn observe_rest(&self, runner: &mut Runner<'_>, trial: &mut Trial) -> Part<()> {
+        let statements = &self.operation.alternatives[self.alternative].statements;
+        if trial.seen_statements < statements.len() {
+            runner.sandbox.begin_write(true);
+            let mut observer = Observer::new(runner)?;
+            for sql in &statements[trial.seen_statements..] {
+                observer.observe(runner, sql, &self.operation.parameters, Some(trial))?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns a premise for each lookup that finds rows.

@@ -141,7 +141,7 @@ impl Sandbox {
     }
 
     /// Returns the rows of a query that a premise needs, unless it does not compile. `values` are
-    /// those of `@0`, `@1` and so on. It may take as many steps as the write has left, and uses none.
+    /// those of `@0`, `@1` and so on. It has the write's remaining steps, and uses none up.
     pub fn query(
         &mut self,
         connection: &Connection,

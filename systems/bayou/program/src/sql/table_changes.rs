@@ -63,10 +63,7 @@ impl TableChanges {
                     .insert(table.clone(), Original { names, keeps_unique_values, is_renumbered });
             }
         }
-        let has_gap = statements.iter().any(|sql| {
-            matches!(Migration::parse(sql), Some(Migration::RenameColumn { .. }))
-                || matches!(&lexer::tokens(sql)[..], [verb, it, ..] if verb.is("DROP") && it.is("INDEX"))
-        });
+        let has_gap = statements.iter().any(|sql| hides_values(sql));
         let survivors = before.keys().map(|name| (name.clone(), name.clone())).collect();
         Ok(TableChanges { before, survivors, dropped: BTreeMap::new(), rebuilt, has_gap })
     }
@@ -133,7 +130,8 @@ impl TableChanges {
                 set(name, Name::Table, false)?;
                 keeps_values = false;
             }
-            if !keeps_values && after.get(name).is_some_and(|it| !it.is_empty()) {
+            let mut indexes = self.before.get(name).into_iter().chain(after.get(name)).flatten();
+            if !keeps_values && indexes.next().is_some() {
                 set(name, Name::AllValues, false)?;
             }
         }
@@ -163,6 +161,14 @@ impl TableChanges {
         names.retain(|_, change| change.is_reassigned() || change.is_inserted());
         keys.tables.insert(table.clone(), names);
         Ok(())
+    }
+}
+
+/// Returns whether a statement lets unique values change while no trigger notes them.
+fn hides_values(sql: &str) -> bool {
+    match &lexer::tokens(sql)[..] {
+        [verb, object, ..] if verb.is("DROP") && object.is("INDEX") => true,
+        _ => matches!(Migration::parse(sql), Some(Migration::RenameColumn { .. })),
     }
 }
 

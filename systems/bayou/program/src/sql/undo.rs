@@ -253,7 +253,7 @@ impl Tracker {
     }
 }
 
-/// Returns the SQL that notes the value of a unique key after an insertion, a deletion and an update.
+/// Returns the SQL that notes a unique value after an insertion, a deletion and an update.
 fn value_calls(table: &Table, columns: &[String]) -> [String; 3] {
     let literal = |name: &str| format!("'{}'", name.replace('\'', "''"));
     let call = |function: &str, row: &str| {

@@ -41,7 +41,8 @@ fn a_key_names_its_row_however_a_statement_spells_it() {
     let offline = [
         "INSERT INTO seen SELECT note FROM t WHERE org = 1 AND name = 'bob'",
         "INSERT INTO seen SELECT x.note FROM t AS x WHERE (x.name, x.org) IN (VALUES ('bob', 1))",
-        "INSERT INTO seen SELECT note FROM t WHERE 'b' || 'ob' = name AND org = (SELECT max(org) FROM t)",
+        "INSERT INTO seen SELECT note FROM t WHERE 'b' || 'ob' = name
+         AND org = (SELECT max(org) FROM t)",
         r#"DELETE FROM t WHERE org = 1 AND name IN (SELECT value FROM json_each('["bob"]'))"#,
         "WITH given (who) AS (VALUES ('bob')) DELETE FROM t WHERE org = 1 AND name IN given",
         "INSERT INTO t (name) VALUES ('bob') ON CONFLICT DO UPDATE SET note = 'hit'",
@@ -83,6 +84,12 @@ fn an_upsert_means_the_row_with_its_value_and_a_computed_value_does_not() {
 fn a_tentative_index_protects_its_rows_too() {
     let offline = ["CREATE UNIQUE INDEX i ON t (name)", DELETE];
     expect(&meet(&table("(org, name, note)"), &[DELETE, INSERT], &offline), BOB, "new", 1);
+}
+
+#[test]
+fn a_value_that_is_no_longer_unique_still_names_its_row() {
+    let schema = table("(org, name, note); CREATE UNIQUE INDEX i ON t (name)");
+    expect(&meet(&schema, &["DROP INDEX i", DELETE, INSERT], &[DELETE]), BOB, "new", 1);
 }
 
 #[test]
