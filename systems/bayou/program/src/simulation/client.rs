@@ -132,8 +132,9 @@ impl Client<'_> {
             5 => format!("REPLACE {rest}"),
             _ => format!("INSERT {rest} ON CONFLICT DO UPDATE SET note = '{}'", self.name),
         };
-        row.insert("rowid", "NULL".into());
-        let applies = |key: &&Key| key.filter.is_empty() || row["a"] != "0";
+
+        let applies =
+            |key: &&Key| key.parts[0].1 != "rowid" && (key.filter.is_empty() || row["a"] != "0");
         let keys = table.keys.iter().filter(applies).map(|key| address(table, key, &row));
         let keys = Vec::from_iter(keys);
         let addresses = if kind >= 5 { keys.clone() } else { Vec::new() };
