@@ -7,7 +7,7 @@ use rusqlite::Connection;
 
 use super::reference::COPY;
 use super::schema::{COLUMNS, INDEXES, Key, Shape, pick};
-use super::script::{Address, Insertion, Script, Statement};
+use super::script::{Address, Insertion, LINK, Script, Statement};
 use crate::error::Result;
 
 /// The literal of each column.
@@ -107,8 +107,7 @@ impl Client<'_> {
         } else {
             format!("INSERT INTO link VALUES ({values})")
         };
-        let address =
-            Address { table: table.name.clone(), condition: condition(""), needs_row: false };
+        let address = Address { table: LINK.into(), condition: condition(""), needs_row: false };
         Ok(Statement { sql, addresses: vec![address], insertion: None })
     }
 

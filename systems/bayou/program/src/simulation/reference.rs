@@ -9,7 +9,7 @@ use rusqlite::Connection;
 use rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY;
 
 use super::schema::Shape;
-use super::script::{Address, Script};
+use super::script::{Address, LINK, Script};
 use crate::error::{Error, Result};
 use crate::sql::connection;
 use crate::sql::value::Value;
@@ -116,6 +116,12 @@ impl Reference {
     }
 
     fn find(&self, Address { table, condition, .. }: &Address) -> Result<Option<String>> {
+        let mut table = table.clone();
+        if table == LINK {
+            let query = "SELECT t.name FROM sqlite_schema t, sqlite_schema link
+                WHERE link.tbl_name = ? AND t.name GLOB 't[0-9]*' AND instr(link.sql, t.name)";
+            table = self.database.query_row(query, [LINK], |row| row.get(0))?;
+        }
         let query = format!("SELECT min(tag) FROM {table} WHERE {condition}");
         Ok(self.database.query_row(&query, [], |row| row.get(0))?)
     }

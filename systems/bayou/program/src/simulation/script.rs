@@ -1,5 +1,8 @@
 //! A write of a simulated client, with what it means.
 
+/// As the table of an address: whichever one the child table, the view or the trigger leads to.
+pub const LINK: &str = "link";
+
 /// The statements of one write.
 pub type Script = Vec<Statement>;
 

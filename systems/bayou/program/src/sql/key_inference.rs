@@ -255,10 +255,13 @@ impl Trial<'_> {
         let migrated = &self.migrated_tables();
         let is_about = |it: &&Mentions| !it.is_check && !it.names.is_disjoint(migrated);
         let about = Vec::from_iter(self.statements.iter().filter(is_about));
+        // No lookup shows the keys that a `WITH` clause gives to an update or a deletion.
+        let hides_keys = about.iter().any(|it| it.target.is_none() && it.names.contains("with"));
         for table in migrated.iter().filter_map(|name| self.executed.tables.get(name)) {
             let is_named = self.named.contains_key(&table.name);
             let is_compared = about.iter().any(|it| compares_key(it, table));
-            if self.guessed.contains(&table.name)
+            if hides_keys
+                || self.guessed.contains(&table.name)
                 || (is_named && !is_compared)
                 || (is_compared && about.iter().any(|it| computes_key(it, table)))
             {

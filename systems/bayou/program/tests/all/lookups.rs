@@ -136,6 +136,13 @@ fn a_rebuild_that_computes_keys_or_values_makes_other_rows() {
 }
 
 #[test]
+fn a_migration_cannot_take_its_keys_from_a_with_clause() {
+    let delete = "WITH given (k) AS (VALUES (1)) DELETE FROM a WHERE id IN given";
+    let it = Workspace::with_writes(&[PAIR]);
+    it.refuses("a", &["write", &format!("{delete}; ALTER TABLE a RENAME TO c")], "split it");
+}
+
+#[test]
 fn a_copy_of_a_reused_key_is_another_row() {
     let reuse = ["DELETE FROM b", "INSERT INTO b VALUES (1, 'new')"];
     let offline = ["DELETE FROM a", "INSERT INTO a SELECT * FROM b", "DELETE FROM a WHERE id = 1"];
