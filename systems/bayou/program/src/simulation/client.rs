@@ -270,7 +270,12 @@ impl Client<'_> {
     fn migrate_and_change(&mut self, table: &Shape, other: &Shape) -> Result<Script> {
         let mut script = self.migrate(table, other);
         if self.random.chance(1, 3) {
-            script.insert(0, self.change(table)?);
+            let mut change = self.change(table)?;
+            // An update is lost anyway if the next statement drops its table.
+            if script[0].sql.starts_with("DROP TABLE") {
+                change.addresses.iter_mut().for_each(|it| it.needs_row = false);
+            }
+            script.insert(0, change);
             return Ok(script);
         }
         self.database.execute_batch("PRAGMA foreign_keys = OFF; BEGIN")?;
