@@ -22,6 +22,7 @@ const PURE: &[&str] = &[
     "systems/etcd/core/",
     "systems/zookeeper/core/",
     "systems/gfs/names/",
+    "systems/gfs/model/",
     "systems/gfs/core/",
     "platform/files/",
     "systems/dynamo/types/",
