@@ -8,6 +8,8 @@
 //! | master | `master`, at the holder of its lock | METADATA: tables, tablets, and their files |
 //! | client | `router` | the requests in flight, and where tablets were last seen |
 //!
+//! [`database`] stands between the node and its program. It decides which database the jobs go to.
+//!
 //! **A tablet is its runs of SSTables, and then its writes in one log from a redo point on.**
 //! Four rules keep that true:
 //!
@@ -25,6 +27,7 @@ extern crate alloc;
 mod compaction;
 mod contact;
 mod context;
+pub mod database;
 mod descriptor;
 pub mod format;
 mod interface;

@@ -31,5 +31,15 @@ named! {
         DropsDeletions,
         /// The master never looks for files that nothing names.
         KeepsOrphans,
+        /// A founder creates a new database if the lock service has lost the old one.
+        FoundsAgain,
+        /// A node does not compare the root with its copies in GFS.
+        TrustsRoot,
+        /// The master acts on a root whose copy has failed.
+        IgnoresFailedCopy,
+        /// A recovery of the keys takes the newest copy of the root, even if that is torn.
+        TrustsTornCopy,
+        /// A recovery of the keys begins no new epoch, so sessions repeat.
+        KeepsEpoch,
     }
 }

@@ -3,9 +3,9 @@
 use std::io::Cursor;
 
 use archive::{Reader, Writer};
+use bigtable::database::Identity;
 
 use crate::backup::file::{Entry, FORMAT};
-use crate::jobs::identity::Identity;
 use crate::operator::rows;
 
 /// Returns whether the bytes are a whole backup.

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bigtable::database::Identity;
 use bigtable::{Description, Node, Settings};
 use commands::failure::Failure;
 use commands::system::{DrillProfile, KeyRecords, Logins, Replication, Surroundings, System};
@@ -22,7 +23,7 @@ use crate::budget::Budget;
 use crate::client::Connection;
 use crate::flags::{Bigtable, Loaded};
 use crate::front::{self, Front};
-use crate::jobs::{Jobs, identity};
+use crate::jobs::Jobs;
 use crate::operator::answers::{Contact, Topic};
 use crate::{backup, console, surroundings};
 
@@ -61,7 +62,7 @@ impl System for Bigtable {
     const SHARED_PORT: Option<(u16, u16)> = Some((8088, 8188));
     const FORMATS: &[(&str, u64)] = &[
         ("tablet format", bigtable::FORMAT),
-        ("identity format", identity::FORMAT),
+        ("identity format", Identity::FORMAT),
         ("backup format", backup::FORMAT.version),
     ];
 
@@ -98,7 +99,7 @@ impl System for Bigtable {
     }
 
     fn own_files() -> &'static [&'static str] {
-        &[identity::NAME]
+        &[Identity::NAME]
     }
 
     fn logins(&self) -> Option<Logins> {

@@ -2,15 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use model::{Mark, Protocol};
+use gfs_model::FileSystem;
+use model::{Invariant, Mark, Protocol};
 
-use super::computer::{Computer, Message};
-use super::services::Services;
+use super::backend::ROOT;
+use super::computer::Computer;
+use super::interface::TABLE;
+use super::wire::Message;
+use crate::database::{ErrorKind, FileRequest, Identity, LockRequest, Request, Response};
 use crate::descriptor::{Descriptor, FileId, Folder};
 use crate::links::Content;
 use crate::master::Master;
 use crate::message::Message::{Heartbeat, Reached};
-use crate::{Counters, Done, Job, Mutant, Node};
+use crate::server::Server;
+use crate::{Counters, Mutant, Node};
 
 fn has_counted(computer: &Computer, counter: fn(&Counters) -> u64) -> bool {
     computer.node.as_ref().is_some_and(|node| counter(&node.effects.counters) > 0)
@@ -19,12 +24,18 @@ fn has_counted(computer: &Computer, counter: fn(&Counters) -> u64) -> bool {
 impl Protocol for Computer {
     type Mutant = Mutant;
 
+    const INVARIANTS: &'static [Invariant<Self>] = &[
+        Invariant { name: "OneServerPerRow", holds: has_one_server_per_row },
+        Invariant { name: "CurrentSchemas", holds: has_current_schemas },
+    ];
+
     const MARKS: &'static [Mark<Self>] = &[
         Mark { name: "a tablet splits", seen: |_, it| has_counted(it, |it| it.splits) },
         Mark { name: "two tablets merge", seen: |_, it| has_counted(it, |it| it.merges) },
         Mark { name: "a tablet moves", seen: |_, it| has_counted(it, |it| it.moves) },
         Mark { name: "a tablet is recovered", seen: |_, it| has_counted(it, |it| it.recoveries) },
         Mark { name: "a server loses its lock", seen: |_, it| has_counted(it, |it| it.lost_locks) },
+        Mark { name: "the keys are recovered", seen: |_, it| it.recoveries > 0 },
         Mark { name: "a server is removed", seen: |_, it| it.removals > 0 },
         Mark {
             name: "a write waits for room",
@@ -45,11 +56,17 @@ impl Protocol for Computer {
             Message::Node(packet) => {
                 matches!(packet.0, Content::Message(_, Heartbeat(_) | Reached(_)))
             }
-            Message::Disconnect => false,
-            Message::Run(_, job) => matches!(job, Job::KeepAlive(_) | Job::Range(_) | Job::List(_)),
-            Message::Finished(_, outcome) => {
-                matches!(outcome, Ok(Done::Nothing | Done::Keys(..) | Done::Names(_)))
+            Message::Disconnect | Message::Advice(..) | Message::Restart(_) => false,
+            Message::Ask(.., request) => match request {
+                Request::File(_, it) => matches!(it, FileRequest::List | FileRequest::Status),
+                Request::Locks(LockRequest::Transact(it)) => it.is_read_only(),
+                Request::Locks(it) => matches!(it, LockRequest::KeepAlive(_)),
+                Request::Remember(_) => false,
+            },
+            Message::Answer(_, Ok(response)) => {
+                matches!(response, Response::Nothing | Response::Transacted(_) | Response::Names(_))
             }
+            Message::Answer(_, Err(error)) => error.kind == ErrorKind::NotFound,
         }
     }
 
@@ -62,8 +79,67 @@ impl Protocol for Computer {
             return Err(format!("There are {} masters.", masters.len()));
         };
         check_tablets(master, &nodes)?;
-        check_files(master, &nodes, &computers[0].services)
+        let mut identities = computers.iter().filter_map(|it| identity_of(it));
+        let identity = identities.next().expect("A master has a database.");
+        if identities.any(|other| other != identity) {
+            return Err("The servers have different databases.".into());
+        }
+        check_files(master, &nodes, &list_files(&computers[0].backend.gfs, identity))
     }
+}
+
+fn identity_of(computer: &Computer) -> Option<Identity> {
+    computer.database.as_ref()?.identity()
+}
+
+/// Returns the servers whose locks exist, and that the operator has not stopped.
+fn live_servers<'a>(computers: &[&'a Computer]) -> impl Iterator<Item = &'a Server> {
+    let backend = &computers[0].backend;
+    computers.iter().filter(|it| it.flags == backend.operator.flags).filter_map(|computer| {
+        let (node, identity) = (computer.node.as_ref()?, identity_of(computer)?);
+        let revision = backend.lock_of(&identity.folder(ROOT), node.me)?;
+        node.roles.server.as_ref().filter(|it| it.session == identity.first_revision() + revision)
+    })
+}
+
+/// Checks that no two servers with locks serve the same row.
+fn has_one_server_per_row(computers: &[&Computer]) -> Result<(), String> {
+    let tablets = live_servers(computers).flat_map(|server| server.tablets.values());
+    let mut served = Vec::from_iter(tablets.filter(|it| it.is_serving()).map(|it| &it.descriptor));
+    served.sort_by_key(|it| (it.table, &it.rows.start));
+    let overlap =
+        |it: &&[&Descriptor]| it[0].table == it[1].table && it[0].rows.contains(&it[1].rows.start);
+    match served.windows(2).find(overlap) {
+        Some(it) => Err(format!("The tablets {} and {} both serve.", it[0].rows, it[1].rows)),
+        None => Ok(()),
+    }
+}
+
+/// Checks that no server with a lock serves under a schema whose change was acknowledged.
+fn has_current_schemas(computers: &[&Computer]) -> Result<(), String> {
+    let acknowledged = computers.iter().map(|it| it.gateway.acknowledged_family).max();
+    for server in live_servers(computers) {
+        let serving = server.tablets.values().filter(|it| it.is_serving());
+        let mut tables = serving.filter_map(|it| server.tables.get(&it.descriptor.table));
+        let Some(table) = tables.find(|table| &*table.name == TABLE) else { continue };
+        if table.schema.family("v").ok().map(|family| family.id) < acknowledged {
+            return Err(format!(
+                "The session {} serves a family that was dropped.",
+                server.session
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the paths of a database's SSTables and logs, relative to its folder.
+fn list_files(gfs: &FileSystem, identity: Identity) -> BTreeSet<String> {
+    let mut paths = BTreeSet::new();
+    for folder in Folder::ALL.map(Folder::name) {
+        let files = gfs.list(&format!("{}/{folder}", identity.folder(ROOT))).unwrap_or_default();
+        paths.extend(files.iter().map(|file| format!("{folder}/{}", file.name)));
+    }
+    paths
 }
 
 fn check_tablets(master: &Master, nodes: &[&Node]) -> Result<(), String> {
@@ -104,7 +180,7 @@ fn check_tablets(master: &Master, nodes: &[&Node]) -> Result<(), String> {
     }
 }
 
-fn check_files(master: &Master, nodes: &[&Node], services: &Services) -> Result<(), String> {
+fn check_files(master: &Master, nodes: &[&Node], stored: &BTreeSet<String>) -> Result<(), String> {
     let root = master.root.as_ref().ok_or("The master never opens METADATA.")?;
     let files = master.catalog.tablets.values().flat_map(Descriptor::files);
     let mut named = BTreeSet::from_iter(files.map(|file| Folder::SsTables.path(file.id)));
@@ -116,10 +192,10 @@ fn check_files(master: &Master, nodes: &[&Node], services: &Services) -> Result<
         let segments = start.map_or(0, |it| it.segment())..=end.segment() + 1;
         named.extend(segments.map(|number| folder.path(FileId(end.session, number))));
     }
-    if let Some(path) = named.iter().find(|path| !services.files.contains_key(*path)) {
+    if let Some(path) = named.difference(stored).next() {
         return Err(format!("METADATA names {path}, which does not exist."));
     }
-    match services.files.keys().find(|path| !named.contains(*path)) {
+    match stored.difference(&named).next() {
         Some(path) => Err(format!("Nothing names {path}, but it is never deleted.")),
         None => Ok(()),
     }

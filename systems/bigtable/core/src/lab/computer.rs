@@ -1,120 +1,96 @@
 //! A simulated computer: n0 runs GFS and the lock service, and every other one a served node.
-//!
-//! The log of n0 stands for the replicated logs and disks of both services. Its crash is an outage,
-//! after which each lease has its whole time again.
 
 use std::collections::BTreeSet;
-use std::fmt::{self, Display};
 use std::mem;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use model::{NodeId, Out, Process};
-use serde::{Deserialize, Serialize};
 use served::{Connection, Input, Output, Served, Work as _};
-use simulator::Probes;
 
+use super::backend::{Backend, ROOT};
 use super::gateway::Gateway;
+use super::injector::{Fate, Injector};
 use super::interface::{Action, Request, Response, Step};
-use super::services::{Change, Services};
+use super::wire::{Flags, Message, Record, Timer};
+use crate::database::{self, Database, Effect, Identity, Remedy, Setup, Standing};
 use crate::descriptor::Session;
 use crate::links::Content;
 use crate::message::{self, Errand, Ticket};
 use crate::server::tablet::ChangeKind;
-use crate::{Call, Done, Fault, Job, JobId, LeaseId, Node, Packet, Reply, Work};
+use crate::{Call, Mutant, Node, Packet, Reply, Work};
 
 /// The computer of GFS and the lock service.
 pub const SERVICES: NodeId = NodeId(0);
 
+/// The server that stands for n0 of a real cluster.
+const FOUNDER: NodeId = NodeId(1);
+
+/// The number of the cluster. A stranger adds the number of its node.
+const CLUSTER: u64 = 100;
+
 /// The time that another thread takes for work, and in which a crash can interrupt it.
 const WORK_TIME: Range<Duration> = Duration::from_micros(100)..Duration::from_millis(30);
 
-/// The time for which a server is isolated. Its lease has a second. With GFS in reach it is
-/// isolated for longer, so that its successor takes writes meanwhile.
-const ISOLATION_TIME: Range<Duration> = Duration::from_millis(900)..Duration::from_millis(1_800);
+/// The time after which a request to the services has failed.
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The time without a connection between two servers. Most last until messages are relayed, and
 /// some until a server gives up its lock.
 const DISCONNECTION_TIME: Range<Duration> = Duration::from_secs(2)..Duration::from_millis(6_500);
 
-/// The time from a step to a planned crash in it. A compaction lasts for some heartbeats.
-const COMPACTION_CRASH: Range<Duration> = Duration::from_millis(100)..Duration::from_millis(500);
-const CHANGE_CRASH: Range<Duration> = Duration::from_micros(100)..Duration::from_millis(20);
+/// The time after which a server that has stopped starts again.
+const RESTART_TIME: Range<Duration> = Duration::from_millis(50)..Duration::from_millis(300);
 
-/// One in so many jobs on files reports a failure. Half of those have had their effect.
-const JOBS_PER_FAILURE: u32 = 60;
+/// The time for which a server runs as the founder of another cluster.
+const STRANGER_TIME: Range<Duration> = Duration::from_secs(1)..Duration::from_secs(3);
 
 /// A simulated computer.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Computer {
-    pub(super) services: Services,
+    pub(super) backend: Backend,
     pub(super) node: Option<Box<Node>>,
-    /// The node before its start, which replaces one that was removed.
+    pub(super) database: Option<Box<Database>>,
+    /// The node before its start, which replaces one that has stopped.
     spare: Option<Arc<Node>>,
+    mutant: Option<Mutant>,
+    pub(super) flags: Flags,
+    /// The node's file.
+    remembered: Option<Identity>,
     pub(super) removals: u64,
-    /// The step in which the node crashes, and whether that has begun.
-    crash: Option<(Step, bool)>,
+    pub(super) recoveries: u64,
+    injector: Injector,
     /// The server that it has no connection to.
     disconnected: Option<NodeId>,
     nodes: usize,
-    gateway: Gateway,
+    pub(super) gateway: Gateway,
     work: Option<Work>,
-    /// While it is isolated: whether its jobs on GFS wait, and those jobs.
-    isolation: Option<(bool, Vec<Message>)>,
     /// The sessions of this life, and the questions that it has received. The simulator duplicates
     /// messages, but a connection delivers each at most once, and never to a later life.
     sessions: BTreeSet<Session>,
     tickets: BTreeSet<(NodeId, Ticket)>,
 }
 
-/// A message between computers.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[allow(clippy::large_enum_variant)] // Most values are of the large variant.
-pub enum Message {
-    /// A message of the node.
-    Node(Packet),
-    /// A job for the services.
-    Run(JobId, Job),
-    /// Its outcome.
-    Finished(JobId, Result<Done, Fault>),
-    /// The connection between the two computers ends.
-    Disconnect,
-}
-
-/// A timer of a computer.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub enum Timer {
-    /// A timer of the node.
-    Node(crate::Timer),
-    /// The node's work has run.
-    Work,
-    /// The node reaches the services again.
-    Isolation,
-    /// The node reaches all servers again.
-    Connection,
-    /// The node crashes, and starts again.
-    Crash,
-    /// A lease ends.
-    Lease(LeaseId),
-}
-
 impl Computer {
-    pub(super) fn new(node: Option<Node>, nodes: usize) -> Computer {
-        let (services, gateway, sessions, tickets) = Default::default();
+    pub(super) fn new(node: Option<Node>, nodes: usize, mutant: Option<Mutant>) -> Computer {
         Computer {
-            services,
-            spare: node.clone().map(Arc::new),
-            node: node.map(Box::new),
+            backend: Backend::default(),
+            node: None,
+            database: None,
+            spare: node.map(Arc::new),
+            mutant,
+            flags: Flags::default(),
+            remembered: None,
             removals: 0,
-            crash: None,
+            recoveries: 0,
+            injector: Injector::default(),
             disconnected: None,
             nodes,
-            gateway,
+            gateway: Gateway::default(),
             work: None,
-            isolation: None,
-            sessions,
-            tickets,
+            sessions: BTreeSet::new(),
+            tickets: BTreeSet::new(),
         }
     }
 
@@ -130,17 +106,13 @@ impl Computer {
         for output in outputs {
             match output {
                 Output::Reply { id, reply } => self.gateway.reply(id, reply),
-                Output::Notice(Reply::Run(_, Job::Write(..) | Job::WriteMerged(..)))
-                    if self.begin_crash(Step::Compaction, out) => {}
-                Output::Notice(Reply::Run(id, job)) => match &mut self.isolation {
-                    Some(_) if job.is_for_locks() => {}
-                    Some((true, waiting)) => waiting.push(Message::Run(id, job)),
-                    _ => out.send(SERVICES, Message::Run(id, job)),
-                },
+                Output::Notice(Reply::Run(id, job)) => {
+                    self.database.iter_mut().for_each(|database| database.run(id, job.clone()));
+                }
                 Output::Ready => self.gateway.create_table(),
                 Output::Exit(_) => {
                     self.removals += 1;
-                    return self.replace_node(out);
+                    return self.replace_node(false, out);
                 }
                 _ => {}
             }
@@ -148,7 +120,7 @@ impl Computer {
         let servers = self.node.iter().flat_map(|node| &node.roles.server);
         let mut changes = servers.flat_map(|it| it.tablets.values()).flat_map(|it| &it.change);
         if changes.any(|it| matches!(it.kind, ChangeKind::Split | ChangeKind::Release)) {
-            self.begin_crash(Step::Change, out);
+            self.injector.begin_crash(Step::Change, out);
         }
         if let Some(node) = &mut self.node {
             self.sessions.extend(node.roles.server.as_ref().map(|server| server.session));
@@ -157,31 +129,100 @@ impl Computer {
                 out.set(Timer::Work, WORK_TIME);
             }
         }
+        self.serve_database(out);
         self.gateway.responses.drain(..).for_each(|response| out.indicate(response));
         for (id, call) in mem::take(&mut self.gateway.calls) {
             self.input(Input::Call { id, call }, out);
         }
     }
 
-    /// Returns whether the node is about to crash in this step.
-    fn begin_crash(&mut self, step: Step, out: &mut Out<Self>) -> bool {
-        let Some((_, has_begun)) = self.crash.as_mut().filter(|it| it.0 == step) else {
-            return false;
-        };
-        if !mem::replace(has_begun, true) {
-            out.set(
-                Timer::Crash,
-                if step == Step::Change { CHANGE_CRASH } else { COMPACTION_CRASH },
-            );
+    fn serve_database(&mut self, out: &mut Out<Self>) {
+        for effect in self.database.as_mut().map(|it| it.take_effects()).unwrap_or_default() {
+            match effect {
+                Effect::Ask { ticket, request, .. } => self.ask(ticket, request, out),
+                Effect::Finished(id, outcome) => {
+                    self.input(Input::Call { id: 0, call: Call::Finished(id, outcome) }, out);
+                }
+                Effect::Recovered(_) => self.recoveries += 1,
+                Effect::Stop(refusal) => self.stop(refusal.remedy, out),
+                Effect::Counted(..) | Effect::Opened(_) | Effect::Warn(_) => {}
+            }
         }
-        true
     }
 
-    fn replace_node(&mut self, out: &mut Out<Self>) {
-        self.node = self.spare.as_deref().cloned().map(Box::new);
-        (self.work, self.crash) = (None, None);
+    fn ask(&mut self, ticket: database::Ticket, request: database::Request, out: &mut Out<Self>) {
+        match (self.injector.judge(&request, out), request) {
+            (Fate::Lost, _) => {}
+            (_, database::Request::Remember(identity)) => {
+                self.remembered = Some(identity);
+                self.save(out);
+                self.answer(ticket, Ok(database::Response::Nothing), out);
+            }
+            (Fate::Late, request) => {
+                self.injector.late.push(Message::Ask(self.flags, ticket, request));
+            }
+            // The services assume nothing about the sender, so a crash cannot undo a request.
+            (Fate::Sent, request) => out.send(SERVICES, Message::Ask(self.flags, ticket, request)),
+        }
+    }
+
+    fn answer(
+        &mut self,
+        ticket: database::Ticket,
+        result: Result<database::Response, database::Error>,
+        out: &mut Out<Self>,
+    ) {
+        if let Some(database) = &mut self.database {
+            database.answer(ticket, result);
+            self.serve_database(out);
+        }
+    }
+
+    /// Stops the node, and follows its advice.
+    fn stop(&mut self, remedy: Option<Remedy>, out: &mut Out<Self>) {
+        self.node = None;
+        self.database = None;
+        out.set(Timer::Crash, RESTART_TIME);
+        match remedy {
+            Some(Remedy::Recover(lost)) => out.send(SERVICES, Message::Advice(self.flags, lost)),
+            Some(Remedy::EmptyDirectory) => {
+                self.remembered = None;
+                self.save(out);
+            }
+            None => {}
+        }
+    }
+
+    /// Starts a new node. Any server may be started as a second founder.
+    fn replace_node(&mut self, is_stranger: bool, out: &mut Out<Self>) {
+        let Some(node) = self.spare.as_deref().cloned() else { return };
+        let is_founder = node.me == FOUNDER || is_stranger || out.choose(3) == 0;
+        let standing = if is_founder { Standing::Founder } else { Standing::Member };
+        let cluster = if is_stranger { CLUSTER + u64::from(node.me.0) } else { CLUSTER };
+        let setup = Setup {
+            remembered: self.remembered,
+            lost: self.flags.lost,
+            request_timeout: Some(REQUEST_TIMEOUT),
+            mutant: self.mutant,
+            ..Setup::new(ROOT, cluster, standing)
+        };
+        self.injector
+            .restart(self.remembered.is_none_or(|it| Some(it.database) == setup.lost), out);
+        if is_stranger {
+            out.set(Timer::Crash, STRANGER_TIME);
+        }
+        let mut database = Database::new(setup, out.choose(u32::MAX).into());
+        database.tick(out.now());
+        self.database = Some(Box::new(database));
+        self.node = Some(Box::new(node));
+        self.work = None;
         self.sessions.clear();
-        self.start(out);
+        self.with_node(out, Node::start);
+        self.connect(self.disconnected, out);
+    }
+
+    fn save(&self, out: &mut Out<Self>) {
+        out.save(Record::Server(self.flags, self.remembered));
     }
 
     /// Connects the node to all others but one.
@@ -216,30 +257,6 @@ impl Computer {
     fn input(&mut self, input: Input<Call>, out: &mut Out<Self>) {
         self.with_node(out, |node, out| node.request(input, out));
     }
-
-    fn execute(&mut self, job: Job, out: &mut Out<Self>) -> Result<Done, Fault> {
-        let may_fail = !job.is_for_locks() && !matches!(job, Job::List(_));
-        let luck = if may_fail { out.choose(2 * JOBS_PER_FAILURE) } else { u32::MAX };
-        let failure = || Err(Fault::Failed("a chunkserver has failed".into()));
-        let renewed = if let Job::KeepAlive(lease) = job { Some(lease) } else { None };
-        let outcome = match luck {
-            0 => failure(),
-            1 => self.services.execute(job, 0, true).and_then(|_| failure()),
-            _ => self.services.execute(job, out.choose(256), false),
-        };
-        let granted = if let Ok(Done::Lease(lease)) = outcome { Some(lease) } else { None };
-        renewed.or(granted).into_iter().for_each(|lease| self.renew(lease, out));
-        self.services.changes.drain(..).for_each(|change| out.save(change));
-        outcome
-    }
-
-    fn renew(&self, lease: LeaseId, out: &mut Out<Self>) {
-        if let Some(span) =
-            self.services.store.leases.get(&lease).map(|it| Duration::from_secs(*it))
-        {
-            out.set(Timer::Lease(lease), span..span);
-        }
-    }
 }
 
 impl Process for Computer {
@@ -247,42 +264,41 @@ impl Process for Computer {
     type Indication = Response;
     type Message = Message;
     type Timer = Timer;
-    type Record = Change;
+    type Record = Record;
 
-    fn recover(&mut self, change: Change) {
-        self.services.apply(change);
+    fn recover(&mut self, record: Record) {
+        match record {
+            Record::Gfs(change) => self.backend.gfs.replay(change),
+            Record::Locks(locks) => self.backend.locks = locks,
+            Record::Operator(operator) => self.backend.operator = operator,
+            Record::Server(flags, remembered) => {
+                self.flags = flags;
+                self.remembered = remembered;
+            }
+        }
     }
 
-    fn records(&self) -> Vec<Change> {
-        let files = self.services.files.iter();
-        let files = files.map(|(path, pieces)| Change::File(path.clone(), Some(pieces.clone())));
-        files.chain([Change::Store(self.services.store.clone())]).collect()
+    fn records(&self) -> Vec<Record> {
+        match self.spare {
+            Some(_) => vec![Record::Server(self.flags, self.remembered)],
+            None => self.backend.records(),
+        }
     }
 
     fn start(&mut self, out: &mut Out<Self>) {
-        self.services.store.leases.keys().for_each(|lease| self.renew(*lease, out));
-        self.with_node(out, Node::start);
-        self.connect(self.disconnected, out);
+        self.backend.start(out);
+        self.replace_node(false, out);
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
-        if let (Action::Isolate(has_no_files), None) = (&request.action, &self.isolation) {
-            self.isolation = Some((*has_no_files, Vec::new()));
-            let extra = if *has_no_files { Duration::ZERO } else { ISOLATION_TIME.end };
-            out.set(Timer::Isolation, ISOLATION_TIME.start + extra..ISOLATION_TIME.end + extra);
-        }
-        if let Action::Disconnect(other) = request.action
-            && self.node.as_ref().is_some_and(|node| node.me != other)
-        {
-            out.send(other, Message::Disconnect);
-            self.disconnect(other, out);
-        }
         match request.action {
-            Action::Crash(step) => _ = self.crash.get_or_insert((step, false)),
-            _ if request.id >= Probes::FIRST => {
-                _ = self.crash.take_if(|(_, has_begun)| !*has_begun)
+            Action::Damage(damage) => return self.backend.damage(damage, out),
+            Action::Estrange => self.replace_node(true, out),
+            Action::Disconnect(other) if self.node.as_ref().is_some_and(|it| it.me != other) => {
+                out.send(other, Message::Disconnect);
+                self.disconnect(other, out);
             }
-            _ => {}
+            _ => self.injector.request(&request, out),
         }
         self.gateway.request(request);
         self.carry_out(Vec::new(), out);
@@ -296,61 +312,38 @@ impl Process for Computer {
                 }
             }
             Message::Disconnect => self.disconnect(from, out),
-            Message::Run(id, job) => {
-                let outcome = self.execute(job, out);
-                out.send_durable(from, Message::Finished(id, outcome));
+            Message::Ask(flags, ticket, it) => self.backend.ask((from, flags), ticket, it, out),
+            Message::Answer(ticket, result) => self.answer(ticket, result, out),
+            Message::Advice(flags, database) => self.backend.follow_advice(flags, database, out),
+            Message::Restart(flags) if flags > self.flags => {
+                self.flags = flags;
+                self.save(out);
+                self.replace_node(false, out);
             }
-            Message::Finished(id, outcome) => {
-                self.input(Input::Call { id: 0, call: Call::Finished(id, outcome) }, out);
-            }
+            Message::Restart(_) => {}
         }
     }
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
         match timer {
-            Timer::Node(timer) => self.with_node(out, |node, out| node.timer(timer, out)),
+            Timer::Node(timer) => {
+                self.database.iter_mut().for_each(|database| database.tick(out.now()));
+                self.with_node(out, |node, out| node.timer(timer, out));
+            }
             Timer::Work => {
                 let Some(mut work) = self.work.take() else { return };
                 work.run();
                 self.with_node(out, |node, out| _ = node.finish_work(work, out));
             }
-            Timer::Isolation => {
-                let waiting = self.isolation.take().into_iter().flat_map(|(_, waiting)| waiting);
-                waiting.for_each(|job| out.send(SERVICES, job));
-            }
-            Timer::Crash => self.replace_node(out),
+            Timer::Isolation => self.injector.end_isolation(out),
+            Timer::Crash => self.replace_node(false, out),
             Timer::Connection => self.connect(None, out),
-            Timer::Lease(lease) => _ = self.execute(Job::Revoke(lease), out),
+            Timer::Lease(lease) => self.backend.expire(lease, out),
+            Timer::Repair => self.backend.repair(out),
         }
     }
 
     fn flush(&mut self, out: &mut Out<Self>) {
         self.with_node(out, Node::flush);
-    }
-}
-
-impl Display for Message {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The low digits of a job's number tell jobs apart well enough.
-        match self {
-            Message::Node(packet) => packet.fmt(f),
-            Message::Disconnect => f.write_str("disconnect"),
-            Message::Run(id, job) => write!(f, "job {}: {job}", id % 10_000),
-            Message::Finished(id, Ok(_)) => write!(f, "job {} is done", id % 10_000),
-            Message::Finished(id, Err(fault)) => write!(f, "job {}: {fault}", id % 10_000),
-        }
-    }
-}
-
-impl Display for Timer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Timer::Node(timer) => timer.fmt(f),
-            Timer::Work => f.write_str("work"),
-            Timer::Isolation => f.write_str("isolation"),
-            Timer::Crash => f.write_str("crash"),
-            Timer::Connection => f.write_str("connection"),
-            Timer::Lease(lease) => write!(f, "lease {lease}"),
-        }
     }
 }

@@ -3,15 +3,13 @@
 use std::collections::BTreeMap;
 
 use bigtable_rows::{
-    Code, Error, FamilyChange, GcRule, Read, Request as TableRequest, Response as TableResponse,
-    Row, RowSet,
+    Code, Error, FamilyChange, FamilyId, GcRule, Read, Request as TableRequest,
+    Response as TableResponse, Row, RowSet,
 };
 
-use super::interface::{Action, Operation, Outcome, Request, Response, TABLE, creation, key};
+use super::interface::{Action, Outcome, Request, Response, TABLE, creation, key};
+use super::series::Series;
 use crate::interface::{Call, Reply};
-
-/// The table that [`Action::Churn`] creates and deletes.
-const SCRATCH: &str = "scratch";
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Gateway {
@@ -20,6 +18,8 @@ pub struct Gateway {
     pending: BTreeMap<u64, Pending>,
     last_call: u64,
     has_table: bool,
+    /// The highest number of the family of `Put` that a change of the schema has returned.
+    pub acknowledged_family: FamilyId,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -28,8 +28,9 @@ enum Pending {
     Write(Request),
     /// A read, with what is left of it and the rows so far.
     Read(Request, Read, Vec<Row>),
-    /// The requests that follow, the next one last.
-    Series(Vec<TableRequest>),
+    Series(Series),
+    /// Nobody waits for the reply.
+    Ignored,
 }
 
 impl Gateway {
@@ -64,11 +65,16 @@ impl Gateway {
                 Call::Request(TableRequest::ModifyFamilies { table, changes })
             }
             Action::Remove(node) => Call::Remove(node),
-            Action::Isolate(_) | Action::Disconnect(_) | Action::Crash(_) => return,
+            Action::Isolate(_)
+            | Action::Stall
+            | Action::IsolateInSwap
+            | Action::Disconnect(_)
+            | Action::Crash(_)
+            | Action::Estrange
+            | Action::Damage(_) => return,
             Action::Churn => {
-                let mut series = vec![TableRequest::DeleteTable { table: SCRATCH.into() }];
-                series.extend((0..8).map(|row| Operation::Put(row).request(SCRATCH, row)));
-                return self.call(Call::Request(creation(SCRATCH)), Pending::Series(series));
+                self.call(Call::Request(Series::early_read(request.id)), Pending::Ignored);
+                return self.continue_series(Series::new(request.id));
             }
         };
         let pending = match &call {
@@ -84,15 +90,19 @@ impl Gateway {
         let Some(pending) = self.pending.remove(&id) else { return };
         let result =
             if let Reply::Response(result) = reply { result } else { Ok(TableResponse::Done) };
+        if let (Pending::Write(_), Ok(TableResponse::Table(schema))) = (&pending, &result) {
+            let family = schema.family("v").expect("The table keeps its families.");
+            self.acknowledged_family = self.acknowledged_family.max(family.id);
+        }
         match (pending, result) {
+            (Pending::Ignored, _) => {}
             (Pending::Creation, Ok(_) | Err(Error { code: Code::AlreadyExists, .. })) => {
                 self.has_table = true;
             }
             (Pending::Creation, Err(_)) => self.create_table(),
-            (Pending::Series(mut series), _) => {
-                series.pop().into_iter().for_each(|next| {
-                    self.call(Call::Request(next), Pending::Series(series.clone()));
-                });
+            (Pending::Series(mut series), result) => {
+                series.advance(result);
+                self.continue_series(series);
             }
             (Pending::Read(request, mut read, mut rows), Ok(TableResponse::Page(page))) => {
                 let has_more = read.advance(&page);
@@ -115,6 +125,12 @@ impl Gateway {
             (Pending::Write(request) | Pending::Read(request, ..), result) => {
                 self.respond(&request, |_, _| Outcome::of(result.clone()));
             }
+        }
+    }
+
+    fn continue_series(&mut self, series: Series) {
+        if let Some(request) = series.current().cloned() {
+            self.call(Call::Request(request), Pending::Series(series));
         }
     }
 

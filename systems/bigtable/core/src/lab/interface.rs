@@ -45,7 +45,7 @@ pub enum Action {
     Move(#[serde(deserialize_with = "known_row")] u8, NodeId),
     /// Compacts the table.
     Compact,
-    /// Creates another table, writes to it, and deletes it.
+    /// Creates another table, sends it requests of every kind, and deletes it.
     Churn,
     /// Drops the family of `Put`, and creates it again, with one request.
     Renew,
@@ -58,6 +58,28 @@ pub enum Action {
     /// Cuts the server off from the lock service until its lease has ended. If this is true, its
     /// jobs on GFS also wait until then.
     Isolate(bool),
+    /// Lets the server's requests to GFS wait for longer than a client does. It keeps its lock.
+    Stall,
+    /// Isolates the server in its next swap of the root, which arrives when the isolation ends.
+    IsolateInSwap,
+    /// Runs the server for some leases as the founder of another cluster.
+    Estrange,
+    /// Happens to the lock service.
+    Damage(Damage),
+}
+
+/// Something that happens to the lock service. The operator then follows the servers' advice.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Damage {
+    /// The operator makes a backup.
+    Backup,
+    /// The operator stops all servers, and restores the backup. Other users then write this often.
+    Restore(u8),
+    /// It loses all data while the servers run.
+    Wipe,
+    /// Somebody deletes the key of the root while the servers run.
+    LoseRoot,
 }
 
 /// A step of a tablet server.
@@ -67,6 +89,8 @@ pub enum Step {
     Compaction,
     /// It has asked the master to split a tablet, or to take one back.
     Change,
+    /// It waits for GFS to store a part of a log.
+    Append,
 }
 
 /// An operation on one row.
@@ -268,6 +292,16 @@ impl Display for Request {
             Action::Disconnect(node) => write!(f, "lose the connection to {node}"),
             Action::Crash(Step::Compaction) => f.write_str("crash in the next compaction"),
             Action::Crash(Step::Change) => f.write_str("crash in the next split or move"),
+            Action::Crash(Step::Append) => f.write_str("crash in the next append"),
+            Action::Stall => f.write_str("lose GFS"),
+            Action::IsolateInSwap => f.write_str("lose both services in the next swap"),
+            Action::Estrange => f.write_str("found another cluster"),
+            Action::Damage(Damage::Backup) => f.write_str("back up the lock service"),
+            Action::Damage(Damage::Restore(writes)) => {
+                write!(f, "restore the lock service, and write {writes} times")
+            }
+            Action::Damage(Damage::Wipe) => f.write_str("wipe the lock service"),
+            Action::Damage(Damage::LoseRoot) => f.write_str("delete the root"),
             Action::Isolate(false) => f.write_str("lose the lock service"),
             Action::Isolate(true) => f.write_str("lose the lock service and GFS"),
         }

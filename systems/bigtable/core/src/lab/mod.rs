@@ -3,13 +3,19 @@
 //! A memtable holds a few writes, a block a row or two, and a log record a part of an entry. So
 //! crashes fall inside compactions, splits, merges and moves.
 
+mod backend;
 mod checks;
 mod computer;
 mod fence;
+mod file_service;
 mod gateway;
 mod history;
+mod injector;
 mod interface;
+mod lock_service;
+mod series;
 mod services;
+mod wire;
 
 use std::time::Duration;
 
@@ -23,7 +29,7 @@ use crate::{Description, Node, Settings};
 pub use computer::Computer;
 use computer::SERVICES;
 use history::RowClients;
-pub use interface::{Action, Operation, Outcome, Request, Response, Step};
+pub use interface::{Action, Damage, Operation, Outcome, Request, Response, Step};
 use interface::{ROWS, VERSIONS};
 pub use services::Services;
 
@@ -56,11 +62,16 @@ impl Family<Computer> for TableStores {
     }
 
     fn request(lab: &Lab<Computer>, node: NodeId, id: u64, random: &mut Random) -> Option<Request> {
+        if node == SERVICES {
+            let damage =
+                if id < Probes::FIRST { draw_damage(lab.own.damages, random) } else { None };
+            return damage.map(|damage| Request { id, action: Action::Damage(damage) });
+        }
         // Half of the requests go to two rows, so that they meet.
         let row = if random.chance(1, 2) { random.below(2) * 7 } else { random.below(ROWS.into()) };
         let (row, value) = (row as u8, random.below(100) as u8);
         let server = NodeId(1 + random.below(lab.nodes as u64 - 1) as u16);
-        let action = match random.below(if id >= Probes::FIRST { 40 } else { 105 }) {
+        let action = match random.below(if id >= Probes::FIRST { 40 } else { 107 }) {
             0..20 => Action::Row(row, Operation::Read),
             20..28 => Action::Scan(random.chance(1, 2)),
             28..48 if value.is_multiple_of(VERSIONS) => Action::Row(row, Operation::Set(value)),
@@ -82,10 +93,30 @@ impl Family<Computer> for TableStores {
             101 => Action::Renew,
             102 => Action::Isolate(false),
             103 => Action::Crash(Step::Compaction),
-            _ => Action::Crash(Step::Change),
+            104 => Action::Crash(Step::Change),
+            105 if random.chance(1, 2) => Action::Crash(Step::Append),
+            105 => Action::Stall,
+            _ => match random.below(8) {
+                0 => Action::Estrange,
+                1..3 => Action::IsolateInSwap,
+                _ => Action::Renew,
+            },
         };
-        (node != SERVICES).then_some(Request { id, action })
+        Some(Request { id, action })
     }
+}
+
+/// Draws what happens to the lock service. So many in a thousand draws damage it.
+fn draw_damage(damages: u64, random: &mut Random) -> Option<Damage> {
+    if !random.chance(damages, 1_000) {
+        return random.chance(1, 10).then_some(Damage::Backup);
+    }
+    Some(match random.below(4) {
+        0 => Damage::Wipe,
+        1 => Damage::LoseRoot,
+        2 => Damage::Restore(0),
+        _ => Damage::Restore(random.below(100) as u8),
+    })
 }
 
 parameters! {
@@ -101,6 +132,8 @@ parameters! {
         split_load: u64 = 8 => [1_000],
         /// The most bytes of the log in one append.
         group_bytes: u64 = 64 => [16, 1_000],
+        /// How many in a thousand requests to n0 wipe or restore the lock service, or delete the root.
+        damages: u64 = 6 => [0, 40],
     }
 }
 
@@ -123,7 +156,8 @@ impl Exhibit for Computer {
         Pinned { runs: &[("*", 400)], sizes: &[2, 4], sound: 8, marks_from: 4, ..Pinned::USUAL };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning { memtable_bytes, cache_bytes, split_bytes, split_load, group_bytes } = lab.own;
+        let Tuning { memtable_bytes, cache_bytes, split_bytes, split_load, group_bytes, .. } =
+            lab.own;
         let settings = Settings {
             lease_seconds: 1,
             tick: Duration::from_millis(80),
@@ -145,7 +179,7 @@ impl Exhibit for Computer {
         };
         let description = Description { name: node.to_string(), ..Description::default() };
         let served = (node != SERVICES).then(|| Node::new(node, description, settings, lab.mutant));
-        Computer::new(served, lab.nodes)
+        Computer::new(served, lab.nodes, lab.mutant)
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {

@@ -32,7 +32,7 @@ pub struct Server {
     pub tablets: BTreeMap<TabletId, Tablet>,
     pub cache: Cache,
     pub is_draining: bool,
-    tables: BTreeMap<TableId, Table>,
+    pub tables: BTreeMap<TableId, Table>,
     schemas_version: u64,
     /// The replay in progress, and the tablets that it is for, each with its version.
     replay: Option<(Replay, Vec<(TabletId, u64)>)>,

@@ -1,15 +1,12 @@
-//! Runs the jobs on the files of one database. Every function blocks.
+//! Carries out requests to GFS. Every function blocks.
 
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Mutex;
 
-use bigtable::{Done, Fault, Job};
+use bigtable::database::{self, ErrorKind, FileKind, FileRequest, Response};
 use gfs_client::{Client, CreateOptions, Error, RecordWriter};
 use node::request_queue::lock;
-
-use super::Failure;
-use super::identity::describe_missing_folder;
 
 /// The size of a log's chunks, whatever the default of GFS is. A record may take a quarter.
 const LOG_CHUNK_BYTES: u64 = 64 << 20;
@@ -17,7 +14,10 @@ const LOG_CHUNK_BYTES: u64 = 64 << 20;
 /// The number of logs whose writers are kept. A node appends to the newest file of each log.
 const KEPT_WRITERS: usize = 8;
 
-/// The folder of a database.
+/// The permissions of a directory that only its owner may use.
+const OWNER_ONLY: u16 = 0o700;
+
+/// The clients of GFS.
 pub struct Files {
     /// The client for requests that a row waits for. It soon gives up a silent node.
     quick: Client,
@@ -25,80 +25,64 @@ pub struct Files {
     patient: Client,
     /// The same without the reserve of a full GFS, which the other two use.
     merging: Client,
-    folder: String,
     writers: Mutex<VecDeque<(String, RecordWriter)>>,
 }
 
 impl Files {
-    pub fn new(quick: Client, patient: Client, folder: String) -> Files {
+    pub fn new(quick: Client, patient: Client) -> Files {
         Files {
             quick: quick.using_reserve(),
             patient: patient.using_reserve(),
             merging: patient,
-            folder,
             writers: Mutex::default(),
         }
     }
 
-    /// Runs a job. A file counts as missing only in a GFS that has the database.
-    pub fn run(&self, job: Job) -> Result<Done, Failure> {
-        let is_listing = matches!(job, Job::List(_));
-        match self.attempt(job) {
-            Err(error) if error.is_not_found() => {
-                self.check_folder()?;
-                if is_listing { Ok(Done::Names(Vec::new())) } else { Err(Fault::NotFound.into()) }
-            }
-            outcome => outcome.map_err(failed),
-        }
+    pub fn run(&self, path: String, request: FileRequest) -> Result<Response, database::Error> {
+        self.attempt(path, request).map_err(|error| {
+            let kind = match error {
+                Error::Unavailable(_) | Error::Unknown(_) => ErrorKind::Unavailable,
+                _ if error.is_not_found() => ErrorKind::NotFound,
+                _ if error.is_already_present() => ErrorKind::AlreadyExists,
+                _ => ErrorKind::Refused,
+            };
+            database::Error::new(kind, error.to_string())
+        })
     }
 
-    fn attempt(&self, job: Job) -> Result<Done, Error> {
-        let whole = |path: &str| format!("{}/{}", self.folder, path.trim_end_matches('/'));
-        match job {
-            Job::Write(path, bytes) => self.create(&self.patient, &whole(&path), &bytes, None)?,
-            Job::WriteMerged(path, bytes) => {
-                self.create(&self.merging, &whole(&path), &bytes, None)?
+    fn attempt(&self, path: String, request: FileRequest) -> Result<Response, Error> {
+        match request {
+            FileRequest::Write(kind, bytes) => {
+                let (client, chunk_size) = match kind {
+                    FileKind::Log => (&self.quick, Some(LOG_CHUNK_BYTES)),
+                    FileKind::Whole => (&self.patient, None),
+                    FileKind::Merged => (&self.merging, None),
+                };
+                let options =
+                    CreateOptions { needs_parent: true, chunk_size, ..CreateOptions::default() };
+                client.write(&path, &bytes, options)?;
             }
-            Job::Create(path) => {
-                match self.create(&self.quick, &whole(&path), &[], Some(LOG_CHUNK_BYTES)) {
-                    Err(error) if error.is_already_present() => {}
-                    created => created?,
-                }
+            FileRequest::Read { offset, length } => {
+                let bytes = self.quick.read_at(&path, offset..offset.saturating_add(length))?;
+                return Ok(Response::Bytes(bytes.into()));
             }
-            Job::Append(path, record) => self.append(whole(&path), &record)?,
-            Job::Read { path, offset, length } => return self.read(&whole(&path), offset, length),
-            Job::ReadRecords(path) => {
-                let records = self.patient.records(&whole(&path))?;
+            FileRequest::Append(record) => self.append(path, &record)?,
+            FileRequest::ReadRecords => {
+                let records = self.patient.records(&path)?;
                 let contents = records.map(|record| record.map(|it| it.content.into()));
-                return contents.collect::<Result<_, _>>().map(Done::Records).map_err(unwrap);
+                return contents.collect::<Result<_, _>>().map(Response::Records).map_err(unwrap);
             }
-            Job::List(path) => {
-                let entries = self.quick.list(&whole(&path))?;
-                return Ok(Done::Names(entries.into_iter().map(|entry| entry.name).collect()));
+            FileRequest::List => {
+                let entries = self.quick.list(&path)?;
+                return Ok(Response::Names(entries.into_iter().map(|entry| entry.name).collect()));
             }
-            Job::Delete(path) => _ = self.quick.purge(&whole(&path), false)?,
-            other => unreachable!("`{other}` is a job for the lock service."),
+            FileRequest::Status => _ = self.quick.status(&path)?,
+            FileRequest::MakeDirectories => self.quick.mkdirs(&path)?,
+            FileRequest::Protect => self.quick.set_permission(&path, OWNER_ONLY)?,
+            FileRequest::Rename(to) => self.quick.rename(&path, &to)?,
+            FileRequest::Delete => _ = self.quick.purge(&path, false)?,
         }
-        Ok(Done::Nothing)
-    }
-
-    /// Creates a file and its folders, but never the folder of the database.
-    fn create(
-        &self,
-        client: &Client,
-        path: &str,
-        bytes: &[u8],
-        chunk_size: Option<u64>,
-    ) -> Result<(), Error> {
-        let options = CreateOptions { needs_parent: true, chunk_size, ..CreateOptions::default() };
-        match client.write(path, bytes, options) {
-            Err(error) if error.is_not_found() => {
-                client.status(&self.folder)?;
-                client.mkdirs(path.rsplit_once('/').map_or(path, |(parent, _)| parent))?;
-                client.write(path, bytes, options)
-            }
-            written => written,
-        }
+        Ok(Response::Nothing)
     }
 
     fn append(&self, path: String, record: &[u8]) -> Result<(), Error> {
@@ -112,25 +96,6 @@ impl Files {
         writers.truncate(KEPT_WRITERS);
         Ok(())
     }
-
-    fn read(&self, path: &str, offset: u64, length: u64) -> Result<Done, Error> {
-        let bytes = self.quick.read_at(path, offset..offset.saturating_add(length))?;
-        match bytes.len() as u64 == length {
-            true => Ok(Done::Bytes(bytes.into())),
-            false => Err(Error::Invalid(format!("{path} has lost its end"))),
-        }
-    }
-
-    fn check_folder(&self) -> Result<(), Failure> {
-        match self.quick.exists(&self.folder).map_err(failed)? {
-            true => Ok(()),
-            false => Err(Failure::Fatal(describe_missing_folder(&self.folder))),
-        }
-    }
-}
-
-fn failed(error: Error) -> Failure {
-    Fault::Failed(format!("GFS: {error}")).into()
 }
 
 /// Returns the error of GFS inside that of a reader.

@@ -6,11 +6,14 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use api::etcd::etcdserverpb as pb;
+use bigtable::database::{Error, ErrorKind, LockRequest, Response};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use load::{Access, Connection, Failure};
 use prost::Message;
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
+
+use super::keys;
 
 /// The silence after which a request also goes to the next node. Three nodes are tried within a
 /// quarter of the shortest lease.
@@ -39,17 +42,6 @@ pub struct LockAccess {
     pub access: Access,
 }
 
-/// The reason why a request has failed.
-#[derive(Debug)]
-pub enum LockError {
-    /// The lease has ended.
-    NoLease,
-    /// The login or a permission is missing.
-    Denied(String),
-    /// No node has answered. The request may take effect.
-    Unavailable(String),
-}
-
 /// The client. It keeps one connection to each node.
 pub struct LockClient {
     nodes: Vec<(String, Mutex<Option<Connection>>)>,
@@ -72,36 +64,35 @@ impl LockClient {
         LockClient { nodes, access, current: AtomicUsize::new(0) }
     }
 
-    /// Runs a transaction. It goes to a second node only if `is_repeatable`.
-    pub async fn transact(
-        &self,
-        transaction: pb::TxnRequest,
-        is_repeatable: bool,
-    ) -> Result<pb::TxnResponse, LockError> {
-        let request =
-            Request { service: "KV", method: "Txn", message: transaction.encode_to_vec() };
-        self.hedge(&request, is_repeatable).await
-    }
-
-    /// Returns a new lease. A duplicate has no keys, and expires.
-    pub async fn grant(&self, seconds: u64) -> Result<i64, LockError> {
-        let request =
-            for_lease("LeaseGrant", &pb::LeaseGrantRequest { ttl: seconds as i64, id: 0 });
-        self.hedge(&request, true).await.map(|response: pb::LeaseGrantResponse| response.id)
-    }
-
-    /// Renews a lease.
-    pub async fn keep_alive(&self, id: i64) -> Result<(), LockError> {
-        let request = for_lease("LeaseKeepAlive", &pb::LeaseKeepAliveRequest { id });
-        let response: pb::LeaseKeepAliveResponse = self.hedge(&request, true).await?;
-        if response.ttl > 0 { Ok(()) } else { Err(LockError::NoLease) }
-    }
-
-    /// Ends a lease, unless it has ended.
-    pub async fn revoke(&self, id: i64) -> Result<(), LockError> {
-        match self.hedge(&for_lease("LeaseRevoke", &pb::LeaseRevokeRequest { id }), true).await {
-            Ok(pb::LeaseRevokeResponse { .. }) | Err(LockError::NoLease) => Ok(()),
-            Err(error) => Err(error),
+    /// Carries out a request.
+    pub async fn run(&self, request: LockRequest) -> Result<Response, Error> {
+        match request {
+            LockRequest::Grant(seconds) => {
+                // A duplicate has no keys, and expires.
+                let grant = pb::LeaseGrantRequest { ttl: seconds as i64, id: 0 };
+                let granted: pb::LeaseGrantResponse =
+                    self.hedge(&for_lease("LeaseGrant", &grant), true).await?;
+                Ok(Response::Lease(granted.id))
+            }
+            LockRequest::KeepAlive(id) => {
+                let request = for_lease("LeaseKeepAlive", &pb::LeaseKeepAliveRequest { id });
+                let renewed: pb::LeaseKeepAliveResponse = self.hedge(&request, true).await?;
+                if renewed.ttl <= 0 {
+                    return Err(Error::new(ErrorKind::NotFound, NO_LEASE));
+                }
+                Ok(Response::Nothing)
+            }
+            LockRequest::Revoke(id) => {
+                let request = for_lease("LeaseRevoke", &pb::LeaseRevokeRequest { id });
+                let pb::LeaseRevokeResponse { .. } = self.hedge(&request, true).await?;
+                Ok(Response::Nothing)
+            }
+            LockRequest::Transact(transaction) => {
+                let is_repeatable = transaction.is_repeatable();
+                let message = keys::encode(transaction).encode_to_vec();
+                let request = Request { service: "KV", method: "Txn", message };
+                Ok(Response::Transacted(keys::decode(self.hedge(&request, is_repeatable).await?)))
+            }
         }
     }
 
@@ -111,7 +102,7 @@ impl LockClient {
         &self,
         request: &Request,
         is_repeatable: bool,
-    ) -> Result<R, LockError> {
+    ) -> Result<R, Error> {
         let (first, count) = (self.current.load(Relaxed), self.nodes.len());
         let mut untried =
             (first..first + if is_repeatable { count } else { 1 }).map(|it| it % count);
@@ -126,7 +117,7 @@ impl LockClient {
             };
             match ended {
                 None => break,
-                Some((_, Err(LockError::Unavailable(why)))) => reasons.push(why),
+                Some((_, Err(Error { kind: ErrorKind::Unavailable, text }))) => reasons.push(text),
                 Some((index, answer)) => {
                     self.current.store(index, Relaxed);
                     return answer;
@@ -134,7 +125,7 @@ impl LockClient {
             }
         }
         _ = self.current.compare_exchange(first, (first + 1) % count, Relaxed, Relaxed);
-        Err(LockError::Unavailable(reasons.join("; ")))
+        Err(Error::new(ErrorKind::Unavailable, reasons.join("; ")))
     }
 
     /// Sends a request to one node. After a failure of the connection or of its token, the next
@@ -143,7 +134,7 @@ impl LockClient {
         &self,
         index: usize,
         request: &Request,
-    ) -> Result<R, LockError> {
+    ) -> Result<R, Error> {
         let (address, kept) = &self.nodes[index];
         let silent = |_| Err(Failure::Broken(format!("{address} is silent")));
         let connect = async {
@@ -174,12 +165,12 @@ fn for_lease(method: &'static str, message: &impl Message) -> Request {
     Request { service: "Lease", method, message: message.encode_to_vec() }
 }
 
-fn explain(address: &str, failure: Failure) -> LockError {
+fn explain(address: &str, failure: Failure) -> Error {
     match failure {
-        Failure::Refused(why) if why.contains(NO_LEASE) => LockError::NoLease,
-        Failure::Refused(why) if has_any(&why, &DENIALS) => LockError::Denied(why),
-        Failure::Refused(why) => LockError::Unavailable(format!("{address}: {why}")),
-        Failure::Broken(why) => LockError::Unavailable(why),
+        Failure::Refused(why) if why.contains(NO_LEASE) => Error::new(ErrorKind::NotFound, why),
+        Failure::Refused(why) if has_any(&why, &DENIALS) => Error::new(ErrorKind::Refused, why),
+        Failure::Refused(why) => Error::new(ErrorKind::Unavailable, format!("{address}: {why}")),
+        Failure::Broken(why) => Error::new(ErrorKind::Unavailable, why),
     }
 }
 

@@ -1,65 +1,60 @@
-//! Runs the jobs of the process, and passes their results back as calls.
+//! Passes the jobs of the process to its [`Database`], and carries out the requests of that.
 //!
-//! The jobs for the lock service have a thread and connections of their own. The commit log, reads
-//! of blocks, and whole files each have a pool of threads, so none of them waits for another.
+//! The requests to the lock service have a thread and connections of their own. The commit log,
+//! reads of blocks, and whole files each have a pool of threads, so none of them waits for another.
 
-mod database;
 mod files;
-pub mod identity;
+mod identity;
 mod keys;
 mod locks;
-mod recovery;
-mod roots;
 
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, RandomState};
 use std::io;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
+use bigtable::database::{
+    Database, Effect, Error, ErrorKind, FileKind, FileRequest, LockRequest, Request, Response,
+    Setup, Standing, Ticket,
+};
 use bigtable::{Call, Done, Fault, Job, JobId, Node, Reply};
 use gfs_client::Client;
+use model::Moment;
 use node::Handle;
 use node::request_queue::lock;
 use spans::{Kind, Span};
 use tokio::runtime::{self, Builder};
-use tokio::sync::SetOnce;
-use tokio::time::{sleep, timeout};
+use tokio::sync::oneshot;
+use tokio::time::sleep;
 
-use database::Keys;
 use files::Files;
-use identity::{Obstacle, Places};
 pub use locks::LockAccess;
 use locks::LockClient;
-use roots::Roots;
 
 /// The threads for appends, for reads and for whole files. Each has one request to GFS in flight,
 /// and ends after 10 s without work.
 const POOLS: [(&str, usize); 3] = [("log", 8), ("read", 32), ("file", 8)];
 
-/// The names of the spans of their jobs.
-const JOB_SPANS: [&str; 3] = ["commit log", "block", "file"];
+/// The names of the spans of their requests.
+const REQUEST_SPANS: [&str; 3] = ["commit log", "block", "file"];
 
 /// The silence after which a short request goes to another node of GFS. GFS itself needs 1.5 s to
 /// give up a silent chunkserver.
 const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The pause between two attempts to find the database.
-const ATTACH_INTERVAL: Duration = Duration::from_millis(100);
+/// The pause between two attempts to open the database.
+const OPEN_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The time for which the locks of another cluster may remain: two leases of the usual length.
-const OCCUPIED_TIMEOUT: Duration = Duration::from_secs(4);
+/// The time that a node which stops has to end its lease.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The time that a job waits for the database, and that a node which stops has to end its lease.
-const SHORT_WAIT: Duration = Duration::from_secs(1);
+/// The time after the start before which no warning is printed. The services may start later.
+const QUIET_START: Duration = Duration::from_secs(2);
 
 /// The shortest time between two warnings about failed jobs.
 const WARNING_INTERVAL: Duration = Duration::from_secs(5);
-
-const NOT_ATTACHED: &str = "this node has not found its database yet";
-
-const OCCUPIED: &str = "the servers of another cluster serve this database. To add this node to \
-    them, start it with --join and the peer address of one. For a second database, use --root";
-
-const IN_USE: &str = "servers of this database hold locks. Stop them all before --recover";
 
 /// The reason why the jobs have stopped the node of this process.
 static STOPPED: OnceLock<String> = OnceLock::new();
@@ -83,27 +78,25 @@ pub struct Jobs(Arc<Shared>);
 
 struct Shared {
     node: Handle<Node>,
-    database: SetOnce<Database>,
-    locks: runtime::Handle,
+    database: Mutex<Database>,
+    files: Files,
+    locks: LockClient,
+    /// The node's directory.
+    data: PathBuf,
+    root: String,
+    lock_thread: runtime::Handle,
     pools: Vec<runtime::Handle>,
     file_timeout: Duration,
+    joins: Mutex<Joins>,
     /// The time before which no warning is printed.
     quiet_until: Mutex<Instant>,
 }
 
-/// The database of a node, once it has found it.
-struct Database {
-    files: Arc<Files>,
-    keys: Keys,
-    roots: Roots,
-}
-
-/// The reason why a job has no result.
-enum Failure {
-    /// The process deals with it.
-    Fault(Fault),
-    /// A service does not have the database, so the node must stop.
-    Fatal(String),
+/// The callers that wait for the count of nodes that have joined, by number.
+#[derive(Default)]
+struct Joins {
+    last: u64,
+    waiting: BTreeMap<u64, oneshot::Sender<Result<u64, String>>>,
 }
 
 /// Returns why the jobs have stopped the node, if they have.
@@ -118,6 +111,7 @@ impl Jobs {
         services: Services,
         config: &node::Config,
     ) -> io::Result<Jobs> {
+        let Services { gfs, locks, root, lost, file_timeout } = services;
         let pool = |(name, threads)| {
             let pool = Builder::new_current_thread()
                 .thread_name(name)
@@ -125,43 +119,57 @@ impl Jobs {
                 .build()?;
             Ok(Box::leak(Box::new(pool)).handle().clone())
         };
-        let locks = Builder::new_current_thread().enable_all().build()?;
-        let jobs = Jobs(Arc::new(Shared {
+        let client = |timeout| {
+            let config = gfs_client::Config { timeout, patience: timeout, ..gfs.config().clone() };
+            gfs.with_config(config)
+        };
+        let remembered = identity::read(&config.data);
+        let mut setup = Setup::new(&root, config.cluster, Standing::of(config.me));
+        setup.lost = lost;
+        setup.remembered = remembered.clone().unwrap_or_default();
+        let seed = RandomState::new().hash_one(std::process::id());
+        let lock_thread = Builder::new_current_thread().enable_all().build()?;
+        let shared = Arc::new(Shared {
             node: node.clone(),
-            database: SetOnce::new(),
-            locks: locks.handle().clone(),
+            database: Mutex::new(Database::new(setup, seed)),
+            files: Files::new(client(QUICK_TIMEOUT)?, client(file_timeout / 2)?),
+            locks: LockClient::new(locks),
+            data: config.data.clone(),
+            root,
+            lock_thread: lock_thread.handle().clone(),
             pools: POOLS.into_iter().map(pool).collect::<io::Result<_>>()?,
-            file_timeout: services.file_timeout,
-            quiet_until: Mutex::new(Instant::now() + 2 * SHORT_WAIT),
-        }));
-        let (shared, config) = (jobs.0.clone(), config.clone());
-        locks.spawn(async move {
-            if let Err(reason) = shared.attach(services, config).await {
-                shared.stop(reason);
-            }
+            file_timeout,
+            joins: Mutex::default(),
+            quiet_until: Mutex::new(Instant::now() + QUIET_START),
         });
-        let forever = move || locks.block_on(std::future::pending::<()>());
+        match remembered {
+            Ok(_) => _ = lock_thread.spawn(shared.clone().open()),
+            Err(reason) => shared.stop(reason),
+        }
+        let forever = move || lock_thread.block_on(std::future::pending::<()>());
         std::thread::Builder::new().name("locks".into()).spawn(forever)?;
-        let listener = jobs.clone();
+        let listener = shared.clone();
         node.queue().leave_sampling_to_front();
         node.queue().trace_shared_work(|notice| matches!(notice, Reply::Run(_, Job::Append(..))));
         node.queue().listen(move |notice| {
             if let Reply::Run(id, job) = notice {
-                listener.run(id, job);
+                listener.step(|database| database.run(id, job));
             }
         });
-        Ok(jobs)
+        Ok(Jobs(shared))
     }
 
     /// Counts a node that joins, and returns how many have joined with it.
     pub async fn count_join(&self) -> Result<u64, String> {
-        let shared = self.0.clone();
-        let count = async move { shared.database().await?.keys.count_join().await };
-        match self.0.locks.spawn(count).await.map_err(|error| error.to_string())? {
-            Ok(count) => Ok(count),
-            Err(Failure::Fault(fault)) => Err(fault.to_string()),
-            Err(Failure::Fatal(reason)) => Err(reason),
-        }
+        let (sender, counted) = oneshot::channel();
+        let number = {
+            let joins = &mut *lock(&self.0.joins);
+            joins.last += 1;
+            joins.waiting.insert(joins.last, sender);
+            joins.last
+        };
+        self.0.step(|database| database.count_join(number));
+        counted.await.unwrap_or_else(|_| Err(reason_for_stop().unwrap_or_default().into()))
     }
 
     /// Stops the node, and makes the program fail with this reason.
@@ -171,102 +179,116 @@ impl Jobs {
 
     /// Ends the node's lease. Its event loop must have ended, because reads rest on the lease.
     pub fn release(&self) {
+        let Some(lease) = lock(&self.0.database).lease() else { return };
         let (shared, (sender, released)) = (self.0.clone(), mpsc::channel::<()>());
-        self.0.locks.spawn(async move {
-            if let Some(database) = shared.database.get() {
-                database.keys.release().await;
-            }
+        self.0.lock_thread.spawn(async move {
+            _ = shared.locks.run(LockRequest::Revoke(lease)).await; // Otherwise it expires.
             drop(sender);
         });
-        _ = released.recv_timeout(SHORT_WAIT);
-    }
-
-    fn run(&self, id: JobId, job: Job) {
-        let (shared, issued) = (self.0.clone(), Instant::now());
-        if job.is_for_locks() {
-            self.0.locks.spawn(async move {
-                let result = match shared.database().await {
-                    Ok(Database { keys, roots, .. }) => roots.run(keys, job).await,
-                    // The node has no lease yet. `attach` warns, and knows which service fails.
-                    Err(_) => Err(Fault::NotFound.into()),
-                };
-                shared.finish(id, result);
-            });
-            return;
-        }
-        let pool = match job {
-            Job::Create(_) | Job::Append(..) => 0,
-            Job::Read { .. } => 1,
-            _ => 2,
-        };
-        let context = spans::current();
-        let span = Span::below(context, JOB_SPANS[pool], Kind::Internal);
-        self.0.pools[pool].spawn_blocking(move || {
-            let result = match shared.database.get() {
-                // This bounds the queue: the process has begun the job again.
-                _ if issued.elapsed() > shared.file_timeout => Err(failed("GFS is too slow")),
-                Some(database) => span.run(|| database.files.run(job)),
-                None => Err(failed(NOT_ATTACHED)),
-            };
-            drop(span);
-            spans::inside(context, || shared.finish(id, result));
-        });
+        _ = released.recv_timeout(RELEASE_TIMEOUT);
     }
 }
 
 impl Shared {
-    /// Waits for both services, and finds or creates the database in them.
-    async fn attach(&self, services: Services, config: node::Config) -> Result<(), String> {
-        let Services { gfs, locks, root, lost, file_timeout } = services;
-        let node::Config { data, cluster, me, .. } = config;
-        let client = |timeout| {
-            let config = gfs_client::Config { timeout, patience: timeout, ..gfs.config().clone() };
-            gfs.with_config(config).map_err(|error| error.to_string())
-        };
-        let (quick, patient) = (client(QUICK_TIMEOUT)?, client(file_timeout / 2)?);
-        let (locks, mut occupied_since) = (LockClient::new(locks), None);
-        let places = Places { root: &root, gfs: &quick, locks: &locks, data, cluster, me, lost };
-        let identity = loop {
-            match places.attach().await {
-                Ok(identity) => break identity,
-                Err(Obstacle::Passing(why)) => self.warn(&format!("{NOT_ATTACHED}: {why}")),
-                Err(Obstacle::Occupied) => {
-                    if occupied_since.get_or_insert(Instant::now()).elapsed() > OCCUPIED_TIMEOUT {
-                        return Err(if lost.is_some() { IN_USE } else { OCCUPIED }.into());
+    /// Gives the database its ticks until it is open.
+    async fn open(self: Arc<Self>) {
+        let start = Instant::now();
+        while !self.is_open() {
+            self.step(|database| database.tick(Moment::ZERO + start.elapsed()));
+            sleep(OPEN_INTERVAL).await;
+        }
+    }
+
+    fn is_open(&self) -> bool {
+        lock(&self.database).identity().is_some()
+    }
+
+    /// Passes an event to the database, and carries out the effects.
+    fn step(self: &Arc<Self>, event: impl FnOnce(&mut Database)) {
+        let mut database = lock(&self.database);
+        event(&mut database);
+        let effects = database.take_effects();
+        drop(database);
+        for effect in effects {
+            match effect {
+                Effect::Ask { ticket, request, is_urgent } => self.ask(ticket, request, is_urgent),
+                Effect::Finished(id, result) => self.finish(id, result),
+                Effect::Counted(number, result) => {
+                    if let Some(sender) = lock(&self.joins).waiting.remove(&number) {
+                        _ = sender.send(result); // The caller may be gone.
                     }
                 }
-                Err(Obstacle::Lasting(why)) => return Err(why),
+                Effect::Recovered(identity) => {
+                    let (lost, new) = (identity.database.wrapping_sub(1), identity.database);
+                    tracing::warn!(
+                        event = "recovered",
+                        "the database {lost:016x} is recovered from GFS, and is now {new:016x}"
+                    );
+                }
+                Effect::Opened(identity) => {
+                    let folder = identity.folder(&self.root);
+                    tracing::info!(event = "database", folder, "the database is {folder}");
+                }
+                Effect::Warn(text) => self.warn(&text),
+                Effect::Stop(refusal) => self.stop(refusal.text),
             }
-            sleep(ATTACH_INTERVAL).await;
-        };
-        let folder = identity.folder(&root);
-        let files = Arc::new(Files::new(quick, patient, folder.clone()));
-        let (keys, roots) =
-            (Keys::new(locks, &root, identity), Roots::new(files.clone(), identity.database));
-        loop {
-            match roots.read(&keys).await {
-                Ok(_) => break,
-                Err(Failure::Fault(why)) => self.warn(&format!("{NOT_ATTACHED}: {why}")),
-                Err(Failure::Fatal(why)) => return Err(why),
-            }
-            sleep(ATTACH_INTERVAL).await;
         }
-        tracing::info!(event = "database", folder, "the database is {folder}");
-        _ = self.database.set(Database { files, keys, roots });
-        Ok(())
     }
 
-    async fn database(&self) -> Result<&Database, Failure> {
-        timeout(SHORT_WAIT, self.database.wait()).await.map_err(|_| failed(NOT_ATTACHED))
+    fn ask(self: &Arc<Self>, ticket: Ticket, request: Request, is_urgent: bool) {
+        let shared = self.clone();
+        match request {
+            Request::Locks(request) => {
+                self.lock_thread.spawn(async move {
+                    shared.answer(ticket, shared.locks.run(request).await);
+                });
+            }
+            Request::Remember(identity) => {
+                self.lock_thread.spawn_blocking(move || {
+                    let written = identity::write(&shared.data, identity);
+                    let written = written.map_err(|why| Error::new(ErrorKind::Refused, why));
+                    shared.answer(ticket, written.map(|()| Response::Nothing));
+                });
+            }
+            Request::File(path, request) if is_urgent => {
+                self.lock_thread.spawn_blocking(move || {
+                    shared.answer(ticket, shared.files.run(path, request));
+                });
+            }
+            Request::File(path, request) => shared.queue(ticket, path, request),
+        }
     }
 
-    fn finish(&self, id: JobId, result: Result<Done, Failure>) {
-        let result = match result {
-            Ok(done) => Ok(done),
-            Err(Failure::Fault(fault)) => Err(fault),
-            Err(Failure::Fatal(reason)) => return self.stop(reason),
+    /// Gives a request to GFS to its pool.
+    fn queue(self: Arc<Self>, ticket: Ticket, path: String, request: FileRequest) {
+        let pool = match request {
+            FileRequest::Write(FileKind::Log, _)
+            | FileRequest::Append(_)
+            | FileRequest::Status
+            | FileRequest::MakeDirectories => 0,
+            FileRequest::Read { .. } => 1,
+            _ => 2,
         };
-        if let (Err(Fault::Failed(why)), true) = (&result, self.database.initialized()) {
+        let (context, issued) = (spans::current(), Instant::now());
+        let span = Span::below(context, REQUEST_SPANS[pool], Kind::Internal);
+        self.pools[pool].clone().spawn_blocking(move || {
+            // This bounds the queue: the process has begun the job again.
+            let result = if issued.elapsed() > self.file_timeout {
+                Err(Error::new(ErrorKind::Unavailable, "it is too slow"))
+            } else {
+                span.run(|| self.files.run(path, request))
+            };
+            drop(span);
+            spans::inside(context, || self.answer(ticket, result));
+        });
+    }
+
+    fn answer(self: &Arc<Self>, ticket: Ticket, result: Result<Response, Error>) {
+        self.step(|database| database.answer(ticket, result));
+    }
+
+    fn finish(&self, id: JobId, result: Result<Done, Fault>) {
+        if let Err(Fault::Failed(why)) = &result {
             self.warn(why);
         }
         // The port for clients leaves room in the queue, and its thread may be busy.
@@ -276,6 +298,7 @@ impl Shared {
 
     fn stop(&self, reason: String) {
         _ = STOPPED.set(reason);
+        lock(&self.joins).waiting.clear();
         self.node.stop();
     }
 
@@ -286,14 +309,4 @@ impl Shared {
             tracing::warn!(event = "job", "{text}");
         }
     }
-}
-
-impl From<Fault> for Failure {
-    fn from(fault: Fault) -> Failure {
-        Failure::Fault(fault)
-    }
-}
-
-fn failed(why: &str) -> Failure {
-    Fault::Failed(why.into()).into()
 }

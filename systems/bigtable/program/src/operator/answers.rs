@@ -1,6 +1,7 @@
 //! Answers the questions at the port for peers. The members are the holders of servers' locks, so
 //! a join only hands out a number.
 
+use bigtable::database::JOINERS;
 use bigtable::{Call, Node, Reply};
 use bigtable_rows::{Name, Request, Response as Rows};
 use model::NodeId;
@@ -11,7 +12,6 @@ use replica::joiner::{Inquiry, Listing, MemberCall, Response};
 
 use super::{ORDER, Order, Summary, find_table};
 use crate::jobs::Jobs;
-use crate::jobs::identity::JOINERS;
 
 /// The number of servers. Each has a connection to every other one.
 const MAX_MEMBERS: usize = 64;

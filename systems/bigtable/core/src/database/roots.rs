@@ -1,0 +1,161 @@
+//! Keeps a copy of the key `root` in GFS, and compares the key with it.
+//!
+//! The root locates METADATA, and the master deletes every file that METADATA does not name. A
+//! missing or an older root would therefore destroy the tables. The node learns that a swap of the
+//! root has succeeded only when GFS has the copy, and it acts on no root before that. So a key that
+//! is older than a copy is wrong, and the newest whole copy leads to every acknowledged write.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::mem;
+
+use model::Random;
+
+use super::files::Files;
+use super::identity::Identity;
+use super::keys::Keys;
+use super::refusal::Refusal;
+use super::script::{Halt, Script};
+use super::setup::Setup;
+use crate::job::{Done, Job, Key};
+use crate::master::catalog::ROOT;
+use crate::mutant::Mutant;
+
+/// The folder of the copies, in that of the database.
+pub const FOLDER: &str = "roots";
+
+/// The name of a copy: `REVISION-DATABASE-ATTEMPT`. Its content is the value of the key, which has
+/// a version and a checksum. A failed attempt can leave a part of it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct CopyName {
+    pub revision: u64,
+    /// The number that the database had at the time.
+    pub database: u64,
+    attempt: u64,
+}
+
+/// The files and the keys of a database that a node has found.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Attachment {
+    files: Files,
+    pub keys: Keys,
+    /// The highest revision of the root that this node has copied.
+    copied: u64,
+    /// Whether a job is writing a copy. The master repeats its swap meanwhile.
+    is_copying: bool,
+    /// The revision before which copies should be deleted.
+    pub obsolete_before: Option<u64>,
+    random: Random,
+    mutant: Option<Mutant>,
+}
+
+impl CopyName {
+    /// Returns the copies among the names in their folder, newest first.
+    pub fn sorted(names: Vec<String>) -> Vec<CopyName> {
+        let parse = |name: String| {
+            let mut parts = name.split('-');
+            let mut next = |radix| u64::from_str_radix(parts.next()?, radix).ok();
+            Some(CopyName { revision: next(10)?, database: next(16)?, attempt: next(16)? })
+        };
+        let mut copies = Vec::from_iter(names.into_iter().filter_map(parse));
+        copies.sort_by(|a, b| b.cmp(a));
+        copies
+    }
+
+    /// Returns the path, relative to the database.
+    pub fn path(&self) -> String {
+        format!("{FOLDER}/{}-{:016x}-{:016x}", self.revision, self.database, self.attempt)
+    }
+}
+
+impl Attachment {
+    pub fn new(setup: &Setup, identity: Identity, random: Random) -> Attachment {
+        Attachment {
+            files: Files { folder: identity.folder(&setup.root) },
+            keys: Keys::new(&setup.root, identity),
+            copied: 0,
+            is_copying: false,
+            obsolete_before: None,
+            random,
+            mutant: setup.mutant,
+        }
+    }
+
+    pub fn run(&mut self, job: &Job, script: &mut Script<'_>) -> Result<Done, Halt> {
+        match job {
+            Job::Range(prefix) if prefix == ROOT => self.read_root(script),
+            Job::Swap { key, .. } if key == ROOT => {
+                let known = script.note(|| self.copied);
+                let done = self.keys.run(job, script)?;
+                if let Some(root) = self.check_root(&done, known)? {
+                    self.copy(root, script)?;
+                }
+                Ok(done)
+            }
+            _ if job.is_for_locks() => self.keys.run(job, script),
+            _ => self.files.run(job, script),
+        }
+    }
+
+    /// Reads the key. It lists the copies first, so each of them had its key before the read.
+    pub fn read_root(&mut self, script: &mut Script<'_>) -> Result<Done, Halt> {
+        let copies = self.list_copies(script)?;
+        let done = self.keys.run(&Job::Range(ROOT.into()), script)?;
+        self.check_root(&done, copies.first().map_or(0, |copy| copy.revision))?;
+        Ok(done)
+    }
+
+    /// Deletes the copies before a revision. The next sweep deletes what this one leaves.
+    pub fn sweep(&self, before: u64, script: &mut Script<'_>) -> Result<(), Halt> {
+        for old in self.list_copies(script)?.iter().filter(|it| it.revision < before) {
+            self.files.run(&Job::Delete(old.path()), script)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the root in a result, which must not be older than a revision that it has had.
+    fn check_root<'d>(&self, done: &'d Done, known: u64) -> Result<Option<&'d Key>, Halt> {
+        let Done::Keys(_, keys) = done else { return Err(Halt::unexpected()) };
+        let root = keys.iter().find(|key| key.name == ROOT);
+        let is_current = root.map_or(0, |root| root.revision) >= known;
+        if is_current || self.mutant == Some(Mutant::TrustsRoot) {
+            return Ok(root);
+        }
+        let why = match root {
+            None => "the lock service has lost the key that locates the tables",
+            Some(_) => {
+                "the lock service runs from an older copy of its data, which GFS has outgrown"
+            }
+        };
+        Err(Refusal::needs_recovery(why, self.keys.identity.database).into())
+    }
+
+    fn copy(&mut self, root: &Key, script: &mut Script<'_>) -> Result<(), Halt> {
+        let revision = root.revision;
+        if revision <= script.note(|| self.copied) {
+            return Ok(());
+        }
+        if script.note(|| mem::replace(&mut self.is_copying, true).into()) != 0 {
+            return Err(Halt::Superseded);
+        }
+        let attempt = script.note(|| self.random.bits());
+        let name = CopyName { revision, database: self.keys.identity.database, attempt };
+        let written = self.files.run(&Job::Write(name.path(), root.value.clone()), script);
+        self.is_copying = matches!(written, Err(Halt::Ask(_)));
+        match written {
+            Err(Halt::Fault(_)) if self.mutant == Some(Mutant::IgnoresFailedCopy) => {}
+            written => _ = written?,
+        }
+        self.copied = revision;
+        self.obsolete_before = Some(revision);
+        Ok(())
+    }
+
+    fn list_copies(&self, script: &mut Script<'_>) -> Result<Vec<CopyName>, Halt> {
+        match self.files.run(&Job::List(FOLDER.into()), script)? {
+            Done::Names(names) => Ok(CopyName::sorted(names)),
+            _ => Err(Halt::unexpected()),
+        }
+    }
+}

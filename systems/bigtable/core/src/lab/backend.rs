@@ -1,0 +1,203 @@
+//! The computer n0: GFS, the lock service, and an operator who damages the latter.
+//!
+//! Its log stands for the replicated logs and disks of both services. Its crash is an outage, after
+//! which each lease has its whole time again.
+//!
+//! The operator does what the manual and the servers' messages say, and nothing else. Servers that
+//! the operator has stopped get no answer from the lock service, but their late requests to GFS
+//! still take effect.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use gfs_model::{FileSystem, Replicas};
+use model::{NodeId, Out, Random};
+
+use super::computer::Computer;
+use super::file_service;
+use super::interface::Damage;
+use super::lock_service::LockService;
+use super::wire::{Flags, Message, Operator, Record, Timer};
+use crate::database::{Error, LockRequest, Request, Response, Ticket};
+use crate::descriptor::Session;
+use crate::format::unseal;
+use crate::job::LeaseId;
+use crate::locks::{Holder, MASTER, server_key};
+use crate::master::catalog;
+
+/// The value of `--root`.
+pub const ROOT: &str = "/b";
+
+/// The time that each step of the operator takes. It is longer than a lease, so a server that has
+/// missed the replacement of the lock service has stopped reading before a recovery begins.
+const REPAIR_TIME: Range<Duration> = Duration::from_millis(1_300)..Duration::from_millis(1_600);
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Backend {
+    pub gfs: FileSystem,
+    pub locks: LockService,
+    pub operator: Operator,
+}
+
+impl Backend {
+    pub fn records(&self) -> Vec<Record> {
+        let rest = [Record::Locks(self.locks.clone()), Record::Operator(self.operator.clone())];
+        self.gfs.checkpoint().into_iter().map(Record::Gfs).chain(rest).collect()
+    }
+
+    pub fn start(&self, out: &mut Out<Computer>) {
+        self.locks.leases.keys().for_each(|lease| self.renew(*lease, out));
+        if self.operator.is_replacing || self.operator.owes_restart {
+            out.set(Timer::Repair, REPAIR_TIME);
+        }
+    }
+
+    pub fn ask(
+        &mut self,
+        (from, flags): (NodeId, Flags),
+        ticket: Ticket,
+        request: Request,
+        out: &mut Out<Computer>,
+    ) {
+        let result = match request {
+            Request::File(path, request) => {
+                let mut random = Random::new(out.choose(u32::MAX).into());
+                let result = file_service::execute(&mut self.gfs, &path, request, &mut random);
+                self.gfs.take_changes().into_iter().for_each(|it| out.save(Record::Gfs(it)));
+                result
+            }
+            Request::Locks(_) if flags != self.operator.flags => {
+                return out.send_durable(from, Message::Restart(self.operator.flags));
+            }
+            Request::Locks(request) if self.misses(&request) => return,
+            Request::Locks(request) => self.execute_on_locks(from, request, out),
+            Request::Remember(_) => unreachable!("A server writes its own file."),
+        };
+        out.send_durable(from, Message::Answer(ticket, result));
+    }
+
+    pub fn expire(&mut self, lease: LeaseId, out: &mut Out<Computer>) {
+        if self.locks.execute(LockRequest::Revoke(lease)).is_ok() {
+            out.save(Record::Locks(self.locks.clone()));
+        }
+    }
+
+    /// Damages the lock service, once GFS has what a recovery needs.
+    pub fn damage(&mut self, damage: Damage, out: &mut Out<Computer>) {
+        match (damage, self.operator.backup.clone()) {
+            (Damage::Backup, _) => {
+                self.operator.backup = Some(self.locks.clone());
+                return self.save_operator(out);
+            }
+            _ if !self.has_copy_of_root() => return,
+            (Damage::LoseRoot, _) => {
+                self.locks.keys.retain(|name, _| !name.ends_with(catalog::ROOT));
+                self.locks.revision += 1;
+            }
+            (Damage::Restore(writes), Some(backup)) => {
+                self.locks.restore(backup);
+                self.locks.revision += u64::from(writes);
+                self.operator.flags.restarts += 1;
+                self.operator.is_replacing = true;
+            }
+            (Damage::Wipe | Damage::Restore(_), _) => {
+                self.locks.restore(LockService::default());
+                self.operator.is_replacing = true;
+            }
+        }
+        self.operator.owes_restart = true;
+        self.operator.has_seen_damage = true;
+        out.save(Record::Locks(self.locks.clone()));
+        self.save_operator(out);
+        self.start(out);
+    }
+
+    /// Starts the new lock service, and later restarts the servers that have noticed nothing.
+    pub fn repair(&mut self, out: &mut Out<Computer>) {
+        if self.operator.is_replacing {
+            self.operator.is_replacing = false;
+            out.set(Timer::Repair, REPAIR_TIME);
+        } else if self.operator.owes_restart {
+            self.operator.owes_restart = false;
+            self.operator.flags.restarts += 1;
+        }
+        self.save_operator(out);
+    }
+
+    /// Restarts all servers with `--recover`, as one with these flags has advised.
+    pub fn follow_advice(&mut self, flags: Flags, database: u64, out: &mut Out<Computer>) {
+        assert!(self.operator.has_seen_damage, "A server refuses a sound lock service.");
+        if flags == self.operator.flags && flags.lost != Some(database) {
+            self.operator.flags = Flags { restarts: flags.restarts + 1, lost: Some(database) };
+            self.operator.owes_restart = false;
+            self.save_operator(out);
+        }
+    }
+
+    /// Returns the revision of a server's lock in a database's folder, without its epoch.
+    pub fn lock_of(&self, folder: &str, node: NodeId) -> Option<Session> {
+        self.locks.keys.get(&format!("{folder}/{}", server_key(node))).map(|key| key.revision)
+    }
+
+    /// Returns whether a request never arrives. A connection to the old lock service does not lead
+    /// to the new one, which matters for the writes that compare no identity.
+    fn misses(&self, request: &LockRequest) -> bool {
+        let is_unguarded = matches!(
+            request,
+            LockRequest::Transact(it) if it.comparisons.is_empty() && !it.is_read_only()
+        );
+        self.operator.is_replacing || (self.operator.owes_restart && is_unguarded)
+    }
+
+    fn execute_on_locks(
+        &mut self,
+        from: NodeId,
+        request: LockRequest,
+        out: &mut Out<Computer>,
+    ) -> Result<Response, Error> {
+        let revision = self.locks.revision;
+        let renewed = if let LockRequest::KeepAlive(lease) = request { Some(lease) } else { None };
+        let result = self.locks.execute(request);
+        let granted = if let Ok(Response::Lease(lease)) = result { Some(lease) } else { None };
+        renewed.or(granted).into_iter().for_each(|lease| self.renew(lease, out));
+        if self.locks.revision != revision || granted.is_some() {
+            self.check_writer_of_root(from, revision);
+            out.save(Record::Locks(self.locks.clone()));
+        }
+        result
+    }
+
+    /// Asserts that only the holder of the master's lock has replaced a root after a revision.
+    fn check_writer_of_root(&self, writer: NodeId, revision: u64) {
+        let keys = &self.locks.keys;
+        for key in keys.values().filter(|key| key.revision > revision && key.version > 1) {
+            let Some(prefix) = key.name.strip_suffix(catalog::ROOT) else { continue };
+            let master = keys.get(&format!("{prefix}{MASTER}")).and_then(|it| it.lease);
+            let own = keys.get(&format!("{prefix}{}", server_key(writer)));
+            let own = own.and_then(|it| postcard::from_bytes::<Holder>(&it.value).ok());
+            let is_master = own.is_some_and(|holder| Some(holder.lease) == master);
+            assert!(is_master, "{writer} replaces the root without the master's lock.");
+        }
+    }
+
+    fn has_copy_of_root(&self) -> bool {
+        let list = |path: &str| self.gfs.list(path).unwrap_or_default();
+        let folders = list(ROOT).into_iter();
+        let mut copies = folders.flat_map(|folder| list(&format!("{ROOT}/{}/roots", folder.name)));
+        copies.any(|copy| {
+            let file = self.gfs.contents(copy.file).expect("A copy is a file.");
+            unseal(&file.read(0..copy.length, Replicas::FEWEST)).is_ok()
+        })
+    }
+
+    fn renew(&self, lease: LeaseId, out: &mut Out<Computer>) {
+        if let Some(seconds) = self.locks.leases.get(&lease) {
+            let span = Duration::from_secs(*seconds);
+            out.set(Timer::Lease(lease), span..span);
+        }
+    }
+
+    fn save_operator(&self, out: &mut Out<Computer>) {
+        out.save(Record::Operator(self.operator.clone()));
+    }
+}
