@@ -38,7 +38,7 @@ pub enum Step {
     Confirm(u64),
 }
 
-/// A log that is being written. `durable <= stored <= cut`.
+/// A log that is being written. `durable <= confirming <= stored <= cut`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Log {
     folder: Folder,
@@ -160,6 +160,7 @@ impl Log {
                     self.stored = first.remove().end;
                 }
                 if cx.is(Mutant::NoFence) {
+                    self.confirming = self.stored;
                     self.durable = self.stored;
                 }
             }
@@ -180,6 +181,9 @@ impl Log {
                 cx.warn("commit_log_fails", text);
             }
         }
+        assert!(self.durable <= self.confirming, "Only a later read of the lock confirms a write.");
+        assert!(self.confirming <= self.stored, "The lock is read after GFS has stored a write.");
+        assert!(self.stored <= self.cut, "GFS stores only what was sent.");
         if self.confirming <= self.durable {
             self.confirm(cx);
         }
@@ -203,9 +207,12 @@ impl Log {
 
     fn send(&self, offset: u64, group: &Group, cx: &mut Context<'_>) {
         let Some(record) = group.record.clone() else { return };
+        let segment = offset / self.segment_bytes;
+        assert!(segment < self.segments, "A segment exists before its first record.");
+        assert!(group.end <= (segment + 1) * self.segment_bytes, "A record lies in one segment.");
         cx.effects.counters.logged_bytes += record.len() as u64;
         cx.effects.counters.log_appends += 1;
-        let path = self.folder.path(FileId(self.session, offset / self.segment_bytes));
+        let path = self.folder.path(FileId(self.session, segment));
         cx.run(Purpose::Log(self.folder, Step::Append(offset)), Job::Append(path, record));
     }
 }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub const EPOCH_REVISIONS: u64 = 1_000_000_000_000_000;
 
 /// The number of epochs whose revisions fit into 64 bits.
-pub const EPOCHS: u64 = u64::MAX / EPOCH_REVISIONS;
+const EPOCHS: u64 = u64::MAX / EPOCH_REVISIONS;
 
 /// The value of the key `ROOT/database`, and the content of a node's file.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -85,6 +85,12 @@ impl Display for Identity {
 /// Returns the key that has the identity.
 pub fn key(root: &str) -> String {
     format!("{root}/{}", Identity::NAME)
+}
+
+/// Returns whether recoveries, or none, can have turned one number of a database into another.
+/// Unrelated databases have random numbers, which are that close once in 10¹⁵.
+pub fn leads_to(earlier: u64, later: u64) -> bool {
+    later.wrapping_sub(earlier) < EPOCHS
 }
 
 /// Returns the folder of the database with this number.

@@ -24,14 +24,18 @@ use crate::mutant::Mutant;
 const MAX_ROOT_BYTES: u64 = 16 << 20;
 
 impl Search<'_, '_> {
-    /// Recovers a database. The key of its identity has this revision, or 0.
-    pub fn recover(&mut self, lost: u64, revision: u64) -> Result<Identity, Halt> {
+    /// Recovers the database `lost`, whose folder has had the number `current`. The key of its
+    /// identity has this revision, or 0.
+    pub fn recover(&mut self, lost: u64, current: u64, revision: u64) -> Result<Identity, Halt> {
         let (root, database) = (&self.setup.root, lost.wrapping_add(1));
         let [old, new] = [lost, database].map(|number| identity::folder(root, number));
+        if current != lost && current != database {
+            return Err(self.unknown(current));
+        }
         self.check_unoccupied(lost)?;
-        // An interrupted attempt may have renamed the folder.
+        // Another attempt may have renamed the folder, also between these two requests.
         if !self.copies(&old)?.is_empty() {
-            self.gfs(&old, FileRequest::Rename(new.clone()))?;
+            self.try_gfs(&old, FileRequest::Rename(new.clone()))?;
         }
         let copies = self.copies(&new)?;
         if copies.first().is_some_and(|copy| copy.database == database) {
@@ -45,7 +49,8 @@ impl Search<'_, '_> {
                 roots::FOLDER
             ))));
         };
-        let last = copies[0].revision;
+        // The servers of an epoch create their logs before its first root has a copy.
+        let last = copies[0].revision.max(self.last_session(&new)?);
         let step = if self.setup.mutant == Some(Mutant::KeepsEpoch) { 0 } else { 1 };
         let epoch = last / EPOCH_REVISIONS + step;
         let own = Identity { database, cluster: self.setup.cluster, epoch };
@@ -67,9 +72,10 @@ impl Search<'_, '_> {
     ) -> Result<Option<Bytes>, Halt> {
         for copy in copies {
             let read = FileRequest::Read { offset: 0, length: MAX_ROOT_BYTES };
-            let Response::Bytes(value) = self.gfs(&format!("{folder}/{}", copy.path()), read)?
-            else {
-                return Err(Halt::unexpected());
+            let value = match self.try_gfs(&format!("{folder}/{}", copy.path()), read)? {
+                Some(Response::Bytes(value)) => value,
+                Some(_) => return Err(Halt::unexpected()),
+                None => return Err(outrun()),
             };
             if unseal(&value).is_ok() || self.setup.mutant == Some(Mutant::TrustsTornCopy) {
                 return Ok(Some(value));

@@ -42,6 +42,8 @@ pub struct Attachment {
     pub keys: Keys,
     /// The highest revision of the root that this node has copied.
     copied: u64,
+    /// The highest revision that this node has seen the root have.
+    seen: u64,
     /// Whether a job is writing a copy. The master repeats its swap meanwhile.
     is_copying: bool,
     /// The revision before which copies should be deleted.
@@ -75,6 +77,7 @@ impl Attachment {
             files: Files { folder: identity.folder(&setup.root) },
             keys: Keys::new(&setup.root, identity),
             copied: 0,
+            seen: 0,
             is_copying: false,
             obsolete_before: None,
             random,
@@ -86,7 +89,7 @@ impl Attachment {
         match job {
             Job::Range(prefix) if prefix == ROOT => self.read_root(script),
             Job::Swap { key, .. } if key == ROOT => {
-                let known = script.note(|| self.copied);
+                let known = script.note(|| self.seen);
                 let done = self.keys.run(job, script)?;
                 if let Some(root) = self.check_root(&done, known)? {
                     self.copy(root, script)?;
@@ -115,11 +118,12 @@ impl Attachment {
     }
 
     /// Returns the root in a result, which must not be older than a revision that it has had.
-    fn check_root<'d>(&self, done: &'d Done, known: u64) -> Result<Option<&'d Key>, Halt> {
+    fn check_root<'d>(&mut self, done: &'d Done, known: u64) -> Result<Option<&'d Key>, Halt> {
         let Done::Keys(_, keys) = done else { return Err(Halt::unexpected()) };
         let root = keys.iter().find(|key| key.name == ROOT);
-        let is_current = root.map_or(0, |root| root.revision) >= known;
-        if is_current || self.mutant == Some(Mutant::TrustsRoot) {
+        let revision = root.map_or(0, |root| root.revision);
+        self.seen = self.seen.max(revision);
+        if revision >= known || self.mutant == Some(Mutant::TrustsRoot) {
             return Ok(root);
         }
         let why = match root {
@@ -147,6 +151,7 @@ impl Attachment {
             Err(Halt::Fault(_)) if self.mutant == Some(Mutant::IgnoresFailedCopy) => {}
             written => _ = written?,
         }
+        assert!(self.copied < revision, "Copies are written one at a time, the oldest first.");
         self.copied = revision;
         self.obsolete_before = Some(revision);
         Ok(())

@@ -47,10 +47,22 @@ impl Search<'_, '_> {
         // A database that has files by now had its key before, so the read below finds it.
         let used = self.used_folders()?;
         let (found, revision) = self.read_identity()?;
+        // The number that a database has in GFS, after the recoveries that have renamed it.
+        let current = |database: u64| {
+            let later = used.iter().copied().filter(|it| identity::leads_to(database, *it));
+            later.min_by_key(|it| it.wrapping_sub(database)).unwrap_or(database)
+        };
         let identity = match (found, lost) {
-            (_, Some(lost)) if found.is_none_or(|it| it.database == lost) => {
+            (_, Some(lost))
+                if found.is_none_or(|it| it.database == lost || current(it.database) == lost) =>
+            {
                 self.check_founder()?;
-                return Ok(Found { identity: self.recover(lost, revision)?, is_recovered: true });
+                let identity = self.recover(lost, current(lost), revision)?;
+                return Ok(Found { identity, is_recovered: true });
+            }
+            // The lock service runs from a copy that is older than a recovery.
+            (Some(it), _) if current(it.database) != it.database => {
+                return Err(self.unknown(current(it.database)));
             }
             // Each recovery has added 1 to the number.
             (Some(it), Some(lost)) if it.database.wrapping_sub(lost) > it.epoch => {
@@ -61,7 +73,7 @@ impl Search<'_, '_> {
             }
             (Some(identity), _) => self.adopt(identity, revision, remembered)?,
             (None, _) => {
-                if let Some(database) = remembered.into_iter().chain(used).next()
+                if let Some(database) = remembered.map(current).or(used.first().copied())
                     && self.setup.mutant != Some(Mutant::FoundsAgain)
                 {
                     return Err(self.unknown(database));
@@ -224,7 +236,7 @@ impl Search<'_, '_> {
         }
     }
 
-    pub fn gfs(&mut self, path: &str, request: FileRequest) -> Result<Response, Halt> {
+    fn gfs(&mut self, path: &str, request: FileRequest) -> Result<Response, Halt> {
         self.script.ask_gfs(path, request)?.map_err(|error| self.explain_gfs(&error))
     }
 
@@ -259,7 +271,7 @@ impl Search<'_, '_> {
     }
 }
 
-/// Returns the failure of a node whose swap another one has preceded.
+/// Returns the failure of a node whose work another one has done first.
 pub fn outrun() -> Halt {
     Halt::failed("another node was faster")
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use gfs_model::FileSystem;
 use model::{Invariant, Mark, Protocol};
 
@@ -27,6 +28,7 @@ impl Protocol for Computer {
     const INVARIANTS: &'static [Invariant<Self>] = &[
         Invariant { name: "OneServerPerRow", holds: has_one_server_per_row },
         Invariant { name: "CurrentSchemas", holds: has_current_schemas },
+        Invariant { name: "WholeTables", holds: has_whole_tables },
     ];
 
     const MARKS: &'static [Mark<Self>] = &[
@@ -70,8 +72,8 @@ impl Protocol for Computer {
         }
     }
 
-    /// Without requests, the tablets cover each table, each has one server, and GFS has exactly the
-    /// files that METADATA names.
+    /// Without requests, each tablet has a server, and GFS has exactly the files that METADATA
+    /// names.
     fn check_at_rest(computers: &[&Self]) -> Result<(), String> {
         let nodes = Vec::from_iter(computers.iter().filter_map(|it| it.node.as_deref()));
         let masters = Vec::from_iter(nodes.iter().filter_map(|it| it.roles.master.as_ref()));
@@ -142,19 +144,31 @@ fn list_files(gfs: &FileSystem, identity: Identity) -> BTreeSet<String> {
     paths
 }
 
-fn check_tablets(master: &Master, nodes: &[&Node]) -> Result<(), String> {
-    for (id, table) in &master.catalog.tables {
-        let mut next = Some(bytes::Bytes::new());
-        for tablet in master.catalog.tablets_of(*id) {
-            if next.as_ref() != Some(&tablet.rows.start) {
-                return Err(format!("The tablet {} does not follow the one before.", tablet.rows));
+/// Checks that the tablets of each master cover each table.
+fn has_whole_tables(computers: &[&Computer]) -> Result<(), String> {
+    let nodes = computers.iter().filter_map(|it| it.node.as_deref());
+    for Master { catalog, .. } in nodes.filter_map(|node| node.roles.master.as_ref()) {
+        for (id, table) in &catalog.tables {
+            let first = Bytes::new();
+            let mut next = Some(&first);
+            for tablet in catalog.tablets_of(*id) {
+                if next != Some(&tablet.rows.start) {
+                    return Err(format!(
+                        "The tablet {} does not follow the one before.",
+                        tablet.rows
+                    ));
+                }
+                next = tablet.rows.end.as_ref();
             }
-            next = tablet.rows.end.clone();
-        }
-        if next.is_some() {
-            return Err(format!("The tablets of {} do not reach its end.", table.name));
+            if next.is_some() {
+                return Err(format!("The tablets of {} do not reach its end.", table.name));
+            }
         }
     }
+    Ok(())
+}
+
+fn check_tablets(master: &Master, nodes: &[&Node]) -> Result<(), String> {
     let servers = nodes.iter().filter_map(|node| node.roles.server.as_ref());
     let mut served = Vec::new();
     // Two masters can each accept the removal of one of the last two servers. Both then stay.

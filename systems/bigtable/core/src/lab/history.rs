@@ -19,7 +19,7 @@ const MAX_WORK: u64 = 200_000;
 /// become reads.
 const MAX_OPEN: usize = 6;
 
-/// The requests in a row that may fail at a server after faults have healed.
+/// The requests in a row that may fail in a group after faults have healed.
 const MAX_FAILURES: u32 = 3;
 
 /// Clients that send requests at random times, and check that each row is linearizable.
@@ -34,8 +34,20 @@ struct Recording<'a> {
     position: u64,
     /// The row of each write that has no definite outcome.
     open: BTreeMap<u64, u8>,
-    /// The number of each server's last requests that have failed, once faults have healed.
-    failures: BTreeMap<NodeId, u32>,
+    /// The groups of each request since faults have healed.
+    probes: BTreeMap<u64, [Group; 2]>,
+    /// The number of each group's last requests that have failed.
+    failures: BTreeMap<Group, u32>,
+}
+
+/// Requests of which some must succeed once faults have healed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Group {
+    Server(NodeId),
+    Reads,
+    Writes,
+    Scans,
+    ReversedScans,
 }
 
 impl Workload<Request, Response> for RowClients {
@@ -50,6 +62,7 @@ impl Workload<Request, Response> for RowClients {
             recorder: Recorder::new(),
             position: 0,
             open: BTreeMap::new(),
+            probes: BTreeMap::new(),
             failures: BTreeMap::new(),
         })
     }
@@ -73,6 +86,15 @@ impl Clients<Request, Response> for Recording<'_> {
             self.open.extend((operation.1 != Operation::Read).then_some((process, operation.0)));
             self.recorder.invoke(self.position, process, operation).expect("Each id is new.");
         }
+        if request.id >= Probes::FIRST {
+            let kind = match request.action {
+                Action::Row(_, Operation::Read) => Group::Reads,
+                Action::Scan(false) => Group::Scans,
+                Action::Scan(true) => Group::ReversedScans,
+                _ => Group::Writes,
+            };
+            self.probes.insert(request.id, [Group::Server(node), kind]);
+        }
         Some((node, request))
     }
 
@@ -81,11 +103,11 @@ impl Clients<Request, Response> for Recording<'_> {
     }
 
     fn observe(&mut self, _: u64, event: Event) {
-        let Event::Indication(node, Response { id, outcomes }) = event else { return };
+        let Event::Indication(_, Response { id, outcomes }) = event else { return };
         for (index, outcome) in (0..).zip(outcomes) {
             self.position += 1;
-            if index == 0 && id >= Probes::FIRST {
-                let count = self.failures.entry(node).or_default();
+            for group in self.probes.remove(&id).into_iter().flatten() {
+                let count = self.failures.entry(group).or_default();
                 *count = if matches!(outcome, Outcome::Returned(_)) { 0 } else { *count + 1 };
             }
             let (at, process) = (self.position, id * u64::from(ROWS) + index);
@@ -111,7 +133,12 @@ impl Clients<Request, Response> for Recording<'_> {
 
     fn settled(&self) -> Result<(), String> {
         match self.failures.iter().find(|(_, count)| **count > MAX_FAILURES) {
-            Some((node, count)) => Err(format!("The last {count} requests at {node} have failed.")),
+            Some((Group::Server(node), count)) => {
+                Err(format!("The last {count} requests at {node} have failed."))
+            }
+            Some((kind, count)) => {
+                Err(format!("The last {count} requests ({kind:?}) have failed."))
+            }
             None => Ok(()),
         }
     }

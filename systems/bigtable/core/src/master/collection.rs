@@ -55,7 +55,7 @@ impl Master {
         let garbage = Vec::from_iter(found.filter(|id| is_garbage(*id)));
         if !garbage.is_empty() {
             self.commit(Vec::new());
-            garbage.into_iter().for_each(|id| self.hold(Action::Delete(folder.path(id))));
+            garbage.into_iter().for_each(|id| self.delete(folder, id));
         }
     }
 
@@ -74,7 +74,7 @@ impl Master {
                 break;
             }
         }
-        files.into_iter().for_each(|id| self.hold(Action::Delete(Folder::SsTables.path(id))));
+        files.into_iter().for_each(|id| self.delete(Folder::SsTables, id));
     }
 
     /// Notes where a server's log begins, and deletes the segments before that.
@@ -83,8 +83,29 @@ impl Master {
         if first < start.segment() {
             self.commit(vec![Row::Log(start.session, Some(start))]);
             for number in first..start.segment() {
-                self.hold(Action::Delete(Folder::Logs.path(FileId(start.session, number))));
+                self.delete(Folder::Logs, FileId(start.session, number));
             }
+        }
+    }
+
+    /// Deletes a file once the log is durable.
+    fn delete(&mut self, folder: Folder, id: FileId) {
+        assert!(!self.recovery_reads(folder, id), "No file is deleted that a recovery would read.");
+        self.hold(Action::Delete(folder.path(id)));
+    }
+
+    /// Returns whether the recovery of METADATA or of a tablet's log would read a file.
+    fn recovery_reads(&self, folder: Folder, id @ FileId(session, number): FileId) -> bool {
+        let includes = |redo: &LogPosition| redo.session == session && redo.segment() <= number;
+        let mut roots = self.root.iter();
+        match folder {
+            Folder::SsTables => false,
+            Folder::Logs => {
+                self.catalog.logs.get(&session).is_none_or(includes)
+                    && self.catalog.tablets.values().flat_map(|it| &it.log).any(includes)
+            }
+            Folder::MetadataSsTables => roots.flat_map(|it| &it.files).any(|file| file.id == id),
+            Folder::MetadataLogs => roots.any(|root| includes(&root.log)),
         }
     }
 }

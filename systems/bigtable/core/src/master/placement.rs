@@ -148,6 +148,7 @@ impl Master {
             self.plans.merge = Some(([first, second], deadline));
             return;
         }
+        assert!(a.log.or(b.log).is_none(), "Only tablets whose writes are all in runs merge.");
         cx.effects.counters.merges += 1;
         self.commit(vec![Row::tablet(a.merged(b)), Row::Tablet(second, None)]);
     }

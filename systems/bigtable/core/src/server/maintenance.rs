@@ -256,7 +256,39 @@ impl Tablet {
         let rows = &self.descriptor.rows;
         self.split.take_if(|(row, _)| !rows.contains(row) || *row == rows.start);
         let next = self.next_change(log, cx);
-        self.change = next.map(|(kind, new)| Change { number: cx.number(), kind, new, due: 0 });
+        if let Some((kind, new)) = next {
+            self.assert_loses_nothing(kind, &new);
+            self.change = Some(Change { number: cx.number(), kind, new, due: 0 });
+        }
+    }
+
+    /// Asserts that the runs and the log of the new descriptors have all that this tablet has.
+    fn assert_loses_nothing(&self, kind: ChangeKind, new: &[Descriptor]) {
+        let old = &self.descriptor;
+        let mut next = Some(&old.rows.start);
+        for part in new {
+            assert!(next == Some(&part.rows.start), "The parts of a tablet follow each other.");
+            assert!(part.version > old.version, "The version of a tablet grows.");
+            next = part.rows.end.as_ref();
+        }
+        assert!(next == old.rows.end.as_ref(), "The parts of a tablet reach its end.");
+        match kind {
+            ChangeKind::Minor => {
+                let redo = new[0].log.expect("A tablet that serves has a log.").offset;
+                let is_logged = self.memtable.first.is_none_or(|first| redo <= first);
+                assert!(is_logged, "The redo point precedes every write that no run has.");
+            }
+            ChangeKind::Merging => {
+                assert!(new[0].log == old.log, "Only a flush moves the redo point.")
+            }
+            ChangeKind::Split => {
+                assert!(self.compactions().next().is_none(), "No compaction outlasts its tablet.");
+            }
+            ChangeKind::Release => {
+                let is_flushed = self.memtables().all(|it| it.first.is_none());
+                assert!(is_flushed, "A tablet without a log has all its writes in runs.");
+            }
+        }
     }
 
     fn next_change(&self, log: &Log, cx: &Context<'_>) -> Option<(ChangeKind, Vec<Descriptor>)> {

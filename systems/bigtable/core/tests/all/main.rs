@@ -2,6 +2,7 @@
 
 mod cluster;
 mod crashes;
+mod database;
 mod formats;
 mod limits;
 mod partitions;
