@@ -107,6 +107,12 @@ pub const PROTOCOLS: &[ExternalProtocol] = &[
         "Peng, Dabek 2010",
     ),
     ExternalProtocol::new(
+        "percolator",
+        "stack",
+        "Percolator on Bigtable on GFS and the store, each with its served code",
+        "Peng, Dabek 2010",
+    ),
+    ExternalProtocol::new(
         "rpc",
         "rpc",
         "remote calls that execute at most once, with a bounded cache and restarts",

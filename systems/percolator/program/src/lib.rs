@@ -44,7 +44,7 @@ enum Command {
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
-    exhibit::register(percolator::lab::entries().to_vec());
+    exhibit::register([percolator::lab::entries(), percolator_stack::entries()].concat());
     STORIES.register(&[
         ("percolator/dead-client", include_str!("../../stories/dead-client.story")),
         ("percolator/slow-client", include_str!("../../stories/slow-client.story")),

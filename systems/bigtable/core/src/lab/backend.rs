@@ -18,7 +18,7 @@ use super::file_service;
 use super::interface::Damage;
 use super::lock_service::LockService;
 use super::wire::{Flags, Message, Operator, Record, Timer};
-use crate::database::{Error, LockRequest, Request, Response, Ticket};
+use crate::database::{Error, FileRequest, LockRequest, Request, Response, Ticket};
 use crate::descriptor::Session;
 use crate::format::unseal;
 use crate::job::LeaseId;
@@ -62,7 +62,9 @@ impl Backend {
         let result = match request {
             Request::File(path, request) => {
                 let mut random = Random::new(out.choose(u32::MAX).into());
+                let is_sweep = request == FileRequest::Delete && path.contains("/roots/");
                 let result = file_service::execute(&mut self.gfs, &path, request, &mut random);
+                assert!(!is_sweep || self.has_copy_of_root(), "GFS has no whole copy of the root.");
                 self.gfs.take_changes().into_iter().for_each(|it| out.save(Record::Gfs(it)));
                 result
             }

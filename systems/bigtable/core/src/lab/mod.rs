@@ -132,7 +132,7 @@ parameters! {
         split_load: u64 = 8 => [1_000],
         /// The most bytes of the log in one append.
         group_bytes: u64 = 64 => [16, 1_000],
-        /// How many in a thousand requests to n0 wipe or restore the lock service, or delete the root.
+        /// How many in a thousand operations at n0 damage the lock service.
         damages: u64 = 6 => [0, 40],
     }
 }

@@ -285,7 +285,8 @@ impl Tablet {
                 assert!(self.compactions().next().is_none(), "No compaction outlasts its tablet.");
             }
             ChangeKind::Release => {
-                let is_flushed = self.memtables().all(|it| it.first.is_none());
+                let is_flushed =
+                    self.memtables().all(|it| it.rows.is_empty() && it.dropped.is_empty());
                 assert!(is_flushed, "A tablet without a log has all its writes in runs.");
             }
         }

@@ -1,0 +1,47 @@
+//! The mutants of the four layers that clients of Percolator must notice.
+
+use std::fmt::{self, Display};
+
+use model::Named;
+use protocols_order::raft;
+use replica::ReplicaMutant;
+
+/// A deliberate bug of one layer.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Mutant {
+    Percolator(percolator::Mutant),
+    Bigtable(bigtable::Mutant),
+    Gfs(gfs::Mutant),
+    /// A bug of the store's replica.
+    Replica(ReplicaMutant),
+    /// A bug of the store's Raft.
+    Raft(raft::Mutant),
+}
+
+impl Named for Mutant {
+    const ALL: &'static [Mutant] = &[
+        Mutant::Percolator(percolator::Mutant::IgnoresLocks),
+        Mutant::Percolator(percolator::Mutant::IgnoresNewerWrites),
+        Mutant::Percolator(percolator::Mutant::CommitsWithoutLock),
+        Mutant::Bigtable(bigtable::Mutant::TruncatesEarly),
+        Mutant::Bigtable(bigtable::Mutant::SplitForgetsLog),
+        Mutant::Bigtable(bigtable::Mutant::CollectsNewFiles),
+        Mutant::Gfs(gfs::Mutant::NoSync),
+        Mutant::Gfs(gfs::Mutant::StaleReplicas),
+        Mutant::Gfs(gfs::Mutant::EarlyAcknowledgement),
+        Mutant::Replica(ReplicaMutant::OnlyLeaderExecutes),
+        Mutant::Raft(raft::Mutant::FewerCopies),
+    ];
+}
+
+impl Display for Mutant {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Mutant::Percolator(mutant) => write!(f, "percolator-{mutant}"),
+            Mutant::Bigtable(mutant) => write!(f, "bigtable-{mutant}"),
+            Mutant::Gfs(mutant) => write!(f, "gfs-{mutant}"),
+            Mutant::Replica(mutant) => write!(f, "store-{mutant}"),
+            Mutant::Raft(mutant) => write!(f, "store-{mutant}"),
+        }
+    }
+}
