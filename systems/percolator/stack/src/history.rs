@@ -10,18 +10,26 @@ use histories::Limits;
 use histories::transactions::{
     self, IsolationModel, Level, MicroOp, ReadResult, Recorder, Strength,
 };
-use model::{NodeId, NodeSet};
+use model::{NodeId, NodeSet, Random};
 use monitors::Monitor;
 use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, OpenLoop, Plan, Probes, Workload,
 };
 
-use crate::layout::CLIENTS;
+use crate::layout::{self, CLIENTS};
 use crate::session::LISTS;
 use crate::wire::{Access, Indication, Request};
 
 const EXPECTED: IsolationModel =
     IsolationModel { level: Level::Snapshot, strength: Strength::Strong };
+
+/// The requests for each operation of a plan, and the nanoseconds within which they begin. Most
+/// plans have few operations, but a compaction needs some transactions.
+const REQUESTS_PER_OPERATION: u64 = 6;
+const SPREAD: u64 = 2_000_000_000;
+
+/// One in so many requests goes to a tablet server.
+const REQUESTS_PER_SERVER_REQUEST: u64 = 8;
 
 /// Clients that begin transactions at random times.
 #[derive(Clone, Copy, Debug, Default)]
@@ -62,7 +70,7 @@ impl Workload<Request, Indication> for Transactions {
         draw: DrawRequest<'a, Request>,
     ) -> Box<dyn Clients<Request, Indication> + 'a> {
         Box::new(Recording {
-            clients: OpenLoop.clients(&Plan { quiet: false, ..plan.clone() }, draw),
+            clients: OpenLoop.clients(&spread(plan), draw),
             events: Vec::new(),
             probes: BTreeMap::new(),
             readers: NodeSet::EMPTY,
@@ -121,6 +129,25 @@ impl Clients<Request, Indication> for Recording<'_> {
             None => Err("No append ever commits again.".into()),
         }
     }
+}
+
+/// Returns the plan with its requests at the nodes that take any, and with reads after the faults.
+fn spread(plan: &Plan) -> Plan {
+    let mut spread = Plan { quiet: false, operations: Vec::new(), ..plan.clone() };
+    for operation in &plan.operations {
+        for index in 0..REQUESTS_PER_OPERATION {
+            let mut request = *operation;
+            request.count = operation.count * REQUESTS_PER_OPERATION + index;
+            let mut random = Random::new(plan.seed.rotate_left(32) ^ request.count);
+            let is_for_server = random.chance(1, REQUESTS_PER_SERVER_REQUEST);
+            let nodes = if is_for_server { layout::tablet_servers(plan.nodes) } else { CLIENTS };
+            request.client = nodes.start + random.below(nodes.len() as u64) as u16;
+            request.at = plan.heal.min(operation.at + random.below(SPREAD));
+            spread.operations.push(request);
+        }
+    }
+    spread.operations.sort_by_key(|request| request.at);
+    spread
 }
 
 fn check<'e>(events: impl Iterator<Item = &'e Event>) -> HistoryVerdict {

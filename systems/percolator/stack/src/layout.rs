@@ -72,13 +72,12 @@ pub fn setup(seat: NodeId) -> Setup {
 }
 
 /// Returns the Raft of a founder as a node serves it, with the timers of the textbook.
-pub fn raft<M: Machine>(seat: NodeId, mutant: Option<raft::Mutant>) -> Raft<Command<M::Command>> {
+pub fn raft<M: Machine>(seat: NodeId) -> Raft<Command<M::Command>> {
     Raft::new(raft::Setup {
         weight_of: |command: &Command<M::Command>| M::weight(&command.body),
         has_pre_vote: true,
         leases: Leases::Respected,
         saves_commit: true,
-        mutant,
         ..raft::Setup::new(seat, REPLICAS.into())
     })
 }

@@ -56,8 +56,8 @@ parameters! {
         split_bytes: u32 = 6_000 => [2_000, 1_000_000],
         /// The number of replicas of a chunk in GFS.
         replication: u8 = 2 => [3],
-        /// How many in a thousand operations at a tablet server are faults.
-        faults: u64 = 50 => [0, 120],
+        /// How many in a thousand requests to a tablet server are faults.
+        faults: u64 = 400 => [0, 1_000],
     }
 }
 
@@ -168,9 +168,8 @@ impl Exhibit for Computer {
         Some(Role::of(node).name().into())
     }
 
-    /// Only the operations of clients become requests, which is one in five.
     fn scale() -> Scale {
-        Scale { faults: 20 * SECONDS, settle: 12 * SECONDS, operations: 600, max_faults: 30 }
+        Scale { faults: 20 * SECONDS, settle: 12 * SECONDS, operations: 60, max_faults: 30 }
     }
 }
 

@@ -31,13 +31,9 @@ pub struct LockServer {
 
 impl LockServer {
     pub fn new(me: NodeId, mutant: Option<Mutant>) -> LockServer {
-        let (of_raft, of_replica) = match mutant {
-            Some(Mutant::Raft(mutant)) => (Some(mutant), ReplicaMutant::None),
-            Some(Mutant::Replica(mutant)) => (None, mutant),
-            _ => (None, ReplicaMutant::None),
-        };
-        let order = layout::raft::<Etcd>(seat(me), of_raft);
-        let replica = Replica::new(seat(me), layout::founders(), order).with_mutant(of_replica);
+        let mutant = if let Some(Mutant::Store(it)) = mutant { it } else { ReplicaMutant::None };
+        let order = layout::raft::<Etcd>(seat(me));
+        let replica = Replica::new(seat(me), layout::founders(), order).with_mutant(mutant);
         let node = Membership::new(layout::setup(seat(me)), replica);
         LockServer { node, waiting: BTreeMap::new(), last_call: 0, term: 0 }
     }

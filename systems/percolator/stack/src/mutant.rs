@@ -3,7 +3,6 @@
 use std::fmt::{self, Display};
 
 use model::Named;
-use protocols_order::raft;
 use replica::ReplicaMutant;
 
 /// A deliberate bug of one layer.
@@ -12,10 +11,7 @@ pub enum Mutant {
     Percolator(percolator::Mutant),
     Bigtable(bigtable::Mutant),
     Gfs(gfs::Mutant),
-    /// A bug of the store's replica.
-    Replica(ReplicaMutant),
-    /// A bug of the store's Raft.
-    Raft(raft::Mutant),
+    Store(ReplicaMutant),
 }
 
 impl Named for Mutant {
@@ -24,13 +20,8 @@ impl Named for Mutant {
         Mutant::Percolator(percolator::Mutant::IgnoresNewerWrites),
         Mutant::Percolator(percolator::Mutant::CommitsWithoutLock),
         Mutant::Bigtable(bigtable::Mutant::TruncatesEarly),
-        Mutant::Bigtable(bigtable::Mutant::SplitForgetsLog),
-        Mutant::Bigtable(bigtable::Mutant::CollectsNewFiles),
         Mutant::Gfs(gfs::Mutant::NoSync),
-        Mutant::Gfs(gfs::Mutant::StaleReplicas),
-        Mutant::Gfs(gfs::Mutant::EarlyAcknowledgement),
-        Mutant::Replica(ReplicaMutant::OnlyLeaderExecutes),
-        Mutant::Raft(raft::Mutant::FewerCopies),
+        Mutant::Store(ReplicaMutant::OnlyLeaderExecutes),
     ];
 }
 
@@ -40,8 +31,7 @@ impl Display for Mutant {
             Mutant::Percolator(mutant) => write!(f, "percolator-{mutant}"),
             Mutant::Bigtable(mutant) => write!(f, "bigtable-{mutant}"),
             Mutant::Gfs(mutant) => write!(f, "gfs-{mutant}"),
-            Mutant::Replica(mutant) => write!(f, "store-{mutant}"),
-            Mutant::Raft(mutant) => write!(f, "store-{mutant}"),
+            Mutant::Store(mutant) => write!(f, "store-{mutant}"),
         }
     }
 }

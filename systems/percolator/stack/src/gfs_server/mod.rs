@@ -44,7 +44,7 @@ pub struct GfsServer {
 impl GfsServer {
     pub fn new(me: NodeId, tuning: &Tuning, mutant: Option<Mutant>) -> GfsServer {
         let mutant = if let Some(Mutant::Gfs(mutant)) = mutant { Some(mutant) } else { None };
-        let order = layout::raft::<Replicated<Metadata>>(me, None);
+        let order = layout::raft::<Replicated<Metadata>>(me);
         let limits = Limits { kept_weight: KEPT_WEIGHT, ..Limits::default() };
         let replica =
             Replica::with_limits(me, layout::founders(), order, Replicated::default(), limits);
