@@ -153,7 +153,7 @@ impl Exhibit for Computer {
     /// A node has too many states. `synod check bigtable-fence` explores its locks and its log.
     const EXPLORED: bool = false;
     const PINNED: Pinned =
-        Pinned { runs: &[("*", 400)], sizes: &[2, 4], sound: 8, marks_from: 4, ..Pinned::USUAL };
+        Pinned { runs: &[("*", 900)], sizes: &[2, 4], sound: 12, marks_from: 4, ..Pinned::USUAL };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
         let Tuning { memtable_bytes, cache_bytes, split_bytes, split_load, group_bytes, .. } =
