@@ -10,8 +10,8 @@ use std::time::Duration;
 use spanner_keys::Timestamp;
 use spanner_values::Result;
 
-use crate::session::Prepared;
-use crate::store::{Budget, Snapshot};
+use crate::session::{PACKET_BYTES, Prepared};
+use crate::store::{Budget, PAGE_ROWS, Snapshot};
 use crate::{Limits, Map, Session};
 
 /// The most templates of a node. A template has at most 2 KB, and its plan about 20 times that.
@@ -25,6 +25,25 @@ const CATALOG_LEASE: Duration = Duration::from_millis(5);
 /// it have ended. The margin is for the drift of clocks.
 pub(crate) const CATALOG_WAIT: Duration = CATALOG_LEASE.saturating_add(Duration::from_millis(1));
 
+/// The sizes of batches and caches. They change no result, so the simulator draws small ones.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Sizes {
+    /// The most rows or keys of one call or batch.
+    pub page_rows: usize,
+    /// The bytes of rows that a statement holds back.
+    pub packet_bytes: usize,
+    /// The most templates of a node.
+    pub templates: usize,
+}
+
+impl Default for Sizes {
+    fn default() -> Self {
+        Sizes { page_rows: PAGE_ROWS, packet_bytes: PACKET_BYTES, templates: MAX_TEMPLATES }
+    }
+}
+
 /// SQL on one node. Its clones share the caches.
 #[derive(Clone)]
 pub struct Database(Arc<Shared>);
@@ -32,6 +51,7 @@ pub struct Database(Arc<Shared>);
 pub struct Shared {
     pub(crate) map: Arc<dyn Map>,
     pub(crate) limits: Limits,
+    pub(crate) sizes: Sizes,
     snapshot: Mutex<Snapshot>,
     /// The node's time at the start of its last read of the current catalog.
     catalog_read_at: AtomicU64,
@@ -47,10 +67,17 @@ pub struct Shared {
 impl Database {
     /// Creates the database of a node.
     pub fn new(map: Arc<dyn Map>, limits: Limits) -> Self {
+        Database::with_sizes(map, limits, Sizes::default())
+    }
+
+    /// Creates the database of a simulated node.
+    #[doc(hidden)]
+    pub fn with_sizes(map: Arc<dyn Map>, limits: Limits, sizes: Sizes) -> Self {
         Database(Arc::new(Shared {
             instance: map.random(),
             map,
             limits,
+            sizes,
             snapshot: Mutex::default(),
             catalog_read_at: AtomicU64::new(0),
             templates: Mutex::default(),
@@ -71,6 +98,12 @@ impl Database {
             number: self.transactions.fetch_add(1, Relaxed),
             age: self.map.now(),
         }
+    }
+
+    /// Returns the memory that its sessions count towards [`Limits::node_bytes`].
+    #[doc(hidden)]
+    pub fn held_bytes(&self) -> usize {
+        self.memory.load(Relaxed)
     }
 
     /// Names the table or index of a key, if this node knows it, and the rest in hexadecimal.
@@ -128,7 +161,7 @@ impl Database {
 
     pub(crate) fn keep_template(&self, text: String, statement: Option<Arc<Prepared>>) {
         let mut templates = lock(&self.templates);
-        if templates.len() >= MAX_TEMPLATES {
+        if templates.len() >= self.sizes.templates {
             templates.clear();
         }
         templates.insert(text, statement);

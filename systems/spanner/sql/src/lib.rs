@@ -17,7 +17,7 @@ mod survivor;
 mod system;
 
 pub use copy::fuzz_copy;
-pub use database::Database;
+pub use database::{Database, Sizes};
 pub use interface::{Client, Column, Limits, Map, Message, Status, Task};
 pub use session::{Canceller, Session};
 pub use spanner_values::{Error, Report, Result, code};

@@ -6,10 +6,8 @@ use std::fmt::{self, Display};
 use model::NodeId;
 use spanner_keys::Timestamp;
 
-use super::statement::{Change, Rows, SERIES, Statement};
-
-/// The place of an event among all events of a history.
-pub type Tick = u64;
+use super::draws::{Draws, Tick};
+use super::statement::{Change, Filter, Query, Rows, SERIES, Statement};
 
 #[derive(Default)]
 pub struct History {
@@ -18,8 +16,9 @@ pub struct History {
     pub commits: Vec<Commit>,
     /// The first violation that a client has noticed itself.
     violation: Option<String>,
-    /// The values that sequences have returned.
-    drawn: BTreeSet<i64>,
+    pub draws: Draws,
+    /// Whether every table has a primary key, so that every INSERT in a block reads its table.
+    pub has_primary_keys: bool,
     last_tick: Tick,
 }
 
@@ -32,6 +31,8 @@ pub struct Transaction {
     pub ended: Tick,
     pub steps: Vec<Step>,
     pub told: Told,
+    /// The past time that it reads.
+    pub read_time: Option<Timestamp>,
 }
 
 pub struct Step {
@@ -92,6 +93,7 @@ impl History {
             ended: Tick::MAX,
             steps: Vec::new(),
             told: Told::Nothing,
+            read_time: None,
         });
         number
     }
@@ -104,23 +106,24 @@ impl History {
     /// Records the answer to a transaction's last step, with each value of a sequence as its start.
     pub fn answer(&mut self, number: usize, mut answer: Answer) {
         let step = self.transactions[number].steps.last_mut().expect("It has asked.");
-        let draws = matches!(
-            step.statement,
-            Statement::NextValue(_) | Statement::Change(_, Change::Insert(_))
-        );
-        let mut repeated = None;
+        let mut verdict = Ok(());
         if let Answer::Rows(rows) = &mut answer {
             for value in rows.iter_mut().flatten().filter(|it| **it >= SERIES) {
-                if draws && !self.drawn.insert(*value) {
-                    repeated = Some(*value);
+                if step.statement.draws_values() {
+                    verdict = verdict.and(self.draws.add(*value));
                 }
                 *value -= *value % SERIES;
             }
-            rows.sort();
+            if !step.statement.orders_rows() {
+                rows.sort();
+            }
+            if rows.is_empty() {
+                step.statement = without_rows(&step.statement);
+            }
         }
         step.answer = answer;
-        if let Some(value) = repeated {
-            self.report(number, &format!("A sequence returns {value} a second time"));
+        if let Err(violation) = verdict {
+            self.report(number, &violation);
         }
     }
 
@@ -162,6 +165,20 @@ impl History {
             }
         }
         Ok(())
+    }
+}
+
+/// Returns what a statement amounts to if it finds no rows. It has then not touched its second
+/// table, so no lock keeps that from being dropped.
+fn without_rows(statement: &Statement) -> Statement {
+    match statement {
+        Statement::Query(table, Query::LeftJoin(..)) => {
+            Statement::Query(*table, Query::Rows(Filter::default()))
+        }
+        Statement::Change(_, Change::InsertFrom(table, filter)) => {
+            Statement::Query(*table, Query::Rows(filter.clone()))
+        }
+        _ => statement.clone(),
     }
 }
 

@@ -35,11 +35,17 @@ pub struct World {
     pub random: Random,
     pub history: History,
     pub outbox: VecDeque<(NodeId, host::Request)>,
+    /// The numbered requests for the model of the map, if that takes the place of the nodes.
+    pub model_inbox: Option<Vec<(NodeId, u64, Request)>>,
     /// The client whose task is running.
     pub client: usize,
     /// The number of calls in a thousand that meet each fault of the queue.
     pub fault_rate: u64,
     pub has_healed: bool,
+    /// Whether statements may run out of memory.
+    pub has_small_limits: bool,
+    /// Whether the statements and their answers go to the outbox.
+    pub is_traced: bool,
     /// The transactions that may have locks, with their clients.
     pub lockers: BTreeMap<(NodeId, TransactionNumber), usize>,
     /// The time at which each client has last waited for a commit.
@@ -88,8 +94,11 @@ impl Shared {
             random,
             history: History::default(),
             outbox: VecDeque::new(),
+            model_inbox: None,
             client: 0,
             has_healed: false,
+            has_small_limits: false,
+            is_traced: true,
             lockers: BTreeMap::new(),
             committing: BTreeMap::new(),
             last_key: Bytes::new(),
@@ -109,6 +118,22 @@ impl World {
         self.last_call += 1;
         self.outbox.push_back((node, host::Request::Call(self.last_call, call.into())));
         self.last_call
+    }
+
+    /// Passes a request to the model of the map, or else its call to a node. Returns its number.
+    fn deliver(&mut self, node: NodeId, request: &Request, call: Call) -> u64 {
+        let Some(inbox) = &mut self.model_inbox else { return self.send(node, call) };
+        self.last_call += 1;
+        let id = self.last_call;
+        inbox.push((node, id, request.clone()));
+        self.trace(node, || format!("#{id} {call}"));
+        id
+    }
+
+    pub fn trace(&mut self, node: NodeId, line: impl FnOnce() -> String) {
+        if self.is_traced {
+            self.outbox.push_back((node, host::Request::Line(line())));
+        }
     }
 
     pub fn reach(&mut self, node: NodeId, situation: Situation) {
@@ -201,6 +226,11 @@ impl World {
 }
 
 impl Link {
+    /// Draws a number below a bound, or 0.
+    pub fn draw(&self, bound: u64) -> u64 {
+        self.world.lock().random.below(bound)
+    }
+
     /// Waits for some nanoseconds.
     pub fn wait(&self, delay: u64) -> impl Future<Output = ()> + Send + '_ {
         let key = self.world.lock().clock.key_after(delay.max(MICROS));
@@ -214,9 +244,9 @@ impl Link {
         })
     }
 
-    async fn submit(&self, call: Call, purpose: Purpose) -> Result<Reply, String> {
-        let id = self.enqueue(call, purpose)?;
-        let stall = self.world.lock().random.below(MAX_STALL);
+    async fn submit(&self, request: &Request, call: Call, purpose: Purpose) -> Result<Reply, String> {
+        let id = self.enqueue(request, call, purpose)?;
+        let stall = self.draw(MAX_STALL);
         if self.world.lock().has_fault(purpose) {
             self.wait(stall).await;
             return Err("no response came in time".into());
@@ -236,7 +266,7 @@ impl Link {
         Ok(reply)
     }
 
-    fn enqueue(&self, call: Call, purpose: Purpose) -> Result<u64, String> {
+    fn enqueue(&self, request: &Request, call: Call, purpose: Purpose) -> Result<u64, String> {
         let mut world = self.world.lock();
         if world.has_fault(purpose) {
             world.reach(self.node, Situation::FullQueue);
@@ -248,7 +278,7 @@ impl Link {
         if let Some(index) = purpose.commit {
             world.history.commits[index].fate = Fate::Unknown;
         }
-        let id = world.send(self.node, call);
+        let id = world.deliver(self.node, request, call);
         world.flights.insert(id, Flight { purpose, ..Flight::default() });
         Ok(id)
     }
@@ -258,7 +288,8 @@ impl Map for Link {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
         Box::pin(async move {
             let purpose = self.world.lock().note(self.node, &request);
-            let mut call = std::pin::pin!(call_node(self, request, |it| self.submit(it, purpose)));
+            let submit = |call| self.submit(&request, call, purpose);
+            let mut call = std::pin::pin!(call_node(self, request.clone(), submit));
             poll_fn(|context| {
                 if purpose.ends.is_some() {
                     let world = &mut *self.world.lock();
@@ -276,7 +307,7 @@ impl Map for Link {
             world.reach(self.node, Situation::CancelledCommit);
         }
         world.lockers.remove(&(self.node, number));
-        world.send(self.node, Request::Abort(number).into());
+        world.deliver(self.node, &Request::Abort(number), Request::Abort(number).into());
     }
 
     fn now(&self) -> Timestamp {

@@ -3,27 +3,39 @@
 //! Clients on all nodes change the rows and the definitions of three small tables. They use
 //! savepoints, cursors and sequences, cancel statements, and let them time out. A session is a
 //! future, which cannot be cloned, so it belongs to the workload. A crash of its node drops it,
-//! with that node's caches.
+//! with that node's caches. Each run also has many short histories on a model of the map.
 //!
 //! | what is checked | where |
 //! |---|---|
 //! | in the order of the commits, the reference model gives the same answers | `replay.rs` |
 //! | a transaction that does not commit has read one current state | `replay.rs` |
+//! | a short history leaves as many keys as its rows and indexes need | `replay.rs` |
 //! | a transaction commits at most once, and as its client is told | `history.rs` |
-//! | no value of a sequence is returned twice | `history.rs` |
+//! | no value of a sequence is returned twice, or after a later `setval` | `draws.rs` |
+//! | a block's status, savepoints, cursor and settings follow its statements | `expectation.rs` |
 //! | a cancelled statement ends, and no transaction keeps its locks | `connection.rs` |
-//! | after the faults, every client reads its tables and their indexes | `clients.rs` |
+//! | after the faults, clients read the tables and indexes, and leave no memory | `sessions.rs` |
 
+mod author;
 mod clients;
 mod connection;
+mod definition;
+mod draws;
+mod exchange;
 mod executor;
+mod expectation;
 mod history;
 mod host;
 mod link;
+mod map;
+mod mix;
 mod reference;
 mod replay;
 mod script;
+mod sessions;
+mod short;
 mod statement;
+mod versions;
 
 use std::time::Duration;
 

@@ -13,9 +13,10 @@ use model::Fingerprint;
 use simulator::HistoryVerdict;
 use spanner_sql::code;
 
-use super::history::{Answer, Commit, Fate, History, Step, Tick, Told, Transaction};
-use super::reference::{Reference, State};
-use super::statement::{Change, LOG, Statement};
+use super::draws::Tick;
+use super::history::{Answer, Commit, Fate, History, Step, Told, Transaction};
+use super::reference::{Model, Rejection, State};
+use super::statement::{Change, Control, Statement, Value};
 
 /// The most states that a search visits. A history without unknown outcomes has one for each
 /// commit, which is a few hundred.
@@ -32,6 +33,8 @@ enum Scope {
     Listings,
     /// That of one step.
     Step(usize),
+    /// All of them.
+    All,
 }
 
 /// Answers that must fit a state with at least `first` and at most `last` of the known commits.
@@ -61,9 +64,10 @@ struct Replay<'a> {
     claims: Vec<Claim<'a>>,
 }
 
-pub fn check(history: &History) -> HistoryVerdict {
+/// Checks a history, and the number of keys that its tables have left in the map, if that is known.
+pub fn check(history: &History, keys: Option<usize>) -> HistoryVerdict {
     match history.check_outcomes().and_then(|()| Replay::new(history)) {
-        Ok(replay) => replay.search(),
+        Ok(replay) => replay.search(keys),
         Err(violation) => HistoryVerdict::Violated(violation),
     }
 }
@@ -91,8 +95,12 @@ impl<'a> Replay<'a> {
     }
 
     fn add_claims(&mut self, transaction: &'a Transaction) {
+        if let Some(time) = transaction.read_time {
+            let first = self.known.partition_point(|it| it.fate <= Fate::Committed(time));
+            return self.claims.push(Claim { transaction, scope: Scope::All, first, last: first });
+        }
         let steps = &transaction.steps;
-        let unlocked = (0..steps.len()).filter(|it| !is_compared(steps, *it, Scope::Reads));
+        let unlocked = (0..steps.len()).filter(|it| !self.is_compared(steps, *it, Scope::Reads));
         let mut scopes = Vec::from_iter(unlocked.map(Scope::Step));
         if !self.known.iter().any(|it| it.transaction == transaction.number) {
             scopes.push(Scope::Reads);
@@ -122,7 +130,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Searches depth first, and adds an unknown commit only after an order without it has failed.
-    fn search(&self) -> HistoryVerdict {
+    fn search(&self, keys: Option<usize>) -> HistoryVerdict {
         let unused = (0..self.unknown.len()).collect();
         let open = self.claims_from(0).collect();
         let mut forward = vec![Prefix { state: State::default(), length: 0, unused, open }];
@@ -138,12 +146,18 @@ impl<'a> Replay<'a> {
                     .extend(prefix.unused.iter().filter_map(|it| self.add_unknown(&prefix, *it)));
                 continue;
             };
-            prefix.open.retain(|it| self.claims[*it].replay(&prefix.state).is_err());
+            prefix.open.retain(|it| self.run(&self.claims[*it], &prefix.state).is_err());
             if !seen.insert(Fingerprint::of(&prefix)) {
                 continue;
             }
             if prefix.length == self.known.len() && prefix.open.is_empty() {
-                return HistoryVerdict::Holds;
+                let needed = prefix.state.count_keys();
+                return match keys {
+                    Some(keys) if keys != needed => HistoryVerdict::Violated(format!(
+                        "The map has {keys} keys, but the rows, indexes and sequences need {needed}."
+                    )),
+                    _ => HistoryVerdict::Holds,
+                };
             }
             match self.add_known(&prefix) {
                 Ok(next) => forward.push(next),
@@ -166,12 +180,12 @@ impl<'a> Replay<'a> {
     fn add_known(&self, prefix: &Prefix) -> Result<Prefix, (&'a Transaction, String)> {
         for claim in prefix.open.iter().map(|it| &self.claims[*it]) {
             if claim.last <= prefix.length {
-                claim.replay(&prefix.state).map_err(|why| (claim.transaction, why))?;
+                self.run(claim, &prefix.state).map_err(|why| (claim.transaction, why))?;
             }
         }
         let transaction = &self.history.transactions[self.known[prefix.length].transaction];
         let claim = Claim { transaction, scope: Scope::Commit, first: 0, last: 0 };
-        let state = claim.replay(&prefix.state).map_err(|why| (transaction, why))?;
+        let state = self.run(&claim, &prefix.state).map_err(|why| (transaction, why))?;
         let length = prefix.length + 1;
         let open = prefix.open.iter().copied().chain(self.claims_from(length)).collect();
         Ok(Prefix { state, length, unused: prefix.unused.clone(), open })
@@ -181,61 +195,69 @@ impl<'a> Replay<'a> {
         if prefix.length < self.unknown[index].first {
             return None;
         }
-        let state = self.unknown[index].replay(&prefix.state).ok()?;
+        let state = self.run(&self.unknown[index], &prefix.state).ok()?;
         let unused = prefix.unused.iter().copied().filter(|it| *it != index).collect();
         (state != prefix.state).then(|| Prefix { state, unused, ..prefix.clone() })
     }
-}
 
-impl Claim<'_> {
-    /// Runs the transaction on a state. Returns the state after it, or the first difference.
-    fn replay(&self, state: &State) -> Result<State, String> {
-        let steps = &self.transaction.steps;
-        let mut reference = Reference::begin(state.clone());
+    /// Runs a transaction on a state. Returns the state after it, or the first difference.
+    fn run(&self, claim: &Claim, state: &State) -> Result<State, String> {
+        let Claim { transaction, scope, .. } = *claim;
+        let steps = &transaction.steps;
+        let mut model = Model::begin(state.clone());
         for (index, Step { statement, answer }) in steps.iter().enumerate() {
-            let is_void = *answer == Answer::Unknown && self.scope != Scope::Commit;
+            let is_void = *answer == Answer::Unknown && scope != Scope::Commit;
             if is_void || matches!(answer, Answer::Failure(_)) {
                 continue;
             }
-            let expected = reference.run(statement);
+            let expected = model.run(statement);
             let fits = match (answer, &expected) {
                 (Answer::Rows(rows), Ok(expected)) => rows == expected,
-                (Answer::Error(code), Err(codes)) => codes.contains(code),
+                (Answer::Error(code), Err(rejection)) => rejection.allows(code),
                 _ => *answer == Answer::Unknown && expected.is_ok(),
             };
-            if !fits && is_compared(steps, index, self.scope) {
-                let expected = expected.map_or_else(|codes| Answer::Error(codes[0]), Answer::Rows);
+            if !fits && self.is_compared(steps, index, scope) {
+                let expected = match expected {
+                    Ok(rows) => Answer::Rows(rows),
+                    Err(Rejection::Values(codes)) => Answer::Error(codes[0]),
+                    Err(Rejection::Definition) => Answer::Error("because of the definitions"),
+                };
                 return Err(format!("the reference model has `{statement}` → {expected}"));
             }
         }
-        let is_reader = self.scope == Scope::Reads && self.transaction.told == Told::Committed;
-        if is_reader && reference.state != *state {
+        let is_reader = scope == Scope::Reads && transaction.told == Told::Committed;
+        if is_reader && model.state != *state {
             return Err("the changes of a transaction were never committed".into());
         }
-        Ok(reference.state)
+        Ok(model.state)
+    }
+
+    /// Returns whether the answer of a step is within a scope.
+    fn is_compared(&self, steps: &[Step], index: usize, scope: Scope) -> bool {
+        let is_rollback = |it: &Step| matches!(it.statement, Statement::Control(Control::RollbackTo(_)));
+        // A step that may read no row meets a fence only in the commit of its writes.
+        let is_fenced = || scope == Scope::Commit && !steps[index..].iter().any(is_rollback);
+        match (&steps[index].statement, &steps[index].answer) {
+            _ if scope == Scope::All => true,
+            _ if matches!(scope, Scope::Step(_)) => scope == Scope::Step(index),
+            (_, Answer::Failure(_)) | (Statement::Define(..), _) => true,
+            (Statement::List(_), _) => scope == Scope::Listings,
+            (_, Answer::Error(code)) if Rejection::Definition.allows(code) => false,
+            (Statement::Change(_, Change::Update(..) | Change::Delete(_)), _) => true,
+            (_, Answer::Error(code::CHECK | code::NOT_NULL)) => false,
+            (Statement::Declare(..), _) => false,
+            (Statement::NextValue(_), _) => is_fenced(),
+            (Statement::Change(..), _) if !self.history.has_primary_keys => is_fenced(),
+            (Statement::Change(_, Change::Insert(rows, _)), _)
+                if rows.iter().any(|row| matches!(row.v, Value::Next(_))) =>
+            {
+                is_fenced()
+            }
+            _ => true,
+        }
     }
 }
 
 fn has_definition(transaction: &Transaction) -> bool {
     transaction.steps.iter().any(|it| matches!(it.statement, Statement::Define(..)))
-}
-
-/// Returns whether the answer of a step is within a scope.
-fn is_compared(steps: &[Step], index: usize, scope: Scope) -> bool {
-    if let Scope::Step(only) = scope {
-        return index == only;
-    }
-    match (&steps[index].statement, &steps[index].answer) {
-        (Statement::List(_), _) => scope == Scope::Listings,
-        (Statement::Define(..), _) => true,
-        (_, Answer::Error(code::UNDEFINED_TABLE)) => false,
-        (Statement::Change(_, Change::Update(..)), _) => true,
-        (_, Answer::Error(code::CHECK)) => false,
-        // These read no row, so only their commit meets a fence.
-        (Statement::Change(LOG, Change::Insert(_) | Change::Copy(_)), _)
-        | (Statement::NextValue(_) | Statement::Declare(_), _) => {
-            scope == Scope::Commit && steps.iter().all(|it| it.statement != Statement::RollbackTo)
-        }
-        _ => true,
-    }
 }

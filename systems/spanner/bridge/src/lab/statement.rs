@@ -1,25 +1,29 @@
 //! The statements of the clients, and their texts.
 //!
-//! Every table has the columns `k`, `u` and `v`, and at times `w`. `k` is the primary key, except
-//! in the log. Indexes and constraints are on `u`. `v` is unique to a write, or is from a sequence.
+//! Every table has the columns `k`, `u` and `v`, and at times `w`, which can be renamed to `x`. `v`
+//! is unique to a write, or is from a sequence. The others have few values, so they often collide.
 
 use std::fmt::{self, Display};
 
-/// The names of the tables. A table is known by its place here.
-pub const TABLES: [&str; 3] = ["parent", "child", "log"];
-/// The table that foreign keys refer to.
-pub const PARENT: usize = 0;
-/// The table without a primary key.
-pub const LOG: usize = 2;
+use super::definition::Definition;
 
-/// The values of `k` and `u` are below this.
+/// The names of the tables. A name is known by its place here.
+pub const TABLES: [&str; 4] = ["a", "b", "c", "spare"];
+/// The name that a table gets only by a rename.
+pub const SPARE: usize = 3;
+
+/// The values of `k`, `u` and `w` are below this.
 pub const KEYS: i64 = 6;
+/// Partial indexes and conditional upserts take the rows from this value of `k` on.
+pub const HIGH_KEY: i64 = 2;
 /// The number that stands for NULL.
 pub const NULL: i64 = -1;
 /// A sequence starts at a multiple of this that no other start has. Other values are below it.
 pub const SERIES: i64 = 1_000_000;
+/// The values of the scratch sequence are from 1 to this.
+pub const SCRATCH_MAX: i64 = 7;
 
-/// The rows of an answer, in ascending order.
+/// The rows of an answer, in ascending order unless the statement orders them.
 pub type Rows = Vec<Vec<i64>>;
 
 #[derive(Clone, PartialEq, Debug)]
@@ -29,151 +33,240 @@ pub enum Statement {
     Define(usize, Definition),
     /// Counts the columns and the indexes of a table in the system tables.
     List(usize),
+    /// Advances the sequence that was named after a table.
     NextValue(usize),
-    Declare(usize),
+    /// Creates the sequence `counter` with this cache. It is never dropped or restarted.
+    CreateCounter(u64),
+    /// Calls a function with an effect, and then counts the rows of a table, which may conflict.
+    Call(usize, Call),
+    Scratch(Scratch),
+    /// Opens a cursor, and reads this many rows. They count as a part of the answer to `Fetch`.
+    Declare(usize, u32),
     Fetch,
-    Savepoint,
-    RollbackTo,
-    Release,
+    Control(Control),
+}
+
+/// A statement that concerns only its session.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Control {
+    Savepoint(char),
+    RollbackTo(char),
+    Release(char),
+    ReadOnly,
+    Set { value: i64, is_local: bool },
+    Show,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Call {
+    /// `nextval` of the counter, and then `currval` and `lastval`.
+    Next,
+    /// `currval` of the counter, and then `nextval`.
+    CurrentAndNext,
+    SetCounter(i64),
+    /// Adds one to the session's setting.
+    IncrementSetting,
+}
+
+/// The use of a sequence that only one transaction sees, so that its values are exactly known.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Scratch {
+    Create { increment: i64, cache: u64, cycles: bool },
+    Next(usize),
+    Set { value: i64, is_called: bool },
+    Drop,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Column {
+    K,
+    U,
+    V,
+    W,
+    X,
+}
+
+#[derive(Clone, PartialEq, Debug)]
 pub enum Query {
     Rows(Filter),
     ForUpdate(Filter),
-    /// The keys at one end of the table.
-    Ends {
-        is_descending: bool,
-        limit: usize,
-    },
+    /// The values at one end of a column, in their order.
+    Ends { column: Column, is_descending: bool, limit: usize },
     /// Its rows and those of another table.
     Union(usize),
+    /// Each row, with the rows of another table that have its `k` in this column.
+    LeftJoin(usize, Column),
     View,
 }
 
+/// Conditions on different operands, which must all hold.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Filter(pub Vec<(Operand, Test)>);
+
+/// What a condition tests, or an index holds.
 #[derive(Clone, Copy, PartialEq, Hash, Debug)]
-pub enum Filter {
-    All,
-    Key(i64),
-    KeysFrom(i64),
-    Indexed(i64),
-    IndexedFrom(i64),
+pub enum Operand {
+    Plain(Column),
+    /// The sum of `k` and this column, modulo `KEYS`.
+    Sum(Column),
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Test {
+    Equal(i64),
+    Less(i64),
+    AtMost(i64),
+    Greater(i64),
+    AtLeast(i64),
+    Among([i64; 3]),
+    IsNull,
 }
 
 #[derive(Clone, PartialEq, Debug)]
 pub enum Change {
-    Insert(Vec<NewRow>),
-    Copy(NewRow),
-    Upsert(NewRow),
-    InsertIfAbsent(NewRow),
+    Insert(Vec<NewRow>, Option<Conflict>),
+    Copy(Vec<NewRow>),
+    /// Inserts the distinct values of `k` and `u` in some rows of a table.
+    InsertFrom(usize, Filter),
     Update(Filter, Assignment),
     Delete(Filter),
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Conflict {
+    Skip,
+    /// The row with the same `k` gets the new `u`, or the one with the same `u` the new `k`.
+    Update { target: Column, only_high_keys: bool },
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct NewRow {
     pub k: i64,
     pub u: i64,
-    /// `None` takes the next value of the table's sequence.
-    pub v: Option<i64>,
+    pub v: Value,
+    /// It is `None` in all rows of a statement, or in none.
+    pub w: Option<i64>,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Value {
+    Given(i64),
+    Default,
+    /// The next value of the sequence that was named after this table.
+    Next(usize),
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Assignment {
-    NextKey,
-    NextIndexed,
-    Value(i64),
+    /// Adds one, modulo `KEYS`.
+    Rotate(Column),
+    Set(Column, i64),
 }
 
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub enum Definition {
-    Create {
-        start: i64,
-        cache: u64,
-    },
-    Drop,
-    Truncate,
-    CreateIndex {
-        is_unique: bool,
-    },
-    DropIndex,
-    /// Adds `w` with this default.
-    AddColumn(i64),
-    SetDefault(i64),
-    DropColumn,
-    /// Forbids this value of `u`.
-    AddCheck(i64),
-    DropCheck,
-    AddForeignKey(Action),
-    DropForeignKey,
-    Restart(i64),
-    /// Defines a view of the rows from this key on.
-    CreateView(i64),
-    DropView,
-}
+/// Shows a number as SQL.
+pub struct Literal(pub i64);
 
-/// What becomes of a row whose parent is deleted or gets another key.
-#[derive(Clone, Copy, PartialEq, Hash, Debug)]
-pub enum Action {
-    Refuse,
-    Cascade,
-    SetNull,
+impl Statement {
+    /// Returns whether a read-only transaction must refuse it.
+    pub fn is_write(&self) -> bool {
+        match self {
+            Statement::Query(_, query) => matches!(query, Query::ForUpdate(_)),
+            Statement::Call(_, call) => *call != Call::IncrementSetting,
+            Statement::List(_) | Statement::Declare(..) | Statement::Fetch => false,
+            Statement::Control(_) => false,
+            _ => true,
+        }
+    }
+
+    /// Returns whether each value of a sequence in its answer is a new one.
+    pub fn draws_values(&self) -> bool {
+        matches!(
+            self,
+            Statement::NextValue(_)
+                | Statement::Change(_, Change::InsertFrom(..))
+                | Statement::Change(_, Change::Insert(_, None | Some(Conflict::Skip)))
+        )
+    }
+
+    pub fn orders_rows(&self) -> bool {
+        matches!(self, Statement::Query(_, Query::Ends { .. }) | Statement::Scratch(_))
+    }
 }
 
 impl Display for Statement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&match self {
-            Statement::Query(table, query) => query.text(TABLES[*table]),
-            Statement::Change(table, change) => change.text(TABLES[*table]),
-            Statement::Define(table, definition) => definition.text(TABLES[*table]),
-            Statement::List(table) => format!(
+        match self {
+            Statement::Query(table, query) => f.write_str(&query.text(TABLES[*table])),
+            Statement::Change(table, change) => f.write_str(&change.text(TABLES[*table])),
+            Statement::Define(table, definition) => f.write_str(&definition.text(TABLES[*table])),
+            Statement::List(table) => write!(
+                f,
                 "select count(*), (select count(*) from pg_indexes where tablename = '{0}') \
                  from information_schema.columns where table_name = '{0}'",
                 TABLES[*table]
             ),
-            Statement::NextValue(table) => format!("select nextval('{}_v_seq')", TABLES[*table]),
-            Statement::Declare(table) => format!("declare c cursor for table {}", TABLES[*table]),
-            Statement::Fetch => "fetch all from c".into(),
-            Statement::Savepoint => "savepoint s".into(),
-            Statement::RollbackTo => "rollback to s".into(),
-            Statement::Release => "release s".into(),
-        })
+            Statement::NextValue(table) => write!(f, "select {}", Value::Next(*table)),
+            Statement::CreateCounter(cache) => {
+                write!(f, "create sequence if not exists counter start {SERIES} cache {cache}")
+            }
+            Statement::Call(table, call) => {
+                write!(f, "select {call}, (select count(*) from {})", TABLES[*table])
+            }
+            Statement::Scratch(scratch) => scratch.fmt(f),
+            Statement::Declare(table, _) => {
+                write!(f, "declare c cursor for table {}", TABLES[*table])
+            }
+            Statement::Fetch => f.write_str("fetch all from c"),
+            Statement::Control(control) => control.fmt(f),
+        }
     }
 }
 
 impl Query {
-    fn text(self, table: &str) -> String {
+    fn text(&self, table: &str) -> String {
         match self {
             Query::Rows(filter) => format!("select * from {table}{filter}"),
             Query::ForUpdate(filter) => format!("select * from {table}{filter} for update"),
-            Query::Ends { is_descending, limit } => {
-                let order = if is_descending { "desc" } else { "asc" };
-                format!("select k from {table} order by k {order} limit {limit}")
+            Query::Ends { column, is_descending, limit } => {
+                let order = if *is_descending { "desc" } else { "asc" };
+                format!("select {column} from {table} order by {column} {order} limit {limit}")
             }
             Query::Union(other) => {
-                format!(
-                    "select k, u, v from {table} union all select k, u, v from {}",
-                    TABLES[other]
-                )
+                let other = TABLES[*other];
+                format!("select k, u, v from {table} union all select k, u, v from {other}")
             }
+            Query::LeftJoin(other, column) => format!(
+                "select l.k, l.v, r.v from {table} l left join {} r on r.{column} = l.k",
+                TABLES[*other]
+            ),
             Query::View => format!("select * from {table}_view"),
         }
     }
 }
 
 impl Change {
+    /// Returns the data that follows the statement.
+    pub fn copy_data(&self) -> Option<String> {
+        let Change::Copy(rows) = self else { return None };
+        Some(rows.iter().map(|row| row.fields() + "\n").collect())
+    }
+
     fn text(&self, table: &str) -> String {
-        let insert = format!("insert into {table} (k, u, v) values");
+        let columns = |rows: &[NewRow]| if rows[0].w.is_some() { "k, u, v, w" } else { "k, u, v" };
         let change = match self {
-            Change::Copy(_) => return format!("copy {table} (k, u, v) from stdin"),
-            Change::Insert(rows) => {
-                let rows = Vec::from_iter(rows.iter().map(NewRow::to_string));
-                format!("{insert} {}", rows.join(", "))
+            Change::Copy(rows) => {
+                let columns = columns(rows);
+                return format!("copy {table} ({columns}) from stdin (format csv, null 'null')");
             }
-            Change::Upsert(row) => {
-                format!("{insert} {row} on conflict (k) do update set u = excluded.u")
+            Change::Insert(rows, conflict) => {
+                let values = Vec::from_iter(rows.iter().map(NewRow::fields)).join("), (");
+                let conflict = conflict.map_or(String::new(), |it| it.text(table));
+                format!("insert into {table} ({}) values ({values}){conflict}", columns(rows))
             }
-            Change::InsertIfAbsent(row) => format!("{insert} {row} on conflict do nothing"),
+            Change::InsertFrom(source, filter) => {
+                let source = TABLES[*source];
+                format!("insert into {table} (k, u) select distinct k, u from {source}{filter}")
+            }
             Change::Update(filter, assignment) => {
                 format!("update {table} set {assignment}{filter}")
             }
@@ -183,56 +276,117 @@ impl Change {
     }
 }
 
-impl Definition {
+impl Conflict {
     fn text(self, table: &str) -> String {
-        let alter = format!("alter table {table}");
+        let Conflict::Update { target, only_high_keys } = self else {
+            return " on conflict do nothing".into();
+        };
+        let other = target.counterpart();
+        let text = format!(" on conflict ({target}) do update set {other} = excluded.{other}");
+        if only_high_keys { format!("{text} where {table}.k >= {HIGH_KEY}") } else { text }
+    }
+}
+
+impl NewRow {
+    fn fields(&self) -> String {
+        let fields = format!("{},{},{}", self.k, Literal(self.u), self.v);
+        match self.w {
+            Some(w) => format!("{fields},{}", Literal(w)),
+            None => fields,
+        }
+    }
+}
+
+impl Column {
+    /// Returns the column that an upsert on this one sets, or the name that a rename gives it.
+    pub fn counterpart(self) -> Column {
         match self {
-            Definition::Create { start, cache } => format!(
-                "create table if not exists {table} (k int{}, u int, v bigint generated by default \
-                 as identity (start {start} cache {cache}))",
-                if table == TABLES[LOG] { "" } else { " primary key" }
-            ),
-            Definition::Drop => format!("drop table {table} cascade"),
-            Definition::Truncate => format!("truncate {table} cascade"),
-            Definition::CreateIndex { is_unique } => {
-                let kind = if is_unique { "unique index" } else { "index" };
-                format!("create {kind} if not exists {table}_u on {table} (u)")
+            Column::K => Column::U,
+            Column::U => Column::K,
+            Column::V => Column::V,
+            Column::W => Column::X,
+            Column::X => Column::W,
+        }
+    }
+}
+
+impl Operand {
+    pub fn column(self) -> Column {
+        let (Operand::Plain(column) | Operand::Sum(column)) = self;
+        column
+    }
+}
+
+impl Display for Control {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Control::Savepoint(name) => write!(f, "savepoint {name}"),
+            Control::RollbackTo(name) => write!(f, "rollback to {name}"),
+            Control::Release(name) => write!(f, "release {name}"),
+            Control::ReadOnly => f.write_str("set transaction read only"),
+            Control::Set { value, is_local: true } => write!(f, "set local app.n = {value}"),
+            Control::Set { value, is_local: false } => write!(f, "set app.n = {value}"),
+            Control::Show => f.write_str("show app.n"),
+        }
+    }
+}
+
+impl Display for Call {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Call::Next => f.write_str("nextval('counter'), currval('counter'), lastval()"),
+            Call::CurrentAndNext => f.write_str("currval('counter'), nextval('counter')"),
+            Call::SetCounter(value) => write!(f, "setval('counter', {value})"),
+            Call::IncrementSetting => {
+                f.write_str("set_config('app.n', (current_setting('app.n')::int + 1)::text, false)")
             }
-            Definition::DropIndex => format!("drop index if exists {table}_u"),
-            Definition::AddColumn(it) => format!("{alter} add if not exists w int default {it}"),
-            Definition::SetDefault(it) => format!("{alter} alter w set default {it}"),
-            Definition::DropColumn => format!("{alter} drop if exists w"),
-            Definition::AddCheck(it) => format!("{alter} add constraint allowed check (u <> {it})"),
-            Definition::DropCheck => format!("{alter} drop constraint if exists allowed"),
-            Definition::AddForeignKey(action) => {
-                let action = match action {
-                    Action::Refuse => "no action",
-                    Action::Cascade => "cascade",
-                    Action::SetNull => "set null",
-                };
-                format!(
-                    "{alter} add constraint link foreign key (u) references parent \
-                     on delete {action} on update {action}"
-                )
-            }
-            Definition::DropForeignKey => format!("{alter} drop constraint if exists link"),
-            Definition::Restart(it) => format!("alter sequence {table}_v_seq restart with {it}"),
-            Definition::CreateView(it) => format!(
-                "create or replace view {table}_view as select k, u, v from {table} where k >= {it}"
+        }
+    }
+}
+
+impl Display for Scratch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Scratch::Create { increment, cache, cycles } => write!(
+                f,
+                "create sequence scratch increment {increment} minvalue 1 maxvalue {SCRATCH_MAX} \
+                 cache {cache} {}",
+                if *cycles { "cycle" } else { "no cycle" }
             ),
-            Definition::DropView => format!("drop view if exists {table}_view"),
+            Scratch::Next(count) => {
+                write!(f, "select nextval('scratch') from generate_series(1, {count})")
+            }
+            Scratch::Set { value, is_called } => {
+                write!(f, "select setval('scratch', {value}, {is_called})")
+            }
+            Scratch::Drop => f.write_str("drop sequence scratch"),
         }
     }
 }
 
 impl Display for Filter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (place, (operand, test)) in self.0.iter().enumerate() {
+            write!(f, " {} {operand} ", if place == 0 { "where" } else { "and" })?;
+            match test {
+                Test::Equal(it) => write!(f, "= {it}"),
+                Test::Less(it) => write!(f, "< {it}"),
+                Test::AtMost(it) => write!(f, "<= {it}"),
+                Test::Greater(it) => write!(f, "> {it}"),
+                Test::AtLeast(it) => write!(f, ">= {it}"),
+                Test::Among([a, b, c]) => write!(f, "in ({a}, {b}, {c})"),
+                Test::IsNull => f.write_str("is null"),
+            }?;
+        }
+        Ok(())
+    }
+}
+
+impl Display for Operand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Filter::All => Ok(()),
-            Filter::Key(it) => write!(f, " where k = {it}"),
-            Filter::KeysFrom(it) => write!(f, " where k >= {it}"),
-            Filter::Indexed(it) => write!(f, " where u = {it}"),
-            Filter::IndexedFrom(it) => write!(f, " where u >= {it}"),
+            Operand::Plain(column) => column.fmt(f),
+            Operand::Sum(column) => write!(f, "((k + {column}) % {KEYS})"),
         }
     }
 }
@@ -240,17 +394,30 @@ impl Display for Filter {
 impl Display for Assignment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Assignment::NextKey => write!(f, "k = (k + 1) % {KEYS}"),
-            Assignment::NextIndexed => write!(f, "u = (u + 1) % {KEYS}"),
-            Assignment::Value(it) => write!(f, "v = {it}"),
+            Assignment::Rotate(column) => write!(f, "{column} = ({column} + 1) % {KEYS}"),
+            Assignment::Set(column, value) => write!(f, "{column} = {}", Literal(*value)),
         }
     }
 }
 
-impl Display for NewRow {
+impl Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let u = if self.u == NULL { "null".into() } else { self.u.to_string() };
-        let v = self.v.map_or("default".into(), |it| it.to_string());
-        write!(f, "({}, {u}, {v})", self.k)
+        match self {
+            Value::Given(value) => value.fmt(f),
+            Value::Default => f.write_str("default"),
+            Value::Next(table) => write!(f, "nextval('{}_v_seq')", TABLES[*table]),
+        }
+    }
+}
+
+impl Display for Column {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(["k", "u", "v", "w", "x"][*self as usize])
+    }
+}
+
+impl Display for Literal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.0 == NULL { f.write_str("null") } else { self.0.fmt(f) }
     }
 }

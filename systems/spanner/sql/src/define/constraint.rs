@@ -6,7 +6,6 @@ use spanner_values::{Error, Expr, Result, Type, Value, Volatility, error, fail};
 use super::{decoded, plain};
 use crate::catalog::{Check, ForeignKey, Index, Key, Table};
 use crate::run::{Context, RowChange};
-use crate::store::PAGE_ROWS;
 
 /// PostgreSQL's limit.
 const MAX_INDEX_KEYS: usize = 32;
@@ -65,7 +64,7 @@ impl Context {
                 check_types(&table, &parent, &key)?;
                 self.edit_table(parent.oid, |_| {})?;
                 let table = self.edit_table(oid, |it| it.foreign_keys.push(key.clone()))?;
-                for page in self.entries_of(oid).await?.chunks(PAGE_ROWS) {
+                for page in self.entries_of(oid).await?.chunks(self.transaction.page_rows()) {
                     let rows = page
                         .iter()
                         .map(|it| Ok(RowChange { old: None, new: Some(decoded(&table, &it.1)?) }));

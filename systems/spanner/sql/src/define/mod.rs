@@ -101,6 +101,7 @@ impl Context {
     }
 
     fn edit(&mut self) -> &mut Catalog {
+        assert!(self.transaction.base.is_some(), "Only its locker changes the catalog.");
         Arc::make_mut(&mut self.transaction.snapshot.catalog)
     }
 
@@ -255,7 +256,7 @@ impl Context {
         let mut exprs: Vec<_> = (0..table.columns.len()).map(Expr::Column).collect();
         assignments.iter().for_each(|(column, expr)| exprs[*column] = expr.clone());
         self.transaction.buffer.clear(&oid.to_be_bytes());
-        for page in entries.chunks(PAGE_ROWS) {
+        for page in entries.chunks(self.transaction.page_rows()) {
             let mut rows =
                 page.iter().map(|it| decoded(&table, &it.1)).collect::<Result<Vec<_>>>()?;
             if !assignments.is_empty() {

@@ -139,7 +139,8 @@ impl JoinState {
             owners.resize(cursors.len(), index);
         }
         let held = context.frame.budget.used;
-        for (cursors, owners) in cursors.chunks_mut(PAGE_ROWS).zip(owners.chunks(PAGE_ROWS)) {
+        let page_rows = context.transaction.page_rows();
+        for (cursors, owners) in cursors.chunks_mut(page_rows).zip(owners.chunks(page_rows)) {
             while let open @ 1.. = cursors.iter().filter(|it| !it.is_done()).count() {
                 for (rows, owner) in context
                     .read(scan, cursors, 16 * PAGE_ROWS / open)

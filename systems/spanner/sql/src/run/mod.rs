@@ -25,7 +25,7 @@ use crate::bind::spell_view;
 use crate::catalog::Catalog;
 use crate::plan::{Subquery, SubqueryKind};
 use crate::settings::Settings;
-use crate::store::{Budget, PAGE_ROWS, Transaction};
+use crate::store::{Budget, Transaction};
 use crate::{Task, system};
 
 /// The time in microseconds after which slow expressions let other sessions run.
@@ -150,7 +150,7 @@ impl Context {
     /// Counts rows. After about a millisecond of them, it lets other sessions run.
     pub async fn tick(&mut self, rows: usize) -> Result<()> {
         self.work += rows;
-        if self.work >= 2 * PAGE_ROWS {
+        if self.work >= 2 * self.transaction.page_rows() {
             self.end_turn().await?;
         }
         Ok(())

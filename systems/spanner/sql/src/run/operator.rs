@@ -70,7 +70,8 @@ impl Operator {
         Box::pin(async move {
             let plan = self.plan.clone();
             let is_row_by_row = context.frame.is_row_by_row;
-            let want = if is_row_by_row { 1 } else { want.clamp(1, PAGE_ROWS) };
+            let page_rows = context.transaction.page_rows();
+            let want = if is_row_by_row { 1 } else { want.clamp(1, page_rows) };
             // A scan reads ahead, or it would make one call for each row.
             let reads_ahead = is_row_by_row && matches!(*plan, Plan::Scan(_));
             let batch = if reads_ahead { PAGE_ROWS } else { want };

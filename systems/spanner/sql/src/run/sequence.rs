@@ -78,6 +78,7 @@ impl Context {
 
     /// Sets the next value of a new or locked sequence, as a part of the transaction.
     pub fn start_sequence(&mut self, oid: u32, value: i64) -> Result<()> {
+        assert!(self.transaction.base.is_some(), "A restart changes the catalog's version.");
         self.sequences.reserved.remove(&oid);
         let previous = self.buffered_state(oid);
         self.transaction.restarts.push(Restart { oid, previous });

@@ -16,7 +16,6 @@ use spanner_values::{
 use super::{Context, Operator};
 use crate::bind::{Action, Change, Conflict, IndexRule, Rules};
 use crate::catalog::index_prefix;
-use crate::store::PAGE_ROWS;
 
 /// PostgreSQL's limit on an index entry, and the map's on a value.
 const MAX_KEY_BYTES: usize = 2704;
@@ -138,6 +137,7 @@ impl Context {
         changes: &[RowChange],
         may_defer: bool,
     ) -> Result<()> {
+        assert!(self.is_single || !may_defer, "No later statement sees an unchecked key.");
         // Each addition is a key, its value, and if it must be new, its index and its row.
         let mut additions = Vec::new();
         for RowChange { old, new } in changes {
@@ -169,7 +169,7 @@ impl Context {
             }
             self.tick(1).await?;
         }
-        for additions in additions.chunks(PAGE_ROWS) {
+        for additions in additions.chunks(self.transaction.page_rows()) {
             let unknown: Vec<_> = additions
                 .iter()
                 .filter(|it| it.2.is_some() && !may_defer)

@@ -55,6 +55,8 @@ impl Session {
         self.check_accepts(prepared)?;
         if self.block == Block::Closed {
             let context = &mut self.context;
+            let is_unused = !context.transaction.has_locks && context.transaction.buffer.is_empty();
+            assert!(is_unused, "A transaction inherits no locks and no writes.");
             context.transaction.id.age =
                 self.inherited_age.take().unwrap_or(self.database.map.now());
             context.environment.transaction_start = context.clock();

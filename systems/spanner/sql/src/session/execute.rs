@@ -514,7 +514,7 @@ impl Session {
                         output.add_row(&row, &running.types, &portal.formats, &context.environment)
                     }
                 }
-                if output.bytes.len() >= PACKET_BYTES {
+                if output.bytes.len() >= self.database.sizes.packet_bytes {
                     output.release();
                     context.transaction.race(output.client.flush()).await??;
                 }

@@ -16,7 +16,8 @@ use bytes::Bytes;
 pub use compile::Prepared;
 use compile::{Compiled, Described, MAX_SHARED_TEXT};
 use control::{Block, Savepoint, aborted};
-use execute::{Arguments, Output, PACKET_BYTES, Portal};
+pub use execute::PACKET_BYTES;
+use execute::{Arguments, Output, Portal};
 use listing::CatalogQuery;
 use spanner_keys::Timestamp;
 use spanner_values::{Error, Result, Type, Value, error, fail};
@@ -297,7 +298,7 @@ impl Session {
             unflushed += output.sent_bytes;
             if !is_last {
                 // Many small results must not pile up for a client that does not read.
-                if unflushed >= PACKET_BYTES {
+                if unflushed >= self.database.sizes.packet_bytes {
                     unflushed = 0;
                     self.context.transaction.race(client.flush()).await??;
                 }
@@ -332,6 +333,8 @@ impl Session {
             self.context.notices.clear();
             self.fail();
         }
+        let is_in_block = self.status() != Status::Idle;
+        assert!(is_in_block || self.savepoints.is_empty(), "Savepoints end with their block.");
         result
     }
 

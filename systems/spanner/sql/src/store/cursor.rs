@@ -44,6 +44,11 @@ pub fn prefix_span(prefix: &[u8]) -> Span {
 }
 
 impl Transaction {
+    /// Returns the most rows or keys of one call or batch.
+    pub fn page_rows(&self) -> usize {
+        self.database.sizes.page_rows
+    }
+
     /// Advances every cursor by one page, in at most one call. A page can be empty before the end.
     pub async fn fetch(
         &mut self,
@@ -51,7 +56,7 @@ impl Transaction {
         limit: usize,
         lock: Lock,
     ) -> Result<Vec<Vec<Entry>>> {
-        let limit = limit.clamp(1, PAGE_ROWS);
+        let limit = limit.clamp(1, self.page_rows());
         let (mut reads, mut parts) = (Vec::new(), Vec::new());
         for cursor in &*cursors {
             match cursor {
@@ -95,7 +100,7 @@ impl Transaction {
     /// Reads keys, and returns their values in the same order.
     pub async fn get_all(&mut self, keys: &[Bytes], lock: Lock) -> Result<Vec<Option<Bytes>>> {
         let mut values = Vec::with_capacity(keys.len());
-        for keys in keys.chunks(PAGE_ROWS) {
+        for keys in keys.chunks(self.page_rows()) {
             let mut cursors: Vec<_> = keys.iter().cloned().map(Cursor::Key).collect();
             let pages = self.fetch(&mut cursors, 1, lock).await?;
             values.extend(pages.into_iter().map(|mut page| page.pop().map(|entry| entry.1)));

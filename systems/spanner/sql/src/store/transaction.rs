@@ -262,6 +262,7 @@ impl Transaction {
     pub async fn commit(&mut self) -> Result<Result<Option<Timestamp>, Refusal>> {
         self.check_alive()?;
         assert!(self.base.is_none() || self.has_locks, "A change of the catalog has its lock.");
+        assert!(self.mode == Mode::Locking || self.buffer.is_empty(), "A writer locks its reads.");
         let _ = self.catch_up();
         loop {
             let mut writes = self.catalog_writes();
@@ -277,6 +278,7 @@ impl Transaction {
             match self.call_commit(request).await? {
                 Ok(Response::Committed(known)) => {
                     if changes_catalog {
+                        assert!(had_locks, "A change of the catalog commits under its lock.");
                         self.database
                             .publish(&Snapshot { catalog: self.snapshot.catalog.clone(), known });
                         self.database.map.sleep(CATALOG_WAIT).await;

@@ -1,0 +1,421 @@
+//! Draws the transactions of the clients.
+
+use model::Random;
+use simulator::timed::MILLIS;
+
+use super::definition::{Definition, IndexKind, Reference, Shape};
+use super::mix::{Extra, Kind, Mix, Subject, pick};
+use super::script::{Block, Ending, Interruption, Protocol, Script};
+use super::statement::{
+    Assignment, Call, Change, Column, Conflict, Control, Filter, HIGH_KEY, NULL, NewRow, Operand,
+    Query, SCRATCH_MAX, SERIES, SPARE, Scratch, Statement, Test, Value,
+};
+
+/// A script has fewer unique values: at most 7 statements of 6 rows, each after a few settings.
+const VALUES_PER_SCRIPT: i64 = 128;
+
+/// Draws one script.
+pub struct Author<'a> {
+    mix: &'a Mix,
+    random: &'a mut Random,
+    last_value: i64,
+    /// The table that most of its statements use.
+    favourite: usize,
+    /// The savepoints that the script has so far, unless a statement fails.
+    savepoints: Vec<char>,
+    has_cursor: bool,
+}
+
+impl<'a> Author<'a> {
+    /// Creates the author of the transaction with this number.
+    pub fn new(mix: &'a Mix, random: &'a mut Random, number: usize) -> Author<'a> {
+        let last_value = (number as i64 + 1) * VALUES_PER_SCRIPT;
+        let favourite = pick(random, &mix.tables);
+        Author { mix, random, last_value, favourite, savepoints: Vec::new(), has_cursor: false }
+    }
+
+    /// Returns a transaction that creates a table. Constraints are easy to add while it is empty.
+    pub fn creation(&mut self, table: usize) -> Script {
+        let mut definitions = vec![(table, self.create())];
+        for _ in 0..self.random.below(3) {
+            definitions.push((table, self.add_index()));
+        }
+        for _ in 0..pick(self.random, &[1, 1, 2]) {
+            if self.percent(self.mix.percent.linked) {
+                let reference = pick(self.random, &self.mix.references);
+                let parent = pick(self.random, &self.mix.tables);
+                definitions.push((parent, self.create()));
+                if reference.parent_shape() != Shape::K {
+                    let index = Definition::AddIndex(reference.parent_shape(), IndexKind::Unique);
+                    definitions.push((parent, index));
+                }
+                definitions.push((table, self.foreign_key(reference, parent)));
+            }
+        }
+        let is_wide = |it: &(usize, Definition)| match it.1 {
+            Definition::AddIndex(shape, _) => shape.keys().iter().any(|it| it.column() == Column::W),
+            Definition::AddForeignKey { reference, .. } => reference != Reference::UToK,
+            _ => false,
+        };
+        if definitions.iter().any(is_wide) {
+            let default = self.nullable();
+            definitions.insert(1, (table, Definition::AddColumn { default, is_not_null: false }));
+        }
+        let statements = definitions.into_iter().map(|(table, it)| Statement::Define(table, it));
+        Script::plain(Block::Explicit, statements.collect())
+    }
+
+    pub fn script(&mut self) -> Script {
+        match pick(self.random, &self.mix.kinds) {
+            Kind::Define if self.random.chance(1, 3) => return self.migration(),
+            Kind::List if self.random.chance(1, 2) => return self.reflection(),
+            Kind::Scratch => return self.scratch(),
+            _ => {}
+        }
+        let mut script = Script::plain(pick(self.random, &self.mix.blocks), Vec::new());
+        if self.percent(self.mix.percent.past) {
+            script.reads_past = true;
+            script.block = pick(self.random, &[Block::Single, Block::Explicit, Block::ReadOnly]);
+        }
+        let is_block = matches!(script.block, Block::Explicit | Block::ReadOnly);
+        let is_reader = script.reads_past || script.block == Block::ReadOnly;
+        let longest = if script.block == Block::Single { 1 } else { self.mix.length };
+        for _ in 0..=self.random.below(longest) {
+            for _ in 0..2 {
+                if is_block && self.percent(self.mix.percent.extras) {
+                    script.statements.push(self.extra());
+                }
+            }
+            script.statements.push(self.statement(is_reader));
+        }
+        if self.has_cursor {
+            script.statements.push(Statement::Fetch);
+        }
+        script.pause = pick(self.random, &[0, 0, self.mix.pause / 4, 2 * self.mix.pause]);
+        script.is_careless = self.percent(self.mix.percent.careless);
+        script.protocol = match script.block {
+            Block::Pipeline => Protocol::Unnamed,
+            _ => pick(self.random, &self.mix.protocols),
+        };
+        if self.percent(self.mix.percent.interrupted) {
+            let longest = pick(self.random, &[4, 30, 200]);
+            let millis = 1 + self.random.below(longest);
+            let ways = [Interruption::Timeout(millis), Interruption::Cancel(millis)];
+            script.interruption = Some(pick(self.random, &ways));
+        }
+        if is_block && self.random.chance(1, 8) {
+            script.ending = pick(self.random, &[Ending::Rollback, Ending::Disconnect]);
+        }
+        script
+    }
+
+    /// Returns a transaction that empties a table, changes its definition, and writes again.
+    fn migration(&mut self) -> Script {
+        let table = self.favourite;
+        let statements = vec![
+            Statement::Change(table, Change::Delete(Filter::default())),
+            self.definition(),
+            self.statement(false),
+        ];
+        Script::plain(Block::Explicit, statements)
+    }
+
+    /// Returns a slow transaction that reads system tables and then rows, as an ORM does.
+    fn reflection(&mut self) -> Script {
+        let listing = Statement::List(self.table());
+        let query = Statement::Query(pick(self.random, &self.mix.tables), self.query());
+        let statements = vec![listing.clone(), query, listing];
+        let pause = (8 * self.mix.pause).min(300 * MILLIS);
+        Script { pause, ..Script::plain(Block::Explicit, statements) }
+    }
+
+    fn scratch(&mut self) -> Script {
+        let increment = pick(self.random, &[1, 2, -1, -3]);
+        let cache = pick(self.random, &[1, 3]);
+        let value = 1 + self.random.below(SCRATCH_MAX as u64) as i64;
+        let statements = [
+            Scratch::Create { increment, cache, cycles: self.random.chance(1, 2) },
+            Scratch::Next(pick(self.random, &[1, 2, 4])),
+            Scratch::Set { value, is_called: self.random.chance(1, 2) },
+            Scratch::Next(pick(self.random, &[1, 2, 4])),
+            Scratch::Drop,
+        ];
+        Script::plain(Block::Explicit, statements.map(Statement::Scratch).into())
+    }
+
+    fn extra(&mut self) -> Statement {
+        Statement::Control(match pick(self.random, &self.mix.extras) {
+            Extra::Cursor if !self.has_cursor => {
+                self.has_cursor = true;
+                return Statement::Declare(self.table(), self.random.below(3) as u32);
+            }
+            Extra::Setting if self.random.chance(1, 2) => Control::Show,
+            Extra::Setting => Control::Set { value: self.value(), is_local: self.random.chance(1, 3) },
+            Extra::ReadOnly if self.random.chance(1, 3) => Control::ReadOnly,
+            _ => self.savepoint(),
+        })
+    }
+
+    /// Sets a savepoint, or uses one. Names repeat, and some are not defined.
+    fn savepoint(&mut self) -> Control {
+        let name = pick(self.random, &['s', 's', 't']);
+        let place = self.savepoints.iter().rposition(|it| *it == name);
+        match (place, self.random.below(8)) {
+            (Some(place), 0..4) => {
+                self.savepoints.truncate(place + 1);
+                Control::RollbackTo(name)
+            }
+            (Some(place), 4..6) => {
+                self.savepoints.truncate(place);
+                Control::Release(name)
+            }
+            (None, 0) if self.random.chance(1, 3) => Control::RollbackTo(name),
+            _ => Control::Savepoint(*self.savepoints.push_mut(name)),
+        }
+    }
+
+    /// Returns a statement. A reader seldom tries to write.
+    fn statement(&mut self, is_reader: bool) -> Statement {
+        let table = self.table();
+        let change = match pick(self.random, &self.mix.kinds) {
+            Kind::List => return Statement::List(table),
+            _ if is_reader && self.random.chance(9, 10) => {
+                return Statement::Query(table, self.query());
+            }
+            Kind::Query if self.random.chance(1, 8) => {
+                return Statement::Query(table, Query::ForUpdate(self.filter()));
+            }
+            Kind::Query | Kind::Scratch => return Statement::Query(table, self.query()),
+            Kind::Define => return self.definition(),
+            Kind::NextValue => return Statement::NextValue(table),
+            Kind::Call => return Statement::Call(table, self.call()),
+            Kind::Insert => Change::Insert(self.rows(), None),
+            Kind::Upsert => Change::Insert(self.rows(), Some(self.conflict())),
+            Kind::Fill => Change::Insert(self.filling(), Some(Conflict::Skip)),
+            Kind::Copy => {
+                let mut rows = self.rows();
+                rows.iter_mut().for_each(|row| row.v = Value::Given(self.value()));
+                Change::Copy(rows)
+            }
+            Kind::InsertFrom => Change::InsertFrom(pick(self.random, &self.mix.tables), self.filter()),
+            Kind::Update => Change::Update(self.filter(), self.assignment()),
+            Kind::Delete => Change::Delete(self.filter()),
+        };
+        Statement::Change(table, change)
+    }
+
+    fn call(&mut self) -> Call {
+        let set = Call::SetCounter(self.value() * SERIES);
+        let next = Call::Next;
+        pick(self.random, &[next, next, next, Call::CurrentAndNext, set, set, Call::IncrementSetting])
+    }
+
+    fn query(&mut self) -> Query {
+        let other = pick(self.random, &self.mix.tables);
+        let column = pick(self.random, &[Column::K, Column::U]);
+        match self.random.below(10) {
+            0 => Query::Union(other),
+            1 => Query::LeftJoin(other, column),
+            2 | 3 => Query::Ends {
+                column,
+                is_descending: self.random.chance(2, 3),
+                limit: pick(self.random, &[1, 2, 3, 9]),
+            },
+            4 | 5 if self.mix.subjects.contains(&Subject::View) => Query::View,
+            6 => Query::Rows(Filter::default()),
+            _ => Query::Rows(self.filter()),
+        }
+    }
+
+    /// Returns conditions that one of the indexes could serve.
+    fn filter(&mut self) -> Filter {
+        let mut shape = pick(self.random, &self.mix.shapes);
+        let is_wide = shape.keys().iter().any(|it| it.column() == Column::W);
+        if self.random.chance(1, 3) || (is_wide && self.random.chance(1, 3)) {
+            shape = pick(self.random, &[Shape::K, Shape::K, Shape::U]);
+        }
+        let mut terms = Vec::new();
+        for key in shape.keys() {
+            if self.random.chance(7, 8) {
+                terms.push((*key, self.test()));
+            }
+        }
+        if shape == Shape::Partial && self.random.chance(2, 3) {
+            terms.push((Operand::Plain(Column::K), Test::AtLeast(HIGH_KEY)));
+        }
+        Filter(terms)
+    }
+
+    fn test(&mut self) -> Test {
+        let key = self.key();
+        match self.random.below(12) {
+            0 => Test::Less(key),
+            1 => Test::AtMost(key),
+            2 => Test::Greater(key),
+            3 | 4 => Test::AtLeast(key),
+            5 => Test::Among([key, self.key(), self.key()]),
+            6 if self.mix.percent.null > 0 => Test::IsNull,
+            _ => Test::Equal(key),
+        }
+    }
+
+    fn assignment(&mut self) -> Assignment {
+        let column = self.column();
+        match self.random.below(6) {
+            0 => Assignment::Rotate(Column::K),
+            1 => Assignment::Set(Column::K, self.key()),
+            2 => Assignment::Rotate(column),
+            3 => Assignment::Set(column, self.nullable()),
+            _ => Assignment::Set(Column::V, self.value()),
+        }
+    }
+
+    fn conflict(&mut self) -> Conflict {
+        let only_high_keys = self.random.chance(1, 4);
+        match self.random.below(4) {
+            0 => Conflict::Skip,
+            1 if self.mix.shapes.contains(&Shape::U) => {
+                Conflict::Update { target: Column::U, only_high_keys }
+            }
+            _ => Conflict::Update { target: Column::K, only_high_keys },
+        }
+    }
+
+    fn rows(&mut self) -> Vec<NewRow> {
+        let is_wide = self.percent(self.mix.percent.wide);
+        (0..pick(self.random, &[1, 1, 1, 2, 2, 3])).map(|_| self.row(is_wide)).collect()
+    }
+
+    /// Returns a row for each key. It refers to itself or to the one before, so chains form.
+    fn filling(&mut self) -> Vec<NewRow> {
+        let is_wide = self.percent(self.mix.percent.wide);
+        let step = self.random.below(2) as i64;
+        let keys = 0..self.mix.keys;
+        let row = |k: i64| {
+            let u = if k < step { NULL } else { k - step };
+            NewRow { k, u, w: is_wide.then_some(u), ..self.row(false) }
+        };
+        keys.map(row).collect()
+    }
+
+    fn row(&mut self, is_wide: bool) -> NewRow {
+        let v = if !self.percent(self.mix.percent.serial) {
+            Value::Given(self.value())
+        } else if self.mix.kinds.contains(&Kind::NextValue) && self.random.chance(1, 2) {
+            Value::Next(pick(self.random, &self.mix.tables))
+        } else {
+            Value::Default
+        };
+        NewRow { k: self.key(), u: self.nullable(), v, w: is_wide.then_some(self.nullable()) }
+    }
+
+    fn definition(&mut self) -> Statement {
+        let mut table = self.table();
+        let other = pick(self.random, &self.mix.tables);
+        let cascades = self.random.chance(2, 3);
+        let column = self.column();
+        let optional = pick(self.random, &[Column::W, Column::X]);
+        let choices = match pick(self.random, &self.mix.subjects) {
+            Subject::Table if self.mix.has_primary_keys() => {
+                vec![self.create(), Definition::Drop { cascades }]
+            }
+            Subject::Table => {
+                vec![self.create(), Definition::CreateAs(other), Definition::Drop { cascades }]
+            }
+            Subject::Truncation => vec![Definition::Truncate { cascades, restarts: false }],
+            Subject::Reset => vec![Definition::Truncate { cascades, restarts: true }],
+            Subject::Name if self.random.chance(1, 2) => vec![Definition::Rename(SPARE)],
+            Subject::Name => {
+                table = SPARE;
+                vec![Definition::Rename(other), Definition::Drop { cascades }]
+            }
+            Subject::Index => self.index_changes(cascades),
+            Subject::PrimaryKey => vec![
+                Definition::AddIndex(pick(self.random, &[Shape::K, Shape::UAndK]), IndexKind::Primary),
+                Definition::DropKey { shape: None, cascades },
+            ],
+            Subject::Column => vec![
+                Definition::AddColumn { default: self.nullable(), is_not_null: self.percent(20) },
+                Definition::SetDefault(column, self.nullable()),
+                Definition::DropColumn(Column::W),
+            ],
+            Subject::ColumnName => vec![
+                Definition::RenameColumn(Column::W),
+                Definition::RenameColumn(Column::X),
+                Definition::AddColumn { default: self.nullable(), is_not_null: false },
+                Definition::DropColumn(optional),
+            ],
+            Subject::Type => vec![Definition::SetType { column, rotates: self.percent(70) }],
+            Subject::NotNull => vec![Definition::SetNotNull(column, self.percent(60))],
+            Subject::Check => vec![Definition::AddCheck(column, self.key()), Definition::DropCheck],
+            Subject::ForeignKey => {
+                let reference = pick(self.random, &self.mix.references);
+                let add = self.foreign_key(reference, other);
+                vec![add, add, Definition::DropForeignKey(reference)]
+            }
+            Subject::Sequence => vec![Definition::Restart(self.value() * SERIES)],
+            Subject::View => {
+                let create = Definition::CreateView(self.key());
+                vec![create, create, Definition::DropView]
+            }
+        };
+        Statement::Define(table, pick(self.random, &choices))
+    }
+
+    fn index_changes(&mut self, cascades: bool) -> Vec<Definition> {
+        let add = self.add_index();
+        let shape = pick(self.random, &self.mix.shapes);
+        let drop = Definition::DropIndex { shape, cascades };
+        vec![add, add, add, drop, drop, Definition::DropKey { shape: Some(shape), cascades }]
+    }
+
+    fn add_index(&mut self) -> Definition {
+        use IndexKind::{Constraint, Plain, Unique};
+        let shape = pick(self.random, &self.mix.shapes);
+        let kinds: &[IndexKind] = match shape {
+            Shape::Partial | Shape::Sum => &[Plain, Unique],
+            _ => &[Plain, Plain, Unique, Unique, Constraint],
+        };
+        Definition::AddIndex(shape, pick(self.random, kinds))
+    }
+
+    fn foreign_key(&mut self, reference: Reference, parent: usize) -> Definition {
+        let on_delete = pick(self.random, &self.mix.actions);
+        let on_update = pick(self.random, &self.mix.actions);
+        Definition::AddForeignKey { reference, parent, on_delete, on_update }
+    }
+
+    fn create(&mut self) -> Definition {
+        Definition::Create {
+            start: self.value() * SERIES,
+            cache: pick(self.random, &[1, 4]),
+            has_key: !self.percent(self.mix.percent.keyless),
+            has_w: self.mix.percent.wide > 0,
+        }
+    }
+
+    fn table(&mut self) -> usize {
+        if self.random.chance(1, 2) { self.favourite } else { pick(self.random, &self.mix.tables) }
+    }
+
+    fn column(&mut self) -> Column {
+        if self.percent(self.mix.percent.wide / 2) { Column::W } else { Column::U }
+    }
+
+    fn nullable(&mut self) -> i64 {
+        if self.percent(self.mix.percent.null) { NULL } else { self.key() }
+    }
+
+    fn key(&mut self) -> i64 {
+        self.random.below(self.mix.keys as u64) as i64
+    }
+
+    fn value(&mut self) -> i64 {
+        self.last_value += 1;
+        self.last_value
+    }
+
+    fn percent(&mut self, percent: u64) -> bool {
+        self.random.chance(percent, 100)
+    }
+}

@@ -1,0 +1,117 @@
+//! The reference model: a database for one client, without keys, locks or caches.
+//!
+//! A statement changes lists of rows, and then the constraints are checked on all rows. The
+//! sequence of a table always returns its start, because its steps follow no order of transactions.
+
+mod change;
+mod schema;
+mod state;
+mod table;
+
+use spanner_sql::code;
+pub use state::State;
+pub use table::{Expected, Rejection};
+
+use super::statement::{Control, Filter, Query, Rows, SCRATCH_MAX, Scratch, Statement};
+
+/// A transaction in progress.
+pub struct Model {
+    pub state: State,
+    savepoints: Vec<(char, State)>,
+    cursor: Rows,
+    scratch: ScratchSequence,
+}
+
+#[derive(Default)]
+struct ScratchSequence {
+    /// It is beyond a bound after the last value.
+    next: i64,
+    increment: i64,
+    cycles: bool,
+}
+
+impl Model {
+    pub fn begin(state: State) -> Model {
+        let scratch = ScratchSequence::default();
+        Model { state, savepoints: Vec::new(), cursor: Rows::new(), scratch }
+    }
+
+    /// Runs a statement. One that fails has no effect.
+    pub fn run(&mut self, statement: &Statement) -> Expected<Rows> {
+        let state = &self.state;
+        let mut rows = Rows::new();
+        match *statement {
+            Statement::Query(table, ref query) => rows = state.query(table, query)?,
+            Statement::Change(table, ref change) => {
+                let mut next = state.clone();
+                rows = next.change(table, change)?;
+                self.state = next;
+            }
+            Statement::Define(table, definition) => {
+                let mut next = state.clone();
+                next.define(table, definition)?;
+                self.state = next;
+            }
+            Statement::List(table) => rows.push(state.list(table)),
+            Statement::NextValue(table) => rows.push(vec![state.sequence(table)?.0.series]),
+            Statement::CreateCounter(_) => {}
+            Statement::Call(table, _) => rows.push(vec![state.table(table)?.rows.len() as i64]),
+            Statement::Scratch(scratch) => rows = self.scratch.run(scratch)?,
+            Statement::Declare(table, _) => {
+                self.cursor = state.query(table, &Query::Rows(Filter::default()))?;
+            }
+            Statement::Fetch => rows = std::mem::take(&mut self.cursor),
+            Statement::Control(control) => self.control(control),
+        }
+        if !statement.orders_rows() {
+            rows.sort();
+        }
+        Ok(rows)
+    }
+
+    fn control(&mut self, control: Control) {
+        let find = |name| self.savepoints.iter().rposition(|it| it.0 == name).expect("It has one.");
+        match control {
+            Control::Savepoint(name) => self.savepoints.push((name, self.state.clone())),
+            Control::RollbackTo(name) => {
+                let place = find(name);
+                self.state = self.savepoints[place].1.clone();
+                self.savepoints.truncate(place + 1);
+            }
+            Control::Release(name) => self.savepoints.truncate(find(name)),
+            Control::ReadOnly | Control::Set { .. } | Control::Show => {}
+        }
+    }
+}
+
+impl ScratchSequence {
+    fn run(&mut self, statement: Scratch) -> Expected<Rows> {
+        match statement {
+            Scratch::Create { increment, cycles, .. } => {
+                *self = ScratchSequence { next: 0, increment, cycles };
+                self.next = self.first();
+                Ok(Rows::new())
+            }
+            Scratch::Next(count) => (0..count).map(|_| Ok(vec![self.step()?])).collect(),
+            Scratch::Set { value, is_called } => {
+                self.next = if is_called { value + self.increment } else { value };
+                Ok(vec![vec![value]])
+            }
+            Scratch::Drop => Ok(Rows::new()),
+        }
+    }
+
+    fn first(&self) -> i64 {
+        if self.increment > 0 { 1 } else { SCRATCH_MAX }
+    }
+
+    fn step(&mut self) -> Expected<i64> {
+        let value = match self.next {
+            1..=SCRATCH_MAX => self.next,
+            _ if self.cycles => self.first(),
+            _ => return Err(Rejection::Values(vec![code::SEQUENCE_LIMIT])),
+        };
+        self.next = value + self.increment;
+        Ok(value)
+    }
+}

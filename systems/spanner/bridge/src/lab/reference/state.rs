@@ -1,0 +1,96 @@
+//! The tables of the reference model, and queries of them.
+
+use std::rc::Rc;
+
+use spanner_sql::code;
+
+use super::table::{Expected, ForeignKey, Rejection, Sequence, Table};
+use crate::lab::statement::{Column, NULL, Query, Rows};
+
+/// The tables that exist, in the order of their creation.
+#[derive(Clone, PartialEq, Hash, Debug, Default)]
+pub struct State(pub(super) Vec<Rc<Table>>);
+
+impl State {
+    /// Counts the keys that a map has for this state, outside the catalog.
+    pub fn count_keys(&self) -> usize {
+        self.0.iter().map(|table| table.count_keys()).sum()
+    }
+
+    pub(super) fn table(&self, name: usize) -> Expected<&Rc<Table>> {
+        self.0.iter().find(|it| it.name == name).ok_or(Rejection::Definition)
+    }
+
+    pub(super) fn edit(&mut self, name: usize) -> Expected<&mut Table> {
+        self.0.iter_mut().find(|it| it.name == name).map(Rc::make_mut).ok_or(Rejection::Definition)
+    }
+
+    /// Returns the sequence that was named after a table, and the present name of that table.
+    pub(super) fn sequence(&self, name: usize) -> Expected<(Sequence, usize)> {
+        let mut all = self.0.iter().filter_map(|table| Some((table.sequence?, table.name)));
+        all.find(|(it, _)| it.name == Some(name)).ok_or(Rejection::Definition)
+    }
+
+    /// Returns each foreign key with the name of its table.
+    pub(super) fn foreign_keys(&self) -> impl Iterator<Item = (usize, &ForeignKey)> {
+        self.0.iter().flat_map(|table| table.foreign_keys.iter().map(|key| (table.name, key)))
+    }
+
+    pub(super) fn check_foreign_keys(&self) -> Expected<()> {
+        for (child, key) in self.foreign_keys() {
+            let parents = &self.table(key.parent).expect("A foreign key has a parent.").rows;
+            for row in &self.table(child)?.rows {
+                let wanted = row.pick(&key.columns);
+                let mut keys = parents.iter().map(|it| it.pick(key.reference.parent_columns()));
+                if !wanted.contains(&NULL) && !keys.any(|it| it == wanted) {
+                    return Err(Rejection::Values(vec![code::FOREIGN_KEY]));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn list(&self, name: usize) -> Vec<i64> {
+        let counts = |it: &Rc<Table>| vec![it.columns.len() as i64, it.indexes.len() as i64];
+        self.table(name).map_or(vec![0, 0], counts)
+    }
+
+    pub(super) fn query(&self, name: usize, query: &Query) -> Expected<Rows> {
+        use Column::{K, U, V};
+        let table = self.table(name)?;
+        let rows = table.rows.iter();
+        Ok(match *query {
+            Query::Rows(ref filter) | Query::ForUpdate(ref filter) => {
+                table.show(table.select(filter)?)
+            }
+            Query::Ends { column, is_descending, limit } => {
+                let mut values = Vec::from_iter(rows.map(|row| row[column]));
+                values.sort_by_key(|value| (*value == NULL, *value));
+                if is_descending {
+                    values.reverse();
+                }
+                values.into_iter().take(limit).map(|value| vec![value]).collect()
+            }
+            Query::Union(other) => {
+                rows.chain(&self.table(other)?.rows).map(|row| row.pick(&[K, U, V])).collect()
+            }
+            Query::LeftJoin(other, column) => {
+                let others = &self.table(other)?.rows;
+                let mut joined = Rows::new();
+                for left in rows {
+                    let partners = others.iter().filter(|right| right[column] == left[K]);
+                    let mut values = Vec::from_iter(partners.map(|right| right[V]));
+                    if values.is_empty() {
+                        values.push(NULL);
+                    }
+                    joined.extend(values.into_iter().map(|value| vec![left[K], left[V], value]));
+                }
+                joined
+            }
+            Query::View => {
+                let least = table.view.ok_or(Rejection::Definition)?;
+                rows.filter(|row| row[K] >= least).map(|row| row.pick(&[K, U, V])).collect()
+            }
+        })
+    }
+}

@@ -1,0 +1,76 @@
+//! A short history of the served sessions on a model of the map.
+//!
+//! Most bugs of SQL need a rare combination of statements, and no fault of a range. Without nodes,
+//! a transaction costs little more than its statements, and many such histories have many mixes.
+
+use std::collections::VecDeque;
+
+use model::{NodeId, Random};
+use simulator::HistoryVerdict;
+use simulator::timed::{MILLIS, SECONDS};
+use spanner::Reply;
+
+use super::map::ModelMap;
+use super::mix::{Mix, pick};
+use super::replay;
+use super::sessions::Sessions;
+
+/// The number of transactions after which the faults heal.
+const TRANSACTIONS: usize = 80;
+
+/// The time after which a history is endless. Its slowest transactions take a few seconds.
+const TIME_LIMIT: u64 = 600 * SECONDS;
+
+/// Runs and checks the history of a seed. It can keep the lines of a trace.
+pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), String> {
+    let mut random = Random::new(seed);
+    let mut mix = Mix::draw(&mut random);
+    mix.pause = pick(&mut random, &[2, 10, 40]) * MILLIS;
+    let counter_keys = usize::from(mix.counter.is_some());
+    let clients = pick(&mut random, &[1, 2, 2, 3, 3, 4, 6]);
+    let nodes = clients.min(pick(&mut random, &[1, 2, 2, 3]));
+    let mut crash_after = random.below(4 * TRANSACTIONS as u64) as usize;
+    let mut map = ModelMap::new(Random::new(random.bits()));
+    let mut sessions = Sessions::start(Random::new(random.bits()), mix, nodes, clients);
+    let shared = sessions.world.clone();
+    shared.lock().is_traced = lines.is_some();
+    shared.lock().model_inbox = Some(Vec::new());
+    let mut now = 0;
+    while now < TIME_LIMIT {
+        while let Some((node, request)) = sessions.next_request() {
+            if let Some(lines) = &mut lines {
+                lines.push_back(format!("{} µs, {node}: {request}", now / 1000));
+            }
+        }
+        for (node, id, request) in shared.lock().model_inbox.replace(Vec::new()).unwrap_or_default() {
+            map.submit(now, node, id, request);
+        }
+        let count = shared.lock().history.transactions.len();
+        if count > crash_after && count < TRANSACTIONS {
+            crash_after = usize::MAX;
+            let node = NodeId(random.below(nodes as u64) as u16);
+            sessions.crash(node);
+            map.crash(now, node);
+            sessions.connect(node);
+            continue;
+        }
+        let mut world = shared.lock();
+        world.has_healed = count >= TRANSACTIONS;
+        let timer = if sessions.have_ended() { None } else { world.clock.next() };
+        let Some(next) = timer.into_iter().chain(map.next()).min() else { break };
+        now = now.max(next);
+        world.clock.advance(now);
+        map.serve(now, world.has_healed);
+        while let Some((node, id, result)) = map.take_reply(now) {
+            let reply = Reply::Keys(result);
+            world.trace(node, || format!("#{id} {reply}"));
+            world.take_reply(node, id, reply);
+        }
+    }
+    let end = sessions.check_end();
+    let keys = end.is_ok().then(|| map.count_keys().wrapping_sub(counter_keys));
+    match replay::check(&shared.lock().history, keys) {
+        HistoryVerdict::Violated(violation) => Err(violation),
+        HistoryVerdict::Holds | HistoryVerdict::Undecided(_) => end,
+    }
+}
