@@ -553,13 +553,20 @@ impl Session {
         })
     }
 
-    /// Computes the remaining rows of suspended portals, which must not see later writes.
+    /// Computes the remaining rows of suspended portals, which must not see later writes. A portal
+    /// that fails has lost rows, so it is closed: ROLLBACK TO would let the client read on.
     async fn complete_portals(&mut self) -> Result<()> {
-        for running in self.portals.values_mut().filter_map(|it| it.running.as_mut()) {
+        for (name, portal) in &mut self.portals {
+            let Some(running) = &mut portal.running else { continue };
             if let Some(frame) = running.frame.as_mut().filter(|_| !running.rows.is_complete()) {
                 std::mem::swap(frame, &mut self.context.frame);
-                running.rows.complete(&mut self.context).await?;
+                let result = running.rows.complete(&mut self.context).await;
                 std::mem::swap(frame, &mut self.context.frame);
+                if result.is_err() {
+                    let name = name.clone();
+                    self.portals.remove(&name);
+                    return result;
+                }
             }
         }
         Ok(())

@@ -150,3 +150,17 @@ fn a_transaction_that_has_lost_its_locks_does_not_deny_a_new_table() {
     assert_eq!(run(&mut a, "select * from t"), "ERROR:  57014");
     assert_eq!(run(&mut a, "rollback to s; table fresh"), "ROLLBACK\nERROR:  40001");
 }
+
+#[test]
+fn a_cursor_skips_no_rows_after_a_write_has_failed_to_complete_it() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (k int primary key)");
+    run(&mut session, "begin");
+    run(&mut session, "declare c cursor for select generate_series(1, 100000)");
+    assert_eq!(run(&mut session, "fetch 1 from c"), "1");
+    run(&mut session, "savepoint s");
+    // The remaining rows of the cursor do not fit into the memory of a statement.
+    assert_eq!(run(&mut session, "insert into t values (1)"), "ERROR:  53200");
+    run(&mut session, "rollback to s");
+    assert_eq!(run(&mut session, "fetch 1 from c"), "ERROR:  34000");
+}
