@@ -1,41 +1,61 @@
 //! Draws the transactions of the clients.
+//!
+//! Most random statements fail or find no row. So the author tries each on a recent state of the
+//! reference model, and keeps only some of those that do nothing there.
 
 use model::Random;
 use simulator::timed::MILLIS;
+use spanner_sql::code;
 
-use super::definition::{Definition, IndexKind, Reference, Shape};
+use super::definition::{Action, Definition, IndexKind, Reference, Shape};
 use super::mix::{Extra, Kind, Mix, Subject, pick};
+use super::reference::{Model, Rejection, State};
 use super::script::{Block, Ending, Interruption, Protocol, Script};
 use super::statement::{
     Assignment, Call, Change, Column, Conflict, Control, Filter, HIGH_KEY, NULL, NewRow, Operand,
     Query, SCRATCH_MAX, SERIES, SPARE, Scratch, Statement, Test, Value,
 };
 
-/// A script has fewer unique values: at most 7 statements of 6 rows, each after a few settings.
-const VALUES_PER_SCRIPT: i64 = 128;
+/// A script draws fewer unique values: 12 statements of 6 rows, each `MAX_DRAWS` times, are 864.
+const VALUES_PER_SCRIPT: i64 = 1024;
+
+/// The most statements or scripts that are drawn in search of one that does something.
+const MAX_DRAWS: usize = 12;
 
 /// Draws one script.
 pub struct Author<'a> {
     mix: &'a Mix,
     random: &'a mut Random,
+    /// The script so far, on a recent state.
+    model: Model,
     last_value: i64,
     /// The table that most of its statements use.
     favourite: usize,
-    /// The savepoints that the script has so far, unless a statement fails.
-    savepoints: Vec<char>,
     has_cursor: bool,
 }
 
 impl<'a> Author<'a> {
     /// Creates the author of the transaction with this number.
-    pub fn new(mix: &'a Mix, random: &'a mut Random, number: usize) -> Author<'a> {
+    pub fn new(mix: &'a Mix, random: &'a mut Random, number: usize, state: State) -> Author<'a> {
         let last_value = (number as i64 + 1) * VALUES_PER_SCRIPT;
         let favourite = pick(random, &mix.tables);
-        Author { mix, random, last_value, favourite, savepoints: Vec::new(), has_cursor: false }
+        let model = Model::begin(state);
+        Author { mix, random, model, last_value, favourite, has_cursor: false }
     }
 
     /// Returns a transaction that creates a table. Constraints are easy to add while it is empty.
-    pub fn creation(&mut self, table: usize) -> Script {
+    fn creation(&mut self, table: usize) -> Script {
+        let mut statements = Vec::new();
+        for (table, definition) in self.layout(table) {
+            let statement = Statement::Define(table, definition);
+            if self.model.run(&statement).is_ok() {
+                statements.push(statement);
+            }
+        }
+        Script::plain(Block::Explicit, statements)
+    }
+
+    fn layout(&mut self, table: usize) -> Vec<(usize, Definition)> {
         let mut definitions = vec![(table, self.create())];
         for _ in 0..self.random.below(3) {
             definitions.push((table, self.add_index()));
@@ -44,7 +64,9 @@ impl<'a> Author<'a> {
             if self.percent(self.mix.percent.linked) {
                 let reference = pick(self.random, &self.mix.references);
                 let parent = pick(self.random, &self.mix.tables);
-                definitions.push((parent, self.create()));
+                if self.random.chance(1, 4) {
+                    definitions.push((parent, self.create()));
+                }
                 if reference.parent_shape() != Shape::K {
                     let index = Definition::AddIndex(reference.parent_shape(), IndexKind::Unique);
                     definitions.push((parent, index));
@@ -52,8 +74,13 @@ impl<'a> Author<'a> {
                 definitions.push((table, self.foreign_key(reference, parent)));
             }
         }
+        if self.mix.actions.contains(&Action::SetDefault) {
+            definitions.push((table, Definition::SetDefault(self.column(), self.key())));
+        }
         let is_wide = |it: &(usize, Definition)| match it.1 {
-            Definition::AddIndex(shape, _) => shape.keys().iter().any(|it| it.column() == Column::W),
+            Definition::AddIndex(shape, _) => {
+                shape.keys().iter().any(|it| it.column() == Column::W)
+            }
             Definition::AddForeignKey { reference, .. } => reference != Reference::UToK,
             _ => false,
         };
@@ -61,13 +88,15 @@ impl<'a> Author<'a> {
             let default = self.nullable();
             definitions.insert(1, (table, Definition::AddColumn { default, is_not_null: false }));
         }
-        let statements = definitions.into_iter().map(|(table, it)| Statement::Define(table, it));
-        Script::plain(Block::Explicit, statements.collect())
+        definitions
     }
 
     pub fn script(&mut self) -> Script {
+        if !self.model.state.has_table(self.favourite) && self.random.chance(3, 4) {
+            return self.creation(self.favourite);
+        }
         match pick(self.random, &self.mix.kinds) {
-            Kind::Define if self.random.chance(1, 3) => return self.migration(),
+            Kind::Define if self.random.chance(1, 4) => return self.migration(),
             Kind::List if self.random.chance(1, 2) => return self.reflection(),
             Kind::Scratch => return self.scratch(),
             _ => {}
@@ -81,20 +110,35 @@ impl<'a> Author<'a> {
         let is_reader = script.reads_past || script.block == Block::ReadOnly;
         let longest = if script.block == Block::Single { 1 } else { self.mix.length };
         for _ in 0..=self.random.below(longest) {
-            for _ in 0..2 {
-                if is_block && self.percent(self.mix.percent.extras) {
-                    script.statements.push(self.extra());
-                }
+            let mut extras = Vec::new();
+            while is_block && extras.len() < 2 && self.percent(self.mix.percent.extras) {
+                extras.push(self.extra());
             }
-            script.statements.push(self.statement(is_reader));
+            // A savepoint is often for one statement, which the client then takes back.
+            let undo = match extras.last() {
+                Some(Statement::Control(Control::Savepoint(name))) if self.percent(40) => {
+                    Some(Statement::Control(Control::RollbackTo(*name)))
+                }
+                _ => None,
+            };
+            script.statements.extend(extras);
+            script.statements.push(self.useful(|it| it.statement(is_reader)));
+            if let Some(undo) = undo {
+                _ = self.model.run(script.statements.push_mut(undo));
+            }
         }
         if self.has_cursor {
             script.statements.push(Statement::Fetch);
         }
-        script.pause = pick(self.random, &[0, 0, self.mix.pause / 4, 2 * self.mix.pause]);
+        if script.block == Block::Batch && !script.statements.iter().all(fits_in_batch) {
+            script.block = Block::Pipeline;
+        }
+        script.prepares = self.percent(5);
+        script.pause = pick(self.random, &[0, 0, self.mix.pause / 4, self.mix.pause]);
         script.is_careless = self.percent(self.mix.percent.careless);
         script.protocol = match script.block {
             Block::Pipeline => Protocol::Unnamed,
+            Block::Batch => Protocol::Simple,
             _ => pick(self.random, &self.mix.protocols),
         };
         if self.percent(self.mix.percent.interrupted) {
@@ -111,13 +155,30 @@ impl<'a> Author<'a> {
 
     /// Returns a transaction that empties a table, changes its definition, and writes again.
     fn migration(&mut self) -> Script {
-        let table = self.favourite;
-        let statements = vec![
-            Statement::Change(table, Change::Delete(Filter::default())),
-            self.definition(),
-            self.statement(false),
-        ];
-        Script::plain(Block::Explicit, statements)
+        let deletion = Statement::Change(self.favourite, Change::Delete(Filter::default()));
+        _ = self.model.run(&deletion);
+        let definition = self.useful(Self::definition);
+        let last = self.useful(|it| it.statement(false));
+        Script::plain(Block::Explicit, vec![deletion, definition, last])
+    }
+
+    /// Draws a statement that is likely to return or change something, or to meet a constraint.
+    fn useful(&mut self, draw: impl Fn(&mut Self) -> Statement) -> Statement {
+        let before = self.model.state.clone();
+        for _ in 1..MAX_DRAWS {
+            let statement = draw(self);
+            let percent = match self.model.run(&statement) {
+                Ok(rows) if rows.is_empty() && self.model.state == before => 20,
+                Ok(_) => 100,
+                Err(Rejection::Values(codes)) if codes == [code::FOREIGN_KEY] => 60,
+                Err(Rejection::Values(_)) => self.mix.percent.failing,
+                Err(Rejection::Definition) => self.mix.percent.failing / 4,
+            };
+            if self.percent(percent) {
+                return statement;
+            }
+        }
+        draw(self)
     }
 
     /// Returns a slow transaction that reads system tables and then rows, as an ORM does.
@@ -150,7 +211,9 @@ impl<'a> Author<'a> {
                 return Statement::Declare(self.table(), self.random.below(3) as u32);
             }
             Extra::Setting if self.random.chance(1, 2) => Control::Show,
-            Extra::Setting => Control::Set { value: self.value(), is_local: self.random.chance(1, 3) },
+            Extra::Setting => {
+                Control::Set { value: self.value(), is_local: self.random.chance(1, 3) }
+            }
             Extra::ReadOnly if self.random.chance(1, 3) => Control::ReadOnly,
             _ => self.savepoint(),
         })
@@ -159,19 +222,15 @@ impl<'a> Author<'a> {
     /// Sets a savepoint, or uses one. Names repeat, and some are not defined.
     fn savepoint(&mut self) -> Control {
         let name = pick(self.random, &['s', 's', 't']);
-        let place = self.savepoints.iter().rposition(|it| *it == name);
-        match (place, self.random.below(8)) {
-            (Some(place), 0..4) => {
-                self.savepoints.truncate(place + 1);
-                Control::RollbackTo(name)
-            }
-            (Some(place), 4..6) => {
-                self.savepoints.truncate(place);
-                Control::Release(name)
-            }
-            (None, 0) if self.random.chance(1, 3) => Control::RollbackTo(name),
-            _ => Control::Savepoint(*self.savepoints.push_mut(name)),
-        }
+        let exists = self.model.has_savepoint(name);
+        let control = match self.random.below(8) {
+            0..3 if exists => Control::RollbackTo(name),
+            3..5 if exists => Control::Release(name),
+            0 if self.random.chance(1, 3) => return Control::RollbackTo(name),
+            _ => Control::Savepoint(name),
+        };
+        _ = self.model.run(&Statement::Control(control));
+        control
     }
 
     /// Returns a statement. A reader seldom tries to write.
@@ -197,7 +256,9 @@ impl<'a> Author<'a> {
                 rows.iter_mut().for_each(|row| row.v = Value::Given(self.value()));
                 Change::Copy(rows)
             }
-            Kind::InsertFrom => Change::InsertFrom(pick(self.random, &self.mix.tables), self.filter()),
+            Kind::InsertFrom => {
+                Change::InsertFrom(pick(self.random, &self.mix.tables), self.filter())
+            }
             Kind::Update => Change::Update(self.filter(), self.assignment()),
             Kind::Delete => Change::Delete(self.filter()),
         };
@@ -207,7 +268,7 @@ impl<'a> Author<'a> {
     fn call(&mut self) -> Call {
         let set = Call::SetCounter(self.value() * SERIES);
         let next = Call::Next;
-        pick(self.random, &[next, next, next, Call::CurrentAndNext, set, set, Call::IncrementSetting])
+        pick(self.random, &[next, next, next, Call::CurrentAndNext, set, Call::IncrementSetting])
     }
 
     fn query(&mut self) -> Query {
@@ -301,7 +362,7 @@ impl<'a> Author<'a> {
     fn row(&mut self, is_wide: bool) -> NewRow {
         let v = if !self.percent(self.mix.percent.serial) {
             Value::Given(self.value())
-        } else if self.mix.kinds.contains(&Kind::NextValue) && self.random.chance(1, 2) {
+        } else if self.percent(self.mix.percent.borrowed) {
             Value::Next(pick(self.random, &self.mix.tables))
         } else {
             Value::Default
@@ -331,7 +392,10 @@ impl<'a> Author<'a> {
             }
             Subject::Index => self.index_changes(cascades),
             Subject::PrimaryKey => vec![
-                Definition::AddIndex(pick(self.random, &[Shape::K, Shape::UAndK]), IndexKind::Primary),
+                Definition::AddIndex(
+                    pick(self.random, &[Shape::K, Shape::UAndK]),
+                    IndexKind::Primary,
+                ),
                 Definition::DropKey { shape: None, cascades },
             ],
             Subject::Column => vec![
@@ -417,5 +481,14 @@ impl<'a> Author<'a> {
 
     fn percent(&mut self, percent: u64) -> bool {
         self.random.chance(percent, 100)
+    }
+}
+
+/// Returns whether the history can do without the answer to a statement until its text has ended.
+fn fits_in_batch(statement: &Statement) -> bool {
+    match statement {
+        Statement::Query(_, query) => !matches!(query, Query::LeftJoin(..)),
+        Statement::Change(_, change) => !matches!(change, Change::Copy(_) | Change::InsertFrom(..)),
+        _ => matches!(statement, Statement::Define(..)),
     }
 }

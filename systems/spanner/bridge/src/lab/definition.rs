@@ -9,28 +9,55 @@ use super::statement::{Assignment, Column, HIGH_KEY, Literal, Operand, TABLES};
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Definition {
     /// Creates the table if there is none. The sequence of `v` has this start and this cache.
-    Create { start: i64, cache: u64, has_key: bool, has_w: bool },
+    Create {
+        start: i64,
+        cache: u64,
+        has_key: bool,
+        has_w: bool,
+    },
     /// Creates it as a copy of another table, without a key or a sequence.
     CreateAs(usize),
-    Drop { cascades: bool },
-    Truncate { cascades: bool, restarts: bool },
+    Drop {
+        cascades: bool,
+    },
+    Truncate {
+        cascades: bool,
+        restarts: bool,
+    },
     Rename(usize),
     AddIndex(Shape, IndexKind),
-    DropIndex { shape: Shape, cascades: bool },
+    DropIndex {
+        shape: Shape,
+        cascades: bool,
+    },
     /// Drops a unique constraint, or without a shape the primary key.
-    DropKey { shape: Option<Shape>, cascades: bool },
+    DropKey {
+        shape: Option<Shape>,
+        cascades: bool,
+    },
     /// Adds `w`.
-    AddColumn { default: i64, is_not_null: bool },
+    AddColumn {
+        default: i64,
+        is_not_null: bool,
+    },
     DropColumn(Column),
     RenameColumn(Column),
     SetDefault(Column, i64),
     SetNotNull(Column, bool),
     /// Makes the column a `bigint`, and may compute new values.
-    SetType { column: Column, rotates: bool },
+    SetType {
+        column: Column,
+        rotates: bool,
+    },
     /// Forbids one value.
     AddCheck(Column, i64),
     DropCheck,
-    AddForeignKey { reference: Reference, parent: usize, on_delete: Action, on_update: Action },
+    AddForeignKey {
+        reference: Reference,
+        parent: usize,
+        on_delete: Action,
+        on_update: Action,
+    },
     DropForeignKey(Reference),
     Restart(i64),
     /// Defines a view of the rows from this `k` on.

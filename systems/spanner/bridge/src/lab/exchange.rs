@@ -17,6 +17,8 @@ pub struct Exchange {
     link: Link,
     pub rows: Rows,
     pub tag: String,
+    /// The rows of each statement that has ended, if the text has several.
+    pub completed: Option<Vec<Rows>>,
     /// The data of COPY that the session has not got.
     pub copy_data: Bytes,
     /// Whether the client has seen a part of the answer, or was asked for data.
@@ -29,6 +31,7 @@ impl Exchange {
             link: link.clone(),
             rows: Rows::new(),
             tag: String::new(),
+            completed: None,
             copy_data: Bytes::new(),
             has_flushed: false,
         }
@@ -44,7 +47,12 @@ impl Client for Exchange {
     fn send(&mut self, message: Message<'_>) {
         match message {
             Message::Row([_, _, fields @ ..]) => self.rows.push(parse_row(fields)),
-            Message::Complete(tag) => self.tag = tag.into(),
+            Message::Complete(tag) => {
+                self.tag = tag.into();
+                if let Some(completed) = &mut self.completed {
+                    completed.push(std::mem::take(&mut self.rows));
+                }
+            }
             _ => {}
         }
     }

@@ -7,6 +7,7 @@ use model::NodeId;
 use spanner_keys::Timestamp;
 
 use super::draws::{Draws, Tick};
+use super::reference::{Model, State};
 use super::statement::{Change, Filter, Query, Rows, SERIES, Statement};
 
 #[derive(Default)]
@@ -17,8 +18,12 @@ pub struct History {
     /// The first violation that a client has noticed itself.
     violation: Option<String>,
     pub draws: Draws,
+    /// The state after the commits, in the order in which their clients learned of them. It guides
+    /// the authors of scripts, and no check uses it.
+    pub recent: State,
     /// Whether every table has a primary key, so that every INSERT in a block reads its table.
     pub has_primary_keys: bool,
+    pub step_count: usize,
     last_tick: Tick,
 }
 
@@ -38,6 +43,8 @@ pub struct Transaction {
 pub struct Step {
     pub statement: Statement,
     pub answer: Answer,
+    /// It is the greatest tick until the answer comes.
+    pub answered: Tick,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -103,9 +110,19 @@ impl History {
         self.transactions.iter().rposition(|it| it.client == client).expect("It has begun one.")
     }
 
+    /// Adds a step with the answer that counts if none comes. Returns its tick.
+    pub fn ask(&mut self, number: usize, statement: &Statement, answer: Answer) -> Tick {
+        let step = Step { statement: statement.clone(), answer, answered: Tick::MAX };
+        self.transactions[number].steps.push(step);
+        self.step_count += 1;
+        self.tick()
+    }
+
     /// Records the answer to a transaction's last step, with each value of a sequence as its start.
     pub fn answer(&mut self, number: usize, mut answer: Answer) {
+        let tick = self.tick();
         let step = self.transactions[number].steps.last_mut().expect("It has asked.");
+        step.answered = tick;
         let mut verdict = Ok(());
         if let Answer::Rows(rows) = &mut answer {
             for value in rows.iter_mut().flatten().filter(|it| **it >= SERIES) {
@@ -130,6 +147,15 @@ impl History {
     pub fn end(&mut self, number: usize, told: Told) {
         self.transactions[number].ended = self.tick();
         self.transactions[number].told = told;
+        if self.commits.iter().any(|it| it.transaction == number && it.fate != Fate::Refused) {
+            let mut model = Model::begin(self.recent.clone());
+            for step in &self.transactions[number].steps {
+                if matches!(step.answer, Answer::Rows(_) | Answer::Unknown) {
+                    _ = model.run(&step.statement);
+                }
+            }
+            self.recent = model.state;
+        }
     }
 
     /// Records a violation in a transaction, unless there was one before.
@@ -185,7 +211,7 @@ fn without_rows(statement: &Statement) -> Statement {
 impl Display for Transaction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "T{} at {} runs ", self.number, self.node)?;
-        for Step { statement, answer } in &self.steps {
+        for Step { statement, answer, .. } in &self.steps {
             write!(f, "`{statement}` → {answer}, ")?;
         }
         f.write_str(match self.told {

@@ -89,7 +89,7 @@ impl Shared {
     pub fn new(mut random: Random) -> Shared {
         Shared(Arc::new(Mutex::new(World {
             clock: Clock::default(),
-            fault_rate: [0, 2, 10, 30][random.below(4) as usize],
+            fault_rate: [0, 0, 2, 10, 30, 60][random.below(6) as usize],
             separates_tables: random.chance(1, 2),
             random,
             history: History::default(),
@@ -244,7 +244,12 @@ impl Link {
         })
     }
 
-    async fn submit(&self, request: &Request, call: Call, purpose: Purpose) -> Result<Reply, String> {
+    async fn submit(
+        &self,
+        request: &Request,
+        call: Call,
+        purpose: Purpose,
+    ) -> Result<Reply, String> {
         let id = self.enqueue(request, call, purpose)?;
         let stall = self.draw(MAX_STALL);
         if self.world.lock().has_fault(purpose) {

@@ -101,7 +101,8 @@ impl ModelMap {
 
     /// Serves the calls that are due.
     pub fn serve(&mut self, now: u64, has_healed: bool) {
-        while let Some(place) = self.calls.iter().position(|it| it.due.is_some_and(|at| at <= now)) {
+        while let Some(place) = self.calls.iter().position(|it| it.due.is_some_and(|at| at <= now))
+        {
             let mut call = self.calls.remove(place);
             let has_fault = !has_healed && self.random.chance(self.fault_rate, 1000);
             let outcome = match self.attempt(now, &call, has_fault) {
@@ -208,7 +209,8 @@ impl ModelMap {
         let conflicts = |(held, mode): &(Span, Lock)| {
             lock.max(*mode) == Lock::Exclusive && spans.iter().any(|span| overlap(span, held))
         };
-        let rivals = self.lockers.iter().filter(|it| *it.0 != owner && it.1.locks.iter().any(conflicts));
+        let rivals =
+            self.lockers.iter().filter(|it| *it.0 != owner && it.1.locks.iter().any(conflicts));
         let rivals = Vec::from_iter(rivals.map(|(rival, locker)| (*rival, locker.age)));
         if rivals.iter().any(|(_, age)| *age < transaction.age) {
             return Err(Stop::Blocked(None));

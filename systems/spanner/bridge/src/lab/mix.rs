@@ -38,10 +38,14 @@ pub struct Percentages {
     pub interrupted: u64,
     pub past: u64,
     pub careless: u64,
+    /// Of the statements that would fail, except on a foreign key, those that are sent.
+    pub failing: u64,
     /// Of the statements of a block, those that follow an extra.
     pub extras: u64,
     /// Of inserted rows, those that use a sequence.
     pub serial: u64,
+    /// Of those, the ones that name the sequence, which may be that of another table.
+    pub borrowed: u64,
     /// Of the values of `u` and `w`.
     pub null: u64,
     /// Of new tables.
@@ -100,10 +104,10 @@ pub enum Extra {
 
 impl Mix {
     pub fn draw(random: &mut Random) -> Mix {
-        let kinds = draw_kinds(random);
+        let mut kinds = draw_kinds(random);
         let subjects = draw_subjects(random);
         let has = |subject| subjects.contains(&subject);
-        let mut blocks = vec![Block::Pipeline, Block::ReadOnly];
+        let mut blocks = vec![Block::Pipeline, Block::Batch, Block::ReadOnly];
         for block in [Block::Single, Block::Explicit] {
             blocks.extend(std::iter::repeat_n(block, pick(random, &[2, 10])));
         }
@@ -113,7 +117,8 @@ impl Mix {
         };
         let actions = {
             use Action::{Cascade, None, Restrict, SetDefault, SetNull};
-            some(random, &[None, None, Restrict, Cascade, Cascade, Cascade, SetNull, SetDefault])
+            let rest = some(random, &[None, None, None, Restrict, Cascade, SetNull, SetDefault]);
+            [vec![Cascade; rest.len().div_ceil(2)], rest].concat()
         };
         use Extra::{Cursor, ReadOnly, Savepoint, Setting};
         use Protocol::{Prepared, Simple, Unnamed};
@@ -123,16 +128,24 @@ impl Mix {
         let percent = Percentages {
             interrupted: pick(random, &[0, 0, 10, 40]),
             past: pick(random, &[0, 0, 0, 15]),
+            failing: 25,
             careless: pick(random, &[0, 30]),
-            extras: pick(random, &[0, 20, 50, 70]),
+            extras: pick(random, &[0, 20, 40, 60]),
             serial: if has(Subject::Sequence) { 70 } else { pick(random, &[0, 0, 30]) },
+            borrowed: pick(random, &[0, 70]),
             null: pick(random, &[0, 10, 40]),
             keyless: if has(Subject::PrimaryKey) { 50 } else { pick(random, &[0, 0, 30]) },
             linked: if has(Subject::ForeignKey) { 50 } else { pick(random, &[0, 0, 90]) },
             wide: pick(random, &[0, 30, 90]),
         };
+        let mut tables = some(random, &Vec::from_iter(0..SPARE));
+        if percent.linked > 0 && random.chance(2, 3) {
+            // Chains of foreign keys need several tables, and their cascades empty them.
+            tables = Vec::from_iter(0..SPARE);
+            kinds.extend([Kind::Fill, Kind::Fill, Kind::Delete]);
+        }
         Mix {
-            tables: some(random, &Vec::from_iter(0..SPARE)),
+            tables,
             counter: kinds.contains(&Kind::Call).then_some(pick(random, &[1, 1, 4])),
             kinds,
             subjects,
@@ -156,9 +169,24 @@ impl Mix {
         let mut narrow = self.clone();
         narrow.tables = vec![pick(random, &self.tables)];
         narrow.kinds = some(random, &[Query, Insert, Upsert, Update, Delete]);
-        narrow.blocks = vec![Block::Single, Block::Single, Block::Single, Block::Explicit];
+        narrow.kinds.push(Kind::Fill);
+        narrow.blocks =
+            some(random, &[Block::Single, Block::Single, Block::Single, Block::Explicit]);
+        // An error makes a node read the catalog.
+        narrow.percent.failing = 0;
+        narrow.percent.past = 0;
         narrow.protocols = vec![Protocol::Simple];
+        narrow.pause *= pick(random, &[1, 5]);
         narrow
+    }
+
+    /// Suits it to a client that is alone: long blocks that change the schema between savepoints.
+    pub fn deepen(&mut self) {
+        self.length = 12;
+        self.blocks = vec![Block::Explicit];
+        self.kinds.extend(vec![Kind::Define; self.kinds.len() / 3]);
+        self.percent.extras = 40;
+        self.percent.interrupted = 0;
     }
 
     /// Returns whether every table has a primary key at all times.

@@ -13,6 +13,7 @@ use model::Fingerprint;
 use simulator::HistoryVerdict;
 use spanner_sql::code;
 
+use super::definition::Definition;
 use super::draws::Tick;
 use super::history::{Answer, Commit, Fate, History, Step, Told, Transaction};
 use super::reference::{Model, Rejection, State};
@@ -186,9 +187,32 @@ impl<'a> Replay<'a> {
         let transaction = &self.history.transactions[self.known[prefix.length].transaction];
         let claim = Claim { transaction, scope: Scope::Commit, first: 0, last: 0 };
         let state = self.run(&claim, &prefix.state).map_err(|why| (transaction, why))?;
+        self.check_table_locks(prefix, &state).map_err(|why| (transaction, why))?;
         let length = prefix.length + 1;
         let open = prefix.open.iter().copied().chain(self.claims_from(length)).collect();
         Ok(Prefix { state, length, unused: prefix.unused.clone(), open })
+    }
+
+    /// Checks that the next commit changes no table which a later one had locked before it.
+    fn check_table_locks(&self, prefix: &Prefix, next: &State) -> Result<(), String> {
+        let sent = self.known[prefix.length].sent;
+        for later in &self.known[prefix.length + 1..] {
+            let holder = &self.history.transactions[later.transaction];
+            // Only the first change of a transaction surely has the names of this state.
+            let first =
+                holder.steps.iter().find(|it| matches!(it.statement, Statement::Define(..)));
+            if let Some(Step { statement, answer: Answer::Rows(_), answered }) = first
+                && *answered < sent
+                && let Some(table) = locked_table(statement, &prefix.state)
+                && !prefix.state.has_same_rows(next, table)
+            {
+                return Err(format!(
+                    "a write passes the lock of T{}'s `{statement}`",
+                    holder.number
+                ));
+            }
+        }
+        Ok(())
     }
 
     fn add_unknown(&self, prefix: &Prefix, index: usize) -> Option<Prefix> {
@@ -205,7 +229,7 @@ impl<'a> Replay<'a> {
         let Claim { transaction, scope, .. } = *claim;
         let steps = &transaction.steps;
         let mut model = Model::begin(state.clone());
-        for (index, Step { statement, answer }) in steps.iter().enumerate() {
+        for (index, Step { statement, answer, .. }) in steps.iter().enumerate() {
             let is_void = *answer == Answer::Unknown && scope != Scope::Commit;
             if is_void || matches!(answer, Answer::Failure(_)) {
                 continue;
@@ -234,7 +258,8 @@ impl<'a> Replay<'a> {
 
     /// Returns whether the answer of a step is within a scope.
     fn is_compared(&self, steps: &[Step], index: usize, scope: Scope) -> bool {
-        let is_rollback = |it: &Step| matches!(it.statement, Statement::Control(Control::RollbackTo(_)));
+        let is_rollback =
+            |it: &Step| matches!(it.statement, Statement::Control(Control::RollbackTo(_)));
         // A step that may read no row meets a fence only in the commit of its writes.
         let is_fenced = || scope == Scope::Commit && !steps[index..].iter().any(is_rollback);
         match (&steps[index].statement, &steps[index].answer) {
@@ -256,6 +281,17 @@ impl<'a> Replay<'a> {
             _ => true,
         }
     }
+}
+
+/// Returns the table whose rows a statement locks although it reads none.
+fn locked_table(statement: &Statement, state: &State) -> Option<usize> {
+    let Statement::Define(table, definition) = *statement else { return None };
+    let is_locked = match definition {
+        Definition::Truncate { .. } | Definition::Drop { .. } | Definition::Rename(_) => true,
+        Definition::DropColumn(column) => state.has_column(table, column),
+        _ => false,
+    };
+    is_locked.then_some(table)
 }
 
 fn has_definition(transaction: &Transaction) -> bool {

@@ -1,5 +1,6 @@
 //! One transaction of a client, and the way in which it is sent.
 
+use super::definition::Shape;
 use super::statement::{Column, Filter, HIGH_KEY, Operand, Query, Statement, Test};
 
 pub struct Script {
@@ -8,6 +9,8 @@ pub struct Script {
     pub statements: Vec<Statement>,
     pub ending: Ending,
     pub interruption: Option<Interruption>,
+    /// Whether it runs queries and changes with PREPARE and EXECUTE.
+    pub prepares: bool,
     /// Whether it reads the time of an earlier commit.
     pub reads_past: bool,
     /// Whether the client may ignore an error, and go on in the failed transaction.
@@ -22,6 +25,8 @@ pub enum Block {
     Single,
     /// Several statements before one Sync.
     Pipeline,
+    /// Several statements in one text.
+    Batch,
     Explicit,
     ReadOnly,
 }
@@ -56,6 +61,7 @@ impl Script {
             statements,
             ending: Ending::Commit,
             interruption: None,
+            prepares: false,
             reads_past: false,
             is_careless: false,
             pause: 0,
@@ -63,16 +69,19 @@ impl Script {
     }
 
     /// Returns a transaction that locks a table, and reads it by its key and by its indexes.
-    pub fn audit(table: usize) -> Script {
-        let from = |column, least| (Operand::Plain(column), Test::AtLeast(least));
-        let filters = [
-            vec![],
-            vec![from(Column::U, 0)],
-            vec![from(Column::U, 0), from(Column::K, HIGH_KEY)],
-            vec![from(Column::W, 0)],
-            vec![(Operand::Sum(Column::W), Test::AtLeast(0))],
-        ];
-        let reads = filters.map(|it| Statement::Query(table, Query::ForUpdate(Filter(it))));
-        Script::plain(Block::Explicit, reads.into())
+    pub fn audit(table: usize, shapes: &[Shape]) -> Script {
+        let mut filters = vec![Filter::default()];
+        // A table may lack `w`, so those reads come last.
+        for shape in [Shape::U, Shape::UAndK, Shape::Partial, Shape::UAndW, Shape::W, Shape::Sum] {
+            let mut filter = Filter(vec![(shape.keys()[0], Test::AtLeast(0))]);
+            if shape == Shape::Partial {
+                filter.0.push((Operand::Plain(Column::K), Test::AtLeast(HIGH_KEY)));
+            }
+            if shapes.contains(&shape) && !filters.contains(&filter) {
+                filters.push(filter);
+            }
+        }
+        let reads = filters.into_iter().map(|it| Statement::Query(table, Query::ForUpdate(it)));
+        Script::plain(Block::Explicit, reads.collect())
     }
 }

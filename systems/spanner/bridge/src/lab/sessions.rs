@@ -68,7 +68,7 @@ impl Sessions {
         sizes.packet_bytes = pick(&mut random, &[1, 50, sizes.packet_bytes, sizes.packet_bytes]);
         sizes.templates = pick(&mut random, &[4, sizes.templates, sizes.templates]);
         let database = Database::with_sizes(Arc::new(link.clone()), self.limits, sizes);
-        let is_narrow = node.index() > 0 && random.chance(1, 3);
+        let is_narrow = node.index() > 0 && random.chance(2, 5);
         let mix = if is_narrow { self.mix.narrow(&mut random) } else { self.mix.clone() };
         for client in (node.index()..self.count).step_by(self.nodes) {
             let connection = Connection::open(link.clone(), database.clone(), client);
@@ -146,26 +146,21 @@ async fn run_client(client: usize, mut connection: Connection, link: Link, mix: 
         let script = Script::plain(Block::Single, vec![Statement::CreateCounter(cache)]);
         insist(&mut connection, &link, &script).await;
     }
-    let own_table = mix.tables[client % mix.tables.len()];
-    let mut missing = Some(own_table);
     while !link.world.lock().has_healed {
         let number = link.world.lock().history.transactions.len();
         if number < MAX_TRANSACTIONS {
-            let mut author = Author::new(&mix, &mut random, number);
-            let script = match missing {
-                Some(table) => author.creation(table),
-                None => author.script(),
-            };
+            let state = link.world.lock().history.recent.clone();
+            let script = Author::new(&mix, &mut random, number, state).script();
             connection.run(&script).await;
-            missing = link.world.lock().history.transactions[number].steps.iter().find_map(absence);
         }
         // A client that goes on at once finds the caches as its last transaction has left them.
         let pause = pick(&mut random, &[0, mix.pause, mix.pause]);
         link.wait(random.below(pause)).await;
     }
+    let own_table = mix.tables[client % mix.tables.len()];
     let tables = if client == 0 { mix.tables } else { vec![own_table] };
     for table in BTreeSet::from_iter(tables) {
-        insist(&mut connection, &link, &Script::audit(table)).await;
+        insist(&mut connection, &link, &Script::audit(table, &mix.shapes)).await;
     }
 }
 
@@ -176,7 +171,9 @@ async fn insist(connection: &mut Connection, link: &Link, script: &Script) {
         let is_done = {
             let transaction = &link.world.lock().history.transactions[number];
             let is_final = |it: &Step| match it.answer {
-                Answer::Failure(code) => code == code::OUT_OF_MEMORY && script.block != Block::Single,
+                Answer::Failure(code) => {
+                    code == code::OUT_OF_MEMORY && script.block != Block::Single
+                }
                 _ => matches!(it.answer, Answer::Error(_)),
             };
             transaction.told == Told::Committed || transaction.steps.iter().any(is_final)
@@ -185,13 +182,5 @@ async fn insist(connection: &mut Connection, link: &Link, script: &Script) {
             return;
         }
         link.wait(RETRY_PAUSE).await;
-    }
-}
-
-/// Returns the table that a change has not found.
-fn absence(step: &Step) -> Option<usize> {
-    match (&step.statement, &step.answer) {
-        (Statement::Change(table, _), Answer::Error(code::UNDEFINED_TABLE)) => Some(*table),
-        _ => None,
     }
 }

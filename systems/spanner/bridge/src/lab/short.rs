@@ -15,8 +15,8 @@ use super::mix::{Mix, pick};
 use super::replay;
 use super::sessions::Sessions;
 
-/// The number of transactions after which the faults heal.
-const TRANSACTIONS: usize = 80;
+/// The number of statements after which the faults heal.
+const STEPS: usize = 160;
 
 /// The time after which a history is endless. Its slowest transactions take a few seconds.
 const TIME_LIMIT: u64 = 600 * SECONDS;
@@ -25,11 +25,14 @@ const TIME_LIMIT: u64 = 600 * SECONDS;
 pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), String> {
     let mut random = Random::new(seed);
     let mut mix = Mix::draw(&mut random);
-    mix.pause = pick(&mut random, &[2, 10, 40]) * MILLIS;
+    mix.pause = pick(&mut random, &[1, 4, 10, 40]) * MILLIS;
     let counter_keys = usize::from(mix.counter.is_some());
     let clients = pick(&mut random, &[1, 2, 2, 3, 3, 4, 6]);
+    if clients == 1 {
+        mix.deepen();
+    }
     let nodes = clients.min(pick(&mut random, &[1, 2, 2, 3]));
-    let mut crash_after = random.below(4 * TRANSACTIONS as u64) as usize;
+    let mut crash_after = random.below(4 * STEPS as u64) as usize;
     let mut map = ModelMap::new(Random::new(random.bits()));
     let mut sessions = Sessions::start(Random::new(random.bits()), mix, nodes, clients);
     let shared = sessions.world.clone();
@@ -42,11 +45,12 @@ pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), St
                 lines.push_back(format!("{} µs, {node}: {request}", now / 1000));
             }
         }
-        for (node, id, request) in shared.lock().model_inbox.replace(Vec::new()).unwrap_or_default() {
+        for (node, id, request) in shared.lock().model_inbox.replace(Vec::new()).unwrap_or_default()
+        {
             map.submit(now, node, id, request);
         }
-        let count = shared.lock().history.transactions.len();
-        if count > crash_after && count < TRANSACTIONS {
+        let count = shared.lock().history.step_count;
+        if count > crash_after && count < STEPS {
             crash_after = usize::MAX;
             let node = NodeId(random.below(nodes as u64) as u16);
             sessions.crash(node);
@@ -55,7 +59,7 @@ pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), St
             continue;
         }
         let mut world = shared.lock();
-        world.has_healed = count >= TRANSACTIONS;
+        world.has_healed = count >= STEPS;
         let timer = if sessions.have_ended() { None } else { world.clock.next() };
         let Some(next) = timer.into_iter().chain(map.next()).min() else { break };
         now = now.max(next);

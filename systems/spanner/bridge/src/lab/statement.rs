@@ -91,7 +91,11 @@ pub enum Query {
     Rows(Filter),
     ForUpdate(Filter),
     /// The values at one end of a column, in their order.
-    Ends { column: Column, is_descending: bool, limit: usize },
+    Ends {
+        column: Column,
+        is_descending: bool,
+        limit: usize,
+    },
     /// Its rows and those of another table.
     Union(usize),
     /// Each row, with the rows of another table that have its `k` in this column.
@@ -136,7 +140,10 @@ pub enum Change {
 pub enum Conflict {
     Skip,
     /// The row with the same `k` gets the new `u`, or the one with the same `u` the new `k`.
-    Update { target: Column, only_high_keys: bool },
+    Update {
+        target: Column,
+        only_high_keys: bool,
+    },
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]

@@ -32,7 +32,8 @@ impl Versions {
         let mut passed = scan.span.clone();
         let mut keys = self.keys.range::<Bytes, _>(bounds(&scan.span));
         let mut count = 0;
-        while let Some((key, values)) = if scan.is_reversed { keys.next_back() } else { keys.next() }
+        while let Some((key, values)) =
+            if scan.is_reversed { keys.next_back() } else { keys.next() }
         {
             let value = value_at(values, at).filter(|value| passes(key, value));
             page.rows.extend(value.map(|it| (key.clone(), it)));
@@ -54,7 +55,12 @@ impl Versions {
     }
 
     /// Fails if a span has a fence after `known`, and not after `at`.
-    pub fn check_fences(&self, span: &Span, known: Timestamp, at: Timestamp) -> Result<(), Refusal> {
+    pub fn check_fences(
+        &self,
+        span: &Span,
+        known: Timestamp,
+        at: Timestamp,
+    ) -> Result<(), Refusal> {
         let mut unknown = self.fences.iter().rev().take_while(|(_, time)| *time > known);
         match unknown.find(|(fence, time)| *time <= at && overlap(fence, span)) {
             Some((_, time)) => Err(Refusal::Fenced(*time)),

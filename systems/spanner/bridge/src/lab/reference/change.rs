@@ -50,9 +50,14 @@ impl State {
                 resolve(table, self.complete(table, rows)?, *conflict)?
             }
             Change::InsertFrom(source, filter) => {
-                let copy =
-                    |row: Row| NewRow { k: row[Column::K], u: row[Column::U], v: Value::Default, w: None };
-                let mut rows = Vec::from_iter(self.table(*source)?.select(filter)?.into_iter().map(copy));
+                let copy = |row: Row| NewRow {
+                    k: row[Column::K],
+                    u: row[Column::U],
+                    v: Value::Default,
+                    w: None,
+                };
+                let mut rows =
+                    Vec::from_iter(self.table(*source)?.select(filter)?.into_iter().map(copy));
                 rows.dedup();
                 self.complete(table, &rows)?.into_iter().map(inserted).collect()
             }

@@ -69,6 +69,10 @@ impl Model {
         Ok(rows)
     }
 
+    pub fn has_savepoint(&self, name: char) -> bool {
+        self.savepoints.iter().any(|it| it.0 == name)
+    }
+
     fn control(&mut self, control: Control) {
         let find = |name| self.savepoints.iter().rposition(|it| it.0 == name).expect("It has one.");
         match control {

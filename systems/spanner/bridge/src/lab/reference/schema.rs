@@ -1,6 +1,6 @@
 //! Changes of the schema in the reference model.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use super::state::State;
 use super::table::{Expected, ForeignKey, Index, IndexName, Rejection, Sequence, Table, require};
@@ -51,11 +51,13 @@ impl State {
                 self.0.retain(|it| it.name != name);
                 self.drop_foreign_keys(|key| key.parent == name, cascades)?;
             }
-            Definition::Truncate { cascades, restarts } => self.truncate(name, cascades, restarts)?,
+            Definition::Truncate { cascades, restarts } => {
+                self.truncate(name, cascades, restarts)?
+            }
             Definition::Rename(new) => {
                 require(self.table(new).is_err() && table.view.is_none())?;
                 self.edit(name)?.name = new;
-                let keys = self.0.iter_mut().flat_map(|it| &mut Rc::make_mut(it).foreign_keys);
+                let keys = self.0.iter_mut().flat_map(|it| &mut Arc::make_mut(it).foreign_keys);
                 keys.filter(|key| key.parent == name).for_each(|key| key.parent = new);
             }
             Definition::AddIndex(shape, kind) => self.add_index(table, shape, kind)?,
@@ -109,7 +111,8 @@ impl State {
         let mut names = vec![name];
         loop {
             let mut keys = self.foreign_keys();
-            let next = keys.find(|(child, key)| names.contains(&key.parent) && !names.contains(child));
+            let next =
+                keys.find(|(child, key)| names.contains(&key.parent) && !names.contains(child));
             let Some((child, _)) = next else { break };
             require(cascades)?;
             names.push(child);
@@ -159,7 +162,7 @@ impl State {
     ) -> Expected<()> {
         for table in self.0.iter_mut().filter(|it| it.foreign_keys.iter().any(&is_dropped)) {
             require(cascades)?;
-            Rc::make_mut(table).foreign_keys.retain(|key| !is_dropped(key));
+            Arc::make_mut(table).foreign_keys.retain(|key| !is_dropped(key));
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! The tables of the reference model, and queries of them.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use spanner_sql::code;
 
@@ -9,7 +9,7 @@ use crate::lab::statement::{Column, NULL, Query, Rows};
 
 /// The tables that exist, in the order of their creation.
 #[derive(Clone, PartialEq, Hash, Debug, Default)]
-pub struct State(pub(super) Vec<Rc<Table>>);
+pub struct State(pub(super) Vec<Arc<Table>>);
 
 impl State {
     /// Counts the keys that a map has for this state, outside the catalog.
@@ -17,12 +17,25 @@ impl State {
         self.0.iter().map(|table| table.count_keys()).sum()
     }
 
-    pub(super) fn table(&self, name: usize) -> Expected<&Rc<Table>> {
+    pub fn has_table(&self, name: usize) -> bool {
+        self.table(name).is_ok()
+    }
+
+    pub fn has_column(&self, name: usize, column: Column) -> bool {
+        self.table(name).is_ok_and(|it| it.has(column))
+    }
+
+    /// Returns whether a table has the same rows in another state.
+    pub fn has_same_rows(&self, other: &State, name: usize) -> bool {
+        self.table(name).map(|it| &it.rows) == other.table(name).map(|it| &it.rows)
+    }
+
+    pub(super) fn table(&self, name: usize) -> Expected<&Arc<Table>> {
         self.0.iter().find(|it| it.name == name).ok_or(Rejection::Definition)
     }
 
     pub(super) fn edit(&mut self, name: usize) -> Expected<&mut Table> {
-        self.0.iter_mut().find(|it| it.name == name).map(Rc::make_mut).ok_or(Rejection::Definition)
+        self.0.iter_mut().find(|it| it.name == name).map(Arc::make_mut).ok_or(Rejection::Definition)
     }
 
     /// Returns the sequence that was named after a table, and the present name of that table.
@@ -51,7 +64,7 @@ impl State {
     }
 
     pub(super) fn list(&self, name: usize) -> Vec<i64> {
-        let counts = |it: &Rc<Table>| vec![it.columns.len() as i64, it.indexes.len() as i64];
+        let counts = |it: &Arc<Table>| vec![it.columns.len() as i64, it.indexes.len() as i64];
         self.table(name).map_or(vec![0, 0], counts)
     }
 

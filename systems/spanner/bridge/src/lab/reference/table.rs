@@ -223,7 +223,8 @@ impl Rejection {
     pub fn allows(&self, code: &str) -> bool {
         match self {
             Rejection::Definition => {
-                code.starts_with("42") || [code::UNSUPPORTED, code::DEPENDENT_OBJECTS].contains(&code)
+                code.starts_with("42")
+                    || [code::UNSUPPORTED, code::DEPENDENT_OBJECTS].contains(&code)
             }
             Rejection::Values(codes) => codes.contains(&code),
         }

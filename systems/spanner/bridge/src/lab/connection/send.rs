@@ -1,0 +1,169 @@
+//! Sends statements with the protocol of their script, and interrupts them.
+
+use std::sync::Arc;
+use std::task::Wake;
+
+use simulator::timed::{MILLIS, SECONDS};
+use spanner_sql::{CHANGED_RESULT, Canceller, Error, Result, code};
+
+use super::Connection;
+use crate::lab::exchange::Exchange;
+use crate::lab::history::Answer;
+use crate::lab::script::{Block, Interruption, Protocol, Script};
+use crate::lab::statement::{Change, Rows, Statement, TABLES};
+
+/// The time within which an interrupted statement ends.
+const GRACE: u64 = 10 * MILLIS;
+
+/// The further time for which it may wait for the outcome of a commit.
+const COMMIT_GRACE: u64 = 3 * SECONDS;
+
+/// Cancels a statement when a timer fires.
+struct CancelRequest(Canceller);
+
+impl Connection {
+    /// Sends a statement. With the extended protocol, a cursor is a suspended portal.
+    pub(super) async fn send(
+        &mut self,
+        statement: &Statement,
+        exchange: &mut Exchange,
+        script: &Script,
+    ) -> Result<Rows> {
+        let text = statement.to_string();
+        match (statement, script.protocol) {
+            (Statement::Declare(_, count @ 1..), Protocol::Simple) => {
+                self.ask(&text, exchange, script).await?;
+                return self.ask(&format!("fetch {count} from c"), exchange, script).await;
+            }
+            (Statement::Declare(table, count), Protocol::Unnamed | Protocol::Prepared) => {
+                self.trace(|| format!("{text}, as a portal for {count} rows"));
+                self.session.parse("", &format!("table {}", TABLES[*table]), &[]).await?;
+                self.session.bind("c", "", &[], &[], &[]).await?;
+                if *count > 0 {
+                    self.session.execute("c", *count, false, exchange).await?;
+                }
+                return Ok(std::mem::take(&mut exchange.rows));
+            }
+            (Statement::Fetch, Protocol::Unnamed | Protocol::Prepared) => {
+                self.trace(|| "execute the portal c".into());
+                self.session.execute("c", 0, false, exchange).await?;
+                return Ok(std::mem::take(&mut exchange.rows));
+            }
+            (Statement::Change(_, change @ Change::Copy(_)), _) => {
+                exchange.copy_data = change.copy_data().unwrap_or_default().into();
+            }
+            (Statement::Query(..) | Statement::Change(..), Protocol::Simple) if script.prepares => {
+                self.session.close_statement("p");
+                self.ask(&format!("prepare p as {text}"), exchange, script).await?;
+                return self.ask("execute p", exchange, script).await;
+            }
+            _ => {}
+        }
+        self.ask(&text, exchange, script).await
+    }
+
+    /// Sends a text as the script says, and checks that an interruption ends it in time.
+    pub(super) async fn ask(
+        &mut self,
+        text: &str,
+        exchange: &mut Exchange,
+        script: &Script,
+    ) -> Result<Rows> {
+        self.trace(|| text.into());
+        if script.is_careless {
+            // A cancel request that comes between two statements has no effect.
+            self.session.canceller().cancel();
+        }
+        let mut timer = None;
+        if let Some(way @ (Interruption::Timeout(millis) | Interruption::Cancel(millis))) =
+            script.interruption
+        {
+            let clock = &mut self.link.world.lock().clock;
+            let key = *timer.insert(clock.key_after(millis * MILLIS));
+            if let Interruption::Cancel(_) = way {
+                clock.set(key, Arc::new(CancelRequest(self.session.canceller())).into());
+            }
+        }
+        let result = match script.protocol {
+            Protocol::Simple => self.session.query(text, exchange).await,
+            _ => self.ask_extended(text, exchange, script).await,
+        };
+        if let Some(key @ (deadline, _)) = timer {
+            let mut world = self.link.world.lock();
+            world.clock.cancel(key);
+            let waited = world.committing.get(&world.client).copied().unwrap_or(0);
+            let limit = waited.clamp(deadline, deadline + COMMIT_GRACE) + GRACE;
+            // Each message or statement has its own timeout, and after the faults the simulator pauses clients.
+            let is_one = script.protocol == Protocol::Simple && script.block != Block::Batch;
+            if world.clock.now > limit && is_one && !world.has_healed {
+                world.history.report(self.number, &format!("`{text}` outlasts its interruption"));
+            }
+            let is_cancelled = result.as_ref().is_err_and(|it| it.code == code::CANCELED);
+            if is_cancelled && world.clock.now + MILLIS / 2 < deadline {
+                world.history.report(self.number, &format!("`{text}` is cancelled too early"));
+            }
+        }
+        result.map(|()| std::mem::take(&mut exchange.rows))
+    }
+
+    async fn ask_extended(
+        &mut self,
+        text: &str,
+        exchange: &mut Exchange,
+        script: &Script,
+    ) -> Result<()> {
+        let name = if script.protocol == Protocol::Prepared { text } else { "" };
+        // As drivers do, it prepares a statement again after an error.
+        if !self.prepared.remove(name) || name.is_empty() {
+            self.session.close_statement(name);
+            self.session.parse(name, text, &[]).await?;
+        }
+        self.session.bind("", name, &[], &[], &[]).await?;
+        let syncs = script.block != Block::Pipeline;
+        let columns = self.session.describe_portal("")?.unwrap_or_default();
+        self.session.execute("", 0, syncs, exchange).await?;
+        if exchange.rows.iter().any(|row| row.len() != columns.len()) {
+            self.report(&format!("`{text}` returns other columns than it has described"));
+        }
+        self.prepared.insert(name.into());
+        if syncs { self.session.sync().await } else { Ok(()) }
+    }
+
+    /// Runs a statement that cannot fail, and returns its command tag.
+    pub(super) async fn command(&mut self, text: &str) -> String {
+        self.trace(|| text.into());
+        let mut exchange = Exchange::new(&self.link);
+        if let Err(error) = self.session.query(text, &mut exchange).await {
+            self.report(&format!("`{text}` fails: {}", error.message));
+        }
+        exchange.tag
+    }
+
+    pub(super) fn classify(&self, result: Result<Rows>, script: &Script) -> Answer {
+        let error: Error = match result {
+            Ok(rows) => {
+                self.trace(|| format!("→ {rows:?}"));
+                return Answer::Rows(rows);
+            }
+            Err(error) => error,
+        };
+        self.trace(|| format!("→ error {}: {}", error.code, error.message));
+        let is_failure = match error.code {
+            code::COMPLETION_UNKNOWN => return Answer::Unknown,
+            code::SERIALIZATION | code::CANNOT_CONNECT | code::SNAPSHOT_TOO_OLD => true,
+            code::CANCELED => script.interruption.is_some(),
+            code::OUT_OF_MEMORY => self.link.world.lock().has_small_limits,
+            _ if error.message == CHANGED_RESULT => {
+                script.protocol != Protocol::Simple || script.prepares
+            }
+            _ => false,
+        };
+        if is_failure { Answer::Failure(error.code) } else { Answer::Error(error.code) }
+    }
+}
+
+impl Wake for CancelRequest {
+    fn wake(self: Arc<Self>) {
+        self.0.cancel();
+    }
+}
