@@ -260,6 +260,7 @@ impl<'a> Author<'a> {
                 Change::InsertFrom(pick(self.random, &self.mix.tables), self.filter())
             }
             Kind::Update => Change::Update(self.filter(), self.assignment()),
+            Kind::Delete if self.random.chance(1, 12) => Change::DeleteJoined,
             Kind::Delete => Change::Delete(self.filter()),
         };
         Statement::Change(table, change)

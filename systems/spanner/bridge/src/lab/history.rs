@@ -36,6 +36,10 @@ pub struct Transaction {
     pub ended: Tick,
     pub steps: Vec<Step>,
     pub told: Told,
+    /// The number of aborts that its session has sent.
+    pub aborts: usize,
+    /// The age in its first call with locks.
+    age: Option<Timestamp>,
     /// The past time that it reads.
     pub read_time: Option<Timestamp>,
 }
@@ -100,6 +104,8 @@ impl History {
             ended: Tick::MAX,
             steps: Vec::new(),
             told: Told::Nothing,
+            aborts: 0,
+            age: None,
             read_time: None,
         });
         number
@@ -141,6 +147,14 @@ impl History {
         step.answer = answer;
         if let Err(violation) = verdict {
             self.report(number, &violation);
+        }
+    }
+
+    /// Records the age in a call of a client. Only a transaction that keeps it is sure to win.
+    pub fn note_age(&mut self, client: usize, age: Timestamp) {
+        let number = self.current(client);
+        if age > *self.transactions[number].age.get_or_insert(age) {
+            self.report(number, "A transaction makes a call with a later age, so it can starve");
         }
     }
 

@@ -29,6 +29,10 @@ const SKEW: u64 = 7 * MILLIS;
 /// The longest time for which a busy thread keeps a reply from its session.
 const MAX_STALL: u64 = 200 * MILLIS;
 
+/// The aborts of one client's transaction that end the faults of the queue. A statement with many
+/// calls would meet one in every attempt, until its session gives up.
+const MAX_ABORTS: usize = 30;
+
 /// The state that the sessions of all nodes share with the workload.
 pub struct World {
     pub clock: Clock,
@@ -42,6 +46,8 @@ pub struct World {
     /// The number of calls in a thousand that meet each fault of the queue.
     pub fault_rate: u64,
     pub has_healed: bool,
+    /// Whether a transaction has had `MAX_ABORTS`.
+    pub is_starved: bool,
     /// Whether statements may run out of memory.
     pub has_small_limits: bool,
     /// Whether the statements and their answers go to the outbox.
@@ -97,6 +103,7 @@ impl Shared {
             model_inbox: None,
             client: 0,
             has_healed: false,
+            is_starved: false,
             has_small_limits: false,
             is_traced: true,
             lockers: BTreeMap::new(),
@@ -167,17 +174,19 @@ impl World {
     /// Draws whether a call meets a fault. Commits are few, so they meet more.
     fn has_fault(&mut self, purpose: Purpose) -> bool {
         let rate = if purpose.ends.is_some() { 3 * self.fault_rate } else { self.fault_rate };
-        !self.has_healed && self.random.chance(rate, 1000)
+        !self.has_healed && !self.is_starved && self.random.chance(rate, 1000)
     }
 
     /// Records a call of the running client.
     fn note(&mut self, node: NodeId, request: &Request) -> Purpose {
         if let Request::Read { view: View::Locked(transaction, _), .. } = request {
             self.lockers.insert((node, transaction.number), self.client);
+            self.history.note_age(self.client, transaction.age);
         }
         let Request::Commit { transaction, writes, .. } = request else {
             return Purpose::default();
         };
+        self.history.note_age(self.client, transaction.age);
         let mut purpose = Purpose { ends: Some((node, transaction.number)), commit: None };
         match &writes[..] {
             [] => {}
@@ -311,6 +320,9 @@ impl Map for Link {
         if world.flights.values().any(|it| it.purpose.ends == Some((self.node, number))) {
             world.reach(self.node, Situation::CancelledCommit);
         }
+        let current = world.history.current(world.client);
+        world.history.transactions[current].aborts += 1;
+        world.is_starved |= world.history.transactions[current].aborts >= MAX_ABORTS;
         world.lockers.remove(&(self.node, number));
         world.deliver(self.node, &Request::Abort(number), Request::Abort(number).into());
     }

@@ -126,7 +126,7 @@ impl Exhibit for Host {
     const EXPLORED: bool = false;
     const AIMS_FAULTS: bool = true;
     const STEP_SAMPLING: u32 = 1024;
-    const PINNED: Pinned = Pinned { sizes: &[3], sound: 3, marks_from: 4, ..Pinned::USUAL };
+    const PINNED: Pinned = Pinned { sizes: &[3], sound: 1, marks_from: 4, ..Pinned::USUAL };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Host {
         let mut settings = Settings::tiny();

@@ -155,7 +155,7 @@ impl<'a> Replay<'a> {
                 let needed = prefix.state.count_keys();
                 return match keys {
                     Some(keys) if keys != needed => HistoryVerdict::Violated(format!(
-                        "The map has {keys} keys, but the rows, indexes and sequences need {needed}."
+                        "The map has {keys} keys, but the tables and sequences need {needed}."
                     )),
                     _ => HistoryVerdict::Holds,
                 };
@@ -268,7 +268,10 @@ impl<'a> Replay<'a> {
             (_, Answer::Failure(_)) | (Statement::Define(..), _) => true,
             (Statement::List(_), _) => scope == Scope::Listings,
             (_, Answer::Error(code)) if Rejection::Definition.allows(code) => false,
-            (Statement::Change(_, Change::Update(..) | Change::Delete(_)), _) => true,
+            (
+                Statement::Change(_, Change::Update(..) | Change::Delete(_) | Change::DeleteJoined),
+                _,
+            ) => true,
             (_, Answer::Error(code::CHECK | code::NOT_NULL)) => false,
             (Statement::Declare(..), _) => false,
             (Statement::NextValue(_), _) => is_fenced(),

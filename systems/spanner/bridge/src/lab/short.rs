@@ -59,7 +59,7 @@ pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), St
             continue;
         }
         let mut world = shared.lock();
-        world.has_healed = count >= STEPS;
+        world.has_healed = count >= STEPS || world.is_starved;
         let timer = if sessions.have_ended() { None } else { world.clock.next() };
         let Some(next) = timer.into_iter().chain(map.next()).min() else { break };
         now = now.max(next);

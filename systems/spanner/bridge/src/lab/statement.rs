@@ -134,6 +134,8 @@ pub enum Change {
     InsertFrom(usize, Filter),
     Update(Filter, Assignment),
     Delete(Filter),
+    /// Deletes the rows whose `k` is the `u` of some rows, with a join that finds each as often.
+    DeleteJoined,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -276,6 +278,11 @@ impl Change {
             }
             Change::Update(filter, assignment) => {
                 format!("update {table} set {assignment}{filter}")
+            }
+            Change::DeleteJoined => {
+                return format!(
+                    "delete from {table} l using {table} r where r.u = l.k returning l.*"
+                );
             }
             Change::Delete(filter) => format!("delete from {table}{filter}"),
         };

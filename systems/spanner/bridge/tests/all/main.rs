@@ -59,7 +59,9 @@ fn sessions_agree_with_the_reference_model() {
 fn a_seed_decides_a_run() {
     let runs = lab::entry().runs.unwrap();
     let settings = exhibit::Settings { nodes: Some(3), ..Default::default() };
-    let plan = runs.plan(&settings, 2).unwrap();
+    let mut plan = runs.plan(&settings, 2).unwrap();
+    // Each operation costs some short histories.
+    plan.operations.truncate(1);
     let hash = || runs.replay(&settings, &plan, 1000, 0).unwrap().hash;
     assert_eq!(hash(), hash());
 }

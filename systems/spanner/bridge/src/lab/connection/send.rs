@@ -93,7 +93,7 @@ impl Connection {
             world.clock.cancel(key);
             let waited = world.committing.get(&world.client).copied().unwrap_or(0);
             let limit = waited.clamp(deadline, deadline + COMMIT_GRACE) + GRACE;
-            // Each message or statement has its own timeout, and after the faults the simulator pauses clients.
+            // Each statement has its own timeout. After the faults, the simulator pauses clients.
             let is_one = script.protocol == Protocol::Simple && script.block != Block::Batch;
             if world.clock.now > limit && is_one && !world.has_healed {
                 world.history.report(self.number, &format!("`{text}` outlasts its interruption"));

@@ -42,6 +42,7 @@ impl State {
 
     fn changes(&self, table: &Table, change: &Change) -> Expected<Vec<RowChange>> {
         let inserted = |row: Row| RowChange { old: None, new: Some(row) };
+        let deleted = |row: Row| RowChange { old: Some(row), new: None };
         Ok(match change {
             Change::Insert(rows, None) | Change::Copy(rows) => {
                 self.complete(table, rows)?.into_iter().map(inserted).collect()
@@ -74,9 +75,11 @@ impl State {
                 };
                 table.select(filter)?.into_iter().map(update).collect()
             }
-            Change::Delete(filter) => {
-                let deleted = |row: Row| RowChange { old: Some(row), new: None };
-                table.select(filter)?.into_iter().map(deleted).collect()
+            Change::Delete(filter) => table.select(filter)?.into_iter().map(deleted).collect(),
+            Change::DeleteJoined => {
+                let is_joined =
+                    |row: &Row| table.rows.iter().any(|it| it[Column::U] == row[Column::K]);
+                table.rows.iter().copied().filter(is_joined).map(deleted).collect()
             }
         })
     }
