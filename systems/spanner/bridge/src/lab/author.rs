@@ -11,9 +11,9 @@ use super::definition::{Action, Definition, IndexKind, Reference, Shape};
 use super::mix::{Extra, Kind, Mix, Subject, pick};
 use super::reference::{Model, Rejection, State};
 use super::script::{Block, Ending, Interruption, Protocol, Script};
-use super::statement::{
-    Assignment, Call, Change, Column, Conflict, Control, Filter, HIGH_KEY, NULL, NewRow, Operand,
-    Query, SCRATCH_MAX, SERIES, SPARE, Scratch, Statement, Test, Value,
+use super::statement::{Call, Change, Conflict, Control, NewRow, Query, Scratch, Statement, Value};
+use super::terms::{
+    Assignment, Column, Filter, HIGH_KEY, NULL, Operand, SCRATCH_MAX, SERIES, SPARE, Test,
 };
 
 /// A script draws fewer unique values: 12 statements of 6 rows, each `MAX_DRAWS` times, are 864.

@@ -4,7 +4,7 @@
 
 use std::fmt::Display;
 
-use super::statement::{Assignment, Column, HIGH_KEY, Literal, Operand, TABLES};
+use super::terms::{Assignment, Column, HIGH_KEY, Literal, NULL, Operand, TABLES};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Definition {
@@ -152,7 +152,7 @@ impl Definition {
             }
             Definition::SetType { column, rotates: true } => {
                 let assignment = Assignment::Rotate(column).to_string();
-                format!("{alter} alter {}", assignment.replace("=", "type bigint using"))
+                format!("{alter} alter {}", assignment.replace('=', "type bigint using"))
             }
             Definition::AddCheck(column, value) => {
                 format!("{alter} add constraint allowed check ({column} <> {value})")
@@ -250,7 +250,7 @@ impl Action {
 }
 
 fn default_clause(value: i64) -> String {
-    if value == super::statement::NULL { String::new() } else { format!(" default {value}") }
+    if value == NULL { String::new() } else { format!(" default {value}") }
 }
 
 fn list(items: &[impl Display]) -> String {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::statement::SERIES;
+use super::terms::SERIES;
 
 /// The place of an event among all events of a history.
 pub type Tick = u64;

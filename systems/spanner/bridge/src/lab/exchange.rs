@@ -5,7 +5,8 @@ use simulator::timed::{MICROS, MILLIS};
 use spanner_sql::{Client, Message, Result, Task};
 
 use super::link::Link;
-use super::statement::{NULL, Rows};
+use super::statement::Rows;
+use super::terms::NULL;
 
 /// The longest time for which a client lets its session wait for room in the connection.
 const MAX_FLUSH: u64 = 20 * MICROS;

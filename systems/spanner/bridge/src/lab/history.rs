@@ -8,7 +8,8 @@ use spanner_keys::Timestamp;
 
 use super::draws::{Draws, Tick};
 use super::reference::{Model, State};
-use super::statement::{Change, Filter, Query, Rows, SERIES, Statement};
+use super::statement::{Change, Query, Rows, Statement};
+use super::terms::{Filter, SERIES};
 
 #[derive(Default)]
 pub struct History {

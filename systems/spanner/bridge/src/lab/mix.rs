@@ -7,7 +7,7 @@ use simulator::timed::MILLIS;
 
 use super::definition::{Action, Reference, Shape};
 use super::script::{Block, Protocol};
-use super::statement::{KEYS, SPARE};
+use super::terms::{KEYS, SPARE};
 
 /// Each list has the choices of one decision. A repeated choice is more likely.
 #[derive(Clone)]

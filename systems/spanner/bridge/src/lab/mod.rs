@@ -35,6 +35,7 @@ mod script;
 mod sessions;
 mod short;
 mod statement;
+mod terms;
 mod versions;
 
 use std::time::Duration;

@@ -1,7 +1,8 @@
 //! One transaction of a client, and the way in which it is sent.
 
 use super::definition::Shape;
-use super::statement::{Column, Filter, HIGH_KEY, Operand, Query, Statement, Test};
+use super::statement::{Query, Statement};
+use super::terms::{Column, Filter, HIGH_KEY, Operand, Test};
 
 pub struct Script {
     pub block: Block,

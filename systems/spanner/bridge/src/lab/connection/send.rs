@@ -10,7 +10,8 @@ use super::Connection;
 use crate::lab::exchange::Exchange;
 use crate::lab::history::Answer;
 use crate::lab::script::{Block, Interruption, Protocol, Script};
-use crate::lab::statement::{Change, Rows, Statement, TABLES};
+use crate::lab::statement::{Change, Rows, Statement};
+use crate::lab::terms::TABLES;
 
 /// The time within which an interrupted statement ends.
 const GRACE: u64 = 10 * MILLIS;

@@ -7,9 +7,8 @@ use spanner_sql::code;
 use super::state::State;
 use super::table::{Expected, ForeignKey, Rejection, Row, Table, require};
 use crate::lab::definition::{Action, Shape};
-use crate::lab::statement::{
-    Assignment, Change, Column, Conflict, HIGH_KEY, NULL, NewRow, Rows, Value,
-};
+use crate::lab::statement::{Change, Conflict, NewRow, Rows, Value};
+use crate::lab::terms::{Assignment, Column, HIGH_KEY, NULL};
 
 #[derive(Clone, Copy)]
 struct RowChange {

@@ -12,7 +12,8 @@ use spanner_sql::code;
 pub use state::State;
 pub use table::{Expected, Rejection};
 
-use super::statement::{Control, Filter, Query, Rows, SCRATCH_MAX, Scratch, Statement};
+use super::statement::{Control, Query, Rows, Scratch, Statement};
+use super::terms::{Filter, SCRATCH_MAX};
 
 /// A transaction in progress.
 pub struct Model {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::state::State;
 use super::table::{Expected, ForeignKey, Index, IndexName, Rejection, Sequence, Table, require};
 use crate::lab::definition::{Definition, IndexKind, Shape};
-use crate::lab::statement::{Column, NULL, Operand};
+use crate::lab::terms::{Column, NULL, Operand};
 
 impl State {
     pub(super) fn define(&mut self, name: usize, definition: Definition) -> Expected<()> {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use spanner_sql::code;
 
 use super::table::{Expected, ForeignKey, Rejection, Sequence, Table};
-use crate::lab::statement::{Column, NULL, Query, Rows};
+use crate::lab::statement::{Query, Rows};
+use crate::lab::terms::{Column, NULL};
 
 /// The tables that exist, in the order of their creation.
 #[derive(Clone, PartialEq, Hash, Debug, Default)]

@@ -3,7 +3,7 @@
 use spanner_sql::code;
 
 use crate::lab::definition::{Action, IndexKind, Reference, Shape};
-use crate::lab::statement::{Column, Filter, HIGH_KEY, KEYS, NULL, Operand, Test};
+use crate::lab::terms::{Column, Filter, HIGH_KEY, KEYS, NULL, Operand, Test};
 
 /// The result of a statement, or the reason why it must fail.
 pub type Expected<T> = Result<T, Rejection>;
