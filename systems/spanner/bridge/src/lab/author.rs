@@ -52,6 +52,11 @@ impl<'a> Author<'a> {
                 statements.push(statement);
             }
         }
+        let filling =
+            Statement::Change(table, Change::Insert(self.filling(), Some(Conflict::Skip)));
+        if self.random.chance(1, 2) && self.model.run(&filling).is_ok() {
+            statements.push(filling);
+        }
         Script::plain(Block::Explicit, statements)
     }
 
@@ -63,7 +68,9 @@ impl<'a> Author<'a> {
         for _ in 0..pick(self.random, &[1, 1, 2]) {
             if self.percent(self.mix.percent.linked) {
                 let reference = pick(self.random, &self.mix.references);
-                let parent = pick(self.random, &self.mix.tables);
+                // Each table often refers to the one before it, so that chains form.
+                let any = pick(self.random, &self.mix.tables);
+                let parent = pick(self.random, &[any, table.saturating_sub(1)]);
                 if self.random.chance(1, 4) {
                     definitions.push((parent, self.create()));
                 }
@@ -92,8 +99,11 @@ impl<'a> Author<'a> {
     }
 
     pub fn script(&mut self) -> Script {
-        if !self.model.state.has_table(self.favourite) && self.random.chance(3, 4) {
-            return self.creation(self.favourite);
+        let missing = self.mix.tables.iter().find(|it| !self.model.state.has_table(**it));
+        if let Some(&table) = missing
+            && self.random.chance(1, 2)
+        {
+            return self.creation(table);
         }
         match pick(self.random, &self.mix.kinds) {
             Kind::Define if self.random.chance(1, 4) => return self.migration(),
@@ -238,6 +248,7 @@ impl<'a> Author<'a> {
         let table = self.table();
         let change = match pick(self.random, &self.mix.kinds) {
             Kind::List => return Statement::List(table),
+            Kind::Describe => return Statement::Describe(table),
             _ if is_reader && self.random.chance(9, 10) => {
                 return Statement::Query(table, self.query());
             }

@@ -68,6 +68,7 @@ pub enum Kind {
     Delete,
     Define,
     List,
+    Describe,
     NextValue,
     Call,
     Scratch,
@@ -165,10 +166,10 @@ impl Mix {
     /// Returns the mix of an application that uses the rows of one table. Its node seldom reads the
     /// catalog, so only fences tell it of changes.
     pub fn narrow(&self, random: &mut Random) -> Mix {
-        use Kind::{Delete, Insert, Query, Update, Upsert};
+        use Kind::{Delete, Describe, Insert, Query, Update, Upsert};
         let mut narrow = self.clone();
         narrow.tables = vec![pick(random, &self.tables)];
-        narrow.kinds = some(random, &[Query, Insert, Upsert, Update, Delete]);
+        narrow.kinds = some(random, &[Query, Describe, Insert, Upsert, Update, Delete, Delete]);
         narrow.kinds.push(Kind::Fill);
         narrow.blocks =
             some(random, &[Block::Single, Block::Single, Block::Single, Block::Explicit]);
@@ -210,7 +211,7 @@ fn draw_kinds(random: &mut Random) -> Vec<Kind> {
     for kind in [Query, Insert, Upsert, Update, Delete, Define] {
         kinds.extend(std::iter::repeat_n(kind, pick(random, &[0, 0, 1, 4])));
     }
-    for kind in [Copy, InsertFrom, List, NextValue, Call] {
+    for kind in [Copy, InsertFrom, List, Describe, NextValue, Call] {
         kinds.extend(std::iter::repeat_n(kind, pick(random, &[0, 0, 0, 0, 1, 4])));
     }
     if random.chance(1, 12) {

@@ -273,7 +273,7 @@ impl<'a> Replay<'a> {
                 _,
             ) => true,
             (_, Answer::Error(code::CHECK | code::NOT_NULL)) => false,
-            (Statement::Declare(..), _) => false,
+            (Statement::Declare(..) | Statement::Describe(_), _) => false,
             (Statement::NextValue(_), _) => is_fenced(),
             (Statement::Change(..), _) if !self.history.has_primary_keys => is_fenced(),
             (Statement::Change(_, Change::Insert(rows, _)), _)

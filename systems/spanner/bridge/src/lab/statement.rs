@@ -15,6 +15,8 @@ pub enum Statement {
     Define(usize, Definition),
     /// Counts the columns and the indexes of a table in the system tables.
     List(usize),
+    /// Prepares a query of a table, and counts its columns. It does not run it.
+    Describe(usize),
     /// Advances the sequence that was named after a table.
     NextValue(usize),
     /// Creates the sequence `counter` with this cache. It is never dropped or restarted.
@@ -122,7 +124,7 @@ impl Statement {
             Statement::Query(_, query) => matches!(query, Query::ForUpdate(_)),
             Statement::Call(_, call) => *call != Call::IncrementSetting,
             Statement::List(_) | Statement::Declare(..) | Statement::Fetch => false,
-            Statement::Control(_) => false,
+            Statement::Describe(_) | Statement::Control(_) => false,
             _ => true,
         }
     }
@@ -154,6 +156,7 @@ impl Display for Statement {
                  from information_schema.columns where table_name = '{0}'",
                 TABLES[*table]
             ),
+            Statement::Describe(table) => write!(f, "describe table {}", TABLES[*table]),
             Statement::NextValue(table) => write!(f, "select {}", Value::Next(*table)),
             Statement::CreateCounter(cache) => {
                 write!(f, "create sequence if not exists counter start {SERIES} cache {cache}")

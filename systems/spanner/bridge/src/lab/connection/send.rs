@@ -32,6 +32,15 @@ impl Connection {
     ) -> Result<Rows> {
         let text = statement.to_string();
         match (statement, script.protocol) {
+            (Statement::Describe(table), _) => {
+                self.trace(|| text);
+                self.session.parse("", &format!("table {}", TABLES[*table]), &[]).await?;
+                let columns = self.session.describe_statement("")?.1.unwrap_or_default();
+                if script.block != Block::Pipeline {
+                    self.session.sync().await?;
+                }
+                return Ok(vec![vec![columns.len() as i64]]);
+            }
             (Statement::Declare(_, count @ 1..), Protocol::Simple) => {
                 self.ask(&text, exchange, script).await?;
                 return self.ask(&format!("fetch {count} from c"), exchange, script).await;

@@ -55,6 +55,7 @@ impl Model {
             }
             Statement::List(table) => rows.push(state.list(table)),
             Statement::NextValue(table) => rows.push(vec![state.sequence(table)?.0.series]),
+            Statement::Describe(table) => rows.push(vec![state.table(table)?.columns.len() as i64]),
             Statement::CreateCounter(_) => {}
             Statement::Call(table, _) => rows.push(vec![state.table(table)?.rows.len() as i64]),
             Statement::Scratch(scratch) => rows = self.scratch.run(scratch)?,
