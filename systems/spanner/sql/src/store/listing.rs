@@ -26,10 +26,19 @@ impl Listing {
         for oid in base.relations.keys().filter(|oid| !own.relations.contains_key(oid)) {
             shown.remove(*oid);
         }
-        for (oid, relation) in &own.relations {
-            if base.relations.get(oid) != Some(relation) {
-                shown.put(relation.clone());
+        let changed = own.relations.iter().filter(|(oid, it)| base.relations.get(oid) != Some(it));
+        let mut pending = Vec::from_iter(changed.map(|(_, relation)| relation));
+        while let Some(relation) = pending.pop() {
+            // A listed relation may have given up one of these names since. It is then shown as it
+            // is now, or the name would appear twice.
+            for (name, _) in relation.names() {
+                let holder = shown.lookup(name).map(|(holder, _)| holder.oid());
+                if let Some(oid) = holder.filter(|oid| *oid != relation.oid()) {
+                    shown.remove(oid);
+                    pending.extend(own.relations.get(&oid));
+                }
             }
+            shown.put(relation.clone());
         }
         shown
     }

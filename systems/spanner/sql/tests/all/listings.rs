@@ -48,3 +48,15 @@ fn a_change_that_no_query_has_seen_is_no_conflict() {
     assert_eq!(run(&mut b, "select count(*) from log"), "1");
     assert_eq!(run(&mut b, &format!("{TABLES}; commit")), "log new t\nCOMMIT");
 }
+
+#[test]
+fn a_change_of_a_table_that_has_replaced_a_listed_one_lists_its_name_once() {
+    let (_, mut reader, mut other) = two_nodes();
+    let columns = "select column_name from information_schema.columns where table_name = 'r'";
+    run(&mut other, "create table r (old int)");
+    run(&mut reader, "begin");
+    assert_eq!(run(&mut reader, columns), "old");
+    run(&mut other, "drop table r; create table r (fresh int)");
+    assert_eq!(run(&mut reader, "alter table r alter fresh set default 1"), "ALTER TABLE");
+    assert_eq!(run(&mut reader, columns), "fresh");
+}
