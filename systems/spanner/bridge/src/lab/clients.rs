@@ -47,6 +47,7 @@ impl Workload<Request, Output<Reply>> for SqlClients {
                 if let Err(violation) = short::run(seed, None) {
                     let mut lines = VecDeque::new();
                     _ = short::run(seed, Some(&mut lines));
+                    let violation = format!("{violation} This is a short history, without nodes.");
                     return Box::new(FailedHistory { violation, lines });
                 }
             }
