@@ -15,8 +15,8 @@ use super::mix::{Mix, pick};
 use super::sessions::Sessions;
 use super::{replay, short};
 
-/// The short histories of each operation.
-const SHORT_HISTORIES: u64 = 4;
+/// The short histories of each operation. They then take most of the time of a run.
+const SHORT_HISTORIES: u64 = 3;
 
 /// Clients with served sessions on all nodes.
 #[derive(Default)]
