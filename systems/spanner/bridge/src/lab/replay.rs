@@ -102,7 +102,8 @@ impl<'a> Replay<'a> {
         }
         let steps = &transaction.steps;
         let unlocked = (0..steps.len()).filter(|it| !self.is_compared(steps, *it, Scope::Reads));
-        let mut scopes = Vec::from_iter(unlocked.map(Scope::Step));
+        let unmixed = unlocked.filter(|it| !self.may_mix_catalogs(transaction, *it));
+        let mut scopes = Vec::from_iter(unmixed.map(Scope::Step));
         if !self.known.iter().any(|it| it.transaction == transaction.number) {
             scopes.push(Scope::Reads);
         }
@@ -118,6 +119,24 @@ impl<'a> Replay<'a> {
             let last = later.unwrap_or(self.known.len());
             self.claims.push(Claim { transaction, scope, first, last });
         }
+    }
+
+    /// Returns whether a step may list another catalog than its transaction has changed.
+    fn may_mix_catalogs(&self, transaction: &Transaction, index: usize) -> bool {
+        let is_listing = |it: &Step| matches!(it.statement, Statement::List(_));
+        let mut since_listing = transaction.steps[..index].iter().skip_while(|it| !is_listing(it));
+        let is_rival = |commit: &Commit| {
+            let other = &self.history.transactions[commit.transaction];
+            let overlaps = commit.sent < transaction.ended && other.ended > transaction.began;
+            let may_be_later = overlaps || other.told != Told::Committed;
+            other.number != transaction.number
+                && commit.fate != Fate::Refused
+                && may_be_later
+                && has_definition(other)
+        };
+        is_listing(&transaction.steps[index])
+            && since_listing.any(|it| matches!(it.statement, Statement::Define(..)))
+            && self.history.commits.iter().any(is_rival)
     }
 
     /// Returns the number of known commits that answers after a tick must show.
