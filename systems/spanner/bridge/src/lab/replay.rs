@@ -121,7 +121,8 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// Returns whether a step may list another catalog than its transaction has changed.
+    /// Returns whether a step may show another catalog than its transaction has changed. A listing
+    /// can be older. A sequence can be newer, once the transaction has lost the catalog's lock.
     fn may_mix_catalogs(&self, transaction: &Transaction, index: usize) -> bool {
         let is_listing = |it: &Step| matches!(it.statement, Statement::List(_));
         let mut since_listing = transaction.steps[..index].iter().skip_while(|it| !is_listing(it));
@@ -134,9 +135,16 @@ impl<'a> Replay<'a> {
                 && may_be_later
                 && has_definition(other)
         };
-        is_listing(&transaction.steps[index])
-            && since_listing.any(|it| matches!(it.statement, Statement::Define(..)))
-            && self.history.commits.iter().any(is_rival)
+        let is_definition = |it: &Step| matches!(it.statement, Statement::Define(..));
+        let is_exposed = match transaction.steps[index].statement {
+            Statement::List(_) => since_listing.any(is_definition),
+            Statement::Change(..) | Statement::NextValue(_) => {
+                transaction.told != Told::Committed
+                    && transaction.steps[..index].iter().any(is_definition)
+            }
+            _ => false,
+        };
+        is_exposed && self.history.commits.iter().any(is_rival)
     }
 
     /// Returns the number of known commits that answers after a tick must show.
