@@ -6,10 +6,10 @@ use std::fmt::{self, Display};
 use model::NodeId;
 use spanner_keys::Timestamp;
 
-use super::statement::{Change, Rows, SERIES, Statement};
-
-/// The place of an event among all events of a history.
-pub type Tick = u64;
+use super::draws::{Draws, Tick};
+use super::reference::{Model, State};
+use super::statement::{Change, Query, Rows, Statement};
+use super::terms::{Filter, SERIES};
 
 #[derive(Default)]
 pub struct History {
@@ -18,8 +18,13 @@ pub struct History {
     pub commits: Vec<Commit>,
     /// The first violation that a client has noticed itself.
     violation: Option<String>,
-    /// The values that sequences have returned.
-    drawn: BTreeSet<i64>,
+    pub draws: Draws,
+    /// The state after the commits, in the order in which their clients learned of them. It guides
+    /// the authors of scripts, and no check uses it.
+    pub recent: State,
+    /// Whether every table has a primary key, so that every INSERT in a block reads its table.
+    pub has_primary_keys: bool,
+    pub step_count: usize,
     last_tick: Tick,
 }
 
@@ -32,11 +37,19 @@ pub struct Transaction {
     pub ended: Tick,
     pub steps: Vec<Step>,
     pub told: Told,
+    /// The number of aborts that its session has sent.
+    pub aborts: usize,
+    /// The age in its first call with locks.
+    age: Option<Timestamp>,
+    /// The past time that it reads.
+    pub read_time: Option<Timestamp>,
 }
 
 pub struct Step {
     pub statement: Statement,
     pub answer: Answer,
+    /// It is the greatest tick until the answer comes.
+    pub answered: Tick,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -92,6 +105,9 @@ impl History {
             ended: Tick::MAX,
             steps: Vec::new(),
             told: Told::Nothing,
+            aborts: 0,
+            age: None,
+            read_time: None,
         });
         number
     }
@@ -101,32 +117,60 @@ impl History {
         self.transactions.iter().rposition(|it| it.client == client).expect("It has begun one.")
     }
 
+    /// Adds a step with the answer that counts if none comes. Returns its tick.
+    pub fn ask(&mut self, number: usize, statement: &Statement, answer: Answer) -> Tick {
+        let step = Step { statement: statement.clone(), answer, answered: Tick::MAX };
+        self.transactions[number].steps.push(step);
+        self.step_count += 1;
+        self.tick()
+    }
+
     /// Records the answer to a transaction's last step, with each value of a sequence as its start.
     pub fn answer(&mut self, number: usize, mut answer: Answer) {
+        let tick = self.tick();
         let step = self.transactions[number].steps.last_mut().expect("It has asked.");
-        let draws = matches!(
-            step.statement,
-            Statement::NextValue(_) | Statement::Change(_, Change::Insert(_))
-        );
-        let mut repeated = None;
+        step.answered = tick;
+        let mut verdict = Ok(());
         if let Answer::Rows(rows) = &mut answer {
             for value in rows.iter_mut().flatten().filter(|it| **it >= SERIES) {
-                if draws && !self.drawn.insert(*value) {
-                    repeated = Some(*value);
+                if step.statement.draws_values() {
+                    verdict = verdict.and(self.draws.add(*value));
                 }
                 *value -= *value % SERIES;
             }
-            rows.sort();
+            if !step.statement.orders_rows() {
+                rows.sort();
+            }
+            if rows.is_empty() {
+                step.statement = without_rows(&step.statement);
+            }
         }
         step.answer = answer;
-        if let Some(value) = repeated {
-            self.report(number, &format!("A sequence returns {value} a second time"));
+        if let Err(violation) = verdict {
+            self.report(number, &violation);
+        }
+    }
+
+    /// Records the age in a call of a client. Only a transaction that keeps it is sure to win.
+    pub fn note_age(&mut self, client: usize, age: Timestamp) {
+        let number = self.current(client);
+        if age > *self.transactions[number].age.get_or_insert(age) {
+            self.report(number, "A transaction makes a call with a later age, so it can starve");
         }
     }
 
     pub fn end(&mut self, number: usize, told: Told) {
         self.transactions[number].ended = self.tick();
         self.transactions[number].told = told;
+        if self.commits.iter().any(|it| it.transaction == number && it.fate != Fate::Refused) {
+            let mut model = Model::begin(self.recent.clone());
+            for step in &self.transactions[number].steps {
+                if matches!(step.answer, Answer::Rows(_) | Answer::Unknown) {
+                    _ = model.run(&step.statement);
+                }
+            }
+            self.recent = model.state;
+        }
     }
 
     /// Records a violation in a transaction, unless there was one before.
@@ -165,10 +209,24 @@ impl History {
     }
 }
 
+/// Returns what a statement amounts to if it finds no rows. It has then not touched its second
+/// table, so no lock keeps that from being dropped.
+fn without_rows(statement: &Statement) -> Statement {
+    match statement {
+        Statement::Query(table, Query::LeftJoin(..)) => {
+            Statement::Query(*table, Query::Rows(Filter::default()))
+        }
+        Statement::Change(_, Change::InsertFrom(table, filter)) => {
+            Statement::Query(*table, Query::Rows(filter.clone()))
+        }
+        _ => statement.clone(),
+    }
+}
+
 impl Display for Transaction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "T{} at {} runs ", self.number, self.node)?;
-        for Step { statement, answer } in &self.steps {
+        for Step { statement, answer, .. } in &self.steps {
             write!(f, "`{statement}` → {answer}, ")?;
         }
         f.write_str(match self.told {

@@ -29,17 +29,29 @@ const SKEW: u64 = 7 * MILLIS;
 /// The longest time for which a busy thread keeps a reply from its session.
 const MAX_STALL: u64 = 200 * MILLIS;
 
+/// The aborts of one client's transaction that end the faults of the queue. A statement with many
+/// calls would meet one in every attempt, until its session gives up.
+const MAX_ABORTS: usize = 30;
+
 /// The state that the sessions of all nodes share with the workload.
 pub struct World {
     pub clock: Clock,
     pub random: Random,
     pub history: History,
     pub outbox: VecDeque<(NodeId, host::Request)>,
+    /// The numbered requests for the model of the map, if that takes the place of the nodes.
+    pub model_inbox: Option<Vec<(NodeId, u64, Request)>>,
     /// The client whose task is running.
     pub client: usize,
     /// The number of calls in a thousand that meet each fault of the queue.
     pub fault_rate: u64,
     pub has_healed: bool,
+    /// Whether a transaction has had `MAX_ABORTS`.
+    pub is_starved: bool,
+    /// Whether statements may run out of memory.
+    pub has_small_limits: bool,
+    /// Whether the statements and their answers go to the outbox.
+    pub is_traced: bool,
     /// The transactions that may have locks, with their clients.
     pub lockers: BTreeMap<(NodeId, TransactionNumber), usize>,
     /// The time at which each client has last waited for a commit.
@@ -83,13 +95,17 @@ impl Shared {
     pub fn new(mut random: Random) -> Shared {
         Shared(Arc::new(Mutex::new(World {
             clock: Clock::default(),
-            fault_rate: [0, 2, 10, 30][random.below(4) as usize],
+            fault_rate: [0, 0, 2, 10, 30, 60][random.below(6) as usize],
             separates_tables: random.chance(1, 2),
             random,
             history: History::default(),
             outbox: VecDeque::new(),
+            model_inbox: None,
             client: 0,
             has_healed: false,
+            is_starved: false,
+            has_small_limits: false,
+            is_traced: true,
             lockers: BTreeMap::new(),
             committing: BTreeMap::new(),
             last_key: Bytes::new(),
@@ -109,6 +125,22 @@ impl World {
         self.last_call += 1;
         self.outbox.push_back((node, host::Request::Call(self.last_call, call.into())));
         self.last_call
+    }
+
+    /// Passes a request to the model of the map, or else its call to a node. Returns its number.
+    fn deliver(&mut self, node: NodeId, request: &Request, call: Call) -> u64 {
+        let Some(inbox) = &mut self.model_inbox else { return self.send(node, call) };
+        self.last_call += 1;
+        let id = self.last_call;
+        inbox.push((node, id, request.clone()));
+        self.trace(node, || format!("#{id} {call}"));
+        id
+    }
+
+    pub fn trace(&mut self, node: NodeId, line: impl FnOnce() -> String) {
+        if self.is_traced {
+            self.outbox.push_back((node, host::Request::Line(line())));
+        }
     }
 
     pub fn reach(&mut self, node: NodeId, situation: Situation) {
@@ -142,17 +174,19 @@ impl World {
     /// Draws whether a call meets a fault. Commits are few, so they meet more.
     fn has_fault(&mut self, purpose: Purpose) -> bool {
         let rate = if purpose.ends.is_some() { 3 * self.fault_rate } else { self.fault_rate };
-        !self.has_healed && self.random.chance(rate, 1000)
+        !self.has_healed && !self.is_starved && self.random.chance(rate, 1000)
     }
 
     /// Records a call of the running client.
     fn note(&mut self, node: NodeId, request: &Request) -> Purpose {
         if let Request::Read { view: View::Locked(transaction, _), .. } = request {
             self.lockers.insert((node, transaction.number), self.client);
+            self.history.note_age(self.client, transaction.age);
         }
         let Request::Commit { transaction, writes, .. } = request else {
             return Purpose::default();
         };
+        self.history.note_age(self.client, transaction.age);
         let mut purpose = Purpose { ends: Some((node, transaction.number)), commit: None };
         match &writes[..] {
             [] => {}
@@ -201,6 +235,11 @@ impl World {
 }
 
 impl Link {
+    /// Draws a number below a bound, or 0.
+    pub fn draw(&self, bound: u64) -> u64 {
+        self.world.lock().random.below(bound)
+    }
+
     /// Waits for some nanoseconds.
     pub fn wait(&self, delay: u64) -> impl Future<Output = ()> + Send + '_ {
         let key = self.world.lock().clock.key_after(delay.max(MICROS));
@@ -214,9 +253,14 @@ impl Link {
         })
     }
 
-    async fn submit(&self, call: Call, purpose: Purpose) -> Result<Reply, String> {
-        let id = self.enqueue(call, purpose)?;
-        let stall = self.world.lock().random.below(MAX_STALL);
+    async fn submit(
+        &self,
+        request: &Request,
+        call: Call,
+        purpose: Purpose,
+    ) -> Result<Reply, String> {
+        let id = self.enqueue(request, call, purpose)?;
+        let stall = self.draw(MAX_STALL);
         if self.world.lock().has_fault(purpose) {
             self.wait(stall).await;
             return Err("no response came in time".into());
@@ -236,7 +280,7 @@ impl Link {
         Ok(reply)
     }
 
-    fn enqueue(&self, call: Call, purpose: Purpose) -> Result<u64, String> {
+    fn enqueue(&self, request: &Request, call: Call, purpose: Purpose) -> Result<u64, String> {
         let mut world = self.world.lock();
         if world.has_fault(purpose) {
             world.reach(self.node, Situation::FullQueue);
@@ -248,7 +292,7 @@ impl Link {
         if let Some(index) = purpose.commit {
             world.history.commits[index].fate = Fate::Unknown;
         }
-        let id = world.send(self.node, call);
+        let id = world.deliver(self.node, request, call);
         world.flights.insert(id, Flight { purpose, ..Flight::default() });
         Ok(id)
     }
@@ -258,7 +302,8 @@ impl Map for Link {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
         Box::pin(async move {
             let purpose = self.world.lock().note(self.node, &request);
-            let mut call = std::pin::pin!(call_node(self, request, |it| self.submit(it, purpose)));
+            let submit = |call| self.submit(&request, call, purpose);
+            let mut call = std::pin::pin!(call_node(self, request.clone(), submit));
             poll_fn(|context| {
                 if purpose.ends.is_some() {
                     let world = &mut *self.world.lock();
@@ -275,8 +320,11 @@ impl Map for Link {
         if world.flights.values().any(|it| it.purpose.ends == Some((self.node, number))) {
             world.reach(self.node, Situation::CancelledCommit);
         }
+        let current = world.history.current(world.client);
+        world.history.transactions[current].aborts += 1;
+        world.is_starved |= world.history.transactions[current].aborts >= MAX_ABORTS;
         world.lockers.remove(&(self.node, number));
-        world.send(self.node, Request::Abort(number).into());
+        world.deliver(self.node, &Request::Abort(number), Request::Abort(number).into());
     }
 
     fn now(&self) -> Timestamp {
