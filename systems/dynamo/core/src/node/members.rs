@@ -223,6 +223,13 @@ impl Node {
                      again first, with an empty directory if its data is lost"
                 ));
             }
+            (_, false, true) if self.may_have_first_copy(node) => {
+                return Err(format!(
+                    "this node has not fetched its keys yet, and {node} may have their only copy: \
+                     ask a member that has its keys. If there is none, start {node} again first, \
+                     with an empty directory if its data is lost"
+                ));
+            }
             (_, false, true) => Stage::Removed,
             (_, true, _) => Stage::Leaving,
             _ => {
@@ -231,6 +238,12 @@ impl Node {
         };
         self.set_stage(node, next, out);
         Ok(())
+    }
+
+    /// Returns whether a member may be a sole founder from which no other has fetched all keys.
+    fn may_have_first_copy(&self, node: NodeId) -> bool {
+        self.store.roster().active().all(|(other, _)| node <= other)
+            && self.store.replicas().values().all(|replica| !replica.header().is_complete)
     }
 
     /// Returns whether a member has a partition of which no home can be reached.

@@ -76,6 +76,18 @@ fn a_silent_member_with_the_last_copy_is_not_removed() {
 }
 
 #[test]
+fn a_node_without_a_complete_replica_does_not_give_up_the_oldest_member() {
+    for (empty_nodes, asked, stage) in [(2, 2, Stage::Active), (1, 1, Stage::Removed)] {
+        let mut cluster = Cluster::new(3, Settings::default(), None);
+        cluster.isolated = Some(NodeId(0));
+        (0..empty_nodes).for_each(|count| cluster.wipe(NodeId(2 - count)));
+        cluster.run(FAILURE);
+        cluster.call(NodeId(asked), Call::Remove(NodeId(0)));
+        assert_eq!(cluster.node(NodeId(asked)).store().roster().stage(NodeId(0)), Some(stage));
+    }
+}
+
+#[test]
 fn a_key_that_only_a_leaving_member_has_is_not_absent() {
     let mut settings = Settings::default();
     settings.description.replicas = 1;
