@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use crate::causality::Dot;
 use crate::entry::{Content, Field, Kind, Version};
-use crate::markers;
+use crate::markers::{self, Subject};
 use crate::object::{Object, latest};
 
 /// Returns whether a version is of an abandoned write whose fence the write with a dot has seen.
@@ -29,6 +29,11 @@ pub(crate) fn has_seen(object: &Object, tag: u64, write: Dot) -> bool {
 /// Returns whether the actor of a write had left a receipt for a tag by then.
 pub(crate) fn has_receipt(object: &Object, tag: u64, write: Dot) -> bool {
     has_earlier_dot(object.versions(&markers::receipt(tag)), write)
+}
+
+/// Returns whether a fence lists a subject.
+pub(crate) fn has_subject(fence: &Version, subject: Subject) -> bool {
+    fence.bytes().as_chunks().0.binary_search(&subject).is_ok()
 }
 
 /// Returns whether an abandoned write may have replaced or removed the value that a field shows.

@@ -85,6 +85,9 @@ pub(crate) type Subject = [u8; 8];
 /// The last subject of a fence whose write may replace a value, or remove a counter.
 pub(crate) const REPLACEMENT: Subject = [0xff; 8];
 
+/// A subject of a fence whose write may increment a counter.
+pub(crate) const INCREMENT: Subject = [0xfe; 8];
+
 pub(crate) fn void(tag: u64) -> Field {
     Field { kind: Kind::Void, name: Bytes::copy_from_slice(&tag.to_be_bytes()) }
 }

@@ -3,6 +3,9 @@
 //! A sum has only the stamp of its last increment, so an abandoned increment would share the fate
 //! of later ones. A client abandons a write only after a fault. So the first increment after each
 //! fault that its coordinator notices leaves a *subtotal*: what that actor had added until then.
+//!
+//! The coordinator may notice the fault after the client does. So a reset waits after the fence of
+//! an increment, until that coordinator has had the time to notice.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

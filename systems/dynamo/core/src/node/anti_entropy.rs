@@ -60,7 +60,7 @@ pub(super) struct Exchange {
     fetched: BTreeMap<Partition, u64>,
     /// Those of this node's offers of which the other has everything.
     receipts: BTreeMap<Partition, u64>,
-    /// The version vectors of its last offers, for the partitions that have outage markers here.
+    /// The version vectors of its last offers.
     seen: BTreeMap<Partition, VersionVector>,
 }
 
@@ -145,7 +145,7 @@ impl Node {
         self.exchanges.iter().all(|(node, exchange)| exchange.is_drained && self.can_reach(*node))
     }
 
-    /// Returns the writes that all homes of a key with outage markers are known to reflect.
+    /// Returns the writes that all homes of a key are known to reflect.
     pub(super) fn stable_writes(&self, key: &Key) -> VersionVector {
         let partition = self.partition(key.place());
         let mut stable = self.store.get(key).1.dots().to_vec();
@@ -223,11 +223,10 @@ impl Node {
         exchange.fetched.retain(|at, _| offers.binary_search_by_key(at, |it| it.partition).is_ok());
         exchange.seen.clear();
         for offer in &offers {
-            let own = self.store.replicas().get(&offer.partition);
-            if let Some(own) = own.filter(|it| !it.marked().is_empty()) {
+            if let Some(own) = self.store.replicas().get(&offer.partition) {
                 let mut seen = offer.seen.clone();
                 // A write that only a lost disk had leaves a gap, which `seen` never passes.
-                if offer.root == own.root() {
+                if !offer.beyond.is_empty() && offer.root == own.root() {
                     seen.join(&offer.beyond);
                 }
                 exchange.seen.insert(offer.partition, seen);

@@ -109,6 +109,8 @@ impl Node {
             }
             match window.results.get(&tag) {
                 Some(Some(reply)) => {
+                    // The origin may not hear this node, and then abandons the write.
+                    self.fault_time = self.store.clock();
                     return out.send_durable(from, Message::Result(tag, reply.clone()));
                 }
                 None if tag >= window.oldest && own == self.boot && is_fresh => {

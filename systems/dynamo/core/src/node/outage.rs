@@ -3,20 +3,24 @@
 //! An increment undoes an abandoned reset of its counter, but adds to an acknowledged one. An
 //! acknowledged reset is missed only while the key has two coordinators, so it then says so.
 
-use dynamo_types::{Edit, Field, Kind, commands};
+use dynamo_types::{Edit, Field, Kind, Object, Version, commands};
 use model::{NodeId, Out};
 
 use super::coordinator::OPERATION_TICKS;
 use super::operation::Operation;
 use super::{Mutant, Node};
 use crate::key::Key;
-use crate::request::{Consistency, Quorum};
+use crate::request::{Consistency, Quorum, Request};
 
 /// The ticks of silence after which a member may soon suspect this node, which takes about ten.
 const OVERDUE_TICKS: u32 = 3;
 
 /// The ticks after which a write without acknowledgements may be stranded. One is a whole tick.
 const LATE_TICKS: u64 = 2;
+
+/// The ticks after a fence within which the coordinator of that write has noticed the fault. It may
+/// execute the write for five more ticks, and then takes up to three to find it late.
+const NOTICE_TICKS: u64 = 8;
 
 /// What a write assumes about other coordinators of its key.
 #[derive(Clone, Copy, Default)]
@@ -69,7 +73,9 @@ impl Node {
             outage.reset_micros = outage.is_possible.then_some(u64::MAX);
             return outage;
         }
-        let may_be_stranded = outage.is_possible || self.late_keys.contains(&operation.request.key);
+        let may_be_stranded = outage.is_possible
+            || self.late_keys.contains(&operation.request.key)
+            || self.adds_to_stranded_write(&operation.request);
         if may_be_stranded && !self.is(Mutant::NoSubtotals) {
             outage.fault_time = Some(self.fault_time);
         }
@@ -83,6 +89,38 @@ impl Node {
             outage.reset_micros = Some(u64::MAX);
         }
         outage
+    }
+
+    /// Returns whether a request adds to a write from before the last fault that a home may lack.
+    /// This node can have caught up with the others before they have caught up with it.
+    fn adds_to_stranded_write(&self, Request { key, action, .. }: &Request) -> bool {
+        let Some(replica) = self.store.replica(key.place()) else { return false };
+        let Some(slot) = replica.slot(key) else { return false };
+        let is_stranded = |version: &Version| {
+            version.stamp.time <= self.fault_time
+                && replica.header().seen.contains(version.dot)
+                && !self.stable_writes(key).contains(version.dot)
+        };
+        action.commands().iter().any(|it| commands::adds_to_write(it, &slot.object, is_stranded))
+    }
+
+    /// Returns whether an operation may reset a counter so soon after the fence of an increment
+    /// that the coordinator of that increment may still add to it without a subtotal.
+    pub(super) fn awaits_subtotal(
+        &self,
+        operation: &Operation,
+        object: &Object,
+        out: &Out<Self>,
+    ) -> bool {
+        let request = &operation.request;
+        let Some(fenced_at) = commands::last_fenced_increment(request.action.commands(), object)
+        else {
+            return false;
+        };
+        let noticed_at = fenced_at.saturating_add(NOTICE_TICKS * self.tick_micros());
+        // The ticks end the wait if the stamp of the fence is ahead of all clocks.
+        self.stamp_time(true, true, out) < noticed_at
+            && self.ticks - operation.began <= NOTICE_TICKS
     }
 
     /// Notes a fault as soon as a message is overdue. An origin may give up on this node before

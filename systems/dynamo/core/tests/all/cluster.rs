@@ -26,6 +26,8 @@ pub struct Cluster {
     fresh: Vec<Node>,
     /// The nodes that reach only each other.
     pub side: Vec<NodeId>,
+    /// Whether the messages of that side still reach the others.
+    pub is_side_heard: bool,
     /// The node whose records never become durable.
     pub unsynced: Option<NodeId>,
     /// The node whose messages and timers wait.
@@ -72,6 +74,7 @@ impl Cluster {
             nodes: NodeId::first(count).map(node).collect(),
             fresh: NodeId::first(count).map(node).collect(),
             side: Vec::new(),
+            is_side_heard: false,
             unsynced: None,
             paused: None,
             held: BTreeMap::new(),
@@ -157,7 +160,12 @@ impl Cluster {
 
     /// Tells each node that it is connected to those on its side.
     pub fn announce_connections(&mut self) {
-        for node in NodeId::first(self.nodes.len()) {
+        self.announce_connections_to(&Vec::from_iter(NodeId::first(self.nodes.len())));
+    }
+
+    /// Tells only some nodes. The others find out by silence.
+    pub fn announce_connections_to(&mut self, nodes: &[NodeId]) {
+        for node in nodes.iter().copied() {
             let is_linked = |it: &NodeId| self.side.contains(it) == self.side.contains(&node);
             let linked = NodeId::first(self.nodes.len()).filter(|it| *it != node && is_linked(it));
             let input = Input::Connection(Connection::Connected(linked.collect()));
@@ -188,6 +196,10 @@ impl Cluster {
             Ok(Answer::Replies(replies, _)) => replies[0].to_string(),
             other => format!("{other:?}"),
         }
+    }
+
+    pub fn has_outcome(&self, id: u64) -> bool {
+        self.outcomes.contains_key(&id)
     }
 
     /// Runs until a request has its outcome, and returns that.
@@ -222,7 +234,8 @@ impl Cluster {
                 }
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.broken_link.is_none_or(|it| it != [from, to] && it != [to, from])
-                    && self.side.contains(&from) == self.side.contains(&to);
+                    && (self.side.contains(&from) == self.side.contains(&to)
+                        || self.is_side_heard && self.side.contains(&from));
                 if paused == Some(to) {
                     self.held.insert(time, (from, to, message));
                 } else if from == to || is_linked {

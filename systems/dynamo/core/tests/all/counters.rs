@@ -139,6 +139,131 @@ fn the_increments_of_a_third_side_do_not_keep_an_abandoned_one() {
     assert_eq!(healed_value(cluster), "1");
 }
 
+/// Reconnects all nodes, and returns the value of `k`.
+fn reconnected_value(mut cluster: Cluster) -> i64 {
+    cluster.side.clear();
+    cluster.announce_connections();
+    healed_value(cluster).parse().unwrap()
+}
+
+#[test]
+fn an_abandoned_increment_ends_although_its_coordinator_notices_the_fault_last() {
+    let (start, nodes) = with_counter(5);
+    let side = [nodes[2], nodes[3]];
+    let mut wrong = Vec::new();
+    for (reset, number) in [("set k 500", 500), ("del k", 0)] {
+        for (client, is_hot) in [(side[0], false), (side[0], true), (side[1], true)] {
+            let mut cluster = start.clone();
+            let call = cluster.send(side[0], USUAL, "incrby k 10000");
+            cluster.run(1);
+            cluster.side = side.into();
+            cluster.run(10);
+            cluster.announce_connections_to(&side);
+            assert_eq!(cluster.reply(call), "Err(Unknown)");
+            let call = cluster.send(client, USUAL, reset);
+            let mut concurrent = 0;
+            while is_hot && !cluster.has_outcome(call) {
+                cluster.ask(nodes[0], USUAL, "incr k");
+                concurrent += 1;
+                cluster.run(20);
+            }
+            assert!(!cluster.reply(call).starts_with("Err"));
+            cluster.run(20);
+            assert!(!cluster.ask(nodes[0], USUAL, "incr k").starts_with("Err"));
+            let value = reconnected_value(cluster);
+            if !(1..=1 + concurrent).contains(&(value - number)) {
+                wrong.push(format!("{value} after {reset} at {client}, {is_hot}"));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn an_abandoned_increment_ends_although_its_coordinator_still_hears_its_origin() {
+    let (mut start, nodes) = with_counter(16);
+    // The first home surveys each member once in three seconds.
+    for _ in 0..3 {
+        start.run(1_000);
+        let mut cluster = start.clone();
+        cluster.side = nodes[2..4].into();
+        cluster.is_side_heard = true;
+        assert_eq!(cluster.ask(nodes[2], USUAL, "incrby k 100"), "Err(Unknown)");
+        assert_eq!(cluster.ask(nodes[2], USUAL, "set k 50"), "OK");
+        cluster.run(20);
+        assert_eq!(cluster.ask(nodes[0], USUAL, "incr k"), "111");
+        cluster.split(&[]);
+        assert_eq!(cluster.ask(nodes[0], USUAL, "get k"), "51");
+    }
+}
+
+#[test]
+fn an_abandoned_increment_ends_although_its_coordinator_has_just_recovered() {
+    fn without_data(message: &Message) -> Option<u64> {
+        let has_data =
+            matches!(message, Message::Update { .. } | Message::Repair(_) | Message::Page { .. });
+        (!has_data).then_some(1)
+    }
+    let (start, nodes) = with_counter(3);
+    let mut wrong = Vec::new();
+    for has_subtotal in [false, true] {
+        let mut cluster = start.clone();
+        cluster.run(CALM);
+        cluster.delay = without_data;
+        cluster.send(nodes[2], USUAL, "incrby k 100");
+        cluster.run(5);
+        cluster.restart(nodes[2]);
+        if has_subtotal {
+            cluster.run(500);
+            cluster.send(nodes[1], USUAL, "incrby k 0");
+            cluster.run(5);
+            cluster.restart(nodes[1]);
+        }
+        cluster.run(2 * CALM);
+
+        // The first home has caught up, and the others have not. Its next read precedes the reset.
+        cluster.delay = |it| match it {
+            Message::Checked { .. } => Some(100),
+            _ => without_data(it),
+        };
+        let rival = cluster.send(nodes[0], USUAL, "incr k");
+        cluster.run(2);
+        cluster.delay = |_| Some(1);
+        cluster.side = vec![nodes[0]];
+        cluster.announce_connections_to(&nodes[1..]);
+        cluster.run(20);
+        assert_eq!(cluster.ask(nodes[2], USUAL, "getset k 50"), "10");
+        cluster.delay = without_data;
+        cluster.side.clear();
+        cluster.run(100);
+        cluster.delay = |_| Some(1);
+        assert_eq!(cluster.reply(rival), "111");
+        let value = reconnected_value(cluster);
+        if value != 51 {
+            wrong.push(format!("{value}, {has_subtotal}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_counter_stores_only_its_sum_once_all_homes_have_caught_up() {
+    let (mut cluster, nodes) = with_counter(3);
+    abandon(&mut cluster, &nodes[..1], Origin::Fences, "incr k");
+    cluster.heal();
+    let versions = |cluster: &Cluster| {
+        cluster.node(nodes[0]).store().get(&Key::new(0, "k".into())).0.unwrap().iter().count()
+    };
+    let before = versions(&cluster);
+    for _ in 0..100 {
+        cluster.ask(nodes[2], USUAL, "incr k");
+        assert_eq!(versions(&cluster), before);
+    }
+    let call = cluster.send(nodes[2], USUAL, "del k");
+    cluster.run(10);
+    assert!(cluster.has_outcome(call), "An old fence delays no reset.");
+}
+
 fn act(cluster: &mut Cluster, action: Action) -> Answer {
     let key = Key::new(0, "k".into());
     let request = Request { key, action, consistency: Consistency::default(), past: None };

@@ -8,9 +8,9 @@ use bytes::Bytes;
 use super::arguments::{is, syntax_error};
 use super::command::{Access, Command};
 use super::fields::{ELEMENT_BYTES, check_marker_room, field};
-use crate::entry::{Field, Kind};
-use crate::fences::may_be_replaced;
-use crate::markers::{REPLACEMENT, subject_of_field, subject_of_word};
+use crate::entry::{Field, Kind, Version};
+use crate::fences::{has_subject, may_be_replaced};
+use crate::markers::{self, INCREMENT, REPLACEMENT, subject_of_field, subject_of_word};
 use crate::object::Object;
 use crate::reply::Reply;
 
@@ -20,13 +20,13 @@ pub(super) const NAME: &str = "fence write";
 /// cover the others.
 const MAX_ARGUMENTS: usize = 1_024;
 
-const INCREMENTS: &[&str] = &["incr", "incrby", "decr", "decrby"];
+const INCREMENTS: &[&str] = &["incr", "incrby", "decr", "decrby", "hincrby"];
 
 /// Other frequent commands on counters and lists that neither reset a counter nor replace an
 /// element. Any command that is not listed is assumed to do so.
 const PRESERVING: &[&str] = &[
-    "hincrby", "get", "hget", "ttl", "pttl", "expire", "pexpire", "persist", "lpush", "rpush",
-    "lpop", "rpop", "lrem", "ltrim",
+    "get", "hget", "ttl", "pttl", "expire", "pexpire", "persist", "lpush", "rpush", "lpop", "rpop",
+    "lrem", "ltrim",
 ];
 
 pub(super) const INTERNAL: &[Command] = &[Command::key(NAME, 4, Access::Write, |edit, it| {
@@ -48,6 +48,9 @@ pub fn fence(key: &Bytes, tag: u64, commands: Option<&[Vec<Bytes>]>) -> Vec<Byte
         if !commands.iter().all(|it| is_among(it, INCREMENTS) || is_among(it, PRESERVING)) {
             subjects.insert(REPLACEMENT);
         }
+        if commands.iter().any(|it| is_among(it, INCREMENTS)) {
+            subjects.insert(INCREMENT);
+        }
     }
     let tag = Bytes::copy_from_slice(&tag.to_be_bytes());
     Vec::from([NAME.into(), key.clone(), tag, subjects.into_iter().flatten().collect()])
@@ -55,12 +58,42 @@ pub fn fence(key: &Bytes, tag: u64, commands: Option<&[Vec<Bytes>]>) -> Vec<Byte
 
 /// Returns whether a command increments a counter that an abandoned write may have reset.
 pub fn may_lose_increment(words: &[Bytes], object: &Object) -> bool {
-    let counter = match words {
-        [name, _, member, _] if is(name, "hincrby") => field(Kind::Hash, member),
-        _ if is_among(words, INCREMENTS) => Field::first(Kind::String),
-        _ => return false,
-    };
-    may_be_replaced(object, &counter)
+    incremented_field(words).is_some_and(|counter| may_be_replaced(object, &counter))
+}
+
+/// Returns the time of the last fence of an increment, if some commands may reset its counter.
+pub fn last_fenced_increment(commands: &[Vec<Bytes>], object: &Object) -> Option<u64> {
+    if !object.has_void_markers()
+        || commands.iter().all(|it| is_among(it, INCREMENTS) || is_among(it, &[NAME]))
+    {
+        return None;
+    }
+    let fences = object.fences().filter(|(_, fence)| has_subject(fence, INCREMENT));
+    fences.map(|(_, fence)| fence.stamp.time).max()
+}
+
+/// Returns whether a command increments a counter that has a write which a function chooses.
+pub fn adds_to_write(
+    words: &[Bytes],
+    object: &Object,
+    is_chosen: impl Fn(&Version) -> bool,
+) -> bool {
+    let Some(counter) = incremented_field(words) else { return false };
+    // A view has no time, so its tally stands for it.
+    object.versions(&counter).iter().any(|version| {
+        if version.stamp.is_view() {
+            object.versions(&markers::tally(&counter, true)).iter().any(&is_chosen)
+        } else {
+            is_chosen(version)
+        }
+    })
+}
+
+fn incremented_field(words: &[Bytes]) -> Option<Field> {
+    match words {
+        [name, _, member, _] if is(name, "hincrby") => Some(field(Kind::Hash, member)),
+        _ => is_among(words, INCREMENTS).then(|| Field::first(Kind::String)),
+    }
 }
 
 fn is_among(words: &[Bytes], names: &[&str]) -> bool {

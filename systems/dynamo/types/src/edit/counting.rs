@@ -109,10 +109,15 @@ impl<'a> Edit<'a> {
 
     /// Returns whether all homes have the writes that have ended other actors' sums. Until then, a
     /// sum can grow that only the tallies can split. `is_stable` says that of one write.
+    ///
+    /// They must also have its actor's subtotals, or a reset may still miss what those include.
     pub fn are_tallies_stable(&self, is_stable: impl Fn(Dot) -> bool) -> bool {
+        let subtotals = self.object.with_prefix(markers::outage(Outage::Subtotal, &[]));
+        let mut own = subtotals.filter(|(_, it)| it.dot.actor == self.author.dot.actor);
         let markers = self.object.with_prefix(markers::tallies(false));
         let mut tallies = markers.filter_map(|(_, marker)| counters::decode(marker));
-        tallies.all(|tally| tally.enders.dots().iter().all(|dot| is_stable(*dot)))
+        own.all(|(_, subtotal)| is_stable(subtotal.dot))
+            && tallies.all(|tally| tally.enders.dots().iter().all(|dot| is_stable(*dot)))
     }
 
     /// Notes an increment. Returns whether it has added to a view, which is then all it changes.
