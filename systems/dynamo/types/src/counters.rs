@@ -14,7 +14,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::causality::{Dot, VersionVector};
-use crate::entry::{Content, Field, Stamp, Version};
+use crate::entry::{Content, Field, Kind, Stamp, Version};
 use crate::fences::has_seen;
 use crate::flags::Flag;
 use crate::markers::{self, Outage};
@@ -337,7 +337,10 @@ impl<'a> Counter<'a> {
         let is_undone = tally.witness.is_some_and(|witness| {
             // A deletion without a marker has no time, but it removes a witness that it has seen.
             let is_seen = tally.live().any(|(_, sum)| sum.dot == witness.dot && is_gone(sum));
-            !is_seen && resets.values().all(|reset| self.undoes(witness, *reset))
+            // What an earlier merge has undone stays undone.
+            let has_restored = self.has_view() || !tally.undone.is_empty();
+            let counts_untraced = resets.is_empty() && !has_restored && self.has_other_fields();
+            !is_seen && !counts_untraced && resets.values().all(|it| self.undoes(witness, *it))
         });
         if is_undone {
             tally.undone.extend(resets.into_keys());
@@ -379,11 +382,33 @@ impl<'a> Counter<'a> {
         resets
     }
 
-    /// Returns whether a witness proves that a reset which it has missed has no reply.
+    /// Returns whether a witness proves that a reset which it has missed has no reply, and can drop
+    /// that write as a whole.
     fn undoes(self, witness: Witness, reset: Reset) -> bool {
         let tag = reset.stamp.request();
         let is_fenced = self.object.is_void(tag) && reset.stamp.time < witness.time;
-        reset.deadline < witness.time || is_fenced || has_seen(self.object, tag, witness.dot)
+        (reset.deadline < witness.time || is_fenced || has_seen(self.object, tag, witness.dot))
+            && !self.must_count(reset)
+    }
+
+    /// Returns whether a reset may have changed other fields of a hash, which no tally can undo.
+    /// A value that is no number never has to count, because no increment could follow it.
+    fn must_count(self, reset: Reset) -> bool {
+        let is_of_reset = |it: &Version| {
+            it.stamp.time == reset.stamp.time && it.stamp.request() == reset.stamp.request()
+        };
+        let is_text = self.versions().iter().any(|it| {
+            is_of_reset(it) && matches!(&it.content, Content::Value(text) if number(text).is_none())
+        });
+        if self.field.kind != Kind::Hash || is_text {
+            return false;
+        }
+        let mut fields = self.object.with_prefix(Field::first(Kind::Hash));
+        self.has_other_fields() || fields.any(|(field, it)| field != self.field && is_of_reset(it))
+    }
+
+    fn has_other_fields(self) -> bool {
+        self.object.has(&markers::of_counter(Outage::OtherFields, self.field))
     }
 }
 

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use crate::causality::Dot;
 use crate::entry::{Content, Field, Kind, Version};
-use crate::markers::{self, Subject};
+use crate::markers::{self, ALL_FIELDS, SEVERAL_FIELDS, Subject};
 use crate::object::{Object, latest};
 
 /// Returns whether a version is of an abandoned write whose fence the write with a dot has seen.
@@ -38,11 +38,37 @@ pub(crate) fn has_subject(fence: &Version, subject: Subject) -> bool {
 
 /// Returns whether an abandoned write may have replaced or removed the value that a field shows.
 pub(crate) fn may_be_replaced(object: &Object, field: &Field) -> bool {
-    object.fences().any(|(tag, fence)| {
+    replacements(object, field).next().is_some()
+}
+
+/// Returns whether an abandoned write may have replaced a field of a hash, and no other one.
+pub(crate) fn may_be_replaced_alone(object: &Object, field: &Field) -> bool {
+    let Some(subject) = markers::subject_of_field(field) else { return false };
+    replacements(object, field).any(|fence| {
+        has_subject(fence, markers::replacement_of(subject)) && !has_subject(fence, SEVERAL_FIELDS)
+    })
+}
+
+/// Returns whether a write that was fenced after a time may have replaced a field of a hash
+/// together with other ones.
+pub(crate) fn may_be_replaced_with_others(object: &Object, field: &Field, since: u64) -> bool {
+    let Some(subject) = markers::subject_of_field(field) else { return false };
+    replacements(object, field).filter(|fence| fence.stamp.time > since).any(|fence| {
+        if has_subject(fence, ALL_FIELDS) {
+            return object.length(Kind::Hash) > 1 || has_subject(fence, subject);
+        }
+        has_subject(fence, markers::replacement_of(subject)) && has_subject(fence, SEVERAL_FIELDS)
+    })
+}
+
+/// Iterates over the fences whose writes may have replaced or removed the value that a field shows.
+fn replacements<'a>(object: &'a Object, field: &'a Field) -> impl Iterator<Item = &'a Version> {
+    let fences = object.fences().filter(|(tag, fence)| {
         fence.bytes().ends_with(&markers::REPLACEMENT)
             && latest(object.versions(field))
-                .is_some_and(|it| it.stamp.time < fence.stamp.time && it.stamp.request() != tag)
-    })
+                .is_some_and(|it| it.stamp.time < fence.stamp.time && it.stamp.request() != *tag)
+    });
+    fences.map(|(_, fence)| fence)
 }
 
 /// Returns the abandoned versions whose field a later write has emptied, or has given a value that

@@ -77,6 +77,8 @@ pub(crate) enum Outage {
     Expiry = 15,
     /// It has incremented a counter to which its actor had added these sums.
     Subtotal = 16,
+    /// It is a witness in a hash with other fields, which a reset that it has missed may remove.
+    OtherFields = 17,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
@@ -87,6 +89,17 @@ pub(crate) const REPLACEMENT: Subject = [0xff; 8];
 
 /// A subject of a fence whose write may increment a counter.
 pub(crate) const INCREMENT: Subject = [0xfe; 8];
+
+/// A subject of a fence whose write may change more than the one field that it replaces.
+pub(crate) const SEVERAL_FIELDS: Subject = [0xfd; 8];
+
+/// A subject of a fence whose write may remove fields that it does not name.
+pub(crate) const ALL_FIELDS: Subject = [0xfc; 8];
+
+/// Returns the subject of a fence whose write may replace or remove this field of a hash.
+pub(crate) fn replacement_of(subject: Subject) -> Subject {
+    subject.map(|byte| !byte)
+}
 
 pub(crate) fn void(tag: u64) -> Field {
     Field { kind: Kind::Void, name: Bytes::copy_from_slice(&tag.to_be_bytes()) }

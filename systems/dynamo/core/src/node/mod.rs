@@ -128,6 +128,8 @@ pub struct Node {
     has_been_active: bool,
     /// The hybrid clock at the last fault that it has noticed.
     fault_time: u64,
+    /// The hybrid clock at the last tick at which it had caught up with all members.
+    drained_time: u64,
     /// The number of members that were overdue at the last tick.
     overdue_members: usize,
     /// The keys whose writes lacked acknowledgements at the last tick, although these were due.
@@ -185,6 +187,7 @@ impl Node {
             last_step: None,
             has_been_active: false,
             fault_time: 0,
+            drained_time: 0,
             overdue_members: 0,
             late_keys: BTreeSet::new(),
             is_ready: false,

@@ -140,17 +140,26 @@ impl Node {
         if is_new_fault {
             self.fault_time = self.store.clock();
         }
+        if self.is_drained() {
+            self.drained_time = self.store.clock();
+        }
     }
 
     /// Returns whether an abandoned reset could erase an increment. Without a majority no witness
-    /// may restore the counter, because an acknowledged reset would look the same.
+    /// may restore the counter, because an acknowledged reset would look the same. Nor may a witness
+    /// undo a write for one field of a hash, if that has changed others.
     pub(super) fn may_lose_increment(&self, operation: &Operation, outage: Outage) -> bool {
-        if operation.is_majority || !outage.follows_fences {
+        if !outage.follows_fences {
             return false;
         }
         let request = &operation.request;
         let Some(object) = self.store.get(&request.key).0 else { return false };
-        request.action.commands().iter().any(|words| commands::may_lose_increment(words, object))
+        // This node has fetched the writes with earlier fences. It may notice an outage late.
+        let since = self.drained_time.saturating_sub(OPERATION_TICKS * self.tick_micros());
+        request.action.commands().iter().any(|words| {
+            commands::may_split_write(words, object, since)
+                || (!operation.is_majority && commands::may_lose_increment(words, object))
+        })
     }
 
     /// Returns whether R and W are majorities. Lower ones choose availability over order.

@@ -264,6 +264,64 @@ fn a_counter_stores_only_its_sum_once_all_homes_have_caught_up() {
     assert!(cluster.has_outcome(call), "An old fence delays no reset.");
 }
 
+#[test]
+fn an_abandoned_write_of_a_hash_applies_to_all_its_fields_or_to_none() {
+    let mut start = Cluster::new(3, Settings::default(), None);
+    let nodes = start.preference("k");
+    let mut wrong = Vec::new();
+    // The last column has the fields if the write precedes the increment.
+    for (fields, abandoned, is_refused, after) in [
+        ("a 10 b 7", "del k", true, "[1 nil]"),
+        ("a 10 b 7", "hdel k a b", true, "[1 nil]"),
+        ("a 10 b 7", "hset k a 50 b 8", true, "[51 8]"),
+        ("a 10 b 7", "del k & hset k a 50", true, "[51 nil]"),
+        ("a 10", "hset k a 50 b 8", true, "[51 8]"),
+        ("a 10", "del k", false, "[1 nil]"),
+        ("a 10 b 7", "hdel k a", false, "[1 7]"),
+        ("a 10 b 7", "hset k a 50", false, "[51 7]"),
+        ("a 10 b 7", "hset k a text", false, ""),
+        ("a 10 b 7", "hset k b 7 c a", false, ""),
+        ("a 10 b 7", "hincrby k a 0 & hset k b 7 & hlen k", false, ""),
+    ] {
+        for origin in [Origin::Fences, Origin::Restarts] {
+            let mut cluster = start.clone();
+            cluster.ask(nodes[0], (2, 3), &format!("hset k {fields}"));
+            abandon(&mut cluster, &nodes[..1], origin, abandoned);
+            let reply = cluster.ask(nodes[2], USUAL, "hincrby k a 1");
+            let case = format!("{fields}; {abandoned}; {origin:?}");
+            if (reply == "Err(Unavailable)") != (is_refused && origin == Origin::Fences) {
+                wrong.push(format!("{reply}: {case}"));
+            }
+            if reply != "11" {
+                // A client that repeats its write can go on.
+                cluster.ask(nodes[2], USUAL, abandoned);
+                cluster.ask(nodes[2], USUAL, "hincrby k a 1");
+            }
+            let shown = cluster.ask(nodes[2], USUAL, "hmget k a b");
+            cluster.heal();
+            let healed = cluster.ask(nodes[2], USUAL, "hmget k a b");
+            if healed != shown && (origin == Origin::Fences || healed != after)
+                || reply != "11" && healed != after
+            {
+                wrong.push(format!("{shown}, then {healed}: {case}"));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+
+    start.ask(nodes[0], (2, 3), "hset k a 10 b 7");
+    start.delay = |it| (!matches!(it, Message::Forward(_))).then_some(1);
+    let call = start.send(nodes[2], USUAL, "del k");
+    start.disconnect(nodes[0]);
+    start.delay = |_| Some(1);
+    assert_eq!(start.reply(call), "Err(Unknown)");
+    start.side.clear();
+    start.announce_connections();
+    start.run(3 * CALM);
+    start.split(&nodes[..1]);
+    assert_eq!(start.ask(nodes[2], USUAL, "hincrby k a 1"), "11", "That outage has ended.");
+}
+
 fn act(cluster: &mut Cluster, action: Action) -> Answer {
     let key = Key::new(0, "k".into());
     let request = Request { key, action, consistency: Consistency::default(), past: None };

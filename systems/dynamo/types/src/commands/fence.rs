@@ -8,9 +8,13 @@ use bytes::Bytes;
 use super::arguments::{is, syntax_error};
 use super::command::{Access, Command};
 use super::fields::{ELEMENT_BYTES, check_marker_room, field};
+use super::table::writes;
 use crate::entry::{Field, Kind, Version};
-use crate::fences::{has_subject, may_be_replaced};
-use crate::markers::{self, INCREMENT, REPLACEMENT, subject_of_field, subject_of_word};
+use crate::fences::{has_subject, may_be_replaced, may_be_replaced_with_others};
+use crate::markers::{
+    self, ALL_FIELDS, INCREMENT, REPLACEMENT, SEVERAL_FIELDS, Subject, subject_of_field,
+    subject_of_word,
+};
 use crate::object::Object;
 use crate::reply::Reply;
 
@@ -29,6 +33,9 @@ const PRESERVING: &[&str] = &[
     "lrem", "ltrim",
 ];
 
+/// The commands that replace or remove only the fields of a hash that they name.
+const OF_FIELDS: &[&str] = &["hset", "hmset", "hsetnx", "hincrbyfloat", "hdel"];
+
 pub(super) const INTERNAL: &[Command] = &[Command::key(NAME, 4, Access::Write, |edit, it| {
     let tag = it[0][..].try_into().map_err(|_| syntax_error())?;
     check_marker_room(edit, ELEMENT_BYTES + it[1].len())?;
@@ -45,8 +52,9 @@ pub fn fence(key: &Bytes, tag: u64, commands: Option<&[Vec<Bytes>]>) -> Vec<Byte
         subjects.extend(arguments.take(MAX_ARGUMENTS).map(|word| subject_of_word(word)));
         let unnamed = [Kind::String, Kind::Expiry].map(Field::first);
         subjects.extend(unnamed.iter().filter_map(subject_of_field));
-        if !commands.iter().all(|it| is_among(it, INCREMENTS) || is_among(it, PRESERVING)) {
+        if commands.iter().any(|it| may_replace(it)) {
             subjects.insert(REPLACEMENT);
+            subjects.extend(replaced_fields(commands));
         }
         if commands.iter().any(|it| is_among(it, INCREMENTS)) {
             subjects.insert(INCREMENT);
@@ -54,6 +62,39 @@ pub fn fence(key: &Bytes, tag: u64, commands: Option<&[Vec<Bytes>]>) -> Vec<Byte
     }
     let tag = Bytes::copy_from_slice(&tag.to_be_bytes());
     Vec::from([NAME.into(), key.clone(), tag, subjects.into_iter().flatten().collect()])
+}
+
+/// Returns the subjects that say which fields of a hash some commands may replace.
+fn replaced_fields(commands: &[Vec<Bytes>]) -> Vec<Subject> {
+    let changes = Vec::from_iter(commands.iter().filter(|it| writes(it)));
+    let mut subjects = Vec::new();
+    for words in changes.iter().filter(|it| may_replace(it)) {
+        if !is_among(words, OF_FIELDS) {
+            return Vec::from([ALL_FIELDS]);
+        }
+        let names = words.iter().skip(2).step_by(if is_among(words, &["hdel"]) { 1 } else { 2 });
+        subjects.extend(names.map(|name| markers::replacement_of(subject_of_word(name))));
+    }
+    let arguments = commands.iter().flat_map(|words| words.iter().skip(2)).count();
+    if !subjects.is_empty() && arguments + subjects.len() > MAX_ARGUMENTS {
+        return Vec::from([ALL_FIELDS]);
+    }
+    if subjects.len() > 1 || changes.len() > 1 {
+        subjects.push(SEVERAL_FIELDS);
+    }
+    subjects
+}
+
+fn may_replace(words: &[Bytes]) -> bool {
+    !is_among(words, INCREMENTS) && !is_among(words, PRESERVING)
+}
+
+/// Returns whether a command increments a field that an abandoned write may have reset together
+/// with other fields. Only the fences after a time count.
+pub fn may_split_write(words: &[Bytes], object: &Object, since: u64) -> bool {
+    incremented_field(words).is_some_and(|counter| {
+        counter.kind == Kind::Hash && may_be_replaced_with_others(object, &counter, since)
+    })
 }
 
 /// Returns whether a command increments a counter that an abandoned write may have reset.

@@ -133,6 +133,9 @@ impl<'a> Edit<'a> {
         if !begins_tally && !counter.has_tally() {
             return false;
         }
+        if is_witness && field.kind == Kind::Hash {
+            self.mark_other_fields(field);
+        }
         let shown = self.object.value(field).and_then(|value| number(&value));
         let pending = self.pending(field);
         pending.is_witness |= is_witness;
@@ -367,6 +370,17 @@ impl<'a> Edit<'a> {
         let views = self.object.versions(field).iter().filter(|it| it.stamp.is_view());
         for dot in Vec::from_iter(views.map(|view| view.dot)) {
             self.drop_version(field, dot);
+        }
+    }
+
+    /// Stores whether the resets that a witness has missed may have removed other fields too.
+    fn mark_other_fields(&mut self, field: &Field) {
+        let name = markers::of_counter(Outage::OtherFields, field);
+        let has_others = self.object.length(Kind::Hash) > usize::from(self.object.has(field));
+        if !has_others || fences::may_be_replaced_alone(self.object, field) {
+            self.remove_versions(&name);
+        } else if !self.object.has(&name) {
+            self.insert(name, Content::Value(Bytes::new()));
         }
     }
 

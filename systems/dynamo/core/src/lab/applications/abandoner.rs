@@ -34,6 +34,7 @@ const STORIES: &[[&str; 4]] = &[
     ["set K 10", "incrby K 100", RESET, "get K"],
     ["incrby K 10", "incrby K 100", RESET, "get K"],
     ["hset K a 10", "hset K a 5", "hincrby K a 1", "hget K a"],
+    ["hset K a 10 b 1", "del K", "hincrby K a 1", "hgetall K"],
     ["hset K a 10 b 1", "hincrby K a 100", "hdel K a", "hgetall K"],
     ["hset K a 1 b 1", "hset K a 2 c 2", "hdel K a", "hgetall K"],
     ["sadd K a", "sadd K b", "sadd K c; srem K b", "smembers K"],
