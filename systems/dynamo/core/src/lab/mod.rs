@@ -3,6 +3,7 @@
 mod applications;
 mod audit;
 mod clients;
+mod costs;
 mod history;
 mod invariants;
 mod leases;
@@ -18,6 +19,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use exhibit::linearizability::NoMonitor;
+use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{Invariant, Moment, NodeId, Random};
 use simulator::timed::SECONDS;
@@ -210,6 +212,12 @@ impl Exhibit for Machine {
             ..Settings::default()
         };
         Machine::new(Node::new(me, Roster(roster.collect()), settings, lab.mutant), has_expiry(lab))
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 9];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

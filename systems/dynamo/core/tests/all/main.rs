@@ -2,6 +2,7 @@
 
 mod abandoned;
 mod cluster;
+mod costs;
 mod counters;
 mod fences;
 mod limits;
