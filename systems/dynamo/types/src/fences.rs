@@ -32,7 +32,7 @@ pub(crate) fn has_receipt(object: &Object, tag: u64, write: Dot) -> bool {
 }
 
 /// Returns whether a fence lists a subject.
-pub(crate) fn has_subject(fence: &Version, subject: Subject) -> bool {
+fn has_subject(fence: &Version, subject: Subject) -> bool {
     fence.bytes().as_chunks().0.binary_search(&subject).is_ok()
 }
 

@@ -87,9 +87,6 @@ pub(crate) type Subject = [u8; 8];
 /// The last subject of a fence whose write may replace a value, or remove a counter.
 pub(crate) const REPLACEMENT: Subject = [0xff; 8];
 
-/// A subject of a fence whose write may increment a counter.
-pub(crate) const INCREMENT: Subject = [0xfe; 8];
-
 /// A subject of a fence whose write may change more than the one field that it replaces.
 pub(crate) const SEVERAL_FIELDS: Subject = [0xfd; 8];
 

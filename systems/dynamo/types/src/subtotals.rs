@@ -4,8 +4,8 @@
 //! of later ones. A client abandons a write only after a fault. So the first increment after each
 //! fault that its coordinator notices leaves a *subtotal*: what that actor had added until then.
 //!
-//! The coordinator may notice the fault after the client does. So a reset waits after the fence of
-//! an increment, until that coordinator has had the time to notice.
+//! The origin of an increment may notice the fault first. It then replies to its client, and takes
+//! resets, only once the coordinator has had the time to notice.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

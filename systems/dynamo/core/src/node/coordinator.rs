@@ -68,7 +68,7 @@ impl Node {
             && read <= write
             && self.is_ready
             && !self.is_step_full()
-            && !self.is_held(&operation, out)
+            && !self.is_held(request, out)
             && !self.may_share_counter(&request.key, out)
             && request.past.is_none()
             && request.consistency.quorum == Quorum::Sloppy

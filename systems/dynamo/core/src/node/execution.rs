@@ -80,19 +80,14 @@ impl Node {
         self.store.get(key).0.is_some_and(|it| commands::has_unclaimed(it, micros(out) / 1_000))
     }
 
-    /// Returns whether an operation is a write that must wait for a rename of its key, or for the
-    /// coordinator of an abandoned increment.
-    pub(super) fn is_held(&self, operation: &Operation, out: &Out<Self>) -> bool {
-        let Request { key, action, .. } = &*operation.request;
+    /// Returns whether a request is a write that must wait for a rename of its key.
+    pub(super) fn is_held(&self, Request { key, action, .. }: &Request, out: &Out<Self>) -> bool {
         if !action.writes() {
             return false;
         }
         let slot = self.store.replica(key.place()).and_then(|replica| replica.slot(key));
         let now = micros(out) / 1_000;
-        slot.is_some_and(|it| {
-            commands::must_wait(action.commands(), &it.object, now)
-                || self.awaits_subtotal(operation, &it.object, out)
-        })
+        slot.is_some_and(|it| commands::must_wait(action.commands(), &it.object, now))
     }
 
     /// Returns the versions of a key that its next write would begin with.

@@ -26,7 +26,7 @@ impl Node {
         if self.reachable_homes(request) < self.homes_to_store(request) {
             return Step::Stall;
         }
-        if self.is_held(operation, out) {
+        if self.is_held(request, out) {
             // Each tick tries again.
             return Step::Ask(Vec::new());
         }

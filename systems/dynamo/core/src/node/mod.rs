@@ -30,6 +30,7 @@ mod coordinator;
 mod execution;
 mod fences;
 mod freshness;
+mod grace;
 #[cfg(feature = "lab")]
 mod inspection;
 mod interface;
@@ -149,6 +150,7 @@ pub struct Node {
     /// The requests of its clients, by the tags of their attempts.
     attempts: BTreeMap<u64, origin::Attempt>,
     fences: fences::PendingFences,
+    grace: grace::GracePeriods,
     /// The writes that it has accepted from each start of each origin.
     accepted: BTreeMap<(NodeId, u64), origin::Window>,
     /// The requests that it coordinates.
@@ -179,6 +181,7 @@ impl Node {
             store: Store::new(settings.layout, roster.clone()),
             given: roster,
             fences: fences::PendingFences::new(settings.batch),
+            grace: grace::GracePeriods::default(),
             settings,
             ring: Ring::default(),
             boot: 0,

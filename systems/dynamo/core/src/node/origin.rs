@@ -18,6 +18,7 @@ use served::Output;
 
 use super::coordinator::OPERATION_TICKS;
 use super::fences::Batch;
+use super::grace::GRACE_TICKS;
 use super::interface::Reply;
 use super::message::{Forward, Message};
 use super::operation::Origin;
@@ -64,6 +65,7 @@ impl Node {
 
     /// Abandons the calls below a number, for which no client waits any more.
     pub(super) fn forget(&mut self, before: u64) {
+        self.grace.forget(before);
         let old = self.attempts.iter().filter(|(_, it)| it.call.is_some_and(|call| call < before));
         for tag in Vec::from_iter(old.map(|(tag, _)| *tag)) {
             let Some(mut attempt) = self.attempts.remove(&tag) else { continue };
@@ -136,6 +138,9 @@ impl Node {
             }
         }
         self.drive_attempts(out);
+        for id in self.grace.expire(self.ticks) {
+            out.indicate(Output::Reply { id, reply: Reply::Outcome(Err(Failure::Unknown)) });
+        }
         if self.is_drained() {
             self.fences.forget_stored();
         }
@@ -176,6 +181,9 @@ impl Node {
 
     /// Sends a request, or first the fences that it must follow.
     fn begin(&mut self, attempt: Attempt, mut request: Arc<Request>, out: &mut Out<Self>) {
+        if self.grace.refuses(&request) {
+            return self.conclude(attempt, Reply::Outcome(Err(Failure::Unavailable)), out);
+        }
         match self.fences.batch(&request.key, 0, request.consistency) {
             Some(batch) if request.action.writes() => {
                 self.store_fences(Attempt { held: Some(request), ..attempt }, batch, out);
@@ -205,6 +213,8 @@ impl Node {
             return None;
         }
         attempt.earlier.iter().for_each(|(tag, _)| self.fences.add(*tag, request));
+        // By the end of a request, its coordinator has long given up.
+        self.grace.begin(request, (self.ticks + GRACE_TICKS).min(attempt.began + REQUEST_TICKS));
         let (first, _) = attempt.earlier.first()?;
         self.fences.batch(&request.key, *first, request.consistency)
     }
@@ -232,7 +242,10 @@ impl Node {
             // The fence precedes the reply, because the client may go on at another node.
             return self.store_fences(next, batch, out);
         }
-        if let Some(id) = attempt.call {
+        let Some(id) = attempt.call else { return };
+        let is_held = matches!(reply, Reply::Outcome(Err(Failure::Unknown)))
+            && attempt.request.is_some_and(|request| self.grace.hold_reply(&request.key, id));
+        if !is_held {
             out.indicate(Output::Reply { id, reply });
         }
     }

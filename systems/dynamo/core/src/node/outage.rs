@@ -3,7 +3,7 @@
 //! An increment undoes an abandoned reset of its counter, but adds to an acknowledged one. An
 //! acknowledged reset is missed only while the key has two coordinators, so it then says so.
 
-use dynamo_types::{Edit, Field, Kind, Object, Version, commands};
+use dynamo_types::{Edit, Field, Kind, Version, commands};
 use model::{NodeId, Out};
 
 use super::coordinator::OPERATION_TICKS;
@@ -17,10 +17,6 @@ const OVERDUE_TICKS: u32 = 3;
 
 /// The ticks after which a write without acknowledgements may be stranded. One is a whole tick.
 const LATE_TICKS: u64 = 2;
-
-/// The ticks after a fence within which the coordinator of that write has noticed the fault. It may
-/// execute the write for five more ticks, and then takes up to three to find it late.
-const NOTICE_TICKS: u64 = 8;
 
 /// What a write assumes about other coordinators of its key.
 #[derive(Clone, Copy, Default)]
@@ -102,25 +98,6 @@ impl Node {
                 && !self.stable_writes(key).contains(version.dot)
         };
         action.commands().iter().any(|it| commands::adds_to_write(it, &slot.object, is_stranded))
-    }
-
-    /// Returns whether an operation may reset a counter so soon after the fence of an increment
-    /// that the coordinator of that increment may still add to it without a subtotal.
-    pub(super) fn awaits_subtotal(
-        &self,
-        operation: &Operation,
-        object: &Object,
-        out: &Out<Self>,
-    ) -> bool {
-        let request = &operation.request;
-        let Some(fenced_at) = commands::last_fenced_increment(request.action.commands(), object)
-        else {
-            return false;
-        };
-        let noticed_at = fenced_at.saturating_add(NOTICE_TICKS * self.tick_micros());
-        // The ticks end the wait if the stamp of the fence is ahead of all clocks.
-        self.stamp_time(true, true, out) < noticed_at
-            && self.ticks - operation.began <= NOTICE_TICKS
     }
 
     /// Notes a fault as soon as a message is overdue. An origin may give up on this node before

@@ -180,6 +180,21 @@ fn an_abandoned_increment_ends_although_its_coordinator_notices_the_fault_last()
 }
 
 #[test]
+fn a_reset_before_the_reply_to_an_abandoned_increment_is_refused_at_once() {
+    let (mut cluster, nodes) = with_counter(3);
+    let increment = cluster.send(nodes[2], USUAL, "incrby k 100");
+    cluster.disconnect(nodes[0]);
+    cluster.run(200);
+    // A reset that waited could overtake the later writes of a client that gives up on it.
+    let reset = cluster.send(nodes[2], USUAL, "del k");
+    assert!(cluster.has_outcome(reset));
+    assert_eq!(cluster.reply(reset), "Err(Unavailable)");
+    assert_eq!(cluster.ask(nodes[2], USUAL, "incr k"), "11");
+    assert_eq!(cluster.reply(increment), "Err(Unknown)");
+    assert_eq!(cluster.ask(nodes[2], USUAL, "getdel k"), "11");
+}
+
+#[test]
 fn an_abandoned_increment_ends_although_its_coordinator_still_hears_its_origin() {
     let (mut start, nodes) = with_counter(16);
     // The first home surveys each member once in three seconds.

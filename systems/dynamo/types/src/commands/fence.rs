@@ -10,10 +10,9 @@ use super::command::{Access, Command};
 use super::fields::{ELEMENT_BYTES, check_marker_room, field};
 use super::table::writes;
 use crate::entry::{Field, Kind, Version};
-use crate::fences::{has_subject, may_be_replaced, may_be_replaced_with_others};
+use crate::fences::{may_be_replaced, may_be_replaced_with_others};
 use crate::markers::{
-    self, ALL_FIELDS, INCREMENT, REPLACEMENT, SEVERAL_FIELDS, Subject, subject_of_field,
-    subject_of_word,
+    self, ALL_FIELDS, REPLACEMENT, SEVERAL_FIELDS, Subject, subject_of_field, subject_of_word,
 };
 use crate::object::Object;
 use crate::reply::Reply;
@@ -55,9 +54,6 @@ pub fn fence(key: &Bytes, tag: u64, commands: Option<&[Vec<Bytes>]>) -> Vec<Byte
         if commands.iter().any(|it| may_replace(it)) {
             subjects.insert(REPLACEMENT);
             subjects.extend(replaced_fields(commands));
-        }
-        if commands.iter().any(|it| is_among(it, INCREMENTS)) {
-            subjects.insert(INCREMENT);
         }
     }
     let tag = Bytes::copy_from_slice(&tag.to_be_bytes());
@@ -102,15 +98,9 @@ pub fn may_lose_increment(words: &[Bytes], object: &Object) -> bool {
     incremented_field(words).is_some_and(|counter| may_be_replaced(object, &counter))
 }
 
-/// Returns the time of the last fence of an increment, if some commands may reset its counter.
-pub fn last_fenced_increment(commands: &[Vec<Bytes>], object: &Object) -> Option<u64> {
-    if !object.has_void_markers()
-        || commands.iter().all(|it| is_among(it, INCREMENTS) || is_among(it, &[NAME]))
-    {
-        return None;
-    }
-    let fences = object.fences().filter(|(_, fence)| has_subject(fence, INCREMENT));
-    fences.map(|(_, fence)| fence.stamp.time).max()
+/// Returns whether a command is an increment that adds up with concurrent ones.
+pub fn is_increment(words: &[Bytes]) -> bool {
+    is_among(words, INCREMENTS)
 }
 
 /// Returns whether a command increments a counter that has a write which a function chooses.

@@ -35,7 +35,7 @@ pub use claims::{has_unclaimed, must_wait};
 pub use command::{Access, Command, Keys};
 pub use dump::dump;
 pub use evidence::{Evidence, evidence, overwrites, renews};
-pub use fence::{adds_to_write, fence, last_fenced_increment, may_lose_increment, may_split_write};
+pub use fence::{adds_to_write, fence, is_increment, may_lose_increment, may_split_write};
 pub use fields::MAX_KEY_BYTES;
 pub use keys::type_name;
 pub use plan::{Plan, Step, execute};
