@@ -123,8 +123,8 @@ impl Node {
     }
 
     /// Returns whether an abandoned reset could erase an increment. Without a majority no witness
-    /// may restore the counter, because an acknowledged reset would look the same. Nor may a witness
-    /// undo a write for one field of a hash, if that has changed others.
+    /// may restore the counter, because an acknowledged reset would look the same. Nor may a
+    /// witness undo a write for one field of a hash, if that has changed others.
     pub(super) fn may_lose_increment(&self, operation: &Operation, outage: Outage) -> bool {
         if !outage.follows_fences {
             return false;
